@@ -416,6 +416,16 @@ impl ResourceConfig {
 }
 
 impl ClusterConfig {
+    /// Returns the networks that carry client traffic, or all networks if none has that role.
+    pub fn client_networks(&self) -> Vec<NetworkId> {
+        let is_public = |network: &NetworkConfig| {
+            matches!(network.role, NetworkRole::Client | NetworkRole::All)
+        };
+        let has_public = self.networks.iter().any(is_public);
+        let all = (0..).map(NetworkId).zip(&self.networks);
+        all.filter(|(_, network)| is_public(network) || !has_public).map(|(id, _)| id).collect()
+    }
+
     /// Returns `true` for a *failover cluster* (Server 2008 R2 and later), and `false` for a *server
     /// cluster* (up to Server 2003). These are Microsoft's names for the two generations.
     #[inline]

@@ -13,6 +13,7 @@ use crate::execution::world_builder::RunError;
 use crate::recording::name_history::NameHistory;
 use crate::recording::observers::{EventMonitor, Recorded, RunObservers};
 use crate::recording::tracer::Tracer;
+use crate::results::fault_metrics::idle_faults_warning;
 use crate::results::investigation::Investigation;
 use crate::snapshots::Snapshots;
 use crate::verdicts::caveats::{assumptions, mark_assumed_metrics};
@@ -325,6 +326,7 @@ fn evaluate(
     let may_still_fire = unfired.is_none();
     let unfired = unfired.unwrap_or_default();
     warnings.extend_from_slice(&unfired);
+    warnings.extend(idle_faults_warning(plan, occurrences, &driver.action_state, world));
     let assumptions = assumptions(plan);
     mark_assumed_metrics(&mut metric_caveats, &metrics, &assumptions, plan);
     observers.probes.charts(&mut series);

@@ -68,7 +68,7 @@ pub use plan::facts::{
     ObservesPackets, PerformsLookups, PropagationDelay, RelaysRequests, SetsClocks,
 };
 pub use plan::failover::{
-    FailoverSet, NodesAndWitness, VirtualServer, VirtualServerRef, VirtualServerState,
+    ConnectsTo, FailoverSet, NodesAndWitness, VirtualServer, VirtualServerRef, VirtualServerState,
 };
 pub use plan::failure_domain::{FailureDomain, FailureDomainKind, FailureDomains};
 pub use plan::fault::{Fault, FaultPlan, FaultSchedule, off_already};

@@ -35,8 +35,6 @@ pub struct Cpu<T> {
     queues: [VecDeque<(SimDuration, T)>; 3],
     next_queue: usize,
     busy: Option<T>,
-    /// The factor by which service times are multiplied.
-    slowdown: u32,
     /// The peak length of each queue, indexed by [`NAME_CHANGES`], [`QUERIES`] and [`REPLICATION`].
     pub peak_lengths: [usize; 3],
 }
@@ -72,12 +70,7 @@ impl<T> Cpu<T> {
     /// Creates an idle processor with empty queues.
     pub fn new(config: CpuConfig) -> Cpu<T> {
         let (queues, peak_lengths) = Default::default();
-        Cpu { config, queues, next_queue: 0, busy: None, slowdown: 1, peak_lengths }
-    }
-
-    /// Makes the items that start from now on take `factor` times as long; 1 is normal speed.
-    pub fn set_slowdown(&mut self, factor: u32) {
-        self.slowdown = factor;
+        Cpu { config, queues, next_queue: 0, busy: None, peak_lengths }
     }
 
     /// Queues `item` for processing. `work` selects the queue and the service time. `bytes` is the
@@ -114,7 +107,7 @@ impl<T> Cpu<T> {
             if let Some((cost, item)) = self.queues[queue].pop_front() {
                 self.next_queue = (queue + 1) % self.queues.len();
                 self.busy = Some(item);
-                return Some(cost * u64::from(self.slowdown));
+                return Some(cost);
             }
         }
         None
@@ -147,9 +140,9 @@ impl<T> Cpu<T> {
     ///
     /// Panics unless `queue` is [`NAME_CHANGES`], [`QUERIES`] or [`REPLICATION`].
     #[inline]
-    pub fn backlog(&self, queue: usize) -> SimDuration {
+    pub(crate) fn backlog(&self, queue: usize) -> SimDuration {
         let Some(&(cost, _)) = self.queues[queue].front() else { return SimDuration::ZERO };
-        cost * (self.waiting(queue) as u64 * u64::from(self.slowdown))
+        cost * self.waiting(queue) as u64
     }
 
     /// Removes and returns every running or queued item that matches the predicate, for example

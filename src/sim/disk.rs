@@ -22,6 +22,7 @@
 //! Not modelled: seeks, head scheduling, bad sectors, and corruption of durable data.
 
 use crate::cloning::{Cloner, Handle};
+use crate::slowdown::{Slowdown, Slowdowns};
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::{fmt, io};
@@ -121,7 +122,7 @@ pub struct DiskFile {
 #[derive(Clone, Default)]
 struct DiskState {
     params: DiskParams,
-    slow_factor: u64,
+    slowdowns: Slowdowns,
     /// See [`Disk::impaired_operations`].
     impaired: u64,
     full: bool,
@@ -229,7 +230,7 @@ impl Default for DiskParams {
 impl Disk {
     /// Creates an empty disk.
     pub fn new(params: DiskParams) -> Disk {
-        Disk(Arc::new(Mutex::new(DiskState { params, slow_factor: 1, ..DiskState::default() })))
+        Disk(Arc::new(Mutex::new(DiskState { params, ..DiskState::default() })))
     }
 
     /// Opens the file, creating it empty if there is none of that name.
@@ -350,13 +351,14 @@ impl Disk {
         if first == state.journal.len() && state.read_cost.is_zero() {
             return None;
         }
-        let mut at = state.busy_until.max(now) + std::mem::take(&mut state.read_cost);
-        for op in state.journal.range_mut(first..) {
+        let reading = std::mem::take(&mut state.read_cost);
+        let mut at = state.occupy(now, reading);
+        for index in first..state.journal.len() {
             let begin = at;
-            at += op.cost;
-            op.times = Some((begin, at));
+            let cost = state.journal[index].cost;
+            at = state.occupy(now, cost);
+            state.journal[index].times = Some((begin, at));
         }
-        state.busy_until = at;
         if state.watcher.is_some() {
             state.log_writes(first);
         }
@@ -402,15 +404,15 @@ impl Disk {
         self.state().failed = failed;
     }
 
-    /// Returns the number of operations that [`Disk::set_slow`] has delayed or [`Disk::set_full`] has
+    /// Returns the number of operations that [`Disk::slow_down`] has delayed or [`Disk::set_full`] has
     /// refused.
     pub fn impaired_operations(&self) -> u64 {
         self.state().impaired
     }
 
-    /// Makes later operations take `factor` times as long; 1 is normal speed.
-    pub fn set_slow(&self, factor: u32) {
-        self.state().slow_factor = u64::from(factor.max(1));
+    /// Slows down the operations that are submitted from `now` on.
+    pub fn slow_down(&self, slowdown: Slowdown, now: SimTime) {
+        self.state().slowdowns.add(slowdown, now);
     }
 
     /// Allows exactly `operations` more writes and syncs. All later calls fail, as if the host had
@@ -510,10 +512,12 @@ impl DiskState {
         Ok(())
     }
 
-    /// Returns the time that an operation takes which normally takes `usual`.
-    fn slowed(&mut self, usual: SimDuration) -> SimDuration {
-        self.impaired += u64::from(self.slow_factor > 1 && !usual.is_zero());
-        usual * self.slow_factor
+    /// Appends work that normally takes `usual` to the device queue, and returns its completion time.
+    fn occupy(&mut self, now: SimTime, usual: SimDuration) -> SimTime {
+        let start = self.busy_until.max(now);
+        self.busy_until = self.slowdowns.completion(start, usual);
+        self.impaired += u64::from(self.busy_until > start + usual);
+        self.busy_until
     }
 
     fn has_room(&mut self, more: u64) -> bool {
@@ -537,8 +541,7 @@ impl DiskState {
     fn count_reads(&mut self, reads: u64, bytes: usize) {
         self.counters.reads += reads;
         let cost = self.params.read + self.params.per_page * bytes as u64 / PAGE_BYTES as u64;
-        let cost = self.slowed(cost * reads);
-        self.read_cost += cost;
+        self.read_cost += cost * reads;
     }
 
     fn append_to_journal(&mut self, file: usize, change: DiskChange, cost: SimDuration) {
@@ -546,7 +549,6 @@ impl DiskState {
             DiskChange::Sync => self.counters.syncs += 1,
             _ => self.counters.writes += 1,
         }
-        let cost = self.slowed(cost);
         self.journal.push_back(DiskOperation { file, change, cost, times: None });
     }
 

@@ -46,6 +46,7 @@ mod lookahead;
 mod ports;
 mod sharing;
 mod shuffle;
+mod slowdown;
 mod spare_actors;
 mod world;
 
@@ -66,4 +67,5 @@ pub use hosts::system::{
 };
 pub use ports::{Addressees, Subscription, Topic, TopicReader};
 pub use sharing::{BusSpec, LOST_DELAYED_WRITE};
+pub use slowdown::Slowdown;
 pub use world::{HostSpec, SharedValue, World};

@@ -223,7 +223,7 @@ impl World {
         self.hosts[owner].is_running()
             && self.net.is_interface_up(holder)
             && self.net.is_interface_up(adapter)
-            && self.net.broadcast_reaches(adapter, holder, now)
+            && self.net.completes_arp_probe(adapter, holder, now)
     }
 }
 

@@ -816,7 +816,7 @@ impl World {
         if let Some(hardware) = &mut self.hosts[h].hardware
             && let Some(cost) = hardware.cpu.start()
         {
-            sched.arm(hardware.cpu_timer, sched.now() + cost);
+            sched.arm(hardware.cpu_timer, hardware.slowdowns.completion(sched.now(), cost));
         }
     }
 

@@ -16,6 +16,7 @@ mod harsh;
 mod import;
 mod loading;
 mod programs;
+mod properties;
 mod reports;
 mod repository;
 mod retirement;

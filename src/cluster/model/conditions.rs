@@ -35,7 +35,7 @@ use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::{Kind, key};
 use winstorm_language::{Keys, Spanned, values};
 use winstorm_registry::{Caller, EVERYONE, KeyPath};
-use winstorm_scenario::observation::serving::{Hung, is_unreachable};
+use winstorm_scenario::observation::serving::Hung;
 use winstorm_scenario::{
     Condition, CountRange, DependsOnHistory, Keyword, Offenders, PlanBuilder, View, WorldPlan,
     amounts, hosts_by_name, keyword, table_keyword,
@@ -248,10 +248,12 @@ fn resource_state(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condit
 fn usable_state(id: ResourceId, site: &ClusterSite, world: &World) -> ResourceState {
     let owner = owner_host_of(id, site, world)
         .filter(|&host| world.host(host).state() != HostState::Paused);
+    let is_reached = || {
+        let group = resource(id, site, world)?.group;
+        Some(site.access.is_reached(group, site.owner(group)?, world))
+    };
     match owner.zip(state_of(id, site, world)) {
-        Some((owner, ResourceState::Online)) if is_unreachable(owner, world) => {
-            ResourceState::Offline
-        }
+        Some((_, ResourceState::Online)) if is_reached() == Some(false) => ResourceState::Offline,
         Some((_, state)) => state,
         None => ResourceState::Offline,
     }

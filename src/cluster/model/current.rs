@@ -4,6 +4,7 @@
 //! holds only the initial state, so these queries read the nodes' databases.
 
 use super::ClusterProtocolEvent::ResourceError;
+use super::clients::{Cohort, Path};
 use super::resources::codes::LEASE_EXPIRED;
 use super::storage::own_path;
 use super::{ClusterHost, ClusterSite, ClusterWorld, ClusteredHost};
@@ -14,8 +15,6 @@ use crate::{
 };
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
-use winstorm_scenario::observation::adapters::is_severed_on;
-use winstorm_scenario::observation::serving::is_unreachable;
 use winstorm_sim::disk::Disk;
 use winstorm_sim::{Host, HostEventKind, HostId, HostState, ServiceControlEvent, World};
 
@@ -151,37 +150,55 @@ pub(crate) fn is_owned(cluster: usize, group: Option<GroupId>, world: &World) ->
 /// Returns `true` if a group has resources and all of them are online on its owner
 /// (`GetClusterGroupState`). Of the alternatives in an "or" dependency, one is enough.
 pub fn group_online(group: GroupId, site: &ClusterSite, world: &World) -> bool {
-    site.owner_host(group).is_some_and(|owner| is_online_on(group, owner, None, world))
+    site.owner_host(group).is_some_and(|owner| is_online_on(group, owner, world))
 }
 
-/// Returns `true` if the resources of a group, except for `ignored`, are online on `host`.
-pub(super) fn is_online_on(
-    group: GroupId,
-    host: HostId,
-    ignored: Option<ResourceId>,
-    world: &World,
-) -> bool {
+/// Returns `true` if the resources of a group are online on `host`.
+pub(super) fn is_online_on(group: GroupId, host: HostId, world: &World) -> bool {
     let host = world.host(host);
     host.state() != HostState::Off
-        && host.cluster().is_some_and(|node| has_online(group, node, ignored))
+        && host.cluster().is_some_and(|node| has_online(group, node, |_| true))
 }
 
-/// Returns `true` if `host` has taken `address`, and the group of that address is online there with all
-/// its services running. Unlike [`group_state`], this is what the node knows by itself.
+/// Returns `true` if `host` has taken `address`, and runs all that the clients of that address need.
+/// Unlike [`client_state`], this is what the node knows by itself.
 pub(super) fn serves_at(host: &Host, address: Ipv4Addr) -> bool {
     let Some(node) = host.cluster() else { return false };
     let Some(group) = node.group_with_address(address) else { return false };
-    has_online(group, node, node.spec.config.witness_resource()) && node.crashed_in(group).is_none()
+    let is_needed = |id| Scope::Needed.includes(id, node);
+    has_online(group, node, is_needed) && !has_crashed(group, node, is_needed)
 }
 
-fn has_online(group: GroupId, node: &ClusterHost, ignored: Option<ResourceId>) -> bool {
+/// The resources of a group that must be online.
+#[derive(Copy, Clone)]
+enum Scope {
+    /// All but the witness.
+    Whole,
+    /// Those that clients need.
+    Needed,
+}
+
+impl Scope {
+    fn includes(self, id: ResourceId, node: &ClusterHost) -> bool {
+        match self {
+            Scope::Whole => Some(id) != node.spec.config.witness_resource(),
+            Scope::Needed => !node.spec.auxiliary.contains(&id),
+        }
+    }
+}
+
+fn has_online(group: GroupId, node: &ClusterHost, matters: impl Fn(ResourceId) -> bool) -> bool {
     let Some(service) = node.service() else { return false };
     // The last resource tends to be the last to go online and the first to go offline.
     let mut resources = service.resources_of(group).rev().peekable();
     resources.peek().is_some()
         && resources.all(|id| {
-            node.state(id) == ResourceState::Online || is_replaced(id, node) || Some(id) == ignored
+            node.state(id) == ResourceState::Online || is_replaced(id, node) || !matters(id)
         })
+}
+
+fn has_crashed(group: GroupId, node: &ClusterHost, matters: impl Fn(ResourceId) -> bool) -> bool {
+    node.crashed().any(|(id, of)| of == group && matters(id))
 }
 
 /// Returns `true` if a resource is not online on `node`, but an alternative serves its dependents.
@@ -194,7 +211,7 @@ fn is_replaced(id: ResourceId, node: &ClusterHost) -> bool {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum GroupState {
     Unowned,
-    /// Not all resources are online.
+    /// A resource that matters is not online.
     NotOnline(NodeId),
     Paused(NodeId),
     /// Faults separate the clients from the node, or from an address of the group.
@@ -239,34 +256,77 @@ impl GroupState {
     }
 }
 
-/// Returns the state of a group. This is the one definition of whether a group can be used, which
-/// metrics, conditions, lanes and explanations share.
+/// Returns the state of a group as a whole: it serves if all its resources are online where some client can
+/// reach them. Conditions such as `group_online` test this state.
 pub(crate) fn group_state(group: GroupId, site: &ClusterSite, world: &World) -> GroupState {
+    best_state(group, site.access.cohorts(group), Scope::Whole, site, world)
+}
+
+/// Returns the state of a group for some of its clients: it serves if the resources that they need are
+/// online where they can reach them. Any other state is downtime.
+pub(super) fn client_state(
+    group: GroupId,
+    cohort: &Cohort,
+    site: &ClusterSite,
+    world: &World,
+) -> GroupState {
+    best_state(group, std::slice::from_ref(cohort), Scope::Needed, site, world)
+}
+
+/// Returns `true` if loss or delay hits the path from `cohort` to a group that serves on `node`.
+pub(super) fn is_path_impaired(
+    group: GroupId,
+    node: NodeId,
+    cohort: &Cohort,
+    site: &ClusterSite,
+    world: &World,
+) -> bool {
+    path_to(group, node, cohort, Scope::Needed, site, world) == Path::Impaired
+}
+
+/// Returns `true` if `node` is running, and is a member of a cluster that has quorum as far as it knows.
+pub(super) fn has_quorum(node: NodeId, site: &ClusterSite, world: &World) -> bool {
+    let host = site.host(node).filter(|&host| world.host(host).is_running());
+    host.and_then(|host| service(host, world)).is_some_and(|service| {
+        // In earlier versions, a node without quorum is no member.
+        service.is_member() && (service.has_quorum() || !site.spec().config.is_failover_cluster())
+    })
+}
+
+fn best_state(
+    group: GroupId,
+    cohorts: &[Cohort],
+    scope: Scope,
+    site: &ClusterSite,
+    world: &World,
+) -> GroupState {
     let Some(owner) = site.owner(group) else { return GroupState::Unowned };
-    let state = state_on(group, owner, site, world);
+    let state = state_on(group, owner, cohorts, scope, site, world);
     if state.server().is_some() {
         return state;
     }
     // While two nodes believe that they own the group, clients do not care which one is right.
     let others = site.claimants(group).except(owner).iter();
-    let mut states = others.map(|node| state_on(group, node, site, world));
+    let mut states = others.map(|node| state_on(group, node, cohorts, scope, site, world));
     states.find(|state| state.server().is_some()).unwrap_or(state)
 }
 
-/// Returns `true` if clients can use a group: it is online on a node that is not paused, they can
+/// Returns `true` if a whole group is usable: it is online on a node that is not paused, some client can
 /// reach the node and the group's addresses, and none of its services has crashed.
 pub fn group_serves(group: GroupId, site: &ClusterSite, world: &World) -> bool {
     group_state(group, site, world).server().is_some()
 }
 
-/// Returns `true` if clients can use a group on `node`.
+/// Returns `true` if a whole group is usable on `node`.
 pub(crate) fn serves_on(group: GroupId, node: NodeId, site: &ClusterSite, world: &World) -> bool {
-    site.claimants(group).contains(node) && state_on(group, node, site, world).server().is_some()
+    let cohorts = site.access.cohorts(group);
+    site.claimants(group).contains(node)
+        && state_on(group, node, cohorts, Scope::Whole, site, world).server().is_some()
 }
 
 /// Returns the nodes on which a group is online, whether or not clients can use it there.
 pub(crate) fn online_nodes(group: GroupId, site: &ClusterSite, world: &World) -> NodeSet {
-    let is_online = |host| world.host(host).is_running() && is_online_on(group, host, None, world);
+    let is_online = |host| world.host(host).is_running() && is_online_on(group, host, world);
     site.claimants(group).iter().filter(|&node| site.host(node).is_some_and(is_online)).collect()
 }
 
@@ -278,49 +338,78 @@ fn is_deposed_primary(group: GroupId, node: &ClusterHost) -> bool {
     !service.has_quorum() && resources.any(|config| config.availability_group().is_some())
 }
 
-/// Returns the state of a group on `node`, which claims to own it.
-fn state_on(group: GroupId, node: NodeId, site: &ClusterSite, world: &World) -> GroupState {
-    let id = site.host(node).expect("a claimant is a node");
-    let host = world.host(id);
+/// Returns the best state that any of `cohorts` finds a group in on `node`, which claims to own it.
+fn state_on(
+    group: GroupId,
+    node: NodeId,
+    cohorts: &[Cohort],
+    scope: Scope,
+    site: &ClusterSite,
+    world: &World,
+) -> GroupState {
+    let host = world.host(site.host(node).expect("a claimant is a node"));
     if host.state() == HostState::Paused {
         return GroupState::Paused(node);
     }
-    let is_node_unreachable = host.is_running() && is_unreachable(id, world);
-    // Clients do not use the witness, so its failure is no outage.
-    let witness = site.spec().config.witness_resource();
-    if !host.is_running() || !is_online_on(group, id, witness, world) {
-        return if is_node_unreachable {
-            GroupState::Unreachable(node)
-        } else {
+    let Some(own) = host.cluster().filter(|_| host.is_running()) else {
+        return GroupState::NotOnline(node);
+    };
+    let matters = |id| scope.includes(id, own);
+    if !has_online(group, own, matters) {
+        let is_reached = cohorts.iter().any(|cohort| site.access.reaches(cohort, node, world));
+        return if is_reached {
             GroupState::NotOnline(node)
+        } else {
+            GroupState::Unreachable(node)
         };
     }
-    let is_cut_off = |interface| {
-        let (subnet, ..) = world.net.interface(interface);
-        !world.net.is_interface_up(interface) || is_severed_on(id, subnet, world)
-    };
-    let own = host.cluster().expect("the group is online on this node");
-    let mut has_address = false;
-    for (address, interface) in own.addresses_of(group) {
-        if world.net.interface_at(address) != Some(interface) {
-            return GroupState::AddressTaken(node);
-        }
-        if is_cut_off(interface) {
-            return GroupState::Unreachable(node);
-        }
-        has_address = true;
-    }
-    // The clients of a group with addresses need only the adapters that have them.
-    if is_node_unreachable && !has_address {
-        return GroupState::Unreachable(node);
-    }
-    if site.owner(group) != Some(node) && is_deposed_primary(group, own) {
+
+    let mut addresses = own.addresses_of(group, matters);
+    if addresses.any(|(address, interface)| world.net.interface_at(address) != Some(interface)) {
+        GroupState::AddressTaken(node)
+    } else if cohorts
+        .iter()
+        .all(|cohort| path_to(group, node, cohort, scope, site, world) <= Path::Cut)
+    {
+        GroupState::Unreachable(node)
+    } else if site.owner(group) != Some(node) && is_deposed_primary(group, own) {
         GroupState::NotOnline(node)
-    } else if own.crashed_in(group).is_some() {
+    } else if has_crashed(group, own, matters) {
         GroupState::Crashed(node)
     } else {
         GroupState::Serving(node)
     }
+}
+
+/// Returns the path from `cohort` to a group that is online on `node`.
+fn path_to(
+    group: GroupId,
+    node: NodeId,
+    cohort: &Cohort,
+    scope: Scope,
+    site: &ClusterSite,
+    world: &World,
+) -> Path {
+    let access = &site.access;
+    // The owner is the node that took the group last, which it could do only with quorum.
+    let has_lost =
+        site.owner(group).is_some_and(|owner| access.sides.opposite_of(node).contains(owner));
+    if cohort.position.follows_quorum && has_lost {
+        return Path::Cut;
+    }
+    let own =
+        site.host(node).and_then(|host| world.host(host).cluster()).expect("the group is online");
+    let mut addresses = own.addresses_of(group, |id| scope.includes(id, own)).peekable();
+    if addresses.peek().is_none() {
+        return access.path(cohort, node, None, world);
+    }
+    let paths = addresses.map(|(_, interface)| {
+        let (subnet, ..) = world.net.interface(interface);
+        let path = access.path(cohort, node, Some(subnet), world);
+        if world.net.is_interface_up(interface) { path } else { path.min(Path::Cut) }
+    });
+    // A client may be using any of the addresses to which it has a route.
+    paths.filter(|&path| path != Path::NoRoute).min().unwrap_or(Path::NoRoute)
 }
 
 /// Returns a resource of `group` whose service has crashed without the cluster having noticed yet.

@@ -82,6 +82,9 @@ pub(super) fn group(describer: &Describer<'_>, cluster: &ClusterPlan, place: usi
         policy.push("initially offline".to_string());
     }
     let mut lines = vec![policy.join(", ")];
+    if !cluster.listed_clients[place].is_empty() {
+        lines.push(format!("clients: {}", describer.hosts(&cluster.listed_clients[place])));
+    }
     if !cluster.not_simulated[place].is_empty() {
         lines.push(format!("not simulated: {}", cluster.not_simulated[place].join(", ")));
     }

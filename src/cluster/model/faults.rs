@@ -87,8 +87,8 @@ pub(super) const FAULTS: &[Keyword<Fault>] = &[
         key("disk_failed", Refs("disk"), "Makes shared disks fail for every node."),
         "A shared disk, or the whole disk array, fails, and no node can access it.",
         |builder, entry| {
-            disks(builder, &entry.node, "failed", "fails", 1, |disk, strength| {
-                Some(BusFault::DiskFailed { disk, failed: strength.is_some() })
+            disks(builder, &entry.node, "fails", None, |disk, failed| {
+                Some(BusFault::DiskFailed { disk, failed })
             })
         },
     ),
@@ -101,10 +101,9 @@ pub(super) const FAULTS: &[Keyword<Fault>] = &[
         "A volume was not dismounted cleanly. The next node that mounts it runs chkdsk first, \
          which can take hours, and the group stays unavailable until then.",
         |builder, entry| {
-            let fault =
-                disks(builder, &entry.node, "dirty", "is marked dirty", 1, |disk, strength| {
-                    strength.is_some().then_some(BusFault::Media { disk, error: MediaError::Dirty })
-                })?;
+            let fault = disks(builder, &entry.node, "is marked dirty", None, |disk, is_active| {
+                is_active.then_some(BusFault::Media { disk, error: MediaError::Dirty })
+            })?;
             let description = format!("the volume of {}", fault.description);
             Some(Fault { description, ..fault }.instantaneous())
         },
@@ -288,9 +287,6 @@ pub(super) struct AffectedDisk(pub ClusterRef, pub DiskId);
 /// Records in the plan that a fault disconnects the nodes that it hits from the shared disks.
 pub(super) struct PullsCables;
 
-const SLOW: &str = "slow";
-const FULL: &str = "full";
-
 fn warn_without_disks(builder: &mut PlanBuilder<'_>, cluster: ClusterRef) {
     builder.warn_no_effect_if(move |builder| {
         let plan = builder.plan.cluster(cluster);
@@ -305,63 +301,55 @@ pub(super) fn impair_disks(
     node: &Item,
     impairment: DiskImpairment,
 ) -> Option<Fault> {
-    let description = impairment.to_string();
-    match impairment {
-        DiskImpairment::Slow { factor } => {
-            disks(builder, node, SLOW, &description, factor, |disk, strength| {
-                Some(BusFault::DiskSlow { disk, factor: strength.unwrap_or(1) })
-            })
-        }
-        DiskImpairment::Full => disks(builder, node, FULL, &description, 1, |disk, strength| {
-            Some(BusFault::DiskFull { disk, full: strength.is_some() })
-        }),
-    }
+    disks(builder, node, &impairment.to_string(), Some(impairment), move |disk, full| {
+        (impairment == DiskImpairment::Full).then_some(BusFault::DiskFull { disk, full })
+    })
 }
 
-/// The strengths of the active faults of shared disks, by cluster index, disk and kind of fault.
+/// The number of active faults of shared disks, by cluster index, disk and effect.
 #[derive(Clone, Default)]
-struct ActiveDiskFaults(SortedMap<(usize, DiskId, &'static str), Vec<u32>>);
+struct ActiveDiskFaults(SortedMap<(usize, DiskId, String), u32>);
 
-/// Builds a fault that affects shared disks of one cluster.
+/// Builds a fault that affects shared disks of one cluster. `effect` completes its description.
 ///
-/// Faults of the same `kind` may overlap. Whenever one begins or ends, `fault` receives the greatest
-/// `strength` among those that are active, if any, and returns the change to apply to the disk.
+/// Faults with the same effect may overlap. Whenever one begins or ends, `fault` is told whether any is
+/// active, and returns the change to apply to the disk.
 fn disks(
     builder: &mut PlanBuilder<'_>,
     node: &Item,
-    kind: &'static str,
-    description: &str,
-    strength: u32,
-    fault: impl Fn(Signature, Option<u32>) -> Option<BusFault> + Copy + Send + Sync + 'static,
+    effect: &str,
+    impairment: Option<DiskImpairment>,
+    fault: impl Fn(Signature, bool) -> Option<BusFault> + Copy + Send + Sync + 'static,
 ) -> Option<Fault> {
     let (cluster, disks) = all_named(builder, "disk", node, disk_named)?;
-    let description = format!("{} {description}", describe_disks(builder, cluster, &disks));
+    let description = format!("{} {effect}", describe_disks(builder, cluster, &disks));
+    let effect = effect.to_string();
     let affected = disks.iter().map(|&disk| AffectedDisk(cluster, disk)).collect();
     let built = Fault::new(description, move |hit, context| {
         let disks = disks.clone();
-        if [SLOW, FULL].contains(&kind) {
+        let effect = effect.clone();
+        if let Some(impairment) = impairment {
             for disk in &disks {
                 let platter =
                     context.world.bus(cluster.index()).platters().nth(usize::from(disk.0));
-                hit.impairs_disk(platter.expect("each disk is on the bus").0);
+                hit.impairs_disk(
+                    platter.expect("each disk is on the bus").0,
+                    impairment,
+                    context.now(),
+                );
             }
         }
 
         let set_all = move |begins, context: &mut ActionContext<'_>| {
             for disk in &disks {
                 let all = &mut context.world.shared_mut::<ActiveDiskFaults>().0;
-                let active = all.entry((cluster.index(), *disk, kind)).or_default();
-                if begins {
-                    active.push(strength);
-                } else {
-                    let own = active.iter().position(|&other| other == strength);
-                    active.swap_remove(own.expect("a fault that ends has begun"));
-                }
-                let greatest = active.iter().copied().max();
+                let active = all.entry((cluster.index(), *disk, effect.clone())).or_default();
+                *active = if begins { *active + 1 } else { *active - 1 };
+                let is_active = *active > 0;
                 // Look up the current signature, which may have changed since setup.
                 let bus = context.world.bus(cluster.index());
                 let disk = bus.signatures().nth(usize::from(disk.0));
-                if let Some(fault) = disk.and_then(|disk| fault(disk, greatest)) {
+                if let Some(fault) = disk.and_then(|disk| fault(disk, is_active)) {
                     context.world.bus_fault(cluster.index(), &fault, context.sched);
                 }
             }

@@ -184,6 +184,11 @@ pub(crate) struct GroupKeys<'a> {
     /// Whether the group is brought online when the cluster forms.
     #[key(default = true)]
     pub online_at_start: bool,
+    /// The hosts that use the group, besides those whose workloads connect to its names or look them up.
+    /// Downtime is measured for these clients. Default: without such workloads, an assumed client on each
+    /// subnet that has a route to the group, and has no node or cloud witness.
+    #[key(kind = Hosts)]
+    pub clients: Option<&'a Item>,
     /// What the real group depends on, but the scenario lacks, such as "Cluster Shared Volumes". The
     /// downtime of the group then carries a caveat. Default: nothing.
     #[key(kind = List(&Text))]

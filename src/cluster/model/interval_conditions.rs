@@ -4,7 +4,7 @@
 use super::current::{name_of, resource};
 use super::explain::{describe_group, describe_resource};
 use super::grammar::SelectorKeys;
-use super::history::{KeyLoss, Outage, describe_give_up, describe_outage_cause, observed};
+use super::history::{Downtime, KeyLoss, describe_give_up, describe_outage_cause, observed};
 use super::lowering::refs::{cluster_named, group_named, resource_named};
 use super::plan::{ClusterPlanExt, ClusterRef};
 use super::questions::{ClusterCheck, Subject};
@@ -52,7 +52,8 @@ pub(super) fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<C
     let who = describe_group(builder, cluster, group);
     let long = range.describe(amounts::time);
     let description = format!("the longest downtime of {who} is {long}");
-    let condition = condition(builder, cluster, description, Downtime { cluster, group, range });
+    let condition =
+        condition(builder, cluster, description, DowntimeLimit { cluster, group, range });
     Some(condition.with_fact(ClusterCheck(cluster, Subject::Downtime(group, range))))
 }
 
@@ -161,33 +162,38 @@ fn condition(
 }
 
 #[derive(Clone)]
-struct Downtime {
+struct DowntimeLimit {
     cluster: ClusterRef,
     group: GroupId,
     range: Bounds<SimDuration>,
 }
 
-impl Downtime {
-    fn longest<'a>(&self, view: &View<'a>, within: Interval) -> Option<&'a Outage> {
-        observed(self.cluster, view).group(self.group).longest_outage(within)
-    }
-
-    fn longest_time(&self, view: &View<'_>, within: Interval) -> SimDuration {
-        self.longest(view, within).map_or(SimDuration::ZERO, |outage| outage.within(within))
+impl DowntimeLimit {
+    fn downtime<'a>(&self, view: &View<'a>, (_, until): Interval) -> Downtime<'a> {
+        let site = &view.world.clusters()[self.cluster.index()];
+        observed(self.cluster, view).downtime(self.group, until, site, view)
     }
 }
 
-impl IntervalCheck for Downtime {
+impl IntervalCheck for DowntimeLimit {
     fn evaluate(&self, view: &View<'_>, within: Interval) -> (bool, String) {
         let (_, until) = within;
-        let longest = self.longest_time(view, within);
+        let downtime = self.downtime(view, within);
+        let outage = downtime.longest(within);
+        let longest = outage.map_or(SimDuration::ZERO, |outage| outage.within(within));
         let limit = self.range.describe(amounts::time);
-        let outage = self.longest(view, within);
         let is_open = outage.is_some_and(|outage| outage.until.is_none());
         let bound = if is_open && until >= view.planned_end() { "at least " } else { "" };
-        let mut text =
-            format!("longest downtime{}: {bound}{longest} (limit: {limit})", during(within, view));
-        if let Some(outage) = outage {
+        let by_client = downtime.by_client(within, view.plan);
+        let who = match &by_client[..] {
+            [worst, _, ..] => format!(" for {}", worst.who()),
+            _ => String::new(),
+        };
+        let mut text = format!(
+            "longest downtime{}: {bound}{longest}{who} (limit: {limit})",
+            during(within, view)
+        );
+        if let Some(outage) = &outage {
             let site = &view.world.clusters()[self.cluster.index()];
             let resource = |id| name_of(id, site, view.world);
             let node = node_name(self.cluster, outage.node, view);
@@ -203,22 +209,26 @@ impl IntervalCheck for Downtime {
                 );
             }
         }
+        if let Some(apart) = by_client.iter().find(|row| row.is_apart) {
+            text += &format!("; not counted: {apart}");
+        }
         (self.range.holds(longest), text)
     }
 
     fn inconclusive_reason(&self, view: &View<'_>, within: Interval) -> Option<&'static str> {
-        let longest = self.longest_time(view, within);
+        let downtime = self.downtime(view, within);
+        let longest =
+            downtime.longest(within).map_or(SimDuration::ZERO, |outage| outage.within(within));
         let is_too_long = self.range.at_most.is_some_and(|most| longest > most);
         if is_too_long || self.is_final(self.range.holds(longest)) && !longest.is_zero() {
             return None;
         }
         let (_, until) = within;
-        let group = observed(self.cluster, view).group(self.group);
-        if !group.has_served(until) {
+        if downtime.first_served().is_none_or(|first| until < first) {
             return Some("the group was never online");
         }
         let reaches_the_end = until >= SimTime::ZERO + view.plan.duration;
-        let is_open = reaches_the_end && group.open_outage().is_some();
+        let is_open = reaches_the_end && downtime.open_outage().is_some();
         is_open.then_some("the group was still offline when the run ended")
     }
 
@@ -230,7 +240,7 @@ impl IntervalCheck for Downtime {
     fn first_violation(&self, view: &View<'_>, within: Interval) -> Option<Violation> {
         let most = self.range.at_most?;
         let plan = view.plan.cluster(self.cluster);
-        let outages = &observed(self.cluster, view).group(self.group).outages;
+        let outages = self.downtime(view, within).outages();
         let outage = outages.iter().find(|outage| outage.within(within) > most)?;
         let (from, _) = within;
         let exceeded = outage.from.max(from) + most + SimDuration(1);

@@ -4,17 +4,19 @@
 //! lower case with dashes.
 
 use super::ClusterProtocolEvent::Observed;
+use super::clients::Client;
 use super::current::GroupState;
-use super::history::{GroupHistory, ObservedCluster};
+use super::history::{Downtime, GroupHistory, ObservedCluster, Outage};
 use super::lowering::CLUSTER_GROUP_NAME;
 use super::lowering::refs::group_key;
 use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use super::topology::{checkpointed_keys, display_name, lane_name};
 use super::{ClusterWorld, invariant};
 use crate::{ClusterObservation, GroupId, ResourceState};
+use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
-use winstorm_scenario::metrics::definition::{metrics, slug};
+use winstorm_scenario::metrics::definition::{MetricDefinition, metrics, slug};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{
     ClusteredService, Counts, Excuse, Failover, Heading, Headline, LaneTone, Readings, Subject,
@@ -26,17 +28,23 @@ use winstorm_sim::HostEventKind;
 metrics! {
     GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "Downtime of group \"{GROUP}\"",
         "s", Less, always, Cost,
-        "The length of each period in which a client could not use the group: it was not online, \
-         its owner was paused or unreachable, its address was unreachable, or its service had \
-         crashed. Before the group is first online, an outage begins in a run with faults when \
+        "The length of each period in which a client could not use the group: a resource that it needs \
+         was not online or had crashed, or the owner was paused or out of its reach. Of clients that \
+         were out together, the one that fared worst counts; those in a site that was lost or cut off \
+         do not. Before the group is first online, an outage begins in a run with faults when \
          one of its resources fails or every node has stopped.";
+    TOTAL_DOWNTIME = latest "cluster.CLUSTER?.GROUP.total_downtime", "Total downtime of group \"{GROUP}\"",
+        "s", Less, always,
+        "The sum of the periods of downtime, for the client with the largest sum.";
+    DOWNTIME_SHARE = latest "cluster.CLUSTER?.GROUP.downtime_share", "Share of the run without group \"{GROUP}\"",
+        "%", Less, always,
+        "The total downtime of the group, as a percentage of the length of the run.";
     DOWNTIME = each "cluster.CLUSTER?.downtime", "Downtime of any group", "s", Less, always,
-        "The length of each outage of any group of the cluster, from when the group ceased to be \
-         online until it was online again or the run ended.";
+        "The length of each period of downtime of any group of the cluster.";
     DETECT = each "cluster.CLUSTER?.detection_time", "Time to detect a node failure",
         "s", Less, always, Cost,
-        "The time from when a cluster member stopped or was paused until the next regroup, or \
-         until the run ended.";
+        "The time from when a cluster member stopped, was paused or was cut off from another \
+         until the next regroup, or until the run ended.";
     ARBITRATE = each "cluster.CLUSTER?.arbitration_time", "Quorum arbitration time",
         "s", Less, always,
         "The duration of each successful arbitration for the quorum resource.";
@@ -99,9 +107,16 @@ metrics! {
         "The number of invariant violations that the defect documented in this article explains.";
 }
 
-/// Returns the counters of a cluster, all zero.
+/// The metrics that are computed from the downtime of one group.
+pub(super) const OF_GROUP_DOWNTIME: [&MetricDefinition; 3] =
+    [&GROUP_DOWNTIME, &TOTAL_DOWNTIME, &DOWNTIME_SHARE];
+
+/// The most lanes that show a group as some of its clients experienced it.
+const CLIENT_LANES_MAX: usize = 3;
+
+/// Returns the counters of a cluster as a whole, all zero.
 pub(super) fn counts() -> Counts {
-    Counts::of(METRICS, |metric| !metric.each && !metric.is_counted_when_seen())
+    Counts::of(METRICS, |metric| !metric.each && metric.placeholders().count() == 1)
 }
 
 /// Adds `event` to the counters of its kind.
@@ -140,7 +155,10 @@ pub(super) fn measure(
 ) {
     let plan = view.plan.cluster(cluster);
     let name = name_in_metrics(view.plan, plan);
-    let measurement = Measurement { cluster, plan, name, observed, end, view };
+    let site = &view.world.clusters()[cluster.index()];
+    let downtimes =
+        observed.groups.iter().map(|group| observed.downtime(group.id, end, site, view)).collect();
+    let measurement = Measurement { cluster, plan, name, observed, downtimes, end, view };
     measurement.warnings(out);
     let mut virtual_servers = measurement.virtual_servers_by_group();
     for group in &observed.groups {
@@ -149,7 +167,8 @@ pub(super) fn measure(
         out.services.push(measurement.service(group, own_servers));
         measurement.failovers(group, out);
         measurement.owner_chart(group, out);
-        out.resource_lanes.push(measurement.lane(group));
+        out.resource_lanes.push(measurement.lane(group, ""));
+        out.resource_lanes.extend(measurement.client_lanes(group));
     }
     measurement.totals(out);
     measurement.headlines(out);
@@ -163,7 +182,8 @@ pub(super) fn incomplete_downtimes(plan: &Plan, cluster: &ClusterPlan) -> Vec<St
     let mut metrics = Vec::new();
     for (group, missing) in cluster.config.groups.iter().zip(&cluster.not_simulated) {
         if !missing.is_empty() {
-            metrics.push(GROUP_DOWNTIME.named(&[name, &slug(&group.name)]));
+            metrics
+                .extend(OF_GROUP_DOWNTIME.map(|metric| metric.named(&[name, &slug(&group.name)])));
         }
     }
     if !metrics.is_empty() {
@@ -184,6 +204,8 @@ struct Measurement<'a> {
     /// The cluster's part of metric names.
     name: &'a str,
     observed: &'a ObservedCluster,
+    /// Indexed by group.
+    downtimes: Vec<Downtime<'a>>,
     end: SimTime,
     view: &'a View<'a>,
 }
@@ -192,7 +214,8 @@ impl Measurement<'_> {
     fn downtime(&self, group: &GroupHistory, out: &mut Readings) {
         let name = self.group_name(group);
         let key = group_key(self.group_name(group));
-        let periods = Vec::from_iter(group.outages.iter().map(|outage| outage.period()));
+        let downtime = self.downtime_of(group);
+        let periods = Vec::from_iter(downtime.outages().iter().map(Outage::period));
         // A reader would look for the cluster's own group in the scenario, and not find it.
         let noun = if name == CLUSTER_GROUP_NAME { "Built-in group" } else { "Group" };
         let title = display_name(self.view.plan, self.plan, format!("{noun} \"{key}\""));
@@ -206,6 +229,13 @@ impl Measurement<'_> {
             }
             out.labels.insert(metric.name.clone(), label);
             out.under(Heading::FAILOVER).push(metric);
+        }
+        if downtime.first_served().is_some() || !periods.is_empty() {
+            let parts = [self.name, &slug(name)];
+            let total =
+                TOTAL_DOWNTIME.time(&parts, downtime.total(), downtime.open_outage().is_some());
+            let share = DOWNTIME_SHARE.count(&parts, 100.0 * total.max / self.end.as_secs_f64());
+            out.under(Heading::FAILOVER).extend([total, share]);
         }
     }
 
@@ -223,16 +253,33 @@ impl Measurement<'_> {
         group: &GroupHistory,
         virtual_servers: Vec<VirtualServerRef>,
     ) -> ClusteredService {
+        let downtime = self.downtime_of(group);
+        let has_owner = group.state().owner().is_some();
+        let with_milestones = |outages: &[Outage]| {
+            Vec::from_iter(outages.iter().map(|outage| outage.with_milestones(has_owner)))
+        };
+        let mut outages_by_host = SortedMap::new();
+        for experience in &downtime.experiences {
+            for &client in &experience.clients {
+                if let Client::Named { host, port: Some(_) } = downtime.audience.clients[client] {
+                    outages_by_host.insert(host, with_milestones(&experience.outages));
+                }
+            }
+        }
+        let server = downtime.server().filter(|_| downtime.open_outage().is_none());
         ClusteredService {
             cluster: self.plan.name.clone(),
             name: group_key(self.group_name(group)).into(),
             is_built_in: self.group_name(group) == CLUSTER_GROUP_NAME,
             virtual_servers,
             not_simulated: self.plan.not_simulated[usize::from(group.id.0)].clone(),
-            first_served: group.first_served,
-            served_by: group.state().server().map(|node| self.plan.host(node)),
+            first_served: downtime.first_served(),
+            served_by: server.map(|node| self.plan.host(node)),
             ran_twice: self.observed.overlap.is_some_and(|overlap| overlap.group == group.id),
-            outages: group.service_outages(),
+            downtime_metric: GROUP_DOWNTIME.named(&[self.name, &slug(self.group_name(group))]),
+            outages: with_milestones(&downtime.outages()),
+            outages_by_host,
+            by_client: downtime.by_client((SimTime::ZERO, self.end), self.view.plan),
         }
     }
 
@@ -256,7 +303,8 @@ impl Measurement<'_> {
     /// Proposes the longest downtime of a group, and the lost changes, for the top of a report.
     fn headlines(&self, out: &mut Readings) {
         let outages = self.observed.groups.iter().flat_map(|group| {
-            group.outages.iter().map(|outage| (self.group_name(group), outage.period()))
+            let outages = self.downtime_of(group).outages();
+            outages.into_iter().map(|outage| (self.group_name(group), outage.period()))
         });
         // Clients use the groups of the scenario, and only administrators use the cluster's own.
         let worst = outages.max_by_key(|&(name, (from, until))| {
@@ -298,8 +346,8 @@ impl Measurement<'_> {
     }
 
     fn failovers(&self, group: &GroupHistory, out: &mut Readings) {
-        let world = self.view.world;
-        for outage in group.failovers(&world.clusters()[self.cluster.index()], world) {
+        let site = &self.view.world.clusters()[self.cluster.index()];
+        for outage in self.downtime_of(group).failovers(site, self.view) {
             let hosts = self.plan.hosts.clone();
             out.failovers.push(Failover { period: outage.period(), hosts, was_server_up: false });
         }
@@ -324,9 +372,33 @@ impl Measurement<'_> {
         }
     }
 
-    fn lane(&self, group: &GroupHistory) -> TimeLane {
-        let mut lane =
-            TimeLane::new(lane_name(self.view.plan, self.plan, self.group_name(group)), None);
+    /// Returns lanes for the clients with the longest outages, unless all clients of `group` fared alike.
+    fn client_lanes(&self, group: &GroupHistory) -> Vec<TimeLane> {
+        let downtime = self.downtime_of(group);
+        let mut alike = SortedMap::new();
+        for experience in &downtime.experiences {
+            let outages = &experience.history.outages;
+            let longest =
+                outages.iter().map(|outage| (!outage.is_apart(), outage.length(self.end))).max();
+            let periods = Vec::from_iter(outages.iter().map(Outage::period));
+            let (_, clients) =
+                alike.entry((longest, periods)).or_insert((experience.history, Vec::new()));
+            clients.extend(&experience.clients);
+        }
+        if alike.len() == 1 || self.group_name(group) == CLUSTER_GROUP_NAME {
+            return Vec::new();
+        }
+        let mut lanes = Vec::new();
+        for (history, clients) in alike.values().rev().take(CLIENT_LANES_MAX) {
+            let who = abbreviate_list(downtime.audience.names(clients, self.view.plan));
+            lanes.push(self.lane(history, &format!(" for {who}")));
+        }
+        lanes
+    }
+
+    fn lane(&self, group: &GroupHistory, suffix: &str) -> TimeLane {
+        let name = lane_name(self.view.plan, self.plan, self.group_name(group));
+        let mut lane = TimeLane::new(name + suffix, None);
         let home = group.first_start().served_after;
         // Without an address or a witness, the Cluster Group has nothing that could be online.
         let is_empty = group.first_served.is_none()
@@ -357,7 +429,7 @@ impl Measurement<'_> {
         let mut downtimes = Distribution::default();
         let mut online_times = Distribution::default();
         for group in groups {
-            for outage in &group.outages {
+            for outage in self.downtime_of(group).outages() {
                 downtimes.record_period(outage.period(), self.end);
             }
             // A start that an administrator has called off is not overdue.
@@ -403,17 +475,45 @@ impl Measurement<'_> {
     fn warnings(&self, out: &mut Readings) {
         let mut never_online = Vec::new();
         let mut offline = Vec::new();
+        let mut partly_online = Vec::new();
+        let mut lossy = Vec::new();
+        let mut clauses = Vec::new();
         for group in &self.observed.groups {
-            if group.state().server().is_none() && self.is_wanted(group) {
-                let list =
-                    if group.has_served(self.end) { &mut offline } else { &mut never_online };
-                list.push(format!("\"{}\"", group_key(self.group_name(group))));
+            let downtime = self.downtime_of(group);
+            let name = || format!("\"{}\"", group_key(self.group_name(group)));
+            if group.state().server().is_none() && downtime.server().is_some() {
+                partly_online.push(name());
+            } else if group.state().server().is_none() && self.is_wanted(group) {
+                let list = if downtime.first_served().is_some() {
+                    &mut offline
+                } else {
+                    &mut never_online
+                };
+                list.push(name());
+            }
+            if self.group_name(group) == CLUSTER_GROUP_NAME {
+                continue;
+            }
+            if downtime.has_unmeasured_loss() {
+                lossy.push(name());
+            }
+            // With any downtime, these clients are named beside the figure.
+            let by_client = downtime.by_client((SimTime::ZERO, self.end), self.view.plan);
+            if let Some(apart) = by_client.iter().find(|row| row.is_apart)
+                && downtime.outages().is_empty()
+            {
+                clauses.push(format!("group {} had no downtime, apart from {apart}", name()));
             }
         }
-        let mut clauses = Vec::new();
-        for (names, state) in
-            [(never_online, "never came online"), (offline, "ended the run offline")]
-        {
+        for (names, state) in [
+            (never_online, "never came online"),
+            (offline, "ended the run offline"),
+            (partly_online, "ended the run partly online, with all that clients need"),
+            (
+                lossy,
+                "served through packet loss or delay, which is downtime only if it stops a workload of connections",
+            ),
+        ] {
             if !names.is_empty() {
                 let noun = if names.len() == 1 { "group" } else { "groups" };
                 clauses.push(format!("{noun} {} {state}", names.join(", ")));
@@ -422,6 +522,13 @@ impl Measurement<'_> {
         if let Some(overlap) = self.observed.overlap {
             let group = group_key(self.group_name(self.observed.group(overlap.group)));
             clauses.push(format!("group \"{group}\" was online on two nodes at {}", overlap.at));
+        }
+        let access = &self.view.world.clusters()[self.cluster.index()].access;
+        if let Some(host) = access.separated_bystander {
+            clauses.push(format!(
+                "a partition cut {} off from a node, which is downtime only if a group lists it in `clients`",
+                self.view.plan.name_of(host)
+            ));
         }
         // The downtime looks far too short to a reader who meant to isolate the node.
         if let Some(halt) = self.observed.halt_while_serving {
@@ -438,6 +545,10 @@ impl Measurement<'_> {
             return;
         }
         out.warnings.push(format!("cluster {}: {}", self.plan.name, clauses.join("; ")));
+    }
+
+    fn downtime_of(&self, group: &GroupHistory) -> &Downtime<'_> {
+        &self.downtimes[usize::from(group.id.0)]
     }
 
     fn group_name(&self, group: &GroupHistory) -> &str {

@@ -2,6 +2,7 @@
 //! itself depends on neither.
 
 mod admin;
+mod clients;
 mod conditions;
 mod configuration;
 pub mod current;

@@ -42,6 +42,8 @@ pub struct ClusterPlan {
     pub subnets: Vec<SubnetId>,
     /// The disk properties that `config` does not hold, indexed by disk number.
     pub disks: Vec<SharedDiskPlan>,
+    /// The hosts in each group's key `clients`, indexed by group number.
+    pub listed_clients: Vec<Vec<HostId>>,
     /// What each group depends on, but the scenario lacks, indexed by group number. Each list includes
     /// what the cluster as a whole depends on.
     pub not_simulated: Vec<Vec<String>>,

@@ -1,6 +1,7 @@
 //! The scenario setup hooks for clusters: their additions to the language and the plan, and their
 //! installation in a world.
 
+use super::clients::{auxiliary_resources, update_access};
 use super::plan::{ClusterPlan, ClusterPlanExt};
 use super::{ClusterSpec, ClusterWorld, WitnessServer, explain, faults, grammar, invariant};
 use crate::model::lowering::refs::{cluster_named, dynamic_node_target};
@@ -20,8 +21,8 @@ use winstorm_scenario::{
     Describer, DiskImpairment, EntityKind, ExplainSections, Fault, HostTarget, KeywordMatch, Plan,
     PlanBuilder, ReadPass, Reported, Setup, WorldBuilder, WorldPlan,
 };
-use winstorm_sim::HostId;
 use winstorm_sim::shared::{BusFault, BusParams, BusQuirks, MediaError, SharedDiskSpec, Signature};
+use winstorm_sim::{HostId, World};
 
 /// The scenario setup hooks for clusters.
 pub(super) struct ClusterSetup;
@@ -124,6 +125,10 @@ impl Setup for ClusterSetup {
         text.after_hosts.extend([("clusters", clusters), ("cluster groups", groups.collect())]);
     }
 
+    fn update_access(&self, plan: &Plan, world: &mut World, now: SimTime) -> Vec<HostId> {
+        update_access(plan, world, now)
+    }
+
     fn join(&self, WorldBuilder { plan, world, sched, actor_names }: &mut WorldBuilder<'_>) {
         for cluster in plan.clusters() {
             actor_names.push(format!("bus {}", cluster.name));
@@ -133,6 +138,7 @@ impl Setup for ClusterSetup {
                 config: Arc::new(cluster.config.clone()),
                 hosts: cluster.hosts.clone(),
                 witness: witness_server(plan, cluster),
+                auxiliary: auxiliary_resources(&cluster.config),
                 subnets: cluster.subnets.clone(),
                 bus: bus(cluster),
                 disks: disks(cluster),

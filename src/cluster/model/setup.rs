@@ -1,5 +1,6 @@
 //! Installs a cluster in a world: the shared bus, and the service and database on each node.
 
+use super::clients::Access;
 use super::events::{ClusterProtocolEvent, KeyEvent};
 use super::registry::CALLER;
 use super::service::{CLUSTER_KEY, Card, ClusterHost};
@@ -80,6 +81,7 @@ pub(super) fn set_up(
         claimants: vec![NodeSet::EMPTY; spec.config.groups.len()],
         contested: SortedSet::new(),
         changes: GroupChanges::default(),
+        access: Access::default(),
         spec: spec.clone(),
     });
     for FirstCheckpoint { host, file, bytes, event } in first {

@@ -1,6 +1,7 @@
 //! A cluster's specification, and the state that its nodes share apart from the bus.
 
-use crate::{ClusterConfig, DiskId, GroupId, NodeId, NodeSet, StartSwitches};
+use super::clients::Access;
+use crate::{ClusterConfig, DiskId, GroupId, NodeId, NodeSet, ResourceId, StartSwitches};
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
@@ -21,6 +22,8 @@ pub struct ClusterSpec {
     pub hosts: Vec<HostId>,
     /// The host of the file share or cloud witness, and its address.
     pub witness: Option<WitnessServer>,
+    /// The resources that clients do not need.
+    pub auxiliary: SortedSet<ResourceId>,
     /// The subnet of each network.
     pub subnets: Vec<SubnetId>,
     /// The parameters of the shared bus.
@@ -59,6 +62,8 @@ pub struct ClusterSite {
     /// The groups that have several claimants.
     pub(super) contested: SortedSet<GroupId>,
     pub(super) changes: GroupChanges,
+    /// Only observers read this.
+    pub(super) access: Access,
 }
 
 /// The order in which the groups last changed their owner or the state of a resource. It lets an

@@ -3,13 +3,13 @@
 use super::plan::{ConnectionsPlan, workloads};
 use super::programs::ProgramEvent;
 use super::{investigator, metrics};
-use crate::{ClientEvent, Failure};
+use crate::{AddressOrder, ClientEvent, Failure};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use std::ops::Range;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
-use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::distribution::{Distribution, Period};
 use winstorm_scenario::metrics::lookups::NOTICEABLE;
 use winstorm_scenario::metrics::{IncidentKind, LaneTone, Readings};
 use winstorm_scenario::{Annotation, Detail, History, Inquiry, Plan, Recording, View};
@@ -69,12 +69,35 @@ pub(super) struct Wait {
 pub(super) struct Answer {
     pub since: SimTime,
     pub addresses: Vec<Ipv4Addr>,
+    /// Whether a lookup gave these addresses while the server was running at another one.
+    is_outdated: bool,
 }
 
 pub(super) fn history(plan: &Arc<Plan>, _: Detail) -> Option<Box<dyn History>> {
     let count = workloads(plan).len();
     let history = ConnectionsHistory { workloads: vec![WorkloadHistory::default(); count] };
     (count > 0).then(|| Box::new(history) as Box<dyn History>)
+}
+
+/// Returns [`ConnectsTo::unanswered`](winstorm_scenario::ConnectsTo::unanswered) for the workload at `index`.
+pub(super) fn unanswered(index: usize, host: HostId, now: SimTime, view: &View<'_>) -> Vec<Period> {
+    let history = view.history::<ConnectionsHistory>().expect("the plan has a workload");
+    let plan = &workloads(view.plan)[index];
+    let mut periods = Vec::new();
+    for wait in history.workloads[index].outages_so_far(plan, now, view) {
+        let Range { start, end } = wait.period;
+        // A driver that tries an offline address first is slow on the best of networks.
+        let may_try_offline_address = plan.behavior.order != AddressOrder::Parallel
+            && wait.lost.is_none()
+            && wait.answers.iter().any(|answer| answer.addresses.len() > 1);
+        let unresolved: u64 =
+            wait.without_address().iter().map(|own| own.end.since(own.start).nanos()).sum();
+        let is_mostly_unresolved = 2 * unresolved > end.since(start).nanos();
+        if wait.host == host && !may_try_offline_address && !is_mostly_unresolved {
+            periods.push((start, (!wait.is_open || end < now).then_some(end)));
+        }
+    }
+    periods
 }
 
 impl History for ConnectionsHistory {
@@ -106,8 +129,8 @@ impl History for ConnectionsHistory {
         }
     }
 
-    fn metrics(&self, _: SimTime, view: &View<'_>, out: &mut Readings) {
-        metrics::measure(self, view, out);
+    fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
+        metrics::measure(self, end, view, out);
     }
 
     fn describe(&self, event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
@@ -176,9 +199,12 @@ impl WorkloadHistory {
                 if took >= SLOW_LOOKUP {
                     // The host's clock, by which the time was taken, may run fast.
                     let began = SimTime(now.0.saturating_sub(took.0)).max(wait.period.start);
-                    wait.set_addresses(began, &[]);
+                    wait.set_addresses(began, &[], None);
                 }
-                wait.set_addresses(now, addresses);
+                // A server may have several addresses, so only a program in trouble has a wrong one.
+                let current =
+                    wait.has_failed().then(|| plan.server.address_now(run.plan, run.world));
+                wait.set_addresses(now, addresses, current.flatten());
             }
             ClientEvent::Connected(address, took) => {
                 wait.new_address = Some(address);
@@ -248,7 +274,7 @@ impl Wait {
                 Some(address) => !answer.addresses.contains(&address),
                 None => answer.addresses.is_empty(),
             };
-            if is_useless {
+            if is_useless || answer.is_outdated {
                 let until = self.answers.get(index + 1).map_or(self.period.end, |next| next.since);
                 periods.push(answer.since..until);
             }
@@ -269,9 +295,11 @@ impl Wait {
         Wait { period: self.period.start..now, is_open: true, new_address: server_address, ..self }
     }
 
-    fn set_addresses(&mut self, since: SimTime, addresses: &[Ipv4Addr]) {
-        if self.answers.last().is_none_or(|last| last.addresses != addresses) {
-            self.answers.push(Answer { since, addresses: addresses.to_vec() });
+    fn set_addresses(&mut self, since: SimTime, addresses: &[Ipv4Addr], server: Option<Ipv4Addr>) {
+        let is_outdated = server.is_some_and(|server| !addresses.contains(&server));
+        match self.answers.last_mut() {
+            Some(last) if last.addresses == addresses => last.is_outdated |= is_outdated,
+            _ => self.answers.push(Answer { since, addresses: addresses.to_vec(), is_outdated }),
         }
     }
 }

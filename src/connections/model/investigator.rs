@@ -5,7 +5,7 @@
 
 use super::history::{ConnectionsHistory, Wait, describe};
 use super::keywords::{CONNECTIONS, ConnectionsKeys};
-use super::metrics::{FAILED_CONNECTS, OUTAGE};
+use super::metrics::{FAILED_CONNECTS, OUTAGE, OUTAGE_SHARE, TOTAL_OUTAGE};
 use super::plan::{ConnectionsPlan, Server, workloads};
 use crate::{AddressOrder, PORT};
 use std::any::Any;
@@ -27,7 +27,10 @@ pub(super) fn answer(history: &ConnectionsHistory, question: &dyn Any, inquiry: 
     let Some(FailedMetric(metric)) = question.downcast_ref() else { return };
     for (workload, plan) in history.workloads.iter().zip(workloads(inquiry.view.plan)) {
         let part = plan.metric_part();
-        if [&OUTAGE, &FAILED_CONNECTS].iter().all(|own| own.named(&[&part]) != *metric) {
+        if [&OUTAGE, &TOTAL_OUTAGE, &OUTAGE_SHARE, &FAILED_CONNECTS]
+            .iter()
+            .all(|own| own.named(&[&part]) != *metric)
+        {
             continue;
         }
         let outages = workload.outages_so_far(plan, inquiry.at, &inquiry.view);

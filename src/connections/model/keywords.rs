@@ -1,5 +1,6 @@
 //! The keyword `connections` of a workload.
 
+use super::history::unanswered;
 use super::listener::CONNECTIONS_MAX;
 use super::plan::{ConnectionsPlan, Server, workloads};
 use super::programs::ProgramService;
@@ -13,7 +14,8 @@ use winstorm_language::tables::ScenarioKeys;
 use winstorm_language::{Keys, Spanned};
 use winstorm_netbios::nbt::model::targets::lookup_target;
 use winstorm_scenario::{
-    ActionContext, Keyword, NextWork, PlanBuilder, Workload, amounts, table_keyword,
+    ActionContext, ConnectsTo, Keyword, NextWork, PlanBuilder, View, Workload, amounts,
+    table_keyword,
 };
 use winstorm_sim::HostId;
 
@@ -119,7 +121,12 @@ fn connections(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload>
         let after = until.filter(|_| !is_over).map(|until| until.since(now));
         NextWork { returns_at: None, after }
     };
-    let workload = Workload::new(description, plan.hosts.clone(), first, Some(Box::new(work)));
+    let mut workload = Workload::new(description, plan.hosts.clone(), first, Some(Box::new(work)));
+    if let Server::Clustered(server) = server {
+        let unanswered =
+            Box::new(move |host, now, view: &View<'_>| unanswered(index, host, now, view));
+        workload.facts.add(ConnectsTo { server, port: crate::PORT, unanswered });
+    }
     builder.plan.parts.of_mut().push(plan);
     Some(workload)
 }

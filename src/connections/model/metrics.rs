@@ -3,7 +3,7 @@
 use super::history::{ConnectionsHistory, Wait, WorkloadHistory};
 use super::plan::{ConnectionsPlan, Server, workloads};
 use std::ops::Range;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::definition::{metrics, slug};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{
@@ -18,6 +18,12 @@ metrics! {
         "The length of each period in which a program got no answer: from the failure of its service, \
          or else from its first unanswered request, until its next answered one. A delay of less than a \
          second without an error is no outage.";
+    TOTAL_OUTAGE = latest "connections.WORKLOAD.total_outage", "Total outage of \"{WORKLOAD}\"",
+        "s", Less, has_connections,
+        "The sum of the outages of one program, for the host with the largest sum.";
+    OUTAGE_SHARE = latest "connections.WORKLOAD.outage_share", "Share of the run that \"{WORKLOAD}\" was out",
+        "%", Less, has_connections,
+        "The total outage of the workload, as a percentage of the length of the run.";
     PHASE = latest "connections.WORKLOAD.phase.PHASE", "Longest outage of \"{WORKLOAD}\": {PHASE}",
         "s", Less, has_connections,
         "The part of the workload's longest outage that was spent in one phase: detection, quorum, \
@@ -38,17 +44,23 @@ fn has_connections(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
 }
 
 /// Adds the metrics and the outages of all workloads to `out`, which must already have the services.
-pub(super) fn measure(history: &ConnectionsHistory, view: &View<'_>, out: &mut Readings) {
+pub(super) fn measure(
+    history: &ConnectionsHistory,
+    end: SimTime,
+    view: &View<'_>,
+    out: &mut Readings,
+) {
     let mut longest: Option<(ClientOutage, String)> = None;
     for (workload, plan) in history.workloads.iter().zip(workloads(view.plan)) {
         let kind = client_kind(workload, plan, &out.services, view.plan);
-        add_metrics(workload, plan, &kind, out);
+        add_metrics(workload, plan, &kind, end, out);
         if !workload.has_started {
             let server = plan.server_name.text();
             let name = &plan.name;
             out.warnings.push(format!("the workload \"{name}\" never began to use {server}"));
         }
         if let Some(&outage) = kind.longest_outage(SimTime::ZERO)
+            && !outage.is_apart
             && longest.as_ref().is_none_or(|(other, _)| outage.length() > other.length())
         {
             longest = Some((outage, OUTAGE.named(&[&plan.metric_part()])));
@@ -75,8 +87,9 @@ fn client_kind(
     };
     let service = virtual_server
         .and_then(|server| services.iter().find(|own| own.virtual_servers.contains(&server)));
-    let service_outages = service.map_or(&[][..], |service| &service.outages);
-    let outages = workload.outages.iter().map(|wait| split(wait, service_outages));
+    let outages = workload.outages.iter().map(|wait| {
+        split(wait, service.map_or(&[], |service| &service.outages_by_host[&wait.host]))
+    });
 
     let is_estimated = whole.workloads.iter().any(|own| own.name == plan.name && own.is_estimated);
     let caveats = is_estimated.then_some("estimated").into_iter().chain(plan.caveat(whole));
@@ -94,11 +107,14 @@ fn add_metrics(
     workload: &WorkloadHistory,
     plan: &ConnectionsPlan,
     kind: &ClientKind,
+    end: SimTime,
     out: &mut Readings,
 ) {
     let part = &plan.metric_part();
     let mut lengths = Distribution::default();
+    let mut totals = SortedMap::<_, SimDuration>::new();
     for outage in &kind.outages {
+        *totals.entry(outage.host).or_default() += outage.length();
         if outage.is_open {
             lengths.record_open(outage.length());
         } else {
@@ -106,6 +122,13 @@ fn add_metrics(
         }
     }
     let mut metrics = Vec::from_iter(OUTAGE.summarize(&[part], &lengths));
+    if workload.answers > 0 || !kind.outages.is_empty() {
+        let largest = totals.into_values().max().unwrap_or_default();
+        let is_open = kind.outages.iter().any(|outage| outage.is_open);
+        metrics.push(TOTAL_OUTAGE.time(&[part], largest, is_open));
+        metrics
+            .push(OUTAGE_SHARE.count(&[part], 100.0 * largest.as_secs_f64() / end.as_secs_f64()));
+    }
     if let Some(outage) = kind.longest_outage(SimTime::ZERO) {
         for (phase, length) in OutagePhase::ALL.into_iter().zip(outage.phases) {
             metrics.push(PHASE.time(&[part, &slug(phase.title())], length, outage.is_open));
@@ -138,6 +161,8 @@ pub(super) fn split(wait: &Wait, service_outages: &[ServiceOutage]) -> ClientOut
     let failure = service_outages.first().map_or(first_request, |outage| outage.from);
     let from = failure.clamp(wait.served_at, first_request);
 
+    let is_apart = service_outages.iter().any(|outage| outage.is_apart);
+
     let mut phases = [SimDuration::ZERO; OutagePhase::ALL.len()];
     let mut add = |phase: OutagePhase, length| phases[phase as usize] += length;
     let mut service_up = Vec::new();
@@ -164,5 +189,5 @@ pub(super) fn split(wait: &Wait, service_outages: &[ServiceOutage]) -> ClientOut
         add(OutagePhase::NameResolution, unresolved);
         add(OutagePhase::Reconnection, period.end.since(period.start) - unresolved);
     }
-    ClientOutage { host: wait.host, from, is_open: wait.is_open, phases }
+    ClientOutage { host: wait.host, from, is_open: wait.is_open, is_apart, phases }
 }

@@ -21,7 +21,6 @@ use crate::recording::timeline::Timeline;
 use std::sync::Arc;
 use winstorm_base::{Event, RngStreamPool, Scheduler, SimTime, prefetch};
 use winstorm_scenario::metrics::IncidentKind;
-use winstorm_scenario::observation::adapters::update_adapters;
 use winstorm_scenario::observation::serving::{
     BootAborted, Reachability, endpoint, update_isolation,
 };
@@ -110,6 +109,9 @@ impl Driver {
             fault.schedule_images(&mut ActionContext { plan: &plan, world, sched, state });
         }
 
+        for setup in plan.plugins.setups() {
+            setup.update_access(&plan, world, SimTime::ZERO);
+        }
         let can_change =
             !plan.faults.is_empty() || !plan.steps.is_empty() || provisions.spare_faults > 0;
         Driver {
@@ -162,7 +164,8 @@ impl Driver {
         let host = HostId(actor.0);
         let event_kind = event.payload & !kind::INDEX;
         let index = (event.payload & kind::INDEX) as usize;
-        if matches!(event_kind, kind::BOOT | kind::BACK) {
+        let is_boot = matches!(event_kind, kind::BOOT | kind::BACK);
+        if is_boot {
             timeline.trace_text(now, actor, IncidentKind::Lifecycle, "is powered on");
         }
 
@@ -205,7 +208,7 @@ impl Driver {
         }
 
         // A fault or step can change the reachability of any host. After a boot, the update is
-        // skipped unless the new host improves the reachability.
+        // skipped unless the new host improves the reachability, or is a node, whose site may have been dark.
         if matches!(event_kind, kind::BEGIN | kind::END | kind::STEP) {
             let cut_off = self.update_reachability(now, world);
             if event_kind == kind::BEGIN {
@@ -215,6 +218,7 @@ impl Driver {
         } else if event.payload == kind::BOOT
             && self.reachability.add_booted(host)
             && self.reachability.is_improved_by(host, &self.plan, world, now)
+            || is_boot && self.plan.failover_set_of(host).is_some()
         {
             self.update_reachability(now, world);
         }
@@ -311,7 +315,9 @@ impl Driver {
     fn update_reachability(&mut self, now: SimTime, world: &mut World) -> Vec<HostId> {
         let mut cut_off = self.reachability.update(&self.plan, world, now);
         cut_off.extend(update_isolation(&self.peers, &self.plan, world, now));
-        cut_off.extend(update_adapters(&self.reachability, &self.plan, world, now));
+        for setup in self.plan.plugins.setups() {
+            cut_off.extend(setup.update_access(&self.plan, world, now));
+        }
         cut_off
     }
 

@@ -3,14 +3,15 @@
 use crate::recording::lookup_history::LookupHistory;
 use crate::recording::suspects::{FaultView, end_of};
 use crate::verdicts::caveats::mark_lookup_metrics;
-use winstorm_base::SimTime;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::cost::{Interruptions, charge_interruptions};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{Failover, FaultSpan, Heading, Metric, Readings, faults};
 use winstorm_scenario::observation::serving::{endpoint, is_server, is_serving};
-use winstorm_scenario::{Occurrence, PerformsLookups, Plan, Step, StepRef, View};
-use winstorm_sim::HostId;
+use winstorm_scenario::{ActionState, Occurrence, PerformsLookups, Plan, Step, StepRef, View};
+use winstorm_sim::{HostId, World};
 
 /// The maximum number of fault occurrences that get their own metrics. A fault that recurs every
 /// second would produce too many to read.
@@ -25,6 +26,44 @@ pub(crate) struct EndedRun<'a> {
     pub(crate) name_servers: &'a [HostId],
     /// The steps that were executed, each with its time.
     pub(crate) steps: Vec<(StepRef, SimTime)>,
+}
+
+/// Returns a warning about the faults that occurred, but touched nothing, such as a filter for a port that
+/// no simulated service uses. A run that passes says nothing about such a fault.
+pub(crate) fn idle_faults_warning(
+    plan: &Plan,
+    occurrences: &[Occurrence],
+    actions: &ActionState,
+    world: &World,
+) -> Option<String> {
+    let is_used = |&host: &HostId| {
+        is_server(&plan.hosts[host.index()])
+            || plan.group_of(host).use_servers
+            || plan.workloads.iter().any(|entry| host.index_in(&entry.workload.hosts).is_some())
+    };
+    let mut is_idle = SortedMap::new();
+    for occurrence in occurrences.iter().filter(|occurrence| occurrence.took_effect()) {
+        let hits_no_packet =
+            occurrence.packets_hit(actions, world).is_some_and(|hit| hit.count == 0);
+        // An assumed client sends no packets, and a stopped host may be missed without any.
+        *is_idle.entry(occurrence.fault.index()).or_insert(true) &= hits_no_packet
+            && occurrence.cut_off.is_empty()
+            && (occurrence.acts_on_network() || !occurrence.hosts.iter().any(is_used));
+    }
+    let mut labels = Vec::new();
+    for (index, is_idle) in is_idle {
+        let fault = &plan.faults[index];
+        if is_idle && fault.background.is_none() {
+            labels.push(format!("`{}`", fault.label));
+        }
+    }
+    let (noun, pronoun) = if labels.len() == 1 { ("fault", "it") } else { ("faults", "they") };
+    (!labels.is_empty()).then(|| {
+        format!(
+            "the {noun} {} touched nothing: no simulated traffic used what {pronoun} hit",
+            abbreviate_list(&labels)
+        )
+    })
 }
 
 /// The effect of a fault occurrence on the name servers.

@@ -286,7 +286,8 @@ pub(super) fn equipment(plan: &Plan) -> Vec<Equipment> {
     plan.plugins.iter().flat_map(|plugin| (plugin.reporting.topology)(plan).equipment).collect()
 }
 
-/// Returns the selectors of all hosts that are not in `site`: the other sites, and the hosts without one.
+/// Returns the selectors of all that is not in `site`: the other sites, the hosts without one, and the
+/// empty subnets.
 fn hosts_outside(site: FailureDomain<'_>, plan: &Plan) -> Vec<String> {
     let mut selectors = Vec::new();
     for host in plan.host_refs().take(plan.host_count()) {
@@ -294,6 +295,18 @@ fn hosts_outside(site: FailureDomain<'_>, plan: &Plan) -> Vec<String> {
             Some(name) if name == site.name => {}
             Some(name) => selectors.push(format!("site {name}")),
             None => selectors.push(plan.name_of(host).into()),
+        }
+    }
+    // A subnet without hosts may have an assumed client.
+    let mut has_host = vec![false; plan.subnets.len()];
+    for host in &plan.hosts {
+        for subnet in host.interfaces.iter().map(|adapter| adapter.subnet).chain([host.subnet]) {
+            has_host[subnet.index()] = true;
+        }
+    }
+    for (subnet, has_host) in plan.subnets.iter().zip(has_host) {
+        if !has_host {
+            selectors.push(format!("subnet {}", subnet.name));
         }
     }
     unique_in_order(selectors.into_iter())

@@ -12,7 +12,9 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::observation::serving::{Hung, Isolated, Reachable, is_silent_change};
+use winstorm_scenario::observation::serving::{
+    AccessChanged, Hung, Isolated, Reachable, is_silent_change,
+};
 use winstorm_scenario::{
     CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan, Level, Offenders,
     Period, View,
@@ -258,6 +260,9 @@ fn cause(host_event: &HostEvent<'_>, View { plan, histories, world, .. }: &View<
             "{host} becomes {}",
             if is_reachable { "reachable" } else { "unreachable" }
         );
+    }
+    if let Some(AccessChanged) = host_event.kind.protocol_event() {
+        return format!("the way from clients to {host} changes");
     }
     if let Some(&Isolated(is_isolated)) = host_event.kind.protocol_event() {
         let change = if is_isolated { "is cut off from" } else { "is reconnected to" };

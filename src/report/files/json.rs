@@ -11,8 +11,8 @@ use crate::sections::timeline::{TimelineEntry, entries};
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 use winstorm_scenario::metrics::{
-    ExpectationResult, FaultSpan, Findings, Metric, Note, PacketsHit, ProgramIdentity, Reason,
-    RunResult, SwarmResult, Verdict,
+    ClientDowntime, ExpectationResult, FaultSpan, Findings, Metric, Note, PacketsHit,
+    ProgramIdentity, Reason, RunResult, SwarmResult, Verdict,
 };
 
 #[derive(Serialize)]
@@ -36,6 +36,9 @@ struct RunSummary<'a> {
     metrics: OrderedObject<&'a Metric>,
     #[serde(skip_serializing_if = "Option::is_none")]
     metric_caveats: Option<OrderedObject<String>>,
+    /// The longest outage of each client of a cluster group, by the name of the group's downtime metric.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    downtime_by_client: Option<OrderedObject<&'a [ClientDowntime]>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     faults: Vec<FaultJson<'a>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -111,6 +114,16 @@ pub(crate) fn json_pretty(result: &RunResult, wall_s: Option<f64>) -> String {
     indented(&summary(result, wall_s))
 }
 
+fn downtime_by_client(result: &RunResult) -> Option<OrderedObject<&[ClientDowntime]>> {
+    let mut groups = Vec::new();
+    for service in &result.services {
+        if service.by_client.iter().any(|row| row.longest_ns > 0) {
+            groups.push((service.downtime_metric.clone(), &service.by_client[..]));
+        }
+    }
+    (!groups.is_empty()).then_some(OrderedObject(groups))
+}
+
 fn fault(fault: &FaultSpan) -> FaultJson<'_> {
     let FaultSpan { ref name, ref hit, from, until, packets, is_shared, is_inferred, .. } = *fault;
     FaultJson { name, hit, from_s: from, until_s: until, packets, is_shared, is_inferred }
@@ -136,6 +149,7 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         metrics: OrderedObject(result.metrics.iter().map(|m| (m.name.clone(), m)).collect()),
         metric_caveats: (!result.metric_caveats.is_empty())
             .then(|| OrderedObject(result.metric_caveats.clone().into_iter().collect())),
+        downtime_by_client: downtime_by_client(result),
         faults: result.faults.iter().map(fault).collect(),
         timeline: entries(result),
         impact_summary: impact::summaries(&result.impacts()),

@@ -9,6 +9,9 @@ use winstorm_scenario::metrics::{ClientKind, ClientOutage, OutagePhase, RunResul
 /// The shortest phase that is shown. Shorter ones are round trips on the network.
 const PHASE_MIN: SimDuration = SimDuration::from_millis(50);
 
+/// The most figures of clients that follow the worst one, and the most that are shown apart.
+const OTHER_CLIENTS_MAX: usize = 3;
+
 /// A kind of client with its longest outage.
 #[derive(Copy, Clone)]
 pub(crate) struct LongestOutage<'a> {
@@ -39,6 +42,21 @@ impl LongestOutage<'_> {
         let bound = if outage.is_open { "at least " } else { "" };
         format!("{bound}{}", duration(outage.length().as_secs_f64()))
     }
+}
+
+/// Returns the words that follow the value of `metric` if it is the downtime of a group, such as
+/// `for office and annex; none for lab`.
+pub(crate) fn who_was_out(result: &RunResult, metric: &str) -> Option<String> {
+    let service = result.services.iter().find(|service| service.downtime_metric == metric)?;
+    let (worst, others) = service.by_client.split_first()?;
+    let mut phrases = vec![format!("for {}", worst.who())];
+    for rows in others.chunk_by(|one, next| one.is_apart == next.is_apart) {
+        phrases.extend(rows.iter().take(OTHER_CLIENTS_MAX).map(ToString::to_string));
+        if rows.len() > OTHER_CLIENTS_MAX {
+            phrases.push("less for others".into());
+        }
+    }
+    Some(phrases.join("; "))
 }
 
 /// Appends the longest outage of each kind of client.

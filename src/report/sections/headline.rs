@@ -68,9 +68,14 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
         _ => metric_title_in(result, &metric.name),
     };
     let longest = maximum(metric);
+    let who = super::clients::who_was_out(result, &metric.name);
     let spread =
         |noun| format!("(longest of {}; median {})", pluralize(metric.n, noun), median(metric));
     let (value, remark) = match headline.subject {
+        Subject::Availability if who.is_some() && metric.n > 1 => {
+            (longest, who.map(|who| format!("{who} {}", spread("outage"))))
+        }
+        Subject::Availability if who.is_some() => (longest, who),
         Subject::Storm => (longest, None),
         Subject::Convergence if metric.is_lower_bound => {
             ("not reached".into(), Some(format!("by the end of the run ({longest})")))

@@ -1,11 +1,12 @@
 //! The `slow_disk` and `full_disk` faults, for the local disks of hosts and for shared disks.
 
-use crate::{DiskImpairment, Fault, HostTarget, Keyword, PlanBuilder, keyword, table_keyword};
+use crate::{
+    DiskImpairment, Fault, HostTarget, Keyword, PlanBuilder, Undo, keyword, table_keyword,
+};
 use winstorm_language::Keys;
 use winstorm_language::document::{Item, Span};
 use winstorm_language::grammar::{Kind, key};
 
-const SLOW: &str = "slow disk";
 const FULL: &str = "full disk";
 
 /// The disks of either fault. `full_disk` has no other keys.
@@ -38,8 +39,8 @@ pub(super) const SLOW_DISK: Keyword<Fault> = table_keyword(
         "Makes every read and write on a local or shared disk take longer.",
     ),
     "A backup is running, a RAID array is rebuilding, or the disk is failing. Every write is many \
-     times slower, and so is every response that waits for a write. An operation that has \
-     begun keeps its duration when the fault ends.",
+     times slower, and so is every response that waits for a write. When the fault ends, the rest \
+     of an operation is done at normal speed.",
     |builder, table| {
         let keys = SlowDiskKeys::read(table);
         let impairment = DiskImpairment::Slow { factor: keys.factor? };
@@ -121,20 +122,15 @@ fn on_local_disks(
     let fault = Fault::new(description, move |hit, context| {
         for host in hit.hosts.clone() {
             if let Some(disk) = context.world.host(host).disk() {
-                hit.impairs_disk(disk);
+                hit.impairs_disk(disk, impairment, context.now());
             }
         }
-        hit.for_each_host(context, move |host, begins, context| match impairment {
-            DiskImpairment::Slow { factor } => {
-                context.hold(host, SLOW, factor, begins);
-                if let Some(disk) = context.world.host(host).disk() {
-                    disk.set_slow(context.held(host, SLOW).next_back().unwrap_or(1));
-                }
-            }
-            DiskImpairment::Full => {
-                if context.hold(host, FULL, 0, begins) {
-                    context.world.set_disk_full(host, begins, context.sched);
-                }
+        if let DiskImpairment::Slow { .. } = impairment {
+            return Undo::NOTHING;
+        }
+        hit.for_each_host(context, |host, begins, context| {
+            if context.hold(host, FULL, 0, begins) {
+                context.world.set_disk_full(host, begins, context.sched);
             }
         })
     });

@@ -1,12 +1,11 @@
 //! The `slow_host` fault: a server's processor takes longer by a factor. If several such faults
 //! overlap, the largest factor applies.
 
-use crate::{Fault, Keyword, table_keyword};
+use crate::{Fault, Keyword, Undo, table_keyword};
 use winstorm_language::Keys;
 use winstorm_language::document::Item;
 use winstorm_language::grammar::{Kind, key};
-
-const SLOW: &str = "slow host";
+use winstorm_sim::Slowdown;
 
 #[derive(Keys)]
 #[keys(table = "a slow host")]
@@ -49,11 +48,11 @@ pub(super) const SLOW_HOST: Keyword<Fault> = table_keyword(
         });
         let fault = Fault::new(description, move |hit, context| {
             hit.slows_hosts = true;
-            hit.for_each_host(context, move |host, begins, context| {
-                context.hold(host, SLOW, factor, begins);
-                let largest = context.held(host, SLOW).next_back();
-                context.world.set_cpu_slowdown(host, largest.unwrap_or(1));
-            })
+            let now = context.now();
+            for &host in &hit.hosts {
+                context.world.slow_down_cpu(host, Slowdown { factor, until: hit.until }, now);
+            }
+            Undo::NOTHING
         });
         Some(Fault { hosts: Some(hosts), ..fault })
     },

@@ -100,7 +100,7 @@ impl<'a> Inquiry<'a> {
             }
     }
 
-    /// Records the cause `code`: that no client could reach `server` at the time `at`. `consequence`
+    /// Records the cause `code`: that clients could not reach `server` at the time `at`. `consequence`
     /// is empty or a sentence.
     pub fn cut_off(&mut self, server: HostId, at: SimTime, code: &'static str, consequence: &str) {
         let is_active =

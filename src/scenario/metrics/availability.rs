@@ -4,7 +4,9 @@
 //! a [`ClientKind`], whose outages are split at the milestones of the service's outages.
 
 use serde::{Deserialize, Serialize};
-use winstorm_base::{SimDuration, SimTime};
+use std::fmt;
+use winstorm_base::figures::{abbreviate_list, duration};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_sim::HostId;
 
 /// A service that moves between the nodes of a cluster, such as a resource group.
@@ -23,12 +25,64 @@ pub struct ClusteredService {
     pub not_simulated: Vec<String>,
     /// The time at which clients could first use the service, or `None` if they never could.
     pub first_served: Option<SimTime>,
-    /// The node on which clients can use the service at the end of the run, if there is one.
+    /// The node on which clients can use the service at the end of the run, or `None` if one of
+    /// `outages` is open.
     pub served_by: Option<HostId>,
     /// Whether the service was the first of its cluster to run on two nodes at once.
     pub ran_twice: bool,
-    /// The outages in order. Only the last one may be open.
+    /// The name of the metric that has the lengths of `outages`.
+    pub downtime_metric: String,
+    /// The outages of the clients that fared worst, in order of their start. None lies within another,
+    /// and none is [apart](ServiceOutage::is_apart).
     pub outages: Vec<ServiceOutage>,
+    /// The outages for each host that runs a program which connects to the service, in order.
+    pub outages_by_host: SortedMap<HostId, Vec<ServiceOutage>>,
+    /// The longest outage of each client, the worst first, and then those that are apart. The list is
+    /// empty if the only client is the one that is assumed beside the owner.
+    pub by_client: Vec<ClientDowntime>,
+}
+
+/// The longest outage of some clients of a [`ClusteredService`], which fared alike.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct ClientDowntime {
+    /// The names of the subnets whose clients all belong here, and those of the other hosts.
+    pub clients: Vec<String>,
+    /// Whether the scenario names no client, so that one is assumed on each of those subnets.
+    pub is_assumed: bool,
+    /// The length of the outage in nanoseconds, or 0 if these clients had none.
+    pub longest_ns: u64,
+    /// Whether the clients were still out when the run ended.
+    pub is_lower_bound: bool,
+    /// See [`ServiceOutage::is_apart`].
+    pub is_apart: bool,
+}
+
+impl ClientDowntime {
+    /// Returns a phrase such as `office and annex`, or `an assumed client on office`.
+    pub fn who(&self) -> String {
+        let names = match &self.clients[..] {
+            [first, second] => format!("{first} and {second}"),
+            all => abbreviate_list(all),
+        };
+        match (self.is_assumed, self.clients.len()) {
+            (false, _) => names,
+            (true, 1) => format!("an assumed client on {names}"),
+            (true, _) => format!("assumed clients on {names}"),
+        }
+    }
+}
+
+/// Writes a phrase such as `36 s for office and annex`.
+impl fmt::Display for ClientDowntime {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        if self.longest_ns == 0 {
+            return write!(f, "none for {}", self.who());
+        }
+        let bound = if self.is_lower_bound { "at least " } else { "" };
+        let length = duration(SimDuration(self.longest_ns).as_secs_f64());
+        let reason = if self.is_apart { ", whose site was lost or cut off" } else { "" };
+        write!(f, "{bound}{length} for {}{reason}", self.who())
+    }
 }
 
 /// A period in which a [`ClusteredService`] could not be used, with the milestones of its recovery.
@@ -44,6 +98,9 @@ pub struct ServiceOutage {
     pub placed: Option<SimTime>,
     /// The end of the outage.
     pub until: Option<SimTime>,
+    /// Whether the client's site was lost or cut off as a whole, while other clients were served. No
+    /// cluster can prevent that, so the outage is no part of the service's downtime.
+    pub is_apart: bool,
 }
 
 /// The programs of one workload of connections, and their outages.
@@ -70,6 +127,8 @@ pub struct ClientOutage {
     pub from: SimTime,
     /// Whether the program was still out when the run ended, so that the length is a lower bound.
     pub is_open: bool,
+    /// Whether the service was out for this host in an outage that is [apart](ServiceOutage::is_apart).
+    pub is_apart: bool,
     /// The time spent in each phase, in the order of [`OutagePhase::ALL`].
     pub phases: [SimDuration; OutagePhase::ALL.len()],
 }

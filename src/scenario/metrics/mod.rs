@@ -27,7 +27,9 @@ pub mod studies;
 pub mod values;
 mod violation;
 
-pub use availability::{ClientKind, ClientOutage, ClusteredService, OutagePhase, ServiceOutage};
+pub use availability::{
+    ClientDowntime, ClientKind, ClientOutage, ClusteredService, OutagePhase, ServiceOutage,
+};
 pub use catalogue::Catalogue;
 pub use cause::{BlamedSetting, Cause, CauseKind, FailureCause, Findings, Hop, Origin};
 pub use definition::Counts;

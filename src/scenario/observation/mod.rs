@@ -1,6 +1,5 @@
 //! Histories, conditions and invariants. They observe a running world without affecting the run.
 
-pub mod adapters;
 pub(crate) mod condition;
 pub(crate) mod history;
 pub(crate) mod host_history;

@@ -9,8 +9,10 @@
 //! boot, even while it is off again. An idle host is no client, so that adding one changes no result.
 //! If no client has a route to a server, a client is assumed on each subnet without servers, or else
 //! on the server's own subnet. Such a server is also unreachable while it is cut off from all the
-//! hosts that a partition names, because the scenario evidently means them as its clients. So is a
-//! cluster node that a partition cuts off from all other nodes and from the witness.
+//! hosts that a partition names, because the scenario evidently means them as its clients.
+//!
+//! The clients of a cluster are those of its groups, so the cluster's plugin decides whether a node
+//! that runs no other server is unreachable. See [`Setup::update_access`](crate::Setup::update_access).
 //!
 //! A role that serves only its own subnet, such as an elected one, is not served while its host is
 //! *isolated*, which means that faults separate the host from all its peers on that subnet.
@@ -18,7 +20,6 @@
 //! [`Host::is_running`]: winstorm_sim::Host::is_running
 
 use crate::plan::facts::{PartitionedHosts, PerformsLookups};
-use crate::plan::failover::NodesAndWitness;
 use crate::plan::fault::Fault;
 use crate::plan::scenario_plan::Plan;
 use crate::plan::workload::{ProbeSource, WorkloadPlan};
@@ -32,6 +33,12 @@ use winstorm_sim::{HostEventKind, HostId, HostState, ProtocolEvent, World};
 pub struct Reachable(pub bool);
 
 impl ProtocolEvent for Reachable {}
+
+/// The event emitted when the way from some client to a cluster node has become better or worse.
+#[derive(Copy, Clone, Debug)]
+pub struct AccessChanged;
+
+impl ProtocolEvent for AccessChanged {}
 
 /// The event emitted when a host becomes isolated on its subnet (`true`) or ceases to be (`false`).
 #[derive(Copy, Clone, Debug)]
@@ -60,28 +67,20 @@ impl ProtocolEvent for BootAborted {}
 
 /// The actor that stands for an assumed client. No fault names it, so only the faults on whole
 /// subnets, links and routers affect it.
-const ASSUMED_CLIENT: ActorId = ActorId(u32::MAX);
+pub const ASSUMED_CLIENT: ActorId = ActorId(u32::MAX);
 
 /// Determines which servers their clients can reach.
 #[derive(Clone)]
 pub struct Reachability {
-    destinations: SortedMap<Destination, Tracked>,
+    servers: SortedMap<HostId, Tracked>,
     clients: Clients,
 }
 
-/// A server on any of its adapters, or a cluster node on one subnet.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
-struct Destination {
-    host: HostId,
-    subnet: Option<SubnetId>,
-}
-
-/// The state of a [`Destination`] at the latest update.
+/// The state of a server at the latest update.
 #[derive(Clone)]
 struct Tracked {
     /// The best that any client of the scenario could do. Assumed clients do not count.
     by_clients: Reach,
-    is_cut_off: bool,
     /// The index of the client at which the search for one that reaches the server begins: the client
     /// that the previous search found. The result does not depend on it.
     search_from: usize,
@@ -96,8 +95,6 @@ struct Clients {
     has_booted: Vec<bool>,
     /// The hosts other than servers that each partition names.
     partitioned: SortedSet<Vec<HostId>>,
-    /// The nodes and the witness of each cluster that a partition names in full.
-    partitioned_clusters: SortedSet<Vec<HostId>>,
     /// The subnets on which no server has an adapter.
     subnets: Vec<SubnetId>,
 }
@@ -116,24 +113,19 @@ impl Reachability {
     /// Finds the servers and clients of `plan`. Unless a fault or step `can_change` the network,
     /// the clients are not needed.
     pub fn new(plan: &Plan, can_change: bool) -> Reachability {
-        let mut destinations = SortedMap::new();
-        let mut track = |host, subnet| {
-            let tracked = Tracked { by_clients: Reach::Reached, is_cut_off: false, search_from: 0 };
-            destinations.insert(Destination { host, subnet }, tracked);
-        };
+        let mut servers = SortedMap::new();
         let mut has_server = vec![false; plan.subnets.len()];
         for (id, host) in plan.host_refs().zip(&plan.hosts).filter(|(_, host)| is_server(host)) {
-            track(id, None);
+            if host.has_server || plan.failover_set_of(id).is_none() {
+                servers.insert(id, Tracked { by_clients: Reach::Reached, search_from: 0 });
+            }
             let others = host.interfaces.iter().map(|adapter| adapter.subnet);
             for subnet in others.chain([host.subnet]) {
                 has_server[subnet.index()] = true;
-                if !host.interfaces.is_empty() && plan.failover_set_of(id).is_some() {
-                    track(id, Some(subnet));
-                }
             }
         }
         let clients = if can_change { Clients::new(plan, &has_server) } else { Clients::default() };
-        Reachability { destinations, clients }
+        Reachability { servers, clients }
     }
 
     /// Determines which servers are unreachable, and emits [`Reachable`] for each change. Call this
@@ -142,21 +134,13 @@ impl Reachability {
     /// Returns the servers that have become unreachable.
     pub fn update(&mut self, plan: &Plan, world: &mut World, now: SimTime) -> Vec<HostId> {
         let mut lost = Vec::new();
-        for (&destination, tracked) in &mut self.destinations {
-            tracked.update(destination, &self.clients, plan, world, now);
-            let server = destination.host;
-            let is_cut_off = tracked.is_cut_off;
-            if destination.subnet.is_some() || is_cut_off == is_unreachable(server, world) {
-                continue;
-            }
-            let unreachable = &mut world.shared_mut::<UnreachableServers>().0;
-            if is_cut_off {
-                unreachable.insert(server);
+        for (&server, tracked) in &mut self.servers {
+            let is_cut_off =
+                tracked.update(server, &self.clients, plan, world, now) == Reach::CutOff;
+            if is_cut_off && !is_unreachable(server, world) {
                 lost.push(server);
-            } else {
-                unreachable.remove(&server);
             }
-            world.events.emit(now, server, Reachable(!is_cut_off));
+            set_unreachable(server, is_cut_off, world, now);
         }
         lost
     }
@@ -164,11 +148,6 @@ impl Reachability {
     /// Records that `fault` begins. The hosts that a partition names may stand in for clients.
     pub fn add_fault(&mut self, fault: &Fault, plan: &Plan) {
         for PartitionedHosts(named) in fault.facts.of() {
-            for NodesAndWitness(hosts) in plan.parts.of() {
-                if hosts.len() > 2 && hosts.iter().all(|host| named.contains(host)) {
-                    self.clients.partitioned_clusters.insert(hosts.clone());
-                }
-            }
             let mut named = named.clone();
             named.retain(|host| !is_server(&plan.hosts[host.index()]));
             self.clients.partitioned.insert(named);
@@ -184,40 +163,34 @@ impl Reachability {
     /// Returns `true` if the new client `host` gets further than the earlier ones, so that an
     /// [update](Reachability::update) is due.
     pub fn is_improved_by(&self, host: HostId, plan: &Plan, world: &World, now: SimTime) -> bool {
-        self.destinations.iter().any(|(destination, tracked)| {
+        self.servers.iter().any(|(&server, tracked)| {
             tracked.by_clients != Reach::Reached && {
-                let port = only_port(destination.host, plan);
-                destination.reach_from(endpoint(host, world), port, world, now) > tracked.by_clients
+                let port = only_port(server, plan);
+                reach(server, endpoint(host, world), port, world, now) > tracked.by_clients
             }
         })
-    }
-
-    /// Returns `true` if faults separate the adapter of `node` on `subnet` from every client.
-    pub(crate) fn is_cut_off_on(&self, node: HostId, subnet: SubnetId) -> bool {
-        let adapter = Destination { host: node, subnet: Some(subnet) };
-        self.destinations.get(&adapter).is_some_and(|tracked| tracked.is_cut_off)
     }
 }
 
 impl Tracked {
+    /// Returns the best that a client of `server`, or else a substitute, can do now.
     fn update(
         &mut self,
-        destination: Destination,
+        server: HostId,
         clients: &Clients,
         plan: &Plan,
         world: &World,
         now: SimTime,
-    ) {
-        let server = destination.host;
+    ) -> Reach {
         let mut primary = world.adapters(server).take(1);
         let is_primary_unplugged =
             primary.any(|(adapter, ..)| is_unplugged(server, adapter, world));
         if !is_primary_unplugged && !world.net.has_faults(now) {
-            (self.by_clients, self.is_cut_off) = (Reach::Reached, false);
-            return;
+            self.by_clients = Reach::Reached;
+            return Reach::Reached;
         }
         let port = only_port(server, plan);
-        let reach_from = |client| destination.reach_from(client, port, world, now);
+        let reach_from = |client| reach(server, client, port, world, now);
         self.by_clients = Reach::NoRoute;
         for index in (self.search_from..clients.hosts.len()).chain(0..self.search_from) {
             let client = clients.hosts[index];
@@ -230,11 +203,10 @@ impl Tracked {
                 break;
             }
         }
-        let reach = match self.by_clients {
-            Reach::NoRoute => clients.reach_of_substitutes(destination, &reach_from, world),
+        match self.by_clients {
+            Reach::NoRoute => clients.reach_of_substitutes(server, &reach_from, world),
             known => known,
-        };
-        self.is_cut_off = reach == Reach::CutOff;
+        }
     }
 }
 
@@ -248,52 +220,47 @@ impl Clients {
         Clients { has_booted: vec![false; hosts.len()], hosts, subnets, ..Clients::default() }
     }
 
-    /// Returns whether `destination`, to which no client has a route, could be reached if it had
+    /// Returns whether `server`, to which no client has a route, could be reached if it had
     /// clients.
     fn reach_of_substitutes(
         &self,
-        destination: Destination,
+        server: HostId,
         reach_from: &dyn Fn(Endpoint) -> Reach,
         world: &World,
     ) -> Reach {
-        let own_clusters =
-            self.partitioned_clusters.iter().filter(|hosts| hosts.contains(&destination.host));
-        for named in self.partitioned.iter().chain(own_clusters) {
-            let others = named.iter().filter(|&&host| host != destination.host);
+        for named in &self.partitioned {
+            let others = named.iter().filter(|&&host| host != server);
             if Reach::best(others.map(|&host| reach_from(endpoint(host, world)))) == Reach::CutOff {
                 return Reach::CutOff;
             }
         }
         let assumed_on = |subnet| reach_from((subnet, ASSUMED_CLIENT));
-        let own_subnet = destination.subnet.unwrap_or(world.host(destination.host).subnet());
         match Reach::best(self.subnets.iter().copied().map(assumed_on)) {
-            Reach::NoRoute => assumed_on(own_subnet),
+            Reach::NoRoute => assumed_on(world.host(server).subnet()),
             known => known,
         }
     }
 }
 
-impl Destination {
-    /// Returns whether `client` can reach the destination on `port`, or on some port if that is `None`.
-    fn reach_from(self, client: Endpoint, port: Option<u16>, world: &World, now: SimTime) -> Reach {
-        let reach_on = |subnet| {
-            if !world.net.is_reachable_without_faults(subnet, client.0) {
-                Reach::NoRoute
-            } else if world.net.is_severed_on(port, (subnet, ActorId(self.host.0)), client, now) {
-                Reach::CutOff
-            } else {
-                Reach::Reached
-            }
-        };
-        // `World::adapters` lacks private networks, and `update_adapters` follows the link's state.
-        if let Some(subnet) = self.subnet {
-            return reach_on(subnet);
+/// Returns whether `client` can reach `server` on `port`, or on some port if that is `None`.
+fn reach(
+    server: HostId,
+    client: Endpoint,
+    port: Option<u16>,
+    world: &World,
+    now: SimTime,
+) -> Reach {
+    Reach::best(world.adapters(server).map(|(adapter, subnet, _)| {
+        if !world.net.is_reachable_without_faults(subnet, client.0) {
+            Reach::NoRoute
+        } else if is_unplugged(server, adapter, world)
+            || world.net.is_severed_on(port, (subnet, ActorId(server.0)), client, now)
+        {
+            Reach::CutOff
+        } else {
+            Reach::Reached
         }
-        Reach::best(world.adapters(self.host).map(|(adapter, subnet, _)| match reach_on(subnet) {
-            Reach::Reached if is_unplugged(self.host, adapter, world) => Reach::CutOff,
-            reach => reach,
-        }))
-    }
+    }))
 }
 
 impl Reach {
@@ -333,6 +300,20 @@ pub fn is_unreachable(host: HostId, world: &World) -> bool {
     world.shared::<UnreachableServers>().is_some_and(|all| all.0.contains(&host))
 }
 
+/// Records whether faults separate `server` from every client, and emits [`Reachable`] if that is a change.
+pub fn set_unreachable(server: HostId, is_cut_off: bool, world: &mut World, now: SimTime) {
+    if is_cut_off == is_unreachable(server, world) {
+        return;
+    }
+    let UnreachableServers(unreachable) = world.shared_mut();
+    if is_cut_off {
+        unreachable.insert(server);
+    } else {
+        unreachable.remove(&server);
+    }
+    world.events.emit(now, server, Reachable(!is_cut_off));
+}
+
 /// Returns `true` if faults separate `host` from all its peers on its subnet. The peers are the
 /// hosts with the role [`ServiceRole::SubnetPeer`](crate::ServiceRole::SubnetPeer). If a subnet
 /// has only two such hosts, neither is ever isolated, because a split leaves two equal sides.
@@ -346,7 +327,7 @@ pub fn is_isolated(host: HostId, world: &World) -> bool {
 pub fn is_silent_change(event: &HostEventKind<'_>) -> bool {
     matches!(event, HostEventKind::Paused(_))
         || event.protocol_event::<Reachable>().is_some()
-        || event.protocol_event::<super::adapters::AdapterChanged>().is_some()
+        || event.protocol_event::<AccessChanged>().is_some()
 }
 
 /// Returns the primary adapter of `host`, as an endpoint of the network.
@@ -446,7 +427,8 @@ fn clients_of(plan: &Plan) -> Vec<HostId> {
     plan.host_refs().filter(is_client).collect()
 }
 
-fn is_unplugged(host: HostId, adapter: InterfaceId, world: &World) -> bool {
+/// Returns `true` if `adapter` has no link although `host` is up.
+pub fn is_unplugged(host: HostId, adapter: InterfaceId, world: &World) -> bool {
     // The adapters of a host that is off are down too, but they come up with the host.
     world.host(host).is_up() && !world.net.is_interface_up(adapter)
 }

@@ -15,7 +15,7 @@ use crate::plan::types::GroupRef;
 use crate::plan::world_plan::WorldPlan;
 use std::fmt;
 use std::net::Ipv4Addr;
-use winstorm_base::SortedMap;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_language::document::{Item, Span, Table};
 use winstorm_language::grammar::ContributedKeys;
 use winstorm_sim::kernel::Kernel;
@@ -187,6 +187,15 @@ pub trait Setup: Sync {
     /// Sets up anything that spans several hosts. This method is called after every host has its
     /// services, adapters and registry.
     fn join(&self, builder: &mut WorldBuilder<'_>) {}
+
+    /// Determines which clients can reach the nodes of this plugin's clusters. This method is called
+    /// before the run, after each fault or step, and when a node is powered on. Only observers may read
+    /// its results.
+    ///
+    /// Returns the nodes to which the way of some client has become worse.
+    fn update_access(&self, plan: &Plan, world: &mut World, now: SimTime) -> Vec<HostId> {
+        Vec::new()
+    }
 }
 
 /// The properties of a host entry that decide how its hosts are created and given addresses.

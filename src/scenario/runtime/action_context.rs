@@ -112,7 +112,7 @@ impl ActionContext<'_> {
 
     /// Returns, in ascending order, each `number` that an active fault has passed to
     /// [`ActionContext::hold`] for `host` and the aspect `what`.
-    pub fn held(&self, host: HostId, what: &'static str) -> impl DoubleEndedIterator<Item = u32> {
+    fn held(&self, host: HostId, what: &'static str) -> impl DoubleEndedIterator<Item = u32> {
         let all = self.state.held.range((host, what, 0)..=(host, what, u32::MAX));
         all.map(|((.., number), _)| *number)
     }

@@ -9,6 +9,7 @@ use crate::metrics::PacketEffect;
 use crate::metrics::PacketsHit;
 use crate::plan::types::FaultRef;
 use crate::plan::world_plan::WorldPlan;
+use crate::plugin::setup::DiskImpairment;
 use dyn_clone::DynClone;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedSet};
 use winstorm_sim::disk::Disk;
@@ -16,7 +17,7 @@ use winstorm_sim::net::{
     Carrier, Endpoint, Impairment, MessageEffect, MessageRule, Rule, RuleEffect, RuleId, RuleScope,
     SubnetId,
 };
-use winstorm_sim::{Cloner, Handle, HostId, World};
+use winstorm_sim::{Cloner, Handle, HostId, Slowdown, World};
 
 /// The shortest packet delay that is assumed to be able to interrupt a service. With it, a round
 /// trip takes about as long as the shortest timeouts of the protocols.
@@ -326,7 +327,11 @@ impl Occurrence {
     }
 
     /// Declares that the occurrence acts only by delaying or refusing operations of disks such as `disk`.
-    pub fn impairs_disk(&mut self, disk: &Disk) {
+    /// A slow disk needs nothing more: it is slow from `now` until the occurrence ends.
+    pub fn impairs_disk(&mut self, disk: &Disk, impairment: DiskImpairment, now: SimTime) {
+        if let DiskImpairment::Slow { factor } = impairment {
+            disk.slow_down(Slowdown { factor, until: self.until }, now);
+        }
         self.disks.push((disk.clone(), CounterSpan::starting_at(disk.impaired_operations())));
     }
 

@@ -147,9 +147,7 @@ impl Disk {
     /// Keeps the device busy for `time` after its queued work, starting no earlier than `now`.
     /// Returns the completion time.
     pub(crate) fn occupy(&self, now: SimTime, time: SimDuration) -> SimTime {
-        let mut state = self.state();
-        state.busy_until = state.busy_until.max(now) + state.slowed(time);
-        state.busy_until
+        self.state().occupy(now, time)
     }
 
     /// Returns the sorted names of all non-empty files that begin with `prefix`.

@@ -169,8 +169,8 @@ fn full_failed_and_slow_faults_take_effect() {
     file.write(0, b"same").unwrap();
     disk.set_full(false);
     file.write(8, b"9").unwrap();
-    disk.set_slow(8);
     let start = t(1000);
+    disk.slow_down(Slowdown { factor: 8, until: None }, start);
     disk.submit(start);
     file.write(0, b"12345678").unwrap();
     file.sync_data().unwrap();

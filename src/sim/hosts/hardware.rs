@@ -1,9 +1,10 @@
 //! Hardware that plain clients lack: a processor with queues, and a local disk.
 
-use crate::cpu::{Cpu, CpuConfig};
+use crate::cpu::{Cpu, CpuConfig, NAME_CHANGES, QUERIES};
 use crate::disk::{Disk, DiskParams};
 use crate::net::{PacketHandle, TcpConfig};
-use winstorm_base::{SuspendedRngStream, TimerId};
+use crate::slowdown::Slowdowns;
+use winstorm_base::{SimDuration, SimTime, SuspendedRngStream, TimerId};
 
 /// The configuration of a server's processor, disk and TCP stack.
 #[derive(Copy, Clone, Debug)]
@@ -27,6 +28,7 @@ pub struct QueuedPacket {
 /// The run-time state of a server's processor.
 #[derive(Clone, Debug)]
 pub struct Hardware {
+    pub(crate) slowdowns: Slowdowns,
     pub(crate) cpu: Cpu<QueuedPacket>,
     pub(crate) cpu_timer: TimerId,
 }
@@ -34,7 +36,14 @@ pub struct Hardware {
 impl Hardware {
     /// Creates an idle processor.
     pub(crate) fn new(cpu: CpuConfig, cpu_timer: TimerId) -> Hardware {
-        Hardware { cpu: Cpu::new(cpu), cpu_timer }
+        Hardware { cpu: Cpu::new(cpu), cpu_timer, slowdowns: Slowdowns::default() }
+    }
+
+    /// Estimates how long a name change or a query that arrives at `now` would wait at most.
+    #[inline]
+    pub fn backlog(&self, now: SimTime) -> SimDuration {
+        let usual = self.cpu.backlog(NAME_CHANGES).max(self.cpu.backlog(QUERIES));
+        self.slowdowns.completion(now, usual).since(now)
     }
 
     /// Returns the processor and its queues.

@@ -13,6 +13,7 @@ use super::state::{HostId, HostState, StopKind};
 use crate::kernel::Kernel;
 use crate::net::{PacketHeader, SubnetId, TopologyError};
 use crate::shared::SharedBus;
+use crate::slowdown::Slowdown;
 use crate::world::World;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{DurationRange, Scheduler, SimDuration, SimTime, SortedSet, TimerPhase};
@@ -303,11 +304,11 @@ impl World {
         }
     }
 
-    /// Makes a server's processor take `factor` times as long for the work that it starts from now
-    /// on; 1 is normal speed. Does nothing if the host has no processor.
-    pub fn set_cpu_slowdown(&mut self, id: HostId, factor: u32) {
+    /// Slows down the work that a server's processor starts from `now` on. Does nothing if the host has
+    /// no processor.
+    pub fn slow_down_cpu(&mut self, id: HostId, slowdown: Slowdown, now: SimTime) {
         if let Some(hardware) = &mut self.hosts[id.0 as usize].hardware {
-            hardware.cpu.set_slowdown(factor);
+            hardware.slowdowns.add(slowdown, now);
         }
     }
 

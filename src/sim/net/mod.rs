@@ -35,7 +35,7 @@ pub use arp::{ArpAging, ArpConfig, OfflineAddresses};
 pub use capture::{Capture, Frame, FrameLocation, Station};
 pub use counters::{DropCause, MediumCounters};
 pub use messages::{ContentTest, MessageEffect, MessageEnds, MessageRule};
-pub use network::{Delivery, MessageWatch, NETWORK_EVENT, Network, SendError};
+pub use network::{Delivery, MessageWatch, NETWORK_EVENT, Network, RoundTrip, SendError};
 pub use outage::Carrier;
 pub use packet::{PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, TTL_DEFAULT, Transport};
 pub use packet_event::PacketEvent;

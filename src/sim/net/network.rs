@@ -26,9 +26,12 @@
 //!   boundaries. Measure before moving or splitting those functions.
 
 mod neighbors;
+mod quality;
 mod routing;
 mod unrouted;
 mod watches;
+
+pub use quality::RoundTrip;
 
 pub use watches::MessageWatch;
 
@@ -1113,15 +1116,6 @@ impl Network {
     /// Returns `true` if an interface is up and plugged in, as it is initially.
     pub fn is_interface_up(&self, interface: InterfaceId) -> bool {
         self.interfaces[interface.0 as usize].has_link()
-    }
-
-    /// Returns `true` if a broadcast from `from` can reach `to`: they share a subnet, and no
-    /// partition separates them.
-    ///
-    /// The state of the interfaces themselves is ignored.
-    pub fn broadcast_reaches(&mut self, from: InterfaceId, to: InterfaceId, now: SimTime) -> bool {
-        let [a, b] = [from, to].map(|i| self.interfaces[i.0 as usize]);
-        a.subnet == b.subnet && !self.rules.blocks(&PacketAttributes::between(a, b), now)
     }
 
     /// Returns `true` if a packet from `from` can currently reach `to`: both interfaces and the

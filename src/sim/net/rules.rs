@@ -13,6 +13,7 @@ use super::capture::FrameLocation;
 use super::counters::DropCause;
 use super::medium::PacketFate;
 use super::messages::{MessageEffect, MessageRule};
+use super::network::RoundTrip;
 use super::packet::PacketView;
 use super::topology::{Interface, LinkId, SubnetId};
 use crate::cloning::{Cloner, Handle};
@@ -192,7 +193,7 @@ impl PacketAttributes {
         PacketAttributes::joining((from.subnet, from.host), (to.subnet, to.host))
     }
 
-    fn joining(source: Endpoint, (subnet, host): Endpoint) -> PacketAttributes {
+    pub(super) fn joining(source: Endpoint, (subnet, host): Endpoint) -> PacketAttributes {
         let place = FrameLocation::Subnet(subnet);
         let destination = (Some(subnet), Some(host));
         PacketAttributes { place, source, destination, port: None }
@@ -346,6 +347,55 @@ impl Rules {
         }
     }
 
+    /// Like [`Self::apply`], for a packet that takes no time, so that it can only be lost. Returns `true`
+    /// if it is.
+    pub(super) fn loses(&mut self, packet: &PacketAttributes, now: SimTime) -> bool {
+        use Impairment::{Delay, Duplicate, Reorder};
+        let mut fate = PacketFate::PASS;
+        for &i in self.unfinished.candidates(packet).iter() {
+            let entry = &mut self.entries[i as usize];
+            match entry.effect_at(now) {
+                Some(RuleEffect::Impair {
+                    impairment: Delay(..) | Duplicate(_) | Reorder(..),
+                    ..
+                }) => {}
+                Some(effect) if effect.applies_to(packet) => {
+                    self.acted += u64::from(entry.act(now, &mut fate));
+                }
+                _ => {}
+            }
+        }
+        fate.dropped.is_some()
+    }
+
+    /// Adds to `trip` what the active rules are expected to do to `packet`, which is sent to `port`.
+    pub(super) fn degrade(
+        &self,
+        trip: &mut RoundTrip,
+        packet: &PacketAttributes,
+        port: Option<u16>,
+        now: SimTime,
+    ) {
+        for &i in self.unfinished.candidates(packet).iter() {
+            let effect = self.entries[i as usize].effect_at(now);
+            match effect.filter(|effect| effect.applies_to(packet)) {
+                Some(effect) if effect.drops_everything(port) => trip.delivered_ppm = 0,
+                Some(&RuleEffect::Impair { impairment, .. }) => match impairment {
+                    Impairment::Loss(odds) | Impairment::Corrupt(odds) => trip.lose(odds),
+                    Impairment::Bursts(bursts) => {
+                        trip.lose(bursts.odds);
+                        trip.has_bursts = true;
+                    }
+                    Impairment::Delay(_, most) | Impairment::Reorder(_, most) => {
+                        trip.added_delay += most;
+                    }
+                    Impairment::Duplicate(_) => {}
+                },
+                _ => {}
+            }
+        }
+    }
+
     /// Applies the active message rules to a message from `sender` to `receiver`, and records the
     /// effects in `fate`. Returns the positions of the payload bits to invert.
     pub(super) fn apply_to_message(
@@ -422,13 +472,8 @@ impl Rules {
         fate
     }
 
-    /// Returns `true` if a partition or filter rule prevents a broadcast from reaching the host
-    /// that is the destination of `packet`. If so, the drop is added to that rule's counters.
-    pub(super) fn blocks(&mut self, packet: &PacketAttributes, now: SimTime) -> bool {
-        self.block(packet, now).is_some()
-    }
-
-    /// Like [`Self::blocks`], but returns the cause of the drop.
+    /// Returns the cause of the drop if a partition or filter rule prevents a broadcast from reaching the
+    /// host that is the destination of `packet`. The drop is added to that rule's counters.
     pub(super) fn block(&mut self, packet: &PacketAttributes, now: SimTime) -> Option<DropCause> {
         let rule = if self.any_active(now) { self.blocking_rule(packet, now) } else { None };
         let entry = &mut self.entries[rule?];
@@ -597,7 +642,7 @@ mod tests {
         let mut stops = |from, to, port| {
             let (source, destination) = ((here, ActorId(from)), (Some(here), Some(ActorId(to))));
             let place = FrameLocation::Subnet(here);
-            rules.blocks(&PacketAttributes { place, source, destination, port }, begin)
+            rules.block(&PacketAttributes { place, source, destination, port }, begin).is_some()
         };
         assert!(stops(0, 1, Some((7, true))));
         assert!(!stops(2, 1, Some((7, true))) && !stops(0, 2, Some((7, true))));
@@ -650,7 +695,7 @@ mod tests {
             let (begin, end) = (SimTime(n), SimTime::MAX);
             let id =
                 rules.add(Rule { name: "cut".into(), begin, end, effect }, &RngFactory::new(1));
-            assert!(rules.blocks(&packet, begin));
+            assert!(rules.block(&packet, begin).is_some());
             assert_eq!((rules.unfinished.all().len(), rules.get(id).1.acted), (1, 1));
             rules.end(id, SimTime(n + 1));
         }

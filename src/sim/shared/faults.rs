@@ -46,13 +46,6 @@ pub enum BusFault {
         /// `true` to make the disk full, `false` to free space again.
         full: bool,
     },
-    /// A disk's operations are slowed down.
-    DiskSlow {
-        /// The signature of the affected disk.
-        disk: Signature,
-        /// The multiplier for operation times; 1 is normal speed.
-        factor: u32,
-    },
     /// A disk's medium is damaged.
     Media {
         /// The signature of the affected disk.
@@ -149,7 +142,6 @@ impl SharedBus {
                 disk.platter.set_failed(failed);
             }
             BusFault::DiskFull { disk, full } => self.disk_mut(disk)?.platter.set_full(full),
-            BusFault::DiskSlow { disk, factor } => self.disk_mut(disk)?.platter.set_slow(factor),
             BusFault::Media { disk, ref error } => self.disk_mut(disk)?.apply_media_error(error)?,
         }
         self.bus_changed();

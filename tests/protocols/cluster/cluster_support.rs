@@ -268,6 +268,7 @@ impl Lab {
         let disks = config.disks.iter().map(|d| SharedDiskSpec::new(Signature(d.signature)));
         let spec = ClusterSpec {
             witness: None,
+            auxiliary: Default::default(),
             code_page: Default::default(),
             disks: disks.collect(),
             config: Arc::new(config),

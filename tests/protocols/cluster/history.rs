@@ -89,7 +89,10 @@ fn an_unreachable_or_paused_owner_is_named_as_the_cause() {
 
 #[test]
 fn a_node_that_halts_during_a_regroup_is_no_undetected_failure() {
-    assert_eq!(lab::count(&Case::run("cable", &[]).result, "cluster.detection_time"), 0);
+    let case = Case::run("cable", &[]);
+    // The only failure to detect is the cut itself.
+    assert_eq!(lab::count(&case.result, "cluster.detection_time"), 1);
+    assert!(case.figure("cluster.detection_time") < 10.0);
 }
 
 #[test]

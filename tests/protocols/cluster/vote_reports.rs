@@ -344,7 +344,8 @@ fn an_owner_that_is_cut_off_from_everything_serves_no_client() {
 fn a_downtime_says_that_clients_still_reached_the_losing_side() {
     let warnings = |fault: &str| {
         let entries = format!("fault = [{{ at = '3min', {fault} }}]");
-        let mut warnings = lab::run_default(&cluster(3, "", &entries, ONLINE)).warnings;
+        let mut warnings =
+            lab::run_default(&cluster(3, "group.g.clients = 'fs'", &entries, ONLINE)).warnings;
         warnings.retain(|warning| warning.contains("clients still reached n1"));
         warnings.len()
     };

@@ -13,7 +13,9 @@ use winstorm::{RunResult, Verdict};
 pub(crate) enum Figure {
     FailoverTime,
     Downtime,
-    /// The downtime of the same scenario without probes, which must not depend on having clients.
+    /// The longest downtime of the client on one subnet.
+    DowntimeOfSubnet,
+    /// The downtime of the same scenario without probes, for the clients that are then assumed.
     DowntimeWithoutProbes,
     ConvergenceTime,
     TimeUntilFound,
@@ -66,15 +68,24 @@ pub(crate) fn compare(scenario: &Scenario) -> Vec<Comparison> {
         let alone = run_without_probes(scenario, "");
         for (group, contacts) in GROUPS.iter().zip(&run.seen.contacts) {
             let name = format!("cluster.{}.downtime", group.name);
-            let downtime = group_figures::downtime(scenario, contacts);
+            let downtime = group_figures::downtime(scenario, &Vec::from_iter(contacts.values()));
             let reason = "partial loss or delay on the probes' path";
             add(Figure::Downtime, judge(&downtime, &run.result, &name, reason));
+            for (subnet, own) in contacts {
+                let downtime = group_figures::downtime(scenario, &[own]);
+                add(
+                    Figure::DowntimeOfSubnet,
+                    downtime_of_subnet(&downtime, &run.result, &name, *subnet),
+                );
+            }
 
+            // No probe stands for such a client. The tests of `properties` cover it.
+            let Some(assumed) = group_figures::subnets_of_assumed_clients(scenario) else {
+                continue;
+            };
             let outcome = if did_program_run_alike(&run, &alone) {
-                let downtime =
-                    group_figures::downtime_for_other_clients(scenario, &run.seen, contacts);
-                let reason = "partial loss or delay, or only some clients were cut off";
-                judge(&downtime, &alone.result, &name, reason)
+                let probes = Vec::from_iter(assumed.iter().map(|subnet| &contacts[subnet]));
+                judge(&group_figures::downtime(scenario, &probes), &alone.result, &name, reason)
             } else {
                 Outcome::LeftOut("the probes' packets changed the course of the run")
             };
@@ -95,10 +106,28 @@ fn metric<'a>(result: &'a RunResult, name: &str) -> Option<&'a Metric> {
 /// Compares the metric `name` with `estimate`. `reason` says why the estimate may not be sharp.
 fn judge(estimate: &Estimate, result: &RunResult, name: &str, reason: &'static str) -> Outcome {
     let metric = metric(result, name);
-    let maximum = metric.map_or(0.0, |metric| metric.max);
-    if let Err(problem) = estimate.check(metric) {
-        Outcome::Disagrees(format!("{name}: {problem}"))
-    } else if !estimate.confirms(maximum) && estimate.reads(maximum) {
+    match estimate.check(metric) {
+        Ok(()) => agreement(estimate, metric.map_or(0.0, |metric| metric.max), reason),
+        Err(problem) => Outcome::Disagrees(format!("{name}: {problem}")),
+    }
+}
+
+/// Compares what the downtime metric `name` says about the client on `subnet` with `estimate`.
+fn downtime_of_subnet(estimate: &Estimate, result: &RunResult, name: &str, subnet: u64) -> Outcome {
+    let service = result.services.iter().find(|service| service.downtime_metric == name);
+    let mut rows = service.expect("the cluster has the group").by_client.iter();
+    let own = rows.find(|row| row.clients.contains(&format!("s{subnet}")));
+    let longest = own.expect("each client has a figure").longest_ns as f64 / 1e9;
+    if estimate.allows(longest) {
+        agreement(estimate, longest, "partial loss or delay on the probe's path")
+    } else {
+        Outcome::Disagrees(format!("{name} is {longest} for s{subnet}; {}", estimate.describe()))
+    }
+}
+
+/// Says how well `estimate` supports `maximum`, which it does not contradict.
+fn agreement(estimate: &Estimate, maximum: f64, reason: &'static str) -> Outcome {
+    if !estimate.confirms(maximum) && estimate.reads(maximum) {
         Outcome::MatchesReading
     } else if !estimate.confirms(maximum) {
         Outcome::LeftOut(reason)
@@ -113,7 +142,8 @@ fn failover_time(scenario: &Scenario, run: &Run) -> Outcome {
     let mut values = name_figures::failovers(scenario, &run.seen);
     if scenario.shape.quorum.is_some() {
         for contacts in &run.seen.contacts {
-            values.extend(group_figures::failovers(scenario, contacts));
+            let by_probe = contacts.values().map(|own| group_figures::failovers(scenario, own));
+            values.extend(group_figures::worst_of(by_probe.collect()));
         }
     }
     // A request for which there is no route never appears on the wire.

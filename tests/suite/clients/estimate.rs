@@ -59,6 +59,11 @@ impl Estimate {
         self.values.iter().map(|value| value.high).fold(self.missed_up_to.unwrap_or(0.0), f64::max)
     }
 
+    /// Returns `true` if the largest value can be `maximum`.
+    pub(crate) fn allows(&self, maximum: f64) -> bool {
+        (self.least_maximum() - TRAVEL..=self.greatest_maximum() + TRAVEL).contains(&maximum)
+    }
+
     /// Returns `true` if the probes' resolution pins down `maximum`, which has passed the check:
     /// either nothing can be much larger, or the probes measured a period of just this length.
     pub(crate) fn confirms(&self, maximum: f64) -> bool {
@@ -133,7 +138,7 @@ impl Estimate {
         self.certain().any(|value| value.is_open && value.low > longest_closed)
     }
 
-    fn describe(&self) -> String {
+    pub(crate) fn describe(&self) -> String {
         let mut text = format!("the probes saw {}:", self.values.len());
         for Bounds { since, low, high, is_certain, is_open, .. } in &self.values {
             let doubt = if *is_certain { "" } else { "perhaps " };

@@ -1,14 +1,13 @@
 //! Computes the figures of the cluster's groups from what the probes saw.
 
 use super::estimate::{Bounds, Estimate};
-use super::faults::Fault;
-use super::generator::{BOOT_TIME, DURATION_S, Scenario};
+use super::generator::{DURATION_S, Scenario};
 use super::observations::{Contact, Observations, TICK, TIMEOUT, Write};
 
 /// The time after a fault in which its delayed packets may still be on their way, in seconds.
 const AFTEREFFECT: f64 = 4.0;
 
-/// A series of contacts that no probe got an answer to.
+/// A series of contacts that a probe got no answer to.
 struct Outage {
     length: Bounds,
     /// Whether another node answered afterward than before.
@@ -19,67 +18,69 @@ struct Outage {
     lone_answers: usize,
 }
 
-/// Returns the periods in which no probe could use the group, once it had started.
-pub(crate) fn downtime(scenario: &Scenario, contacts: &[Contact]) -> Estimate {
+/// Returns the periods in which one of `probes` could not use the group, once it had started.
+pub(crate) fn downtime(scenario: &Scenario, probes: &[&Vec<Contact>]) -> Estimate {
+    let lengths = |contacts: &&Vec<Contact>| {
+        outages(scenario, contacts).iter().map(|outage| outage.length).collect()
+    };
     Estimate {
-        values: outages(scenario, contacts).iter().map(|outage| outage.length).collect(),
+        values: worst_of(probes.iter().map(lengths).collect()),
         missed_up_to: Some(TICK),
         resolution: 2.0 * TICK + TIMEOUT,
     }
 }
 
-/// Returns the downtime for the scenario's own clients, each of which fares like the probe on its
-/// subnet.
-pub(crate) fn downtime_for_other_clients(
-    scenario: &Scenario,
-    seen: &Observations,
-    contacts: &[Contact],
-) -> Estimate {
-    let mut contacts = contacts.to_vec();
-    for contact in &mut contacts {
-        let ClientSubnets { certain, possible } = client_subnets(scenario, seen, contact.at);
-        contact.answered &= possible;
-        if contact.answered & certain == 0 {
-            contact.node = None;
+/// Returns the subnets on which a client is assumed if the probes are absent. Returns `None` if a partition
+/// of single hosts puts such a client on another side than the probe of its subnet.
+pub(crate) fn subnets_of_assumed_clients(scenario: &Scenario) -> Option<Vec<u64>> {
+    let count = scenario.shape.subnets;
+    let subnets = Vec::from_iter(count.min(2)..=count);
+    let has_host = |subnet: &u64| scenario.hosts.iter().any(|host| host.subnet == *subnet);
+    for fault in &scenario.faults {
+        let names_all_hosts = fault.action.contains("'probe-*'");
+        let differs = if !fault.action.starts_with("partition") {
+            false
+        } else if fault.action.contains("from = 'wins-") {
+            // The assumed client stands with the server that is cut off.
+            names_all_hosts && scenario.servers.iter().any(|server| server.subnet > 1)
+        } else if fault.singles_out_pc_1() {
+            scenario.hosts.iter().any(|host| host.name == "pc-1" && host.subnet > 1)
+        } else {
+            count == 1 || names_all_hosts && !subnets.iter().all(has_host)
+        };
+        if differs {
+            return None;
         }
     }
-    downtime(scenario, &contacts)
+    Some(subnets)
 }
 
-/// The subnets that have clients, with the bits of [`Contact::answered`].
-#[derive(Default)]
-struct ClientSubnets {
-    certain: u8,
-    possible: u8,
-}
-
-/// Returns the subnets that have clients at the time `at`, as "Serving" in `docs/results.md` defines
-/// them.
-fn client_subnets(scenario: &Scenario, seen: &Observations, at: f64) -> ClientSubnets {
-    if !scenario.shape.has_clients {
-        let is_empty = |subnet: &u64| scenario.hosts.iter().all(|host| host.subnet != *subnet);
-        let empty: u8 =
-            (1..=scenario.shape.subnets).filter(is_empty).map(|subnet| 1 << subnet).sum();
-        let assumed = if empty == 0 { 1 << 1 } else { empty };
-        return ClientSubnets { certain: assumed, possible: assumed };
+/// Combines the periods of several probes. One that overlaps a longer one of another probe may lie within
+/// it, and then does not count.
+pub(crate) fn worst_of(by_probe: Vec<Vec<Bounds>>) -> Vec<Bounds> {
+    let mut all = Vec::new();
+    for (probe, periods) in by_probe.into_iter().enumerate() {
+        all.extend(periods.into_iter().map(|period| (probe, period)));
     }
-    let singles_out_pc_1 = scenario.faults.iter().any(Fault::singles_out_pc_1);
-    let mut subnets = ClientSubnets::default();
-    for start in seen.starts.iter().filter(|start| start.at - BOOT_TIME <= at + TICK) {
-        let host = &scenario.hosts[start.host];
-        let is_server = host.name.starts_with("wins") || host.name.starts_with("node");
-        if is_server || host.servers.is_empty() && !host.name.starts_with("pc") {
-            continue;
+    all.sort_by(|(_, one), (_, other)| {
+        other.is_certain.cmp(&one.is_certain).then(other.low.total_cmp(&one.low))
+    });
+    let mut kept: Vec<(usize, Bounds)> = Vec::new();
+    for (probe, mut period) in all.iter().copied() {
+        let mut is_repeated = false;
+        for (_, other) in kept.iter().filter(|(other_probe, _)| *other_probe != probe) {
+            is_repeated |= (other.since, other.high) == (period.since, period.high);
+            period.is_certain &=
+                other.since + other.high < period.since || period.since + period.high < other.since;
         }
-        subnets.possible |= 1 << host.subnet;
-        if start.at - BOOT_TIME <= at && !(singles_out_pc_1 && host.name == "pc-1") {
-            subnets.certain |= 1 << host.subnet;
+        if !is_repeated {
+            kept.push((probe, period));
         }
     }
-    subnets
+    kept.into_iter().map(|(_, period)| period).collect()
 }
 
-/// Returns the outages that ended with the group on another node.
+/// Returns the outages of one probe that ended with the group on another node.
 pub(crate) fn failovers(scenario: &Scenario, contacts: &[Contact]) -> Vec<Bounds> {
     let mut failovers = Vec::new();
     for outage in outages(scenario, contacts) {
@@ -151,7 +152,7 @@ fn outages(scenario: &Scenario, contacts: &[Contact]) -> Vec<Outage> {
 
 fn outage(scenario: &Scenario, unanswered: &[Contact]) -> Outage {
     let is_noisy = |contact: &Contact| {
-        contact.answered != 0
+        contact.node.is_some()
             || scenario.faults.iter().any(|fault| {
                 let period = fault.at as f64 - TIMEOUT..fault.until as f64 + AFTEREFFECT;
                 fault.noise.on_group && period.contains(&contact.at)

@@ -125,6 +125,7 @@ fn the_probes_confirm_the_headline_figures() {
     for (figure, least_percent) in [
         (Figure::FailoverTime, 20),
         (Figure::Downtime, 20),
+        (Figure::DowntimeOfSubnet, 20),
         (Figure::DowntimeWithoutProbes, 20),
         (Figure::ConvergenceTime, 20),
         (Figure::TimeUntilFound, 20),

@@ -2,6 +2,7 @@
 
 use super::generator::GROUPS;
 use super::packets::{Header, Name};
+use std::collections::BTreeMap;
 use std::net::Ipv4Addr;
 
 /// The interval at which the probes contact the group and look for hosts that have started.
@@ -13,8 +14,8 @@ pub(crate) const TIMEOUT: f64 = 0.4;
 
 #[derive(Default, Debug)]
 pub(crate) struct Observations {
-    /// For each group, one entry for each tick.
-    pub contacts: [Vec<Contact>; GROUPS.len()],
+    /// For each group, the contacts of the probe on each subnet, with one entry for each tick.
+    pub contacts: [BTreeMap<u64, Vec<Contact>>; GROUPS.len()],
     pub queries: Vec<Query>,
     pub rounds: Vec<Round>,
     pub starts: Vec<Start>,
@@ -24,15 +25,13 @@ pub(crate) struct Observations {
     pub acknowledgments: Vec<Acknowledgment>,
 }
 
-/// An attempt of all probes to use a group of the cluster.
+/// An attempt of one probe to use a group of the cluster.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Contact {
     pub at: f64,
-    /// The node that answered any of the probes in time.
+    /// The node that answered in time.
     pub node: Option<u8>,
-    /// The probes that were answered in time, with one bit for each.
-    pub answered: u8,
-    /// Whether any probe was answered after the [`TIMEOUT`].
+    /// Whether the probe was answered after the [`TIMEOUT`].
     pub is_answered_late: bool,
 }
 

@@ -74,6 +74,11 @@ pub(crate) fn probe_hosts(scenario: &Scenario) -> String {
              boot = '0s', boot_takes = '370ms' }}\n"
         );
     }
+    if scenario.shape.quorum.is_some() {
+        for group in GROUPS {
+            text += &format!("cluster.c.group.{}.clients = 'probe-*'\n", group.name);
+        }
+    }
     text
 }
 
@@ -183,15 +188,8 @@ impl Probe {
 
     fn contact_groups(&self, seen: &mut Observations, cx: &mut HostContext<'_>) {
         for (group, contacts) in GROUPS.iter().zip(&mut seen.contacts) {
-            // All probes tick at the same times, and the first one makes the entry.
-            if contacts.len() as u64 == self.ticks {
-                contacts.push(Contact {
-                    at: now(cx),
-                    node: None,
-                    answered: 0,
-                    is_answered_late: false,
-                });
-            }
+            let contact = Contact { at: now(cx), node: None, is_answered_late: false };
+            contacts.entry(self.subnet).or_default().push(contact);
             let to = SocketAddrV4::new(group.address, PROGRAM_PORT);
             Probe::send(to, &self.ticks.to_be_bytes(), cx);
         }
@@ -273,10 +271,10 @@ impl Service for Probe {
         }
         let (&node, tick) = packet.bytes.split_last().expect("a response of the program");
         let tick = u64::from_be_bytes(tick.try_into().expect("the request"));
-        let contact = &mut seen.contacts[group_at(packet.from)][tick as usize];
+        let own = seen.contacts[group_at(packet.from)].get_mut(&self.subnet);
+        let contact = &mut own.expect("the probe has sent a request")[tick as usize];
         if now(cx) - contact.at <= TIMEOUT {
             contact.node = Some(node);
-            contact.answered |= 1 << self.subnet;
         } else {
             contact.is_answered_late = true;
         }

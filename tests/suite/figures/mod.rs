@@ -1,11 +1,11 @@
 //! Tests of metrics, expectations and verdicts.
 
 mod can_fail;
+mod client_downtime;
 mod closed_form;
 mod cluster_losses;
 mod expectations;
 mod headline_figures;
-mod idle_hosts;
 mod impact;
 mod interruptions;
 mod invariants;

@@ -1,5 +1,6 @@
 //! The helpers that need the `winstorm` program or its reports. The others are in `tests/support`.
 
+pub(crate) mod campaign;
 pub(crate) mod program;
 pub(crate) mod workspace;
 

@@ -1,7 +1,7 @@
 //! The history of one cluster. It passes each event to its parts, and writes the timeline.
 
 use super::describe::{describe_count, describe_give_up, describe_halt, describe_overwrite};
-use super::groups::{GaveUp, GroupHistory};
+use super::groups::{GaveUp, GroupHistory, Outage};
 use super::guesses::Guesses;
 use super::inspector::{ClusterInspector, ClusterStateView};
 use super::invariants::Invariants;
@@ -16,7 +16,8 @@ use crate::model::metrics;
 use crate::model::plan::ClusterPlan;
 use crate::model::resources::codes;
 use crate::{ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
-use winstorm_base::{SimTime, keyword_of};
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimTime, SortedMap, keyword_of};
 use winstorm_scenario::metrics::Counts;
 use winstorm_scenario::observation::serving::{BootAborted, endpoint, is_silent_change};
 use winstorm_scenario::{Detail, Recording};
@@ -26,8 +27,10 @@ use winstorm_sim::{HostEvent, HostEventKind};
 /// The history of one cluster.
 #[derive(Clone, Debug)]
 pub(in crate::model) struct ObservedCluster {
-    /// The groups that the scenario declares, indexed by group.
+    /// The groups that the scenario declares, each as a whole, indexed by group.
     pub groups: Vec<GroupHistory>,
+    /// The same groups as their clients experience them, indexed by group and cohort.
+    by_cohort: Vec<Vec<GroupHistory>>,
     pub membership: Membership,
     pub guesses: Guesses,
     /// The first time at which a failover cluster had a group other than the Cluster Group online twice.
@@ -62,7 +65,8 @@ impl ObservedCluster {
     pub(super) fn new(plan: &ClusterPlan) -> ObservedCluster {
         let groups = (0..plan.config.groups.len() as u16).map(GroupId);
         ObservedCluster {
-            groups: groups.map(GroupHistory::new).collect(),
+            groups: groups.clone().map(|id| GroupHistory::new(id, None)).collect(),
+            by_cohort: groups.map(|id| vec![GroupHistory::new(id, Some(0))]).collect(),
             membership: Membership::default(),
             guesses: Guesses::new(&plan.config),
             overlap: None,
@@ -80,6 +84,22 @@ impl ObservedCluster {
         &self.groups[usize::from(group.0)]
     }
 
+    /// Returns the history of such a group for each cohort of its clients.
+    pub(in crate::model) fn by_cohort(&self, group: GroupId) -> &[GroupHistory] {
+        &self.by_cohort[usize::from(group.0)]
+    }
+
+    /// Returns the history in which `outage` occurred.
+    pub(in crate::model) fn history_of(&self, outage: &Outage) -> &GroupHistory {
+        outage.cohort.map_or(self.group(outage.group), |index| &self.by_cohort(outage.group)[index])
+    }
+
+    /// Returns all histories of `group`. A group that was created during the run has none.
+    fn histories_mut(&mut self, group: GroupId) -> impl Iterator<Item = &mut GroupHistory> {
+        let index = usize::from(group.0);
+        self.by_cohort.get_mut(index).into_iter().flatten().chain(self.groups.get_mut(index))
+    }
+
     pub(super) fn record(
         &mut self,
         event: &HostEvent<'_>,
@@ -92,7 +112,7 @@ impl ObservedCluster {
         }
         metrics::count(event.kind, &mut self.counts);
         let is_news = self.membership.is_news(event.kind, node);
-        self.membership.record(event.kind, node, now.at);
+        self.membership.record(event.kind, node, now);
         if is_news && let Some(text) = timeline_entry(event.kind, now) {
             match timeline_subject(event.kind, now) {
                 Some(subject) => run.note_about(event.host, text, &[&subject]),
@@ -152,7 +172,7 @@ impl ObservedCluster {
         let group_of = |id: ResourceId| resource(id, site, now.world).map(|config| config.group);
         match kind.protocol_event() {
             Some(&Observed(GroupTaken(group))) => {
-                if let Some(history) = self.groups.get_mut(usize::from(group.0)) {
+                for history in self.histories_mut(group) {
                     history.taken(now);
                 }
                 self.update_groups([group], event, node, now, run);
@@ -161,7 +181,7 @@ impl ObservedCluster {
                 self.update_groups([group], event, node, now, run);
             }
             Some(Observed(ClusterObservation::RegroupBegan)) => {
-                for history in &mut self.groups {
+                for history in self.by_cohort.iter_mut().flatten().chain(&mut self.groups) {
                     // The owner's own regroup does nothing for a group that it cannot serve.
                     if history.open_outage().is_some_and(|outage| outage.node != node) {
                         history.noticed_failure(now.at);
@@ -171,9 +191,8 @@ impl ObservedCluster {
             Some(&Observed(Resource { resource, state })) => {
                 if state == ResourceState::Failed
                     && let Some(group) = group_of(resource)
-                    && let Some(history) = self.groups.get_mut(usize::from(group.0))
                 {
-                    history.noticed_failure(now.at);
+                    self.histories_mut(group).for_each(|history| history.noticed_failure(now.at));
                 }
                 if now.plan.config.is_failover_cluster()
                     && let Some(group) = group_of(resource)
@@ -185,10 +204,9 @@ impl ObservedCluster {
                 self.update_groups(group_of(resource), event, node, now, run);
             }
             Some(&Observed(ClusterObservation::GaveUp { resource, why })) => {
-                if let Some(group) = group_of(resource)
-                    && let Some(history) = self.groups.get_mut(usize::from(group.0))
-                {
-                    history.gave_up(GaveUp { at: now.at, node, resource, why });
+                if let Some(group) = group_of(resource) {
+                    let decision = GaveUp { at: now.at, node, resource, why };
+                    self.histories_mut(group).for_each(|history| history.gave_up(decision));
                 }
             }
             _ if concerns_all_groups(kind) => {
@@ -215,10 +233,7 @@ impl ObservedCluster {
             // A group that was created during the run has no history.
             let Some(history) = self.groups.get_mut(usize::from(group.0)) else { continue };
             let before = history.state().server();
-            history.update(event.kind, node, self.membership.stopped, now);
-            if let HostEventKind::Down(how) = event.kind {
-                history.host_stopped(node, how, now.at);
-            }
+            history.update(event.kind, node, &self.membership, now);
             let after = history.state().server();
             // A fault that hits several nodes may be reported first by one that does not have the group.
             if let Some(server) = before.xor(after) {
@@ -226,6 +241,75 @@ impl ObservedCluster {
                 let state = if after.is_some() { "online" } else { "no longer online" };
                 run.note_about(now.plan.host(server), format!("{name} is {state}"), &[name]);
             }
+            let changed = self.update_cohorts(group, event.kind, node, now);
+            if before.is_some() == after.is_some() {
+                self.note_clients(group, &changed, now, run);
+            }
+            if let HostEventKind::Down(how) = event.kind {
+                self.histories_mut(group)
+                    .for_each(|history| history.host_stopped(node, how, now.at));
+            }
+        }
+    }
+
+    /// Updates the histories of the clients of `group`. Returns the cohorts whose outage has begun or ended.
+    fn update_cohorts(
+        &mut self,
+        group: GroupId,
+        event: HostEventKind,
+        node: NodeId,
+        now: &ClusterStateView,
+    ) -> Vec<usize> {
+        let histories = &mut self.by_cohort[usize::from(group.0)];
+        for new in &now.site.access.cohorts(group)[histories.len()..] {
+            histories.push(histories[new.parent].copy_for(histories.len()));
+        }
+        let mut changed = Vec::new();
+        for (index, history) in histories.iter_mut().enumerate() {
+            let was_out = history.open_outage().is_some();
+            history.update(event, node, &self.membership, now);
+            if history.open_outage().is_some() != was_out {
+                changed.push(index);
+            }
+        }
+        let is_any_served = histories.iter().any(|history| history.state().server().is_some());
+        for history in histories {
+            history.assign_blame(is_any_served, now);
+        }
+        changed
+    }
+
+    /// Adds to the timeline that the `changed` cohorts have lost or regained `group`.
+    fn note_clients(
+        &self,
+        group: GroupId,
+        changed: &[usize],
+        now: &ClusterStateView,
+        run: &mut Recording<'_>,
+    ) {
+        let access = &now.site.access;
+        let mut by_change = SortedMap::<_, Vec<usize>>::new();
+        for &index in changed {
+            let outage =
+                self.by_cohort(group)[index].outages.last().expect("it has begun or ended");
+            let change = match outage.served_after {
+                Some(node) => ("serves", node),
+                None => ("no longer serves", outage.served_before.unwrap_or(outage.node)),
+            };
+            by_change
+                .entry(change)
+                .or_default()
+                .extend(access.cohorts(group)[index].clients.iter());
+        }
+        for ((verb, node), clients) in by_change {
+            let audience = access.audience(group);
+            let who = if clients.len() == audience.clients.len() {
+                "its clients".into()
+            } else {
+                abbreviate_list(audience.names(&clients, now.scenario))
+            };
+            let name = &now.plan.config.groups[usize::from(group.0)].name;
+            run.note_about(now.plan.host(node), format!("{name} {verb} {who}"), &[name]);
         }
     }
 }

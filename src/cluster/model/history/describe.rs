@@ -94,6 +94,8 @@ pub(in crate::model) fn describe_outage_cause(
         OutageCause::LeaseExpired(id) => format!("the lease of {} expires on {node}", resource(id)),
         OutageCause::ResourceFailed(id) => format!("{} fails on {node}", resource(id)),
         OutageCause::ResourceOffline(id) => format!("{} goes offline on {node}", resource(id)),
+        OutageCause::PathImpaired => format!("packets to or from {node} are lost or late"),
+        OutageCause::TakenOver => format!("{node} takes the group from its former owner"),
         OutageCause::HandedOver => format!("{node} hands over the group"),
         OutageCause::ResourcesChanged => "the group's set of resources changes".into(),
     }

@@ -1,13 +1,17 @@
 //! The history of a group: its states over time, and its outages.
 //!
-//! An outage is a period in which clients could not use the group, as [`group_state`] defines it.
+//! A group has one history as a whole, which follows [`group_state`], and one for each cohort of its
+//! clients, which follows [`client_state`]. An outage is a period in which the group did not serve.
 //! The first start of a group is no outage, unless faults prevent it.
 
 use super::inspector::ClusterStateView;
+use super::membership::{Membership, Split};
 use crate::model::ClusterProtocolEvent::{Down, Observed, ResourceError};
 use crate::model::ClusterSite;
+use crate::model::clients::Cohort;
 use crate::model::current::{
-    GroupState, crashed_resource, group_online, group_state, member_service,
+    GroupState, client_state, crashed_resource, group_online, group_state, has_quorum,
+    is_path_impaired, member_service,
 };
 use crate::model::resources::codes::LEASE_EXPIRED;
 use crate::{
@@ -23,10 +27,12 @@ use winstorm_sim::{HostEventKind, HostState, StopKind, World};
 /// only for the moment until it learns that it was removed, which is of no use to a client.
 const SERVICE_MIN: SimDuration = SimDuration::from_secs(1);
 
-/// The history of one group.
+/// The history of one group, as a whole or for one cohort.
 #[derive(Clone, Debug)]
 pub(in crate::model) struct GroupHistory {
     pub id: GroupId,
+    /// The index of the cohort, or `None` for the group as a whole.
+    pub cohort: Option<usize>,
     /// The changes of state in order, beginning with the state at the start of the run.
     pub changes: Vec<StateChange>,
     /// The outages in order. Only the last one may be open.
@@ -36,6 +42,15 @@ pub(in crate::model) struct GroupHistory {
     /// The periods from when a node took the group, which should be online, until the group served.
     /// Only the last one may be open.
     pub starts: Vec<Period>,
+    /// The periods in which the group served the cohort over an impaired path. Only the last one may be open.
+    pub impaired: Vec<ImpairedService>,
+}
+
+#[derive(Copy, Clone, Debug)]
+pub(in crate::model) struct ImpairedService {
+    pub node: NodeId,
+    pub from: SimTime,
+    pub until: Option<SimTime>,
 }
 
 #[derive(Copy, Clone, Debug)]
@@ -48,6 +63,8 @@ pub(in crate::model) struct StateChange {
 #[derive(Copy, Clone, Debug)]
 pub(in crate::model) struct Outage {
     pub group: GroupId,
+    /// See [`GroupHistory::cohort`].
+    pub cohort: Option<usize>,
     pub from: SimTime,
     /// The time at which the cluster first reacted, with a regroup or a change to the group.
     pub detected: Option<SimTime>,
@@ -65,6 +82,18 @@ pub(in crate::model) struct Outage {
     pub served_after: Option<NodeId>,
     /// The latest decision during the outage to leave a resource of the group failed.
     pub gave_up: Option<GaveUp>,
+    pub blame: Blame,
+}
+
+/// Whether the loss of its clients' site explains an outage. The value only rises during the outage.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(in crate::model) enum Blame {
+    /// All clients have been out.
+    Undecided,
+    /// Other clients have been served, but only while the site was lost or cut off.
+    LostSite,
+    /// The clients have been out at a time at which the loss of their site was no reason.
+    Other,
 }
 
 /// The event on a node that began an outage.
@@ -79,6 +108,8 @@ pub(in crate::model) enum OutageCause {
     CutOff,
     /// The group came online on a node that was already cut off.
     AlreadyCutOff,
+    /// Lost or late packets kept a program from getting an answer.
+    PathImpaired,
     /// Another node took the group's address.
     AddressTaken,
     ClusterServiceStopped,
@@ -89,6 +120,8 @@ pub(in crate::model) enum OutageCause {
     ResourceFailed(ResourceId),
     ResourceOffline(ResourceId),
     HandedOver,
+    /// The node took the group from a former owner that clients were still using.
+    TakenOver,
     ResourcesChanged,
 }
 
@@ -104,6 +137,27 @@ pub(in crate::model) struct GaveUp {
 impl Outage {
     pub(in crate::model) fn period(&self) -> Period {
         (self.from, self.until)
+    }
+
+    /// Returns the end of the outage, or [`SimTime::MAX`] if it continues.
+    pub(in crate::model) fn end(&self) -> SimTime {
+        self.until.unwrap_or(SimTime::MAX)
+    }
+
+    /// See [`ServiceOutage::is_apart`].
+    pub(in crate::model) fn is_apart(&self) -> bool {
+        self.blame == Blame::LostSite
+    }
+
+    /// Returns the outage with the milestones of its recovery. `has_owner` says whether the group has an
+    /// owner now.
+    pub(in crate::model) fn with_milestones(&self, has_owner: bool) -> ServiceOutage {
+        let Outage { from, detected, taken, until, .. } = *self;
+        // An outage that ends unnoticed, such as a short pause, lies wholly before its detection.
+        let detected = detected.or(until);
+        // A group that restarts in place needs no new owner.
+        let placed = if until.is_some() || has_owner { taken.or(detected) } else { None };
+        ServiceOutage { from, detected, placed, until, is_apart: self.is_apart() }
     }
 
     /// Returns the length of the overlap between the outage and an interval.
@@ -126,8 +180,13 @@ impl Outage {
 impl OutageCause {
     /// Returns `true` if the outage began with something that the cluster itself did or saw.
     fn is_known_at_once(self) -> bool {
-        use OutageCause::{HandedOver, ResourceFailed, ResourceOffline, ResourcesChanged};
-        matches!(self, ResourceFailed(_) | ResourceOffline(_) | HandedOver | ResourcesChanged)
+        use OutageCause::{
+            HandedOver, ResourceFailed, ResourceOffline, ResourcesChanged, TakenOver,
+        };
+        matches!(
+            self,
+            ResourceFailed(_) | ResourceOffline(_) | HandedOver | TakenOver | ResourcesChanged
+        )
     }
 
     /// Returns `true` if the whole node failed, rather than something in the group.
@@ -138,9 +197,26 @@ impl OutageCause {
 }
 
 impl GroupHistory {
-    pub(super) fn new(id: GroupId) -> GroupHistory {
+    pub(super) fn new(id: GroupId, cohort: Option<usize>) -> GroupHistory {
         let changes = vec![StateChange { at: SimTime::ZERO, state: GroupState::Unowned }];
-        GroupHistory { id, changes, outages: Vec::new(), first_served: None, starts: Vec::new() }
+        GroupHistory {
+            id,
+            cohort,
+            changes,
+            outages: Vec::new(),
+            first_served: None,
+            starts: Vec::new(),
+            impaired: Vec::new(),
+        }
+    }
+
+    /// Returns the history of a cohort that has just split off from this one.
+    pub(super) fn copy_for(&self, cohort: usize) -> GroupHistory {
+        let mut copy = GroupHistory { cohort: Some(cohort), ..self.clone() };
+        for outage in &mut copy.outages {
+            outage.cohort = copy.cohort;
+        }
+        copy
     }
 
     /// Returns the current state.
@@ -171,56 +247,38 @@ impl GroupHistory {
                 && config.resources.iter().any(|resource| resource.group == self.id)
     }
 
-    /// Returns the outage that overlaps `interval` for the longest time.
-    pub(in crate::model) fn longest_outage(&self, interval: (SimTime, SimTime)) -> Option<&Outage> {
-        let longest = self.outages.iter().max_by_key(|outage| outage.within(interval));
-        longest.filter(|outage| !outage.within(interval).is_zero())
-    }
-
-    /// Returns the outages that ended on another node, and the one that still waits for another node.
-    pub(in crate::model) fn failovers(&self, site: &ClusterSite, world: &World) -> Vec<Outage> {
-        let mut failovers = self.outages.clone();
-        failovers.retain(|outage| match (outage.served_before, outage.served_after) {
-            (None, _) => false,
-            (Some(before), Some(after)) => after != before,
-            (Some(before), None) => {
-                let needs_another_node =
-                    outage.cause.is_node_failure() || self.state().owner() != Some(before);
-                needs_another_node && site.spec().hosts.len() > 1 && self.is_wanted(site, world)
-            }
-        });
-        failovers
-    }
-
     /// Returns the time before the group first served. It counts as no downtime, but a slow first
     /// start is explained in the same way as an outage.
     pub(in crate::model) fn first_start(&self) -> Outage {
         Outage {
-            group: self.id,
-            from: SimTime::ZERO,
-            detected: None,
-            taken: None,
             until: self.first_served,
-            cause: OutageCause::RunBegan,
-            node: NodeId(1),
-            served_before: None,
             served_after: self.changes.iter().find_map(|change| change.state.server()),
-            gave_up: None,
+            ..self.outage(SimTime::ZERO, OutageCause::RunBegan, NodeId(1), None)
         }
     }
 
-    /// Returns the outages with the milestones of their recovery.
-    pub(in crate::model) fn service_outages(&self) -> Vec<ServiceOutage> {
-        let mut outages = Vec::new();
-        for &Outage { from, detected, taken, until, .. } in &self.outages {
-            // An outage that ends unnoticed, such as a short pause, lies wholly before its detection.
-            let detected = detected.or(until);
-            // A group that restarts in place needs no new owner.
-            let keeps_owner = until.is_some() || self.state().owner().is_some();
-            let placed = if keeps_owner { taken.or(detected) } else { None };
-            outages.push(ServiceOutage { from, detected, placed, until });
+    /// Returns an outage that has just begun.
+    pub(super) fn outage(
+        &self,
+        from: SimTime,
+        cause: OutageCause,
+        node: NodeId,
+        served_before: Option<NodeId>,
+    ) -> Outage {
+        Outage {
+            group: self.id,
+            cohort: self.cohort,
+            from,
+            detected: cause.is_known_at_once().then_some(from),
+            taken: None,
+            until: None,
+            cause,
+            node,
+            served_before,
+            served_after: None,
+            gave_up: None,
+            blame: Blame::Undecided,
         }
-        outages
     }
 
     /// Records that the cluster has noticed a failure, which may be the cause of the current outage.
@@ -261,17 +319,27 @@ impl GroupHistory {
         }
     }
 
-    /// Reads the state of the group after `event` on `node`, and begins or ends an outage. `stopped`
-    /// holds the nodes that have ceased to work for the cluster.
+    /// Reads the state of the group after `event` on `node`, and begins or ends an outage.
     pub(super) fn update(
         &mut self,
         event: HostEventKind,
         node: NodeId,
-        stopped: NodeSet,
+        membership: &Membership,
         now: &ClusterStateView,
     ) {
         let before = self.state();
-        let state = group_state(self.id, now.site, now.world);
+        let state = match self.own_cohort(now.site) {
+            Some(cohort) => client_state(self.id, cohort, now.site, now.world),
+            None => group_state(self.id, now.site, now.world),
+        };
+        self.update_impairment(state, now);
+        if state != before
+            && let Some(server) = before.server()
+            && let Some(split) = self.lost_split(server, membership, now)
+        {
+            self.begin_at_split(server, split, now);
+        }
+        let before = self.state();
         if state != before {
             self.changes.push(StateChange { at: now.at, state });
         }
@@ -295,21 +363,90 @@ impl GroupHistory {
             return;
         }
         let is_starting = self.first_served.is_none() && self.outages.is_empty();
-        if before.server().is_some() || is_starting && self.is_start_prevented(event, stopped, now)
+        if before.server().is_some()
+            || is_starting && self.is_start_prevented(event, membership.stopped, now)
         {
             let (cause, node) = self.cause(event, node, now);
-            self.outages.push(Outage {
-                group: self.id,
-                from: now.at,
-                detected: cause.is_known_at_once().then_some(now.at),
-                taken: None,
-                until: None,
-                cause,
-                node,
-                served_before: before.server(),
-                served_after: None,
-                gave_up: None,
-            });
+            self.outages.push(self.outage(now.at, cause, node, before.server()));
+        }
+    }
+
+    /// Decides whether the loss of the cohort's site explains its current outage. Call this after all
+    /// cohorts have been updated.
+    pub(super) fn assign_blame(&mut self, is_any_served: bool, now: &ClusterStateView) {
+        let cohort = self.own_cohort(now.site).expect("only clients have a site");
+        let Some(outage) = self.outages.last_mut().filter(|outage| outage.end() >= now.at) else {
+            return;
+        };
+        let is_open = outage.until.is_none();
+        let reaches_quorum = || {
+            now.plan.config.node_ids().any(|node| {
+                has_quorum(node, now.site, now.world)
+                    && now.site.access.reaches(cohort, node, now.world)
+            })
+        };
+        let blame = match (cohort.position.is_site_lost, is_any_served) {
+            // Of two sites, each is cut off from the other. The one that keeps the cluster is not lost.
+            (true, _) if !is_open => Blame::Other,
+            (true, false) if reaches_quorum() => Blame::Other,
+            (true, true) => Blame::LostSite,
+            (false, true) if is_open => Blame::Other,
+            _ => Blame::Undecided,
+        };
+        outage.blame = outage.blame.max(blame);
+    }
+
+    fn own_cohort<'a>(&self, site: &'a ClusterSite) -> Option<&'a Cohort> {
+        Some(&site.access.cohorts(self.id)[self.cohort?])
+    }
+
+    fn update_impairment(&mut self, state: GroupState, now: &ClusterStateView) {
+        let Some(cohort) = self.own_cohort(now.site) else { return };
+        let node = state
+            .server()
+            .filter(|&node| is_path_impaired(self.id, node, cohort, now.site, now.world));
+        match self.impaired.last_mut().filter(|last| last.until.is_none()) {
+            Some(open) if Some(open.node) == node => return,
+            Some(open) => open.until = Some(now.at),
+            None => {}
+        }
+        self.impaired.extend(node.map(|node| ImpairedService { node, from: now.at, until: None }));
+    }
+
+    /// Returns the partition that `server` has just turned out to have lost, if the clients join the side
+    /// that keeps quorum. Where a witness decides, that side is known only afterward.
+    fn lost_split(
+        &self,
+        server: NodeId,
+        membership: &Membership,
+        now: &ClusterStateView,
+    ) -> Option<Split> {
+        let ClusterStateView { site, world, .. } = *now;
+        let opposite = site.access.sides.opposite_of(server);
+        let split = membership.split_from(server, opposite)?;
+        let cohorts =
+            self.own_cohort(site).map_or(site.access.cohorts(self.id), std::slice::from_ref);
+        let is_replaced = site.owner(self.id).is_some_and(|owner| opposite.contains(owner));
+        let has_lost_quorum =
+            world.host(now.plan.host(server)).is_running() && !has_quorum(server, site, world);
+        let follows_quorum = cohorts.iter().all(|cohort| cohort.position.follows_quorum);
+        (follows_quorum && (is_replaced || has_lost_quorum)).then_some(split)
+    }
+
+    /// Begins an outage in the past, when `split` cut `server` off.
+    fn begin_at_split(&mut self, server: NodeId, split: Split, now: &ClusterStateView) {
+        let serves_since = self.changes.last().expect("the group serves").at;
+        let from = split.since.max(serves_since);
+        self.changes.push(StateChange { at: from, state: GroupState::Unreachable(server) });
+        // If the group came online during the partition, its clients never got it back.
+        let previous = self.outages.pop_if(|previous| from < previous.end() + SERVICE_MIN);
+        let mut outage =
+            previous.unwrap_or(self.outage(from, OutageCause::CutOff, server, Some(server)));
+        (outage.until, outage.served_after) = (None, None);
+        outage.detected.get_or_insert(split.detected.unwrap_or(now.at).max(from));
+        self.outages.push(outage);
+        if now.site.owner(self.id).is_some_and(|owner| owner != server) {
+            self.taken(now);
         }
     }
 
@@ -332,6 +469,11 @@ impl GroupHistory {
         stopped: NodeSet,
         &ClusterStateView { hosts, site, world, .. }: &ClusterStateView,
     ) -> bool {
+        // This needs no fault, because a client may have no route at all.
+        if matches!(self.state(), GroupState::Unreachable(_)) && group_online(self.id, site, world)
+        {
+            return true;
+        }
         if !hosts.has_had_fault {
             return false;
         }
@@ -389,6 +531,7 @@ impl GroupHistory {
                 }
             }
             (_, Some(Observed(ClusterObservation::GroupGiven(_)))) => OutageCause::HandedOver,
+            (_, Some(Observed(ClusterObservation::GroupTaken(_)))) => OutageCause::TakenOver,
             _ => OutageCause::ResourcesChanged,
         };
         (cause, node)

@@ -1,12 +1,13 @@
 //! The history of a cluster's membership: which nodes work for the cluster, how long a failure went
 //! undetected, and how long the quorum arbitrations took.
 
+use super::inspector::ClusterStateView;
 use crate::model::ClusterProtocolEvent::{Down, Observed};
 use crate::wire::Weights;
 use crate::{ClusterObservation, NodeId, NodeSet};
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::observation::serving::{BootAborted, Hung};
+use winstorm_scenario::observation::serving::{AccessChanged, BootAborted, Hung};
 use winstorm_sim::HostEventKind;
 
 #[derive(Clone, Default, Debug)]
@@ -20,6 +21,8 @@ pub(in crate::model) struct Membership {
     /// The members as each running cluster service sees them.
     views: SortedMap<NodeId, NodeSet>,
     undetected: Option<Failure>,
+    /// The cuts between a node and a fellow member, until they heal or the member stops.
+    splits: SortedMap<(NodeId, NodeId), Split>,
     /// The time since which each hung cluster service has hung.
     hung_since: SortedMap<NodeId, SimTime>,
     /// The votes that a member of a failover cluster has reported last.
@@ -35,6 +38,16 @@ pub(in crate::model) struct Membership {
 struct Failure {
     node: NodeId,
     at: SimTime,
+    /// Whether the node is running, but is cut off from that other node.
+    is_split: bool,
+}
+
+/// A cut that stops the heartbeats between two members.
+#[derive(Copy, Clone, Debug)]
+pub(super) struct Split {
+    pub since: SimTime,
+    /// The time of the first regroup since then.
+    pub detected: Option<SimTime>,
 }
 
 /// An arbitration in progress.
@@ -73,7 +86,14 @@ impl Membership {
         }
     }
 
-    pub(super) fn record(&mut self, event: HostEventKind, node: NodeId, at: SimTime) {
+    /// Returns the earliest cut between `node` and one of `peers` that was a fellow member then.
+    pub(super) fn split_from(&self, node: NodeId, peers: NodeSet) -> Option<Split> {
+        let splits = peers.iter().filter_map(|peer| self.splits.get(&(node, peer)));
+        splits.copied().min_by_key(|split| split.since)
+    }
+
+    pub(super) fn record(&mut self, event: HostEventKind, node: NodeId, now: &ClusterStateView) {
+        let at = now.at;
         match event.protocol_event() {
             Some(Hung(true)) => _ = self.hung_since.insert(node, at),
             Some(Hung(false)) => _ = self.hung_since.remove(&node),
@@ -88,7 +108,18 @@ impl Membership {
                 // This may have been the last node that could have detected an earlier failure.
                 self.undetected = self.undetected.filter(|failure| self.is_missed(failure.node));
                 let since = self.hung_since.remove(&node).unwrap_or(at);
-                self.failed(node, since);
+                // The nodes on the losing side of a partition halt one after the other. The failure was the cut.
+                let has_lost_split = self
+                    .splits
+                    .iter()
+                    .any(|(&(own, _), split)| own == node && split.detected.is_some())
+                    && matches!(event.protocol_event(), Some(Down(Some(_))));
+                self.splits.retain(|&(_, peer), _| peer != node);
+                if has_lost_split {
+                    self.stopped.insert(node);
+                } else {
+                    self.failed(node, since);
+                }
             }
             (HostEventKind::Paused(true), _) => self.failed(node, at),
             (HostEventKind::Paused(false), _) => {
@@ -96,6 +127,7 @@ impl Membership {
                 self.undetected.take_if(|failure| failure.node == node);
             }
             (HostEventKind::Down(_), _) => self.stopped.insert(node),
+            _ if event.protocol_event::<AccessChanged>().is_some() => self.update_splits(now),
             _ if event.protocol_event::<BootAborted>().is_some() => self.stopped.insert(node),
             _ => {}
         }
@@ -112,6 +144,7 @@ impl Membership {
             }
             ClusterObservation::Formed => {
                 self.was_formed = true;
+                self.splits.retain(|&(own, _), _| own != node);
                 self.stopped.remove(node);
                 self.undetected = None;
             }
@@ -119,6 +152,9 @@ impl Membership {
             ClusterObservation::VotesAssigned { weights, .. } => self.weights = weights,
             ClusterObservation::FormingFailed(_) => self.retrying.insert(node),
             ClusterObservation::RegroupBegan => {
+                for split in self.splits.values_mut() {
+                    split.detected.get_or_insert(at);
+                }
                 if let Some(failure) = self.undetected.take() {
                     self.detection_times.record_duration(at.since(failure.at));
                 }
@@ -137,10 +173,32 @@ impl Membership {
         }
     }
 
+    fn update_splits(&mut self, now: &ClusterStateView) {
+        let unheard = &now.site.access.sides.unheard;
+        self.splits
+            .retain(|(node, peer), _| unheard.get(node).is_some_and(|peers| peers.contains(*peer)));
+        for (&node, &peers) in unheard {
+            let members = self.views.get(&node).copied().unwrap_or_default();
+            for peer in members.intersection(peers).without(self.stopped).iter() {
+                if !self.splits.contains_key(&(node, peer)) {
+                    self.splits.insert((node, peer), Split { since: now.at, detected: None });
+                    self.undetected.get_or_insert(Failure {
+                        node: peer,
+                        at: now.at,
+                        is_split: true,
+                    });
+                }
+            }
+        }
+        // A cut that heals unnoticed has no detection time, like a short pause.
+        self.undetected.take_if(|failure| failure.is_split && self.splits.is_empty());
+    }
+
     fn failed(&mut self, node: NodeId, at: SimTime) {
         self.stopped.insert(node);
         if self.is_missed(node) {
-            self.undetected.get_or_insert(Failure { node, at });
+            // The end of a cut no longer ends the failure.
+            self.undetected.get_or_insert(Failure { node, at, is_split: false }).is_split = false;
         }
     }
 

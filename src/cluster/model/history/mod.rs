@@ -4,6 +4,7 @@
 //! | part | what it keeps |
 //! | --- | --- |
 //! | [`groups`] | the states and outages of each group |
+//! | [`downtime`] | nothing; it combines the outages of the clients |
 //! | [`membership`] | failure detection and quorum arbitration |
 //! | [`guesses`] | the guessed parameters that have had a say |
 //! | [`keys`] | changes to checkpointed registry keys, and their losses |
@@ -13,6 +14,7 @@
 mod checkpoint_invariants;
 mod cluster;
 mod describe;
+mod downtime;
 mod exports;
 mod groups;
 mod guesses;
@@ -33,6 +35,7 @@ pub(super) use cluster::ObservedCluster;
 pub(super) use describe::{
     describe_count, describe_give_up, describe_halt, describe_inaction, describe_outage_cause,
 };
+pub(super) use downtime::Downtime;
 pub(super) use exports::exports;
 pub(super) use groups::{GroupHistory, Outage, OutageCause};
 pub(super) use key_history::name_reader;

@@ -65,7 +65,7 @@ fn member_state(view: &HostView<'_>, out: &mut StateTables) {
         if !site.claimants(id).contains(node.id()) {
             continue;
         }
-        let state = if is_online_on(id, view.me, None, world) { "online" } else { "not online" };
+        let state = if is_online_on(id, view.me, world) { "online" } else { "not online" };
         out.row(GROUPS, &[&group.name, &state]);
         for resource in node.resources_of(id) {
             let state = keyword_of(host.state(resource));

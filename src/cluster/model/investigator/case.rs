@@ -2,7 +2,7 @@
 
 use crate::model::current::{name_of, resource, service, state_of};
 use crate::model::explain::{describe_profile, group_phrase};
-use crate::model::history::{NodeEvents, ObservedCluster, Outage};
+use crate::model::history::{Downtime, NodeEvents, ObservedCluster, Outage};
 use crate::model::lowering::refs::group_key;
 use crate::model::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use crate::model::resources::program_of;
@@ -63,12 +63,17 @@ impl<'a, 'i> Case<'a, 'i> {
         [history.first_start()].into_iter().chain(later.copied()).collect()
     }
 
+    /// Returns the outages of the clients of a group that the scenario declares.
+    pub(super) fn downtime(&self, group: GroupId) -> Downtime<'i> {
+        self.observed.downtime(group, self.now, self.site, &self.inquiry.view)
+    }
+
     /// Returns the period by which `outage` is explained. If faults prevented the first start of a
     /// group, that is the whole start.
     pub(super) fn explicable(&self, outage: Outage) -> Outage {
         match outage.served_before {
             Some(_) => outage,
-            None => self.observed.group(outage.group).first_start(),
+            None => self.observed.history_of(&outage).first_start(),
         }
     }
 

@@ -224,6 +224,9 @@ impl Case<'_, '_> {
         match outage.cause {
             OutageCause::RunBegan => return self.missing_members(&[]),
             OutageCause::CutOff | OutageCause::AlreadyCutOff => return self.cut_off(node, at, ""),
+            OutageCause::PathImpaired => {
+                return self.cut_off(node, at, "Too many packets are lost or late.");
+            }
             OutageCause::LeaseExpired(_) => {
                 return self.event(node, "cluster.lease-expired", self.beginning(outage));
             }
@@ -277,7 +280,14 @@ impl Case<'_, '_> {
     /// Explains why an outage lasted as long as it did.
     pub(super) fn outage(&mut self, outage: Outage, focus: Option<ResourceId>) -> Option<Reported> {
         let needed = focus.map(|id| self.plan.dependency_closure(id));
-        let matters = |id| needed.as_ref().is_none_or(|needed| needed.contains(&id));
+        let auxiliary = &self.site.spec().auxiliary;
+        let matters = |id| match &needed {
+            Some(needed) => needed.contains(&id),
+            None => outage.cohort.is_none() || !auxiliary.contains(&id),
+        };
+        if outage.cause == OutageCause::PathImpaired {
+            return self.trigger(outage);
+        }
         let mut during = self.history.events().filter(|&event| outage.contains(event.at));
         if outage.until.is_none() && !self.plan.config.node_ids().any(|node| self.is_member(node)) {
             // The owner's departure is what changed. The others explain why no node took over.
@@ -599,7 +609,7 @@ impl Case<'_, '_> {
     /// Returns the phases of an outage in which the group had an owner that clients could not use.
     fn unusable_phases(&self, outage: Outage) -> Phases {
         let mut phases = Phases::default();
-        let changes = &self.observed.group(outage.group).changes;
+        let changes = &self.observed.history_of(&outage).changes;
         for (index, change) in changes.iter().enumerate() {
             let next = changes.get(index + 1);
             let until = next.map_or(self.now, |next| next.at);

@@ -148,12 +148,13 @@ impl Case<'_, '_> {
     fn service_outage(&mut self, question: &UnavailableService) -> Option<Reported> {
         let UnavailableService { service, period } = question;
         let group = self.selected_group(service)?;
-        let history = self.observed.group(group);
-        let is_down = history.open_outage().is_some() || history.first_served.is_none();
-        if period.end >= self.now && is_down {
+        let downtime = self.downtime(group);
+        if period.end >= self.now && downtime.server().is_none() {
             return self.group_online(group, None);
         }
-        let outage = self.explicable(*history.longest_outage((period.start, period.end))?);
+        let open = downtime.open_outage().filter(|_| period.end >= self.now);
+        let outage =
+            self.explicable(open.or_else(|| downtime.longest((period.start, period.end)))?);
         self.outage(outage, None).or_else(|| self.trigger(outage))
     }
 
@@ -176,7 +177,7 @@ impl Case<'_, '_> {
 
     /// Returns the outage that made a `downtime` condition fail.
     fn failed_outage(&self, group: GroupId, range: Bounds<SimDuration>) -> Option<Outage> {
-        let mut outages = self.observed.group(group).outages.iter();
+        let mut outages = self.downtime(group).outages().into_iter();
         let outage = if self.inquiry.is_wanted {
             let since = self.inquiry.violation.as_ref()?.since;
             outages.rfind(|outage| range.at_most.is_some() && outage.from == since)?
@@ -185,7 +186,7 @@ impl Case<'_, '_> {
             let least = range.at_least?;
             outages.rfind(|outage| outage.length(self.now) >= least)?
         };
-        Some(self.explicable(*outage))
+        Some(self.explicable(outage))
     }
 
     /// Explains the event `id` by the failure that accompanies it, if `node` has just logged it.
@@ -220,8 +221,11 @@ impl Case<'_, '_> {
 
     /// Returns the longest failover that exceeds the limit of `metric`, if that is a failover time.
     fn failover_that_exceeds(&self, metric: &str) -> Option<Outage> {
-        let all =
-            self.observed.groups.iter().flat_map(|group| group.failovers(self.site, self.world));
+        let all = self
+            .observed
+            .groups
+            .iter()
+            .flat_map(|group| self.downtime(group.id).failovers(self.site, &self.inquiry.view));
         let too_long = all.filter(|outage| {
             self.inquiry.is_failover_too_long(metric, outage.from, outage.until.unwrap_or(self.now))
         });
@@ -260,14 +264,18 @@ impl Case<'_, '_> {
             let groups = (0..).map(GroupId).zip(&self.plan.config.groups).filter(|(_, group)| {
                 is(&metrics::DOWNTIME)
                     || is(&metrics::ONLINE)
-                    || metrics::GROUP_DOWNTIME.named(&[own, &slug(&group.name)]) == name
+                    || metrics::OF_GROUP_DOWNTIME
+                        .iter()
+                        .any(|metric| metric.named(&[own, &slug(&group.name)]) == name)
             });
             let mut outages: Vec<Outage> = Vec::new();
             for (group, _) in groups {
                 let history = self.observed.group(group);
-                outages.extend(&history.outages);
                 if is(&metrics::ONLINE) {
+                    outages.extend(&history.outages);
                     outages.push(history.first_start());
+                } else {
+                    outages.extend(self.downtime(group).outages());
                 }
             }
             let longest = outages.into_iter().max_by_key(|outage| outage.length(self.now))?;

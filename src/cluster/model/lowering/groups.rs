@@ -52,6 +52,8 @@ pub(super) fn cluster_groups(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_
         }
         let config = group_config(builder, draft, place);
         draft.plan.config.groups.push(config);
+        let clients = draft.groups[place].keys.clients.map(|hosts| builder.host_set(hosts));
+        draft.plan.listed_clients.push(clients.unwrap_or_default());
         let missing = draft.keys.not_simulated.iter().chain(draft.groups[place].keys.not_simulated);
         let missing = missing.filter_map(Item::text).map(String::from);
         draft.plan.not_simulated.push(unique_in_order(missing));

@@ -176,6 +176,7 @@ fn read_draft<'a>(
         witness: None,
         subnets: Vec::new(),
         disks: Vec::new(),
+        listed_clients: Vec::new(),
         not_simulated: Vec::new(),
         starts_after: keys.starts_after,
         switches: StartSwitches::default(),

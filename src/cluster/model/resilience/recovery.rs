@@ -1,7 +1,7 @@
 //! What an operator does about groups that stay down, short of repairing anything: start a cluster on a
 //! node that clients can reach, and bring the groups online there. Only a run tells whether that works.
 
-use crate::model::current::{group_serves, service};
+use crate::model::current::{client_state, service};
 use crate::model::lowering::refs::group_key;
 use crate::model::plan::{ClusterPlan, ClusterPlanExt};
 use crate::model::topology::reference;
@@ -10,7 +10,6 @@ use crate::{GroupId, NodeId, QuorumKind, ResourceConfig, ResourceId};
 use winstorm_base::{SimDuration, SortedSet, sort_by_key};
 use winstorm_language::document::quoted;
 use winstorm_scenario::metrics::ClusteredService;
-use winstorm_scenario::observation::serving::is_serving;
 use winstorm_scenario::{Plan, Procedure, TimedStep};
 use winstorm_sim::World;
 
@@ -30,7 +29,8 @@ pub(super) fn recoveries(
             let is_judged = services.iter().any(|service| {
                 service.cluster == cluster.name && service.name == group_key(&group.name)
             });
-            if is_judged && !group_serves(id, site, world) {
+            let is_out = |cohort| client_state(id, cohort, site, world).server().is_none();
+            if is_judged && site.access.cohorts(id).iter().any(is_out) {
                 down.push(id);
             }
         }
@@ -90,7 +90,12 @@ impl Situation<'_> {
     /// Returns a procedure for the most promising node of each subnet.
     fn procedures(&self) -> Vec<Procedure> {
         let mut usable = Vec::from_iter(self.cluster.config.node_ids());
-        usable.retain(|&node| is_serving(self.cluster.host(node), self.world));
+        usable.retain(|&node| {
+            let is_reached =
+                |&group: &GroupId| self.site.access.is_reached(group, node, self.world);
+            self.world.host(self.cluster.host(node)).is_running()
+                && self.down.iter().any(is_reached)
+        });
         sort_by_key(&mut usable, |&node| {
             let loses_data = self.down.iter().any(|&group| self.loses_data(group, node));
             let has_failed = self.down.iter().any(|&group| self.site.owner(group) == Some(node));

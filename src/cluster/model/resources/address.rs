@@ -32,14 +32,16 @@ impl ClusterHost {
         self.addresses.contains_key(&resource)
     }
 
-    /// Returns the addresses of `group` that this node has taken, each with its interface.
+    /// Returns the addresses of `group` that this node has taken for resources that pass `matters`, each with
+    /// its interface.
     pub(in crate::model) fn addresses_of(
         &self,
         group: GroupId,
+        matters: impl Fn(ResourceId) -> bool,
     ) -> impl Iterator<Item = (Ipv4Addr, InterfaceId)> {
         let resources = self.service().into_iter().flat_map(move |own| own.resources_of(group));
-        resources.filter_map(|id| {
-            let interface = self.addresses.get(&id)?.interface;
+        resources.filter_map(move |id| {
+            let interface = self.addresses.get(&id).filter(|_| matters(id))?.interface;
             match self.config_at_start(id)?.kind {
                 ResourceKind::IpAddress { address, .. } => Some((address, interface)),
                 _ => None,

@@ -34,7 +34,7 @@ use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::{Activity, Counts, Heading, Metric, Readings, StepSeries};
 use winstorm_scenario::observation::serving::{Reachable, is_unreachable};
 use winstorm_scenario::{Annotation, Detail, History, Plan, Recording, View};
-use winstorm_sim::cpu::{NAME_CHANGES, QUERIES};
+use winstorm_sim::cpu::NAME_CHANGES;
 use winstorm_sim::{HostEvent, HostEventKind, HostId, StopKind};
 use winstorm_wire::NetbiosName;
 
@@ -442,9 +442,7 @@ impl ServerHistory {
         let host = run.world.host(host);
         self.queue.sample(queue_length(host), run.now);
         if let Some(hardware) = host.hardware() {
-            let cpu = hardware.cpu();
-            let delay = cpu.backlog(NAME_CHANGES).max(cpu.backlog(QUERIES));
-            self.longest_delay = self.longest_delay.max(delay);
+            self.longest_delay = self.longest_delay.max(hardware.backlog(run.now));
         }
     }
 }

@@ -17,6 +17,9 @@ use winstorm_base::{ActorId, Scheduler, SimDuration, SimTime, SortedMap, SortedS
 /// The time after which Linux gives up resolving an address: three requests, one second apart (arp(7)).
 const RESOLUTION_TAKES: SimDuration = SimDuration::from_secs(3);
 
+/// The number of requests with which a host probes for an address (RFC 5227 section 1.1, `PROBE_NUM`).
+const PROBES: usize = 3;
+
 /// The ARP state of a network.
 #[derive(Clone, Default)]
 pub(super) struct Neighbors {
@@ -176,6 +179,37 @@ impl Network {
         }
     }
 
+    /// Returns `true` if one of the ARP probes of `prober` arrives at `holder`, and the reply arrives too.
+    /// The state of the interfaces themselves is ignored.
+    pub(crate) fn completes_arp_probe(
+        &mut self,
+        prober: InterfaceId,
+        holder: InterfaceId,
+        now: SimTime,
+    ) -> bool {
+        (0..PROBES).any(|_| {
+            self.delivers_arp(prober, holder, true, now)
+                && self.delivers_arp(holder, prober, false, now)
+        })
+    }
+
+    /// Exposes one ARP packet to the faults, and returns `true` if it arrives.
+    fn delivers_arp(
+        &mut self,
+        from: InterfaceId,
+        to: InterfaceId,
+        is_broadcast: bool,
+        now: SimTime,
+    ) -> bool {
+        let [from, to] = [from, to].map(|id| self.interfaces[id.0 as usize]);
+        // A filter of all broadcasts stops a request, but one of certain ports does not.
+        let packet = PacketAttributes {
+            port: Some((0, is_broadcast)),
+            ..PacketAttributes::between(from, to)
+        };
+        from.subnet == to.subnet && !self.rules.loses(&packet, now)
+    }
+
     fn hears_announcement(&mut self, station: Station, holder: InterfaceId, now: SimTime) -> bool {
         let announcer = self.interfaces[holder.0 as usize];
         if !announcer.is_live() || self.subnets[announcer.subnet.index()].arp.drops_announcements {
@@ -185,11 +219,7 @@ impl Network {
             Station::Router(router) => !self.routers[router.index()].config.ignores_announcements,
             Station::Host(host) => {
                 let listener = self.neighbors.senders[&(host, announcer.subnet)];
-                let between =
-                    PacketAttributes::between(announcer, self.interfaces[listener.0 as usize]);
-                // A filter of all broadcasts stops the request, but one of certain ports does not.
-                let request = PacketAttributes { port: Some((0, true)), ..between };
-                !self.rules.blocks(&request, now)
+                self.delivers_arp(holder, listener, true, now)
             }
         }
     }

@@ -1,7 +1,9 @@
 //! The network's use of its routes: next hops, reachability, and the faults that separate hosts.
 
 use super::Network;
+use crate::net::capture::FrameLocation;
 use crate::net::counters::DropCause;
+use crate::net::medium::Medium;
 use crate::net::outage::Carrier;
 use crate::net::routes::{Hop, Routes, Topology};
 use crate::net::rules::Endpoint;
@@ -36,8 +38,30 @@ impl Network {
         if self.outages.any() && is_cut() || self.rules.severs(port, a, b, now) {
             return true;
         }
-        // A link that loses every packet separates the same subnets as a link that is down.
-        a.0 != b.0 && self.needs_links(&self.rules.severed_links(now), a.0, b.0)
+        // Routers do not notice that a link loses every packet, so another route is of no help.
+        let links = self.rules.severed_links(now);
+        let is_lossy = |medium: &Medium| matches!(medium.place, FrameLocation::Link { link, .. } if links.contains(&link));
+        let is_lost = |from, to| self.route(from, to).into_iter().flatten().any(is_lossy);
+        !links.is_empty() && (is_lost(a.0, b.0) || is_lost(b.0, a.0))
+    }
+
+    /// Returns the subnets and links that a packet now passes from the subnet `from` to the subnet `to`,
+    /// including those two, or `None` if there is no route.
+    pub(super) fn route(&self, from: SubnetId, to: SubnetId) -> Option<Vec<&Medium>> {
+        let mut route = Vec::new();
+        let mut node = from.index();
+        while node != to.index() {
+            match self.routes.find(node, to, self.topology()) {
+                Hop::Unreachable => return None,
+                Hop::Deliver => break,
+                Hop::Router { medium, router, .. } => {
+                    route.push(&self.media[medium as usize]);
+                    node = self.routes.node_of(router);
+                }
+            }
+        }
+        route.push(&self.media[self.subnets[to.index()].medium as usize]);
+        Some(route)
     }
 
     /// Returns `true` if the subnets `a` and `b` are connected, but would not be without `links`.

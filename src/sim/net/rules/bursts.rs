@@ -7,7 +7,7 @@ use winstorm_base::{Odds, RngStream};
 /// The parameters of packet loss in bursts.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct BurstLoss {
-    odds: Odds,
+    pub(super) odds: Odds,
     mean_length: u32,
 }
 

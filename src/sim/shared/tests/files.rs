@@ -206,7 +206,8 @@ fn a_full_disk_is_an_error_value_and_a_slow_one_is_slow() {
     assert_eq!(bus.write_at(A, Q, "a", (0, b"4"), Flush::Through, now).result, Ok(()));
     assert_eq!(bus.phase(A, Q, now), MountPhase::Online);
     bus.fault(&BusFault::DiskFull { disk: Q, full: false }, now).expect("the disk exists");
-    bus.fault(&BusFault::DiskSlow { disk: Q, factor: 50 }, now).expect("the disk exists");
+    let (platter, ..) = bus.platters().next().expect("Q is the first disk");
+    platter.slow_down(crate::Slowdown { factor: 50, until: None }, now);
     let slow = bus.append(A, Q, "a", b"5", Flush::Through, t(5000));
     assert!(slow.at > t(5500), "{:?}", slow.at);
 }

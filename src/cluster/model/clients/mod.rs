@@ -1,0 +1,11 @@
+//! The clients of a cluster's groups: who they are, which resources they need, and which nodes they can
+//! reach. Downtime is measured for these clients, and no other host has a say in it.
+
+mod access;
+mod audience;
+mod needs;
+mod peers;
+
+pub(super) use access::{Access, Cohort, Path, update_access};
+pub(super) use audience::{Audience, Client};
+pub(super) use needs::auxiliary_resources;

@@ -1,0 +1,233 @@
+//! The downtime of a group: the outages of each of its clients. Metrics, conditions and explanations all
+//! take it from here.
+
+use super::ObservedCluster;
+use super::groups::{GroupHistory, Outage, OutageCause};
+use crate::GroupId;
+use crate::model::ClusterSite;
+use crate::model::clients::{Audience, Client};
+use std::cmp::Reverse;
+use winstorm_base::{SimDuration, SimTime, SortedMap, sort_by_key};
+use winstorm_scenario::metrics::ClientDowntime;
+use winstorm_scenario::metrics::distribution::Period;
+use winstorm_scenario::{ConnectsTo, Plan, View};
+use winstorm_sim::HostId;
+
+/// The outages of the clients of one group up to some time.
+pub(in crate::model) struct Downtime<'a> {
+    pub audience: &'a Audience,
+    /// Each client is in exactly one of these.
+    pub experiences: Vec<Experience<'a>>,
+    now: SimTime,
+}
+
+/// The outages that some clients have had.
+pub(in crate::model) struct Experience<'a> {
+    /// Indices into [`Audience::clients`].
+    pub clients: Vec<usize>,
+    /// The history of the clients' cohort.
+    pub history: &'a GroupHistory,
+    /// The outages of that history, and those in which loss or delay stopped a program, in order.
+    pub outages: Vec<Outage>,
+}
+
+impl ObservedCluster {
+    /// Returns the downtime, up to `now`, of a group that the scenario declares.
+    pub(in crate::model) fn downtime<'a>(
+        &'a self,
+        group: GroupId,
+        now: SimTime,
+        site: &'a ClusterSite,
+        view: &View<'_>,
+    ) -> Downtime<'a> {
+        let audience = site.access.audience(group);
+        let mut experiences = Vec::new();
+        for (cohort, history) in site.access.cohorts(group).iter().zip(self.by_cohort(group)) {
+            let mut clients = Vec::new();
+            for &client in cohort.clients.iter() {
+                match audience.clients[client] {
+                    Client::Named { host, port: Some(_) } if !history.impaired.is_empty() => {
+                        let outages = with_stalls(history, &unanswered(host, audience, now, view));
+                        experiences.push(Experience { clients: vec![client], history, outages });
+                    }
+                    _ => clients.push(client),
+                }
+            }
+            if !clients.is_empty() {
+                experiences.push(Experience { clients, history, outages: history.outages.clone() });
+            }
+        }
+        Downtime { audience, experiences, now }
+    }
+}
+
+impl Experience<'_> {
+    /// Returns the outages that count as downtime.
+    fn counted(&self) -> impl Iterator<Item = &Outage> {
+        self.outages.iter().filter(|outage| !outage.is_apart())
+    }
+}
+
+impl Downtime<'_> {
+    /// Returns the outages that count as downtime, in order of their start. Where one client's outage lies
+    /// within another's, only the longer one is included.
+    pub(in crate::model) fn outages(&self) -> Vec<Outage> {
+        outermost(self.experiences.iter().flat_map(Experience::counted).copied().collect())
+    }
+
+    /// Returns the outage that overlaps `interval` for the longest time.
+    pub(in crate::model) fn longest(&self, interval: (SimTime, SimTime)) -> Option<Outage> {
+        let longest = self.outages().into_iter().max_by_key(|outage| outage.within(interval));
+        longest.filter(|outage| !outage.within(interval).is_zero())
+    }
+
+    /// Returns the earliest outage that continues, if there is one.
+    pub(in crate::model) fn open_outage(&self) -> Option<Outage> {
+        self.outages().pop().filter(|outage| outage.until.is_none())
+    }
+
+    /// Returns the time at which a client could first use the group.
+    pub(in crate::model) fn first_served(&self) -> Option<SimTime> {
+        self.experiences.iter().filter_map(|own| own.history.first_served).min()
+    }
+
+    /// Returns the node on which some client can use the group now.
+    pub(in crate::model) fn server(&self) -> Option<crate::NodeId> {
+        self.experiences.iter().find_map(|own| own.history.state().server())
+    }
+
+    /// Returns the sum of the outages of the client for which that sum is largest.
+    pub(in crate::model) fn total(&self) -> SimDuration {
+        let mut largest = SimDuration::ZERO;
+        for experience in &self.experiences {
+            let total = experience.counted().map(|outage| outage.length(self.now).nanos()).sum();
+            largest = largest.max(SimDuration(total));
+        }
+        largest
+    }
+
+    /// Returns the outages that ended on another node, and the one that still waits for another node.
+    pub(in crate::model) fn failovers(&self, site: &ClusterSite, view: &View<'_>) -> Vec<Outage> {
+        // While other clients are served, one that is out waits for its own network, not for a node.
+        let is_awaited = self.server().is_none() && site.spec().hosts.len() > 1;
+        let mut failovers = Vec::new();
+        for experience in &self.experiences {
+            let history = experience.history;
+            for outage in experience.counted() {
+                let Some(before) = outage.served_before else { continue };
+                let is_failover = match outage.served_after {
+                    Some(after) => after != before,
+                    None => {
+                        let needs_another_node = outage.cause.is_node_failure()
+                            || history.state().owner() != Some(before);
+                        is_awaited && needs_another_node && history.is_wanted(site, view.world)
+                    }
+                };
+                if is_failover {
+                    failovers.push(*outage);
+                }
+            }
+        }
+        outermost(failovers)
+    }
+
+    /// Returns the longest outage of each client within `interval`. See
+    /// [`ClusteredService::by_client`](winstorm_scenario::metrics::ClusteredService::by_client).
+    pub(in crate::model) fn by_client(
+        &self,
+        interval: (SimTime, SimTime),
+        plan: &Plan,
+    ) -> Vec<ClientDowntime> {
+        if self.audience.clients == [Client::BesideOwner] {
+            return Vec::new();
+        }
+        let (_, until) = interval;
+        let mut alike = SortedMap::<_, Vec<usize>>::new();
+        for Experience { clients, outages, .. } in &self.experiences {
+            let mut figures = Vec::new();
+            for is_apart in [false, true] {
+                let own = outages.iter().filter(|outage| outage.is_apart() == is_apart);
+                let longest = own.max_by_key(|outage| outage.within(interval));
+                if let Some(outage) = longest.filter(|outage| !outage.within(interval).is_zero()) {
+                    let is_open = outage.until.is_none() && until >= self.now;
+                    figures.push((is_apart, Reverse(outage.within(interval)), is_open));
+                }
+            }
+            if figures.is_empty() {
+                figures.push((false, Reverse(SimDuration::ZERO), false));
+            }
+            for figure in figures {
+                alike.entry(figure).or_default().extend(clients);
+            }
+        }
+
+        let mut rows = Vec::new();
+        for ((is_apart, Reverse(longest), is_lower_bound), clients) in alike {
+            rows.push(ClientDowntime {
+                clients: self.audience.names(&clients, plan),
+                is_assumed: self.audience.is_assumed(),
+                longest_ns: longest.nanos(),
+                is_lower_bound,
+                is_apart,
+            });
+        }
+        rows
+    }
+
+    /// Returns `true` if loss or delay has hit a client that has no program to show whether it was stopped.
+    pub(in crate::model) fn has_unmeasured_loss(&self) -> bool {
+        self.experiences.iter().any(|Experience { clients, history, .. }| {
+            let has_program =
+                matches!(self.audience.clients[clients[0]], Client::Named { port: Some(_), .. });
+            !has_program && !history.impaired.is_empty()
+        })
+    }
+}
+
+/// Sorts `outages` by their start, and removes those that lie within another.
+fn outermost(mut outages: Vec<Outage>) -> Vec<Outage> {
+    sort_by_key(&mut outages, |outage| (outage.from, Reverse(outage.end())));
+    outages.dedup_by(|later, kept| later.end() <= kept.end());
+    outages
+}
+
+/// Returns the periods in which a program on `host` waited for an answer from the group of `audience`.
+fn unanswered(host: HostId, audience: &Audience, now: SimTime, view: &View<'_>) -> Vec<Period> {
+    let mut periods = Vec::new();
+    for &index in &audience.workloads {
+        for to in view.plan.workloads[index].workload.facts.of::<ConnectsTo>() {
+            periods.extend((to.unanswered)(host, now, view));
+        }
+    }
+    periods
+}
+
+/// Returns the outages of `history` together with the parts of `waits` in which the path was impaired.
+fn with_stalls(history: &GroupHistory, waits: &[Period]) -> Vec<Outage> {
+    let mut outages = history.outages.clone();
+    for &(began, ended) in waits {
+        // What remains of a wait after an outage is the program's own reconnection.
+        let next_outage = history.outages.iter().find(|outage| began < outage.end());
+        let limit = ended.into_iter().chain(next_outage.map(|outage| outage.from)).min();
+        for impaired in &history.impaired {
+            let from = began.max(impaired.from);
+            let until = limit.into_iter().chain(impaired.until).min();
+            if until.is_none_or(|until| from < until) {
+                let node = impaired.node;
+                let stall = history.outage(from, OutageCause::PathImpaired, node, Some(node));
+                outages.push(Outage { until, served_after: until.map(|_| node), ..stall });
+            }
+        }
+    }
+
+    let mut joined: Vec<Outage> = Vec::new();
+    for outage in outermost(outages) {
+        match joined.last_mut() {
+            Some(last) if outage.from <= last.end() && !outage.is_apart() => {
+                *last = Outage { from: last.from, ..outage };
+            }
+            _ => joined.push(outage),
+        }
+    }
+    joined
+}

@@ -1,0 +1,52 @@
+//! Runs a check on many generated scenarios, each of which has a number.
+//!
+//! `WINSTORM_RANDOM_SCENARIOS=2000` sets how many there are, and `WINSTORM_RANDOM_SCENARIO=17` the number
+//! of the first. By itself, the latter repeats a single scenario.
+
+use std::collections::BTreeMap;
+use std::ops::Range;
+use std::panic::{AssertUnwindSafe, catch_unwind};
+use std::sync::atomic::{AtomicU64, Ordering};
+
+/// Returns the numbers of the scenarios to run: `default` of them, unless the environment differs.
+#[allow(clippy::disallowed_methods, reason = "the environment selects the scenarios")]
+pub(crate) fn scenario_numbers(default: u64) -> Range<u64> {
+    let read = |name| std::env::var(name).ok().map(|text| text.parse().expect("a number"));
+    let first: Option<u64> = read("WINSTORM_RANDOM_SCENARIO");
+    let count = read("WINSTORM_RANDOM_SCENARIOS").unwrap_or(first.map_or(default, |_| 1));
+    let first = first.unwrap_or(1);
+    first..first + count
+}
+
+/// Applies `check` to the [`scenario_numbers`] on all processors, and returns the results by number. A
+/// check that panics is added to `problems`, so that it does not hide the other results.
+pub(crate) fn for_each_scenario<T: Send>(
+    default: u64,
+    check: impl Fn(u64) -> T + Sync,
+    problems: &mut Vec<(u64, String)>,
+) -> BTreeMap<u64, T> {
+    let numbers = scenario_numbers(default);
+    let next = AtomicU64::new(numbers.start);
+    let (sender, receiver) = std::sync::mpsc::channel();
+    let work = || loop {
+        let number = next.fetch_add(1, Ordering::Relaxed);
+        if number >= numbers.end {
+            break;
+        }
+        let result = catch_unwind(AssertUnwindSafe(|| check(number)));
+        sender.send((number, result)).expect("the receiver outlives the workers");
+    };
+    std::thread::scope(|scope| {
+        for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
+            scope.spawn(work);
+        }
+    });
+    let mut results = BTreeMap::new();
+    for (number, result) in receiver.try_iter() {
+        match result {
+            Ok(result) => _ = results.insert(number, result),
+            Err(_) => problems.push((number, "the run panicked".into())),
+        }
+    }
+    results
+}
