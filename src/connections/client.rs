@@ -27,6 +27,9 @@ const NOMINAL_TIMEOUT: SimDuration = SimDuration::from_secs(15);
 /// The first and the longest time for which a pool refuses calls.
 const POOL_BLOCKS_MIN: SimDuration = SimDuration::from_secs(5);
 const POOL_BLOCKS_MAX: SimDuration = SimDuration::from_secs(60);
+/// The longest time for which a driver with a cache keeps a failed lookup. This is Java's default
+/// of `networkaddress.cache.negative.ttl`.
+const NEGATIVE_CACHE_LIFE_MAX: SimDuration = SimDuration::from_secs(10);
 
 /// The number of a lookup or a socket of one [`Client`]. Numbers are not reused.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -380,10 +383,12 @@ impl Client {
     ) -> State {
         match (&mut call.step, input) {
             (Step::Resolving(lookup), ClientInput::Resolved(id, addresses)) if *lookup == id => {
-                if !addresses.is_empty() {
-                    let expires = now + self.behavior.cache_life;
-                    self.cache = Some(CachedAnswer { addresses: addresses.to_vec(), expires });
+                let mut life = self.behavior.cache_life;
+                if addresses.is_empty() {
+                    life = life.min(NEGATIVE_CACHE_LIFE_MAX);
                 }
+                self.cache =
+                    Some(CachedAnswer { addresses: addresses.to_vec(), expires: now + life });
                 return self.use_addresses(call, addresses.to_vec(), now, out);
             }
             (Step::Trying { open, .. }, ClientInput::Connected(socket)) => {

@@ -21,9 +21,18 @@ impl AnswerCache {
         Some(DnsAnswer { ttl: until.since(now).secs() as u32, ..answer.clone() })
     }
 
-    /// Returns the cached answer for `name` as it was received, and the time at which it expires.
+    /// Returns the cached answer for `name` with its initial TTL, and the time at which it expires.
     pub(crate) fn entry(&self, name: &DnsName, now: SimTime) -> Option<&(SimTime, DnsAnswer)> {
         self.0.get(name).filter(|(until, _)| now < *until)
+    }
+
+    /// Moves the first cached address of `name` to the end.
+    pub(crate) fn rotate(&mut self, name: &DnsName) {
+        if let Some((_, answer)) = self.0.get_mut(name)
+            && !answer.addresses.is_empty()
+        {
+            answer.addresses.rotate_left(1);
+        }
     }
 
     /// Prefetches the answers if they are few. Affects only performance.
@@ -45,7 +54,8 @@ impl AnswerCache {
         }
         let life = SimDuration::from_secs(answer.ttl.into()).min(max);
         if self.0.len() < ANSWERS_MAX && !life.is_zero() {
-            self.0.insert(name.clone(), (now + life, answer.clone()));
+            let answer = DnsAnswer { ttl: life.secs() as u32, ..answer.clone() };
+            self.0.insert(name.clone(), (now + life, answer));
         }
     }
 

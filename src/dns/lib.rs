@@ -31,8 +31,8 @@ pub use client::{
 pub use message::{DnsAnswer, DnsBody, DnsMessage, DnsStatus};
 pub use name::{BadDnsName, CONTROLLERS, DnsName};
 pub use server::{
-    DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, DnsSoftware, UpdateRefusal,
-    WinsLookup, Zone, ZoneData, ZoneList,
+    DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, DnsSoftware, RecordOrder,
+    UpdateRefusal, WinsLookup, Zone, ZoneData, ZoneList,
 };
 
 /// The port on which DNS servers listen (RFC 1035 4.2).

@@ -19,7 +19,7 @@ use search::{NameSearch, SearchContext};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use update::{DynamicUpdate, HostRecord, TTL, VirtualName};
-use winstorm_base::{Machine, Now, SimTime, earliest};
+use winstorm_base::{Machine, Now, RngStream, SimTime, earliest};
 use winstorm_wire::name_notices::HostRecordRequest;
 
 /// The maximum number of lookups in progress. Further lookups fail immediately.
@@ -40,8 +40,19 @@ pub struct Resolver {
 impl Resolver {
     /// Creates the resolver of the host named `computer`, without any addresses. Transaction ids
     /// start after `last_id`.
-    pub fn new(config: Arc<ResolverConfig>, computer: &str, last_id: u16) -> Resolver {
-        let state = ResolverState::new(config, computer.parse().ok(), last_id);
+    ///
+    /// # Panics
+    ///
+    /// Panics if `rng` is `None` although the profile [needs one](ResolverProfile::needs_rng).
+    pub fn new(
+        config: Arc<ResolverConfig>,
+        computer: &str,
+        last_id: u16,
+        rng: Option<Box<RngStream>>,
+    ) -> Resolver {
+        assert!(rng.is_some() || !config.profile.needs_rng(), "the profile needs a random stream");
+        let mut state = ResolverState::new(config, computer.parse().ok(), last_id);
+        state.rng = rng;
         let (searches, update, virtual_names) = Default::default();
         Resolver { state, searches, update, virtual_names }
     }

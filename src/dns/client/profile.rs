@@ -4,7 +4,7 @@
 use NameSource::*;
 use RetrySchedule::{Rounds, Tries};
 use Servers::{All, Nth};
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use winstorm_base::SimDuration;
 use winstorm_language::Profile;
 use winstorm_wire::Suffix;
@@ -154,6 +154,14 @@ pub struct ResolverProfile {
     /// The schedule for querying DNS servers.
     #[key(skip = "set by the host's `profile` or its `library`")]
     pub retries: RetrySchedule,
+
+    /// Whether each answer from the cache has its addresses in a random order.
+    #[key(skip = "set by the host's `profile` or its `library`")]
+    pub shuffles_cached: bool,
+
+    /// The range of the random delay before the first LLMNR or mDNS query (RFC 4795 section 2.7).
+    #[key(skip = "set by the host's `profile` or its `library`")]
+    pub multicast_jitter: RangeInclusive<SimDuration>,
 }
 
 fn sequential(sources: &[NameSource]) -> SourceOrder {
@@ -194,6 +202,8 @@ impl ResolverProfile {
             mdns: false,
             multicast_tries: 2,
             multicast_timeout: SimDuration::from_millis(100),
+            multicast_jitter: SimDuration::ZERO..=SimDuration::ZERO,
+            shuffles_cached: false,
             netbios_last: false,
             netbios_for_dotted: true,
             locates_by_dns: false,
@@ -306,14 +316,24 @@ impl ResolverProfile {
     /// individual retry intervals.
     pub fn resolved() -> ResolverProfile {
         ResolverProfile {
-            order: sequential(&[HostsFile, Dns, Llmnr]),
-            retries: Tries(&[(All, 9750); 12]),
+            order: vec![vec![HostsFile], vec![Dns, Llmnr]],
+            retries: Tries(&[(All, 10_000); 12]),
             llmnr: true,
             multicast_tries: 3,
             multicast_timeout: SimDuration::from_secs(1),
+            // Fitted to races against DNS. A neighbor won 0, 2, 10 and 12 of 12 when DNS took 0, 50,
+            // 100 and 300 ms.
+            multicast_jitter: SimDuration::from_millis(30)..=SimDuration::from_millis(120),
             cache_life: SimDuration::from_mins(120),
+            negative_cache_life: SimDuration::from_mins(120),
+            shuffles_cached: true,
             ..ResolverProfile::musl()
         }
+    }
+
+    /// Returns `true` if a resolver with this profile draws random numbers.
+    pub fn needs_rng(&self) -> bool {
+        self.shuffles_cached || !self.multicast_jitter.end().is_zero()
     }
 
     /// Returns the effective lookup order, without disabled sources: for file sharing if `is_smb`,

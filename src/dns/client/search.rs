@@ -258,6 +258,11 @@ impl NameSearch {
             };
             self.way = NotInDns;
             self.accept_addresses(&cached.addresses, Cache);
+            if let Some(rng) = &mut cx.state.rng
+                && cx.state.config.profile.shuffles_cached
+            {
+                rng.shuffle(&mut self.found);
+            }
             self.report(&name, QueryStep::Cached, cx);
         }
     }
@@ -271,7 +276,13 @@ impl NameSearch {
     fn ask(&mut self, port: u16, name: Option<DnsName>, cx: &mut SearchContext<'_>) {
         let Some(name) = name else { return };
         let id = cx.state.new_id();
-        let due = cx.now;
+        let mut due = cx.now;
+        if let Some(rng) = &mut cx.state.rng
+            && port != PORT
+        {
+            let jitter = &cx.state.config.profile.multicast_jitter;
+            due += rng.duration(*jitter.start(), *jitter.end());
+        }
         let preferred = if port == PORT { cx.state.preferred_server(cx.now) } else { None };
         if let Some(preferred) = preferred {
             self.report(&name, QueryStep::Diverted(preferred), cx);

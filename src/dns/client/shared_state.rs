@@ -6,7 +6,7 @@ use crate::cache::{AnswerCache, SmbCache};
 use crate::{CLIENT_PORT, DnsMessage, DnsName, PORT};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use winstorm_base::SimTime;
+use winstorm_base::{RngStream, SimTime};
 
 #[derive(Clone, Debug)]
 pub(crate) struct ResolverState {
@@ -23,6 +23,8 @@ pub(crate) struct ResolverState {
     /// The server that last answered a query which began at another server.
     pub(super) preferred: Option<PreferredServer>,
     pub last_id: u16,
+    /// The random stream, if the profile needs one. Few do, and a stream is large.
+    pub rng: Option<Box<RngStream>>,
 }
 
 impl ResolverState {
@@ -40,6 +42,7 @@ impl ResolverState {
             smb_cache: SmbCache::default(),
             preferred: None,
             last_id,
+            rng: None,
         }
     }
 

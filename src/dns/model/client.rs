@@ -7,14 +7,14 @@ use crate::{
 use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, Outbox, SimTime, SpareOutbox, hash_bytes};
+use winstorm_base::{Machine, Now, Outbox, RngStream, SimTime, SpareOutbox, hash_bytes};
 use winstorm_netbios::nbt::model::NbtProtocolEvent;
 use winstorm_netbios::nbt::model::resolver::{LookupRequest, ResolverHook};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{PacketHeader, SubnetId};
 use winstorm_sim::{
-    Addressees, Cloner, HostContext, HostNotice, HostState, ProtocolEvent, Received, Service,
-    StopKind, Subscription, Topic, World,
+    Addressees, Cloner, Handle, HostContext, HostNotice, HostState, ProtocolEvent, Received,
+    Service, StopKind, Subscription, Topic, World,
 };
 use winstorm_wire::name_calls::{CallerKind, NameCall, NameReply};
 use winstorm_wire::name_notices::{
@@ -69,8 +69,12 @@ fn topic_of(name: &DnsName) -> Topic {
 }
 
 impl ResolverService {
-    pub(super) fn new(config: Arc<ResolverConfig>, computer: &str) -> ResolverService {
-        let machine = Resolver::new(config.clone(), computer, 0);
+    pub(super) fn new(
+        config: Arc<ResolverConfig>,
+        computer: &str,
+        rng: Option<Box<RngStream>>,
+    ) -> ResolverService {
+        let machine = Resolver::new(config.clone(), computer, 0, rng);
         let computer = computer.into();
         let (subnets, virtual_addresses) = Default::default();
         ResolverService { config, computer, machine, subnets, has_moved: false, virtual_addresses }
@@ -172,8 +176,12 @@ impl ResolverService {
 }
 
 impl Service for ResolverService {
-    fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
-        Some(Box::new(self.clone()))
+    fn try_clone(&self, cloner: &mut Cloner) -> Option<Box<dyn Service>> {
+        let mut copy = self.clone();
+        if let Some(rng) = &mut copy.machine.state.rng {
+            rng.rebind(cloner);
+        }
+        Some(Box::new(copy))
     }
 
     fn prefetch(&self) {
@@ -215,7 +223,8 @@ impl Service for ResolverService {
         self.virtual_addresses.clear();
         // A restarted host must not repeat the transaction IDs that it used before.
         let last_id = hash_bytes(&cx.time().0.to_le_bytes()) as u16;
-        self.machine = Resolver::new(self.config.clone(), &self.computer, last_id);
+        let rng = self.machine.state.rng.take();
+        self.machine = Resolver::new(self.config.clone(), &self.computer, last_id, rng);
     }
 
     fn moved(&mut self, _: SubnetId, cx: &mut HostContext<'_>) {

@@ -1,17 +1,18 @@
 //! The DNS server of a simulated host. Its zones survive everything except the loss of the disk.
 
+use crate::cache::AnswerCache;
 use crate::{
     DnsName, DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, DnsStatus, PORT,
 };
 use std::any::Any;
 use std::net::SocketAddrV4;
-use winstorm_base::{Machine, Outbox, SimTime, SpareOutbox};
+use winstorm_base::{Machine, Outbox, RngStream, SimTime, SpareOutbox};
 use winstorm_scenario::Annotation;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{
-    Cloner, HostContext, ProtocolEvent, Received, Service, ServiceProcess, StopKind,
+    Cloner, Handle, HostContext, ProtocolEvent, Received, Service, ServiceProcess, StopKind,
 };
 
 /// The name of the DNS server in the service control manager.
@@ -58,8 +59,18 @@ pub(super) struct DnsService {
 }
 
 impl DnsService {
-    pub(super) fn new(config: DnsServerConfig) -> DnsService {
-        DnsService { machine: DnsServer::new(config.clone()), installed: config, runs: false }
+    pub(super) fn new(config: DnsServerConfig, rng: RngStream) -> DnsService {
+        DnsService { machine: DnsServer::new(config.clone(), rng), installed: config, runs: false }
+    }
+
+    /// Forgets all cached answers.
+    pub(super) fn flush_cache(&mut self, _: &mut HostContext<'_>) {
+        self.machine.cache = AnswerCache::default();
+    }
+
+    /// Replaces the server with a new one, which continues the random stream.
+    fn reinstall(&mut self, config: DnsServerConfig) {
+        self.machine = DnsServer::new(config, self.machine.rng.clone());
     }
 }
 
@@ -88,8 +99,10 @@ fn apply_outputs(
 }
 
 impl Service for DnsService {
-    fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
-        Some(Box::new(self.clone()))
+    fn try_clone(&self, cloner: &mut Cloner) -> Option<Box<dyn Service>> {
+        let mut copy = self.clone();
+        copy.machine.rng.rebind(cloner);
+        Some(Box::new(copy))
     }
 
     fn listens_on(&self, port: u16) -> bool {
@@ -140,13 +153,13 @@ impl Service for DnsService {
 
     fn restore_image(&mut self, image: &dyn Any) {
         let config = image.downcast_ref::<DnsServerConfig>();
-        self.machine = DnsServer::new(config.expect("the image is that of this service").clone());
+        self.reinstall(config.expect("the image is that of this service").clone());
     }
 
     fn on_host_down(&mut self, how: StopKind, _: &mut HostContext<'_>) {
         self.runs = false;
         match how {
-            StopKind::Wipe => self.machine = DnsServer::new(self.installed.clone()),
+            StopKind::Wipe => self.reinstall(self.installed.clone()),
             StopKind::ShutDown | StopKind::Crash | StopKind::PowerCut => self.machine.restart(),
         }
     }

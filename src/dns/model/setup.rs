@@ -95,14 +95,19 @@ impl Setup for DnsSetup {
 
     fn install(&self, builder: &mut WorldBuilder<'_>) -> Result<(), NameError> {
         let writable = writable_zones(builder.plan);
+        let streams = builder.world.rng_factory().clone();
         for (host, own) in builder.plan.host_refs().zip(&builder.plan.hosts) {
+            let name = builder.plan.name_of(host);
+            let stream = |purpose| streams.stream(&format!("host/{name}/{purpose}"));
             if let Some(config) = builder.plan.dns_server_of(host) {
-                let server = DnsService::new(with_replicas(config, host, &writable));
+                let server =
+                    DnsService::new(with_replicas(config, host, &writable), stream("dns-server"));
                 builder.world.add_service(host, Box::new(server));
             }
             if let Some(config) = builder.plan.resolver_of(host) {
                 open_ports(builder.world);
-                let resolver = ResolverService::new(config.clone(), &own.computer);
+                let rng = config.profile.needs_rng().then(|| Box::new(stream("resolver")));
+                let resolver = ResolverService::new(config.clone(), &own.computer, rng);
                 builder.world.add_service(host, Box::new(resolver));
             }
         }

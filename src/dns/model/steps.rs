@@ -2,6 +2,7 @@
 
 use super::client::ResolverService;
 use super::plan::DnsPlanExt;
+use super::server::DnsService;
 use super::zones::SET_ZONE;
 use winstorm_base::SortedSet;
 use winstorm_language::document::quoted_list;
@@ -23,19 +24,22 @@ pub(super) const STEPS: &[Keyword<Step>] = &[
         },
     ),
     keyword(
-        key("flush_dns", Kind::Hosts, "Empties the DNS caches of these hosts."),
-        "A user runs `ipconfig /flushdns`, so that the next lookup asks the server again.",
+        key("flush_dns", Kind::Hosts, "Empties the DNS caches of these clients and servers."),
+        "A user runs `ipconfig /flushdns`, so that the next lookup asks the server again. On a \
+         server, an administrator also runs `Clear-DnsServerCache` or `rndc flush`.",
         |builder, entry| {
             let hosts = builder.host_set(&entry.node);
             let description =
                 format!("the DNS cache of {} is flushed", builder.describer().hosts(&hosts));
-            let why_not = |host, world: &World| match world.host(host).service::<ResolverService>()
-            {
-                Some(_) => unavailable_reason(host, world),
-                None => Some("does not use DNS"),
+            let why_not = |host, world: &World| {
+                let machine = world.host(host);
+                let uses_dns = machine.service::<ResolverService>().is_some()
+                    || machine.service::<DnsService>().is_some();
+                if uses_dns { unavailable_reason(host, world) } else { Some("does not use DNS") }
             };
             Some(Step::at_each(&hosts, description, why_not, |host, context| {
                 context.world.with(host, context.sched, ResolverService::flush_caches);
+                context.world.with(host, context.sched, DnsService::flush_cache);
             }))
         },
     ),

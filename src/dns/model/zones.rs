@@ -83,9 +83,14 @@ pub struct ServerKeys<'a> {
     /// query for a name outside the zones fails after 10 s.
     #[key(default = true)]
     reaches_internet: Spanned<'a, bool>,
-    /// Whether the addresses of a name in the zones take turns at being first in the answer. Default:
-    /// `true` for `windows`.
+    /// Whether the order of a name's addresses varies between answers, from the zones and from the
+    /// cache. `bind` shuffles the addresses, and the others rotate them. Default: `true` for
+    /// `windows`, `bind` and `dnsmasq`.
     round_robin: Option<bool>,
+    /// The maximum time for which a forwarder's negative response is cached. Default: `15min` for
+    /// `windows` (MaxNegativeCacheTtl; not measured), `3h` for `bind`, `0s` for `samba`, and
+    /// otherwise no limit.
+    negative_cache_life: Spanned<'a, Option<SimDuration>>,
     /// Whether GlobalNames is searched before the zone of the queried name.
     #[key(default = true)]
     global_names_first: Spanned<'a, bool>,
@@ -133,7 +138,11 @@ pub(super) fn dns_server(
         software,
         check_names: keys.check_names.unwrap_or(software == DnsSoftware::Bind),
         reaches_internet: keys.reaches_internet.value,
-        round_robin: keys.round_robin.unwrap_or(software == DnsSoftware::Windows),
+        record_order: software.record_order(keys.round_robin),
+        negative_cache_life: keys
+            .negative_cache_life
+            .value
+            .unwrap_or(software.negative_cache_life()),
         code_page: builder.plan.code_page,
         zones,
         forwarders: dns_addresses(builder, keys.forwarders),
@@ -141,6 +150,9 @@ pub(super) fn dns_server(
         global_names_first: keys.global_names_first.value,
         block_updates: keys.block_updates.value,
     };
+    if !config.has_forwarders() {
+        builder.warn_no_effect(keys.negative_cache_life.entry, "the server has no `forwarders`");
+    }
     config.load_zones();
     for name in config.zones.iter().flat_map(|zone| &zone.rejected_name) {
         warn_of_rejected_zone(builder, name, keys.zones.span());

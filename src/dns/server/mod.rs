@@ -5,7 +5,7 @@ mod replicas;
 mod zone;
 mod zone_list;
 
-pub use zone::{DnsServerConfig, DnsSoftware, WinsLookup, Zone, ZoneData};
+pub use zone::{DnsServerConfig, DnsSoftware, RecordOrder, WinsLookup, Zone, ZoneData};
 pub use zone_list::ZoneList;
 
 pub(crate) use zone::{Authority, Source};
@@ -17,7 +17,7 @@ use replicas::ReplicaBacklog;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::sorted_map::Entry;
-use winstorm_base::{ByteRange, Machine, Now, Outbox, SimDuration, SimTime, SortedMap};
+use winstorm_base::{ByteRange, Machine, Now, Outbox, RngStream, SimDuration, SimTime, SortedMap};
 use winstorm_wire::name_service::{NamePacket, Opcode, Rcode};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix, name_service};
 use zone::ttl_seconds;
@@ -91,18 +91,20 @@ pub struct DnsServer {
     backlogs: SortedMap<Ipv4Addr, ReplicaBacklog>,
     /// The number of answers so far for each name that has several addresses in a zone.
     rotations: SortedMap<DnsName, usize>,
+    pub(crate) rng: RngStream,
     last_id: u16,
 }
 
 impl DnsServer {
-    /// Creates a server with the given zones and settings.
-    pub fn new(config: DnsServerConfig) -> DnsServer {
+    /// Creates a server with the given zones and settings. `rng` decides [`RecordOrder::Random`].
+    pub fn new(config: DnsServerConfig, rng: RngStream) -> DnsServer {
         DnsServer {
             config,
             cache: AnswerCache::default(),
             pending: SortedMap::new(),
             backlogs: SortedMap::new(),
             rotations: SortedMap::new(),
+            rng,
             last_id: 0,
         }
     }
@@ -120,7 +122,7 @@ impl DnsServer {
         let no_such_name = |ttl| DnsAnswer::of(Vec::new(), ttl);
         let (kind, servers, timeout) = match self.config.find(&name, !client.aliases.is_empty()) {
             Source::Local(mut found) => {
-                self.rotate(&name, &mut found.addresses);
+                self.order_records(&name, &mut found.addresses);
                 return answer(client, found, out);
             }
             Source::Alias(to) if client.aliases.len() < ALIASES_MAX => {
@@ -151,7 +153,7 @@ impl DnsServer {
             }
         };
 
-        match self.cache.get(&name, now) {
+        match self.cached_answer(&name, now) {
             Some(cached) => answer(client, cached, out),
             None if servers.is_empty() && self.config.reaches_internet => {
                 answer(client, no_such_name(0), out)
@@ -163,13 +165,31 @@ impl DnsServer {
         }
     }
 
-    /// Starts each answer for `name` with the next of its `addresses` (round robin, RFC 1794).
-    fn rotate(&mut self, name: &DnsName, addresses: &mut [Ipv4Addr]) {
-        if self.config.round_robin && addresses.len() > 1 {
-            let earlier_answers = self.rotations.entry(name.clone()).or_default();
-            addresses.rotate_left(*earlier_answers % addresses.len());
-            *earlier_answers += 1;
+    /// Puts the `addresses` that a zone has for `name` into the order of the next answer.
+    fn order_records(&mut self, name: &DnsName, addresses: &mut [Ipv4Addr]) {
+        match self.config.record_order {
+            RecordOrder::Cyclic if addresses.len() > 1 => {
+                let earlier_answers = self.rotations.entry(name.clone()).or_default();
+                addresses.rotate_left(*earlier_answers % addresses.len());
+                *earlier_answers += 1;
+            }
+            RecordOrder::Random => self.rng.shuffle(addresses),
+            RecordOrder::Cyclic | RecordOrder::Fixed => {}
         }
+    }
+
+    /// Returns the next answer for `name` from the cache. Its TTL is the time that remains, so that
+    /// the times of a chain of caches do not add up (RFC 2308 section 6).
+    fn cached_answer(&mut self, name: &DnsName, now: SimTime) -> Option<DnsAnswer> {
+        let mut answer = self.cache.get(name, now)?;
+        match self.config.record_order {
+            // Each entry starts in the forwarder's order. A counter that outlived the entry could
+            // undo the forwarder's own rotation.
+            RecordOrder::Cyclic if answer.addresses.len() > 1 => self.cache.rotate(name),
+            RecordOrder::Random => self.rng.shuffle(&mut answer.addresses),
+            RecordOrder::Cyclic | RecordOrder::Fixed => {}
+        }
+        Some(answer)
     }
 
     /// Applies, forwards or refuses a dynamic update.
@@ -285,12 +305,25 @@ impl DnsServer {
         self.finish(request, &body, now, out);
     }
 
+    /// Caches the response to `request`, and passes it on to the waiting clients.
     fn finish(&mut self, request: Upstream, body: &DnsBody, now: SimTime, out: &mut DnsOut) {
-        if let DnsBody::Answer(answer @ DnsAnswer { status: DnsStatus::Done, .. }) = body {
-            self.cache.put(&request.name, answer, SimDuration::MAX, now);
-        }
+        let DnsBody::Answer(received) = body else {
+            for client in request.waiting {
+                reply(client, body.clone(), out);
+            }
+            return;
+        };
+        let life_max = match (&request.kind, received.status) {
+            (UpstreamKind::Forward(_), DnsStatus::Done) => self.config.software.cache_life(),
+            (UpstreamKind::Forward(_), DnsStatus::NoSuchName) => self.config.negative_cache_life,
+            (UpstreamKind::Wins { .. }, DnsStatus::Done) => SimDuration::MAX,
+            // Errors are not cached. A zone is assumed to ask WINS again for a name that it lacked.
+            _ => SimDuration::ZERO,
+        };
+        self.cache.put(&request.name, received, life_max, now);
         for client in request.waiting {
-            reply(client, body.clone(), out);
+            let cached = self.cached_answer(&request.name, now);
+            answer(client, cached.unwrap_or_else(|| received.clone()), out);
         }
     }
 

@@ -21,6 +21,56 @@ pub enum DnsSoftware {
     Other,
 }
 
+impl DnsSoftware {
+    /// Returns the longest time for which the program caches a forwarder's positive answer.
+    pub(crate) fn cache_life(self) -> SimDuration {
+        match self {
+            // MaxCacheTtl, as documented.
+            DnsSoftware::Windows => SimDuration::from_days(1),
+            // `max-cache-ttl`.
+            DnsSoftware::Bind => SimDuration::from_days(7),
+            DnsSoftware::Samba => SimDuration::ZERO,
+            DnsSoftware::Dnsmasq | DnsSoftware::Other => SimDuration::MAX,
+        }
+    }
+
+    /// Returns the default of [`DnsServerConfig::negative_cache_life`].
+    pub(crate) fn negative_cache_life(self) -> SimDuration {
+        match self {
+            // MaxNegativeCacheTtl, as documented.
+            DnsSoftware::Windows => SimDuration::from_mins(15),
+            // `max-ncache-ttl`.
+            DnsSoftware::Bind => SimDuration::from_hours(3),
+            DnsSoftware::Samba | DnsSoftware::Dnsmasq | DnsSoftware::Other => self.cache_life(),
+        }
+    }
+
+    /// Returns the order of the addresses in the program's answers. `round_robin` overrides whether
+    /// the order varies.
+    pub(crate) fn record_order(self, round_robin: Option<bool>) -> RecordOrder {
+        match (self, round_robin) {
+            (_, Some(false)) | (DnsSoftware::Samba | DnsSoftware::Other, None) => {
+                RecordOrder::Fixed
+            }
+            (DnsSoftware::Bind, _) => RecordOrder::Random,
+            (_, Some(true)) | (DnsSoftware::Windows | DnsSoftware::Dnsmasq, None) => {
+                RecordOrder::Cyclic
+            }
+        }
+    }
+}
+
+/// The order in which a server lists the addresses of a name, in the terms of BIND's `rrset-order`.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum RecordOrder {
+    /// The order of the zone, or of the forwarder's answer.
+    Fixed,
+    /// Each answer starts with the next address (round robin, RFC 1794).
+    Cyclic,
+    /// Each answer is shuffled.
+    Random,
+}
+
 /// The records that a zone holds for one name.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub enum ZoneData {
@@ -113,8 +163,10 @@ pub struct DnsServerConfig {
     /// Whether a query that leaves the simulated network is answered. If so, the answer is an
     /// immediate "no such name".
     pub reaches_internet: bool,
-    /// Whether the addresses of a name in the server's own zones take turns at being first.
-    pub round_robin: bool,
+    /// The order of the addresses in answers from the zones and from the cache.
+    pub record_order: RecordOrder,
+    /// The longest time for which a forwarder's negative answer is cached.
+    pub negative_cache_life: SimDuration,
     /// The code page in which labels are converted to NetBIOS names for WINS lookups.
     pub code_page: CodePage,
     pub zones: ZoneList,
@@ -163,6 +215,11 @@ impl DnsServerConfig {
                 zone.rejected_name = rejected.map(|(owner, _)| owner.clone());
             }
         }
+    }
+
+    /// Returns `true` if the server has a forwarder, for one zone or for all other names.
+    pub fn has_forwarders(&self) -> bool {
+        !self.forwarders.is_empty() || self.zones.iter().any(|zone| !zone.forwarders.is_empty())
     }
 
     /// Returns the authority for `name`, as given by the most specific zone that contains it.

@@ -244,8 +244,7 @@ impl ImportedNetwork {
         }));
         let forwarders = || all.iter().map(|(forwarder, _)| forwarder);
         let is_guessed = forwarders().any(|forwarder| forwarder.is_guessed);
-        let is_replica =
-            forwarders().any(|forwarder| forwarder.is_replica && !forwarder.is_guessed);
+        let is_replica = forwarders().any(Forwarder::is_replication);
         if let Some(&Forwarder { to, .. }) = forwarders().next()
             && forwarders().all(|forwarder| forwarder.to == to)
             && !(has_zones || is_guessed && is_replica)
@@ -272,10 +271,29 @@ pub(crate) enum Forwarding<'a> {
     ByZone(Vec<(Forwarder, &'a String)>),
 }
 
+impl Forwarding<'_> {
+    /// Returns `true` if the server has forwarders, and all of them stand in for replication.
+    pub(crate) fn is_replication(&self) -> bool {
+        match self {
+            Forwarding::All(forwarder) => forwarder.is_replication(),
+            Forwarding::ByZone(all) => {
+                !all.is_empty() && all.iter().all(|(forwarder, _)| forwarder.is_replication())
+            }
+        }
+    }
+}
+
 pub(crate) struct Forwarder {
     pub to: Ipv4Addr,
     /// Whether the real server holds a replica instead of forwarding.
     pub is_replica: bool,
     /// Whether the real server may be unable to resolve the names.
     pub is_guessed: bool,
+}
+
+impl Forwarder {
+    /// Returns `true` if the forwarder is known to stand in for replication.
+    pub(crate) fn is_replication(&self) -> bool {
+        self.is_replica && !self.is_guessed
+    }
 }

@@ -232,14 +232,13 @@ impl NegativeCaches {
         let mut forwarders = Vec::new();
         for (host, config) in site.plan.dns_servers() {
             let id = site.plan.name_of(host);
-            let forwards = !config.forwarders.is_empty()
-                || config.zones.iter().any(|zone| !zone.forwarders.is_empty());
-            if forwards && hosted.servers.iter().all(|server| server != id) {
+            if config.has_forwarders() && hosted.servers.iter().all(|server| server != id) {
                 forwarders.push(id.to_string());
             }
         }
         // BIND, Unbound, dnsmasq and PowerDNS Recursor were measured to keep the response for its
         // whole TTL. A cache passes on only the time that is left, so the times do not add up.
+        // A forwarder's own limit does not shorten the wait, because no import reads that setting.
         let ttl = hosted.negative_ttl;
         let time = if forwarders.is_empty() { ttl.min(client_limit) } else { ttl };
         let zone = hosted.zone.name.to_string();
@@ -277,11 +276,6 @@ fn client_limit(site: &Site, changes: &Changes) -> SimDuration {
     for host in site.hosts.values() {
         let Some(resolver) = &host.resolver else { continue };
         limit = limit.max(resolver.profile.negative_cache_life);
-        // The only Linux resolver with a cache is systemd-resolved. The real one keeps negative
-        // responses like positive ones, although the simulated one does not.
-        if host.is_samba() {
-            limit = limit.max(resolver.profile.cache_life);
-        }
     }
     for change in changes {
         if let Change::Host(id, HostChange::DnsServers(_)) = change

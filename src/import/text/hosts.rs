@@ -267,7 +267,13 @@ fn write_sources(machine: &ImportedHost, page: &mut TomlWriter) {
     }
     for (key, order) in [("dns.order", &own.order), ("dns.smb_order", &own.smb_order)] {
         if let Some(order) = order {
-            page.set(key, toml_array(order.iter().map(toml_string)));
+            // systemd-resolved asks DNS and LLMNR at the same time.
+            let stages = order.chunk_by(|&source, &next| (source, next) == ("dns", "llmnr"));
+            let stages = stages.map(|stage| match stage {
+                [only] => toml_string(only),
+                _ => toml_array(stage.iter().map(toml_string)),
+            });
+            page.set(key, toml_array(stages));
             page.mark_guessed(machine.guess(key));
         }
     }

@@ -167,7 +167,9 @@ impl ImportedNetwork {
         page.line(format_args!("[vary.plan.{name}]"));
         let mut steps = steps.concat();
         let mut records = self.zones.values().flat_map(|zone| zone.records.values());
-        if records.any(|record| record.ttl > Some(HOUR)) && !self.dns_servers.is_empty() {
+        let has_long_ttl = records.any(|record| record.ttl > Some(HOUR))
+            || self.zones.values().any(|zone| zone.negative_ttl > Some(HOUR));
+        if has_long_ttl && !self.dns_servers.is_empty() {
             page.comment("`flush_dns` stands in for waiting until long TTLs have run out.");
             for hosts in self.host_texts(self.machines.keys().copied()) {
                 steps.push(step(change + HOUR, format_args!("flush_dns = {hosts}")));

@@ -144,7 +144,7 @@ impl ImportedNetwork {
 
     fn write_forwarder(&self, forwarder: &Forwarder, page: &mut TomlWriter) {
         let to = self.references([&forwarder.to]);
-        if forwarder.is_replica && !forwarder.is_guessed {
+        if forwarder.is_replication() {
             return page.line(format_args!("forwarders = {to}  # stands in for replication"));
         }
         page.set("forwarders", to);
@@ -168,6 +168,9 @@ impl ImportedNetwork {
         let forwarding = self.forwarding_of(server);
         if let Forwarding::All(forwarder) = &forwarding {
             self.write_forwarder(forwarder, page);
+        }
+        if forwarding.is_replication() {
+            page.line("negative_cache_life = \"0s\"  # a replica answers from its own copy");
         }
         if self.holds_global_names(server) {
             if self.may_lack_global_names(server) {

@@ -260,3 +260,42 @@ fn a_lookup_is_judged_alike_with_and_without_netbios_and_names_its_assumption() 
     let result = lab::run(&text.replace(&format!("\"{OFFLINE}\", "), ""));
     assert!(result.metric_caveats.is_empty());
 }
+
+#[test]
+fn java_keeps_a_failed_lookup_for_ten_seconds() {
+    let add = format!(
+        "step = [{{ at = '62.5s', set_zone = {{ on = 'dns', zone = 'corp.example', \
+         records.server = '{ONLINE}' }} }}]"
+    );
+    let text = scenario(
+        &["jtds", "freetds"],
+        &[],
+        "silent",
+        "request_timeout = '0s', request_takes = '1h'",
+    );
+    let result = lab::run(&(text + &add));
+    let failures =
+        |workload| lab::figure(&result, &format!("connections.{workload}.failed_connects"));
+    // The programs try once a second.
+    assert_eq!([failures("w0"), failures("w1")], [10.0, 3.0]);
+}
+
+#[test]
+fn half_of_the_logins_fail_wherever_the_order_of_the_addresses_varies() {
+    let text = scenario(&["odbc"], &[ONLINE, OFFLINE], "silent", "keeps_connection = false");
+    let bind = "host.dns.dns_server.software=bind";
+    let dnsmasq = "host.dns.dns_server.software=dnsmasq";
+    let cached = [
+        "host.cache={ on = 'office', profile = 'samba', dns_server.forwarders = ['dns'] }",
+        "host.cache.dns_server.software=dnsmasq",
+        "host.c0.dns.servers=['cache']",
+    ];
+    let text =
+        text.replace("host.dns.dns_server.round_robin = false", "").replace("\"1s\"", "'1h'");
+    for overrides in [&[bind][..], &[dnsmasq], &cached] {
+        let result = lab::run_default(&lab::try_load(&text, overrides).unwrap());
+        let failed = lab::figure(&result, "connections.w0.failed_connects");
+        let all = failed + lab::figure(&result, "connections.w0.answers");
+        assert!((0.35..=0.65).contains(&(failed / all)), "{overrides:?}: {failed} of {all}");
+    }
+}

@@ -4,7 +4,7 @@
 use crate::lab::{figure, plan, run};
 use proptest::prelude::*;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Machine, Now, Outbox, SimTime, WallTime};
+use winstorm_base::{Machine, Now, Outbox, RngFactory, SimTime, WallTime};
 use winstorm_dns::model::plan::DnsPlanExt;
 use winstorm_dns::*;
 use winstorm_scenario::LaterWindows;
@@ -34,11 +34,11 @@ records = { donly = '10.9.0.2', both = '10.9.0.2', clash = '10.9.0.2', a = 'b', 
 const WINS: &str = "nbt.servers = ['wins']\n";
 const DNS: &str = "dns.servers = ['dns']\ndns.domain = 'corp.example'\n";
 
-fn step(at: &str, what: &str) -> String {
+pub(crate) fn step(at: &str, what: &str) -> String {
     format!("\n[[step]]\nat = '{at}'\n{what}\n")
 }
 
-fn lookup_step(at: &str, name: &str) -> String {
+pub(crate) fn lookup_step(at: &str, name: &str) -> String {
     step(at, &format!("lookup = {{ on = 'client', name = '{name}' }}"))
 }
 
@@ -47,7 +47,7 @@ fn with_client(profile: &str, more: &str) -> String {
 }
 
 /// Returns the last byte of the address that each lookup found, or `-` for a failed lookup.
-fn found(result: &RunResult) -> String {
+pub(crate) fn found(result: &RunResult) -> String {
     let results = result.notable.iter().filter_map(|event| {
         match event.what.split_once("client resolves the name to ") {
             Some((_, address)) => address.split([' ', ',', ';']).next()?.rsplit('.').next(),
@@ -340,7 +340,8 @@ fn damaged_messages_neither_stop_a_server_nor_keep_it_busy() {
         DnsMessage { id: 1, name: "x.corp.example".parse().unwrap(), body }.encode(false)
     });
     proptest!(|(edits: Vec<(u8, u8, u8)>)| {
-        let (mut server, mut out) = (DnsServer::new(config.clone()), Outbox::default());
+        let rng = RngFactory::new(1).stream("server");
+        let (mut server, mut out) = (DnsServer::new(config.clone(), rng), Outbox::default());
         for (which, place, byte) in edits {
             let mut bytes = whole[usize::from(which % 3)].clone();
             let place = usize::from(place) % bytes.len();

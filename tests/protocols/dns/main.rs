@@ -1,5 +1,6 @@
 //! Integration tests of DNS.
 
+mod caches;
 mod dns;
 mod packet_fields;
 

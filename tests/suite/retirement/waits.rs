@@ -96,10 +96,7 @@ dns_server = { software = 'dnsmasq', forwarders = ['dc'] }\n";
                 }
             }
         }
-        // The simulated forwarder keeps no negative responses, so its clients do that for it.
-        let site =
-            if self.has_forwarder { Site { clients: LONG_CLIENT_CACHE, ..*self } } else { *self };
-        let text = format!("duration = '{}s'\nstep = [{steps}]\n{}", now + HOUR, site.text());
+        let text = format!("duration = '{}s'\nstep = [{steps}]\n{}", now + HOUR, self.text());
         let pairs = lab::run(&text).impact.unwrap().pairs;
         assert_eq!(pairs.values().filter(|pair| pair.after.is_some()).count(), 3);
         pairs.values().any(|pair| matches!(pair.harm, Some(NotFound | Elsewhere | Interrupted)))
@@ -214,6 +211,30 @@ fn static_clients_wait_for_the_shorter_of_their_limit_and_the_negative_ttl() {
 fn a_forwarder_keeps_a_negative_response_for_the_whole_ttl() {
     check(Site { has_forwarder: true, ..STATIC }, &[60]);
     check(Site { has_forwarder: true, zone: "negative_ttl = '150min',", ..STATIC }, &[150]);
+}
+
+#[test]
+fn behind_a_forwarder_the_caches_of_the_clients_are_not_the_only_ones() {
+    let site = Site { has_forwarder: true, zone: "negative_ttl = '150min',", ..STATIC };
+    let mut lines = read(&site.retire().0);
+    assert_eq!(lines[1], Line::Wait(150 * MINUTE));
+    for (instead, breaks) in [
+        (Line::Wait(15 * MINUTE), true),
+        (Line::Do("flush_dns = 'pc-*'".into()), true),
+        (Line::Do("flush_dns = ['cache', 'pc-*']".into()), false),
+    ] {
+        lines[1] = instead;
+        assert_eq!(site.breaks(&lines, HOUR, 0), breaks, "{lines:?}");
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn systemd_resolved_needs_its_wait() {
+    let clients = "profile = 'samba'\ndns.library = 'resolved'\ndns.smb_cache_life = '0s'
+dns.smb_order = ['sockets', 'wins']";
+    check(Site { clients, ..STATIC }, &[60]);
+    check(Site { clients, zone: "negative_ttl = '1d',", ..STATIC }, &[120]);
 }
 
 #[test]

@@ -10,10 +10,10 @@ use super::case::{Blame, Case, zone_key};
 use super::lookup::Lookup;
 use super::path::{CacheHit, End, Trail};
 use crate::model::history::Query;
-use crate::model::keywords::resolver_key;
+use crate::model::keywords::{resolver_key, server_key};
 use crate::model::resolver_config::ResolverKeys;
-use crate::model::zones::ZoneKeys;
-use crate::{CallerKind, DnsName, QueryStep, ResolverProfile};
+use crate::model::zones::{ServerKeys, ZoneKeys};
+use crate::{CallerKind, DnsName, DnsServerEvent, DnsSoftware, QueryStep, ResolverProfile};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
@@ -24,6 +24,7 @@ use winstorm_scenario::HostProfile;
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_sim::HostId;
 use winstorm_wire::name_calls::LookupOutcome;
 
 /// The shortest timeout of any resolver. A query that takes this long has waited for a server.
@@ -142,7 +143,7 @@ impl Case<'_, '_> {
             let query =
                 Query { name, started, step: QueryStep::Cached, step_at: started, preferred: None };
             if let Some(Trail { end: End::Record(addresses), .. }) = self.trail(lookup, &query)
-                && addresses == lookup.failed.found
+                && are_same(&addresses, &lookup.failed.found)
             {
                 self.wrong_query(lookup, &query);
                 return true;
@@ -217,7 +218,7 @@ impl Case<'_, '_> {
         let is_from_dns_cache = |query: &Query| {
             let entry = lookup.resolver.cache.entry(&query.name, lookup.attempt.started);
             query.step == QueryStep::Cached
-                && entry.is_none_or(|(_, answer)| answer.addresses == failed.found)
+                && entry.is_none_or(|(_, answer)| are_same(&answer.addresses, &failed.found))
         };
         match (failed.method, lookup.attempt.queries.last()) {
             (LookupOutcome::Number, _) => self.numeric_name(lookup),
@@ -301,7 +302,7 @@ impl Case<'_, '_> {
         // An answer is merely outdated if the record has since been corrected, or there is none.
         let is_outdated = match &trail.end {
             End::Record(current) => {
-                current != found && right.is_none_or(|right| current.contains(&right))
+                !are_same(current, found) && right.is_none_or(|right| current.contains(&right))
             }
             _ => true,
         };
@@ -335,6 +336,55 @@ impl Case<'_, '_> {
         let fix = self.no_caching_fix(trail, key);
         let cause = self.inquiry.stopped(hit.server, CauseKind::Timer, "dns.server-cache", summary);
         cause.candidates.extend(fix.map(|fix| vec![fix]));
+    }
+
+    /// Reports that `responder`, or a server behind it, has cached a negative response to `query`
+    /// although the name exists by now. Returns `false` if that is not so.
+    pub(super) fn negative_server_cache(
+        &mut self,
+        lookup: &Lookup<'_>,
+        query: &Query,
+        responder: HostId,
+    ) -> bool {
+        // Even if the client's own cache has answered, what counts is what the servers hold now.
+        let trail = self.follow(responder, &query.name, query.started);
+        let Some(CacheHit { server, expires, is_negative: true }) = trail.cached else {
+            return false;
+        };
+        let exists = match trail.end {
+            End::Record(_) => true,
+            End::Wins => self.is_in_wins(trail.server, &trail.name),
+            _ => false,
+        };
+        if !exists {
+            return false;
+        }
+
+        let mut summary = format!(
+            "{} has cached a negative response for {} until {}, so it does not ask {} again.",
+            self.inquiry.name(server),
+            query.name,
+            clock(expires),
+            self.inquiry.name(trail.server)
+        );
+        let key = server_key(ServerKeys::NEGATIVE_CACHE_LIFE);
+        if self.server(server).config.software == DnsSoftware::Windows && !self.is_set(server, &key)
+        {
+            summary += " The cache of a Windows DNS server was not measured.";
+        }
+        let ttl_fix = self.no_caching_fix(&trail, ZoneKeys::NEGATIVE_TTL);
+        let fixes = ttl_fix.into_iter().chain([self.set(server, &key, "0s")]);
+        let cause = self.inquiry.stopped(server, CauseKind::Timer, "dns.negative-cache", summary);
+        cause.candidates.extend(fixes.map(|fix| vec![fix]));
+        if query.step == QueryStep::Cached {
+            self.cached_answer(lookup, &query.name, &trail);
+        }
+        // A silent WINS server may be the origin of the response, and may still be out of reach.
+        let latest = self.history.wins.get(&(trail.server, trail.name.clone()));
+        if trail.end == End::Wins && matches!(latest, Some((_, DnsServerEvent::WinsSilent))) {
+            self.failed_wins_lookup(trail.server, &trail.name);
+        }
+        true
     }
 
     /// Reports that the intended host has a record with another suffix than `query`, if it has.
@@ -388,4 +438,9 @@ impl Case<'_, '_> {
         }
         self.silent_servers(lookup, query);
     }
+}
+
+/// Returns `true` if two answers have the same addresses. Servers and caches vary their order.
+fn are_same(one: &[Ipv4Addr], other: &[Ipv4Addr]) -> bool {
+    one.len() == other.len() && one.iter().all(|address| other.contains(address))
 }

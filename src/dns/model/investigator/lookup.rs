@@ -613,7 +613,9 @@ impl Case<'_, '_> {
         else {
             return self.silent_servers(lookup, query);
         };
-        if self.alternate_server(lookup, query, &trail) {
+        if self.alternate_server(lookup, query, &trail)
+            || self.negative_server_cache(lookup, query, responder.server)
+        {
             return;
         }
         let was_cached = query.step == QueryStep::Cached;

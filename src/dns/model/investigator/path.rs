@@ -21,7 +21,7 @@ use winstorm_netbios::nbt::model::questions::MissingRecord;
 use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_scenario::{CrashedService, Port, Unreachable};
 use winstorm_sim::{HostId, Service};
-use winstorm_wire::name_service;
+use winstorm_wire::{ScopeId, name_service};
 
 /// The number of aliases and forwarders after which a path counts as a loop.
 const HOPS_MAX: usize = 16;
@@ -57,6 +57,7 @@ pub(super) struct Alias {
 pub(super) struct CacheHit {
     pub server: HostId,
     pub expires: SimTime,
+    pub is_negative: bool,
 }
 
 /// An address to which a server forwards queries.
@@ -119,10 +120,11 @@ impl Case<'_, '_> {
             let machine = self.server(server);
             let who = self.inquiry.name(server);
             // An entry with less than its full TTL left at `since` was cached before the query.
-            if let Some((until, answer)) = machine.cache.entry(&name, self.inquiry.at)
+            if let Some((until, answer)) = machine.cache.entry(&name, since)
                 && until.since(since).secs() < answer.ttl.into()
             {
-                trail.cached.get_or_insert(CacheHit { server, expires: *until });
+                let is_negative = answer.addresses.is_empty();
+                trail.cached.get_or_insert(CacheHit { server, expires: *until, is_negative });
                 // The servers further on were asked at an earlier time.
                 since = SimTime::ZERO;
             }
@@ -375,6 +377,15 @@ impl Case<'_, '_> {
     /// Returns the index of the zone that asks WINS for `name`.
     fn wins_zone(&self, server: HostId, name: &DnsName) -> usize {
         self.zone_of(server, name).expect("only a zone asks WINS")
+    }
+
+    /// Returns `true` if the first running WINS server of the zone has an active record of `name`.
+    pub(super) fn is_in_wins(&self, server: HostId, name: &DnsName) -> bool {
+        let zone = &self.server(server).config.zones[self.wins_zone(server, name)];
+        let mut addresses = zone.wins.servers.iter();
+        let running = addresses.find_map(|&address| self.world.host(self.host_at(address)?).wins());
+        let Some((wins, name)) = running.zip(self.netbios_name(name)) else { return false };
+        wins.core().names.get(&name, &ScopeId::none()).is_some_and(|record| record.is_active())
     }
 
     /// Returns a sentence that says that the zone of `name` asks WINS.

@@ -262,6 +262,7 @@ fn a_replica_repeats_the_records_only_if_it_may_answer_differently() {
     for zone in [&listed, &header] {
         let text = site(&[zone]);
         assert_contains(&text, &["[\"ns\"] # stands in for replication", "on = \"ns\", zone"]);
+        assert_contains(&text, &["negative_cache_life = \"0s\""]);
         assert_eq!(text.matches("dns_server.zones]]").count(), 1);
         assert!(!text.contains("have the same data"));
     }

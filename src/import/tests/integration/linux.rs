@@ -140,6 +140,13 @@ fn nsswitch_decides_whether_wins_comes_before_dns() {
 }
 
 #[test]
+fn systemd_resolved_asks_dns_and_llmnr_in_one_stage() {
+    let nsswitch = ("nsswitch.conf", "hosts: files resolve wins");
+    let text = site(&[("smb.conf", &with_order("host")), nsswitch]);
+    assert_contains(entry(&text, "bench"), &[r#"["hosts", ["dns", "llmnr"], "netbios"]"#]);
+}
+
+#[test]
 fn nsswitch_actions_end_the_order() {
     for (modules, wanted, is_understood) in [
         ("files mdns4_minimal [NOTFOUND=return] dns wins # nis", "hosts dns netbios", true),
