@@ -96,6 +96,7 @@ fn a_partition_a_link_that_is_down_and_a_total_loss_give_the_same_downtime() {
         let at = random.between(SETTLED_S, 800);
         let lasts = pick(&["lasts = '3s', ", "lasts = '40s', ", "lasts = '5min', ", ""], random);
         let partition = scenario.partition_around(&subnet);
+        let isolation = scenario.partition_around_first_node();
         let mut downtime = |action: &str| {
             scenario.faults = vec![format!("{{ at = '{at}s', {lasts}{action} }}")];
             figures(&run_default(&plan(&scenario.text())), &["sales.downtime"])
@@ -103,7 +104,9 @@ fn a_partition_a_link_that_is_down_and_a_total_loss_give_the_same_downtime() {
         let partitioned = downtime(&partition);
         compare(&partitioned, &downtime(&format!("link_down = 'to-{subnet}'")), "link_down")?;
         let loss = format!("loss = {{ on = 'to-{subnet}', odds = '100%' }}");
-        compare(&partitioned, &downtime(&loss), "loss")
+        compare(&partitioned, &downtime(&loss), "loss")?;
+        let loss = "loss = { on = 'node-1', odds = '100%' }";
+        compare(&downtime(&isolation), &downtime(loss), "loss on the node")
     });
 }
 

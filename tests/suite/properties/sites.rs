@@ -199,6 +199,12 @@ impl Sites {
         pick(&actions, random)
     }
 
+    /// Returns the action that separates `node-1` from all other hosts.
+    pub(crate) fn partition_around_first_node(&self) -> String {
+        let share = if self.is_failover_cluster() && self.has_witness { ", 'share'" } else { "" };
+        format!("partition = ['node-1', ['node-{{2..{}}}', 'pc-*', 'dc'{share}]]", self.nodes)
+    }
+
     /// Returns the action that separates `subnet` from all other subnets.
     pub(crate) fn partition_around(&self, subnet: &str) -> String {
         let mut others = vec!["hub"];
