@@ -300,6 +300,7 @@ fn evaluate(
     let Readings {
         metrics,
         headlines,
+        list_updates,
         mut metric_caveats,
         alternatives,
         labels,
@@ -357,6 +358,7 @@ fn evaluate(
         expectations,
         metrics,
         headlines,
+        list_updates,
         storms: plan.storms().filter(|storm| storm.from <= end).collect(),
         evaluated_lookups: EVALUATED_RESULTS
             .map(|result| observers.histories.lookups.counts.total(result))

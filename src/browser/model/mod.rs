@@ -77,6 +77,7 @@ const BROWSERS: Plugin = Plugin {
         events: descriptions::events,
         packets: packets::FORMAT,
         state: state::state,
+        name_reader: state::name_reader,
         lane: state::lane,
         assumptions: setup::assumptions,
         ..Reporting::EMPTY

@@ -1,12 +1,13 @@
-//! State tables for browser roles and lists, and the label of a browser's timeline lane.
+//! State tables for browser roles and lists, the entries for one name, and the label of a browser's timeline lane.
 
 use super::descriptions::{describe_electorate, describe_role};
 use super::events::{EventKind, event_of};
-use super::service::{browser_statuses, lists};
-use crate::ListKind;
-use winstorm_scenario::HostView;
+use super::service::{browser_status, browser_statuses, lists, machine_of};
+use crate::{BrowseEntry, ListKind};
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
+use winstorm_scenario::{HostView, NameReader, Plan};
 use winstorm_sim::HostEventKind;
+use winstorm_wire::{ParsedName, Suffix};
 
 const ROLES: StateTableHeader = ("browsers", &["domain", "role"]);
 const LISTS: StateTableHeader = ("browse lists", &["entry", "kind", "source", "expires"]);
@@ -20,11 +21,47 @@ pub(super) fn state(view: &HostView<'_>, out: &mut StateTables) {
     }
     for (kind, word) in [(ListKind::Servers, "server"), (ListKind::Domains, "domain")] {
         for entry in lists(view.me, kind, view.world).flat_map(|list| list.entries()) {
-            let known = if entry.is_local() { "announcement" } else { "fetched list" };
+            let known = source(entry);
             let expires = view.describe_time(entry.expires);
             out.row(LISTS, &[&entry.name.text(), &word, &known, &expires]);
         }
     }
+}
+
+/// Returns a reader of the browse list entries for the server or domain `text`. Entries have no
+/// suffix, so a name that is written with one selects none.
+pub(super) fn name_reader(plan: &Plan, text: &str) -> Option<NameReader> {
+    let wanted = ParsedName::parse_in(text, plan.code_page).ok()?;
+    let name = wanted.with_default_suffix(Suffix::WORKSTATION);
+    if name == wanted.with_default_suffix(Suffix::SERVER) {
+        return None;
+    }
+    Some(Box::new(move |view, out| {
+        let Some(machine) = machine_of(view.me, view.world) else { return };
+        for (kind, place) in
+            [(ListKind::Servers, "browse list"), (ListKind::Domains, "domain list")]
+        {
+            // A host has a list for each adapter, but can have only one entry in a place.
+            let mut copies = Vec::new();
+            for adapter in 0..u8::MAX {
+                let Some(list) = machine.list(adapter, kind) else { break };
+                if let Some(status) = browser_status((view.me, adapter), view.world)
+                    && status.keeps_list()
+                    && let Some(entry) = list.get(name)
+                {
+                    let subnet = &view.plan.subnets[status.electorate.subnet.index()].name;
+                    copies.push(format!("listed on {subnet} ({})", source(entry)));
+                }
+            }
+            if !copies.is_empty() {
+                out.add(place, name.text(), copies.join(", "), None);
+            }
+        }
+    }))
+}
+
+fn source(entry: &BrowseEntry) -> &'static str {
+    if entry.is_local() { "announcement" } else { "fetched list" }
 }
 
 pub(super) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn LaneMarker) {

@@ -25,7 +25,7 @@ struct Template {
     vary: Option<&'static str>,
 }
 
-const TEMPLATES: [Template; 10] = [
+const TEMPLATES: [Template; 11] = [
     Template {
         name: "failover",
         description: "How long do clients wait when the primary WINS server loses power?",
@@ -49,6 +49,12 @@ const TEMPLATES: [Template; 10] = [
         description: "How long is a clustered service down, and which registry changes does it lose?",
         text: include_str!("../templates/checkpoint.toml"),
         vary: None,
+    },
+    Template {
+        name: "browse-lists",
+        description: "How long until every browse list has a new server, or has dropped a dead one?",
+        text: include_str!("../templates/browse-lists.toml"),
+        vary: Some("host.*.browser.master_periodicity=2min,6min,12min"),
     },
     Template {
         name: "cluster",

@@ -188,11 +188,12 @@ impl Diagnosis<'_> {
             unmet = others.map(|one| one.title()).collect();
         }
         let [trace, their_trace] = self.trace_both(&theirs, &other, at)?;
-        let focus = Focus::of(self, at, &trace, &[]);
+        let focus = Focus::of(self, at, &trace, &Default::default());
         // A focus refers to hosts by number, which a setting can change.
         let our_hosts = self.plan.hosts.iter().map(|host| &host.name);
         let has_same_hosts = plan.hosts.iter().map(|host| &host.name).eq(our_hosts);
-        let their_focus = (!has_same_hosts).then(|| Focus::of(&theirs, at, &their_trace, &[]));
+        let their_focus =
+            (!has_same_hosts).then(|| Focus::of(&theirs, at, &their_trace, &Default::default()));
         let their_moments = moments(&their_trace, their_focus.as_ref().unwrap_or(&focus));
         let rows = side_by_side(moments(&trace, &focus), their_moments, &other);
         Ok(RunDivergence { failure: self.failure.clone(), at, other, verdict, unmet, rows })

@@ -7,7 +7,7 @@ use super::causal_trace::{CausalTrace, Suspect, TracedAction};
 use super::failure::Diagnosis;
 use winstorm_base::{ActorId, SimTime, SortedSet};
 use winstorm_scenario::ConditionEvaluation;
-use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, Topic};
+use winstorm_scenario::metrics::{Findings, IncidentKind, MessageDelivery, Topic};
 
 /// The number of recent actions that are examined to find the hosts involved in a failure.
 ///
@@ -61,27 +61,28 @@ pub(super) struct Focus {
 }
 
 impl Focus {
-    /// Returns the subject of the failure at `at` in the run that `trace` records. `subjects` are the
-    /// hosts that an investigation has found the failure to concern, if any.
+    /// Returns the subject of the failure at `at` in the run that `trace` records. `findings` has the
+    /// hosts and objects that an investigation has found the failure to concern, if any.
     pub(super) fn of(
         diagnosis: &Diagnosis<'_>,
         at: SimTime,
         trace: &CausalTrace,
-        subjects: &[String],
+        findings: &Findings,
     ) -> Focus {
         let violation = diagnosis.violation;
         // `why --diff` may trace another plan, which numbers its hosts differently.
         let hosts = violation
             .host_names
             .iter()
-            .chain(subjects)
+            .chain(&findings.subjects)
             .filter_map(|name| diagnosis.plan.host(name));
         let mut hosts = SortedSet::from_iter(hosts.map(|host| ActorId(host.0)));
         let of_hosts = trace.actions.iter().filter(|one| one.incident.kind < IncidentKind::Step);
-        let mut objects = violation.objects.clone();
+        let mut objects = [&violation.objects[..], &findings.objects].concat();
         objects.retain(|object| of_hosts.clone().any(|one| one.incident.about.contains(object)));
         if at < violation.at
-            && subjects.is_empty()
+            && findings.subjects.is_empty()
+            && findings.objects.is_empty()
             && let Some(last) = of_hosts.clone().rfind(|action| action.message.is_none())
         {
             // A metric exceeded its limit at `at`, because of the action that has just completed.

@@ -81,7 +81,7 @@ impl Diagnosis<'_> {
         if let Some([(from, _), (until, _)]) = curve.step() {
             let at = self.failure_time()?;
             let trace = self.causal_trace(at, RunOptions::default())?;
-            let focus = Focus::of(self, at, &trace, &[]);
+            let focus = Focus::of(self, at, &trace, &Default::default());
             curve.reasons =
                 reasons::moments(&trace, &focus).into_iter().map(|one| one.reason).collect();
             curve.reasons.retain(|reason| from < reason.at && reason.at <= until);

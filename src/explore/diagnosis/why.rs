@@ -86,7 +86,7 @@ impl Diagnosis<'_> {
     pub fn why(&self) -> Result<Explanation, TrialError> {
         let at = self.failure_time()?;
         let (trace, mut findings) = self.investigating(|options| self.causal_trace(at, options))?;
-        let focus = Focus::of(self, at, &trace, &findings.subjects);
+        let focus = Focus::of(self, at, &trace, &findings);
         let mut clues = clues(&trace, &focus);
         let Suspects { clues: suspects, sufficient, mut warnings } =
             self.suspects(&trace, &focus)?;

@@ -1,5 +1,6 @@
 //! Selects, lays out and draws charts.
 
+mod browse_lists;
 pub(crate) mod canvas;
 pub(crate) mod chart;
 mod client_outages;

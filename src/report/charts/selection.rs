@@ -1,22 +1,30 @@
 //! Selects the charts and diagrams of a run.
 
+use super::browse_lists::browse_lists;
 use super::chart::{Chart, ChartKind, Placement, series_charts, with_unique_names};
 use super::client_outages::client_outages;
 use super::overview::overview;
 use crate::format::title_of;
 use crate::{FileSet, map};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::metrics::{RunResult, Subject};
 
 /// The maximum number of charts in [`FileSet::Main`].
 const MAIN_CHARTS_MAX: usize = 5;
 
 /// Returns the charts of a run: the outages of its clients, if they had any; the overview, if the run
-/// has a fault or a step and recorded lanes; and the charts of its series and distributions.
+/// has a fault or a step and recorded lanes; the delays of its browse lists; and
+/// the charts of its series and distributions.
 pub fn charts(result: &RunResult) -> Vec<Chart> {
     let others = series_charts(result);
     let leading = client_outages(result).into_iter().chain(overview(result, &others));
-    with_unique_names(leading.chain(others).collect())
+    let mut charts = Vec::from_iter(leading);
+    if let Some(chart) = browse_lists(result) {
+        let place = if result.subject() == Some(Subject::Browsing) { 0 } else { charts.len() };
+        charts.insert(place, chart);
+    }
+    charts.extend(others);
+    with_unique_names(charts)
 }
 
 /// Returns the charts of a run and, if `plan` is given, the network diagrams.

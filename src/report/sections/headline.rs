@@ -57,6 +57,21 @@ pub(crate) fn explanation(result: &RunResult) -> Option<String> {
     ))
 }
 
+/// Names the server and the subnet that gave a figure of the browse lists its value.
+fn slowest_list(result: &RunResult, metric: &Metric) -> Option<String> {
+    let update = result.list_updates.iter().find(|update| update.metric == metric.name)?;
+    let (subnet, delay) = update.subnets.last()?;
+    let (_, until) = update.period;
+    let outcome = match (delay, until, update.is_start) {
+        (Some(_), ..) => format!("last on {subnet}"),
+        (None, Some(_), true) => "until it stopped".into(),
+        (None, Some(_), false) => "until it returned".into(),
+        (None, None, true) => format!("still missing on {subnet}"),
+        (None, None, false) => format!("still listed on {subnet}"),
+    };
+    Some(format!("({}, {outcome})", update.server))
+}
+
 fn median(metric: &Metric) -> String {
     format!("{}{}", if metric.is_lower_bound { "at least " } else { "" }, duration(metric.p50))
 }
@@ -77,6 +92,7 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
         }
         Subject::Availability if who.is_some() => (longest, who),
         Subject::Storm => (longest, None),
+        Subject::Browsing => (longest, slowest_list(result, metric)),
         Subject::Convergence if metric.is_lower_bound => {
             ("not reached".into(), Some(format!("by the end of the run ({longest})")))
         }

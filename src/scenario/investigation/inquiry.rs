@@ -209,6 +209,11 @@ impl<'a> Inquiry<'a> {
         self.findings.subjects.push(self.name(host).into());
     }
 
+    /// Like [`Inquiry::concerns`], for an `object` that events are about, such as a name.
+    pub fn concerns_object(&mut self, object: String) {
+        self.findings.objects.push(object);
+    }
+
     /// Returns the name of `host`.
     pub fn name(&self, host: HostId) -> &'a str {
         self.view.plan.name_of(host)

@@ -159,6 +159,9 @@ pub struct Findings {
     /// The names of the hosts that the failure turned out to concern, if its violation names none.
     #[serde(skip)]
     pub subjects: Vec<String>,
+    /// The objects, such as names, that the failure turned out to concern.
+    #[serde(skip)]
+    pub objects: Vec<String>,
     /// The independent causes: first the events of the period that failed, and then the others in
     /// the order of the path. Empty if none was found.
     pub causes: Vec<Cause>,

@@ -20,6 +20,8 @@ pub enum Subject {
     Convergence,
     /// How long did many hosts that started together take to become known?
     Storm,
+    /// How long did browse lists take to gain a new server, or to drop a dead one?
+    Browsing,
 }
 
 /// A metric with which a report can open.
@@ -96,7 +98,7 @@ impl RunResult {
             let leads = match headline.subject {
                 Subject::Availability | Subject::Storm => true,
                 Subject::Convergence => is_about_replication,
-                Subject::Failover => false,
+                Subject::Failover | Subject::Browsing => false,
             };
             (is_zero, !leads, headline.subject)
         });

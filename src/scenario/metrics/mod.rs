@@ -43,7 +43,8 @@ pub use outcomes::{
 pub use packet_fields::PacketFields;
 pub use picture::{
     Activity, CompositePart, EntryKind, Equipment, Excerpt, HostComposite, LaneMarker, LaneTone,
-    LostName, MessageDelivery, OfferedAction, Tally, TimeLane, Topology, TrackedValue, ValueLoss,
+    ListUpdate, LostName, MessageDelivery, OfferedAction, Tally, TimeLane, Topology, TrackedValue,
+    ValueLoss,
 };
 pub use readings::{Caption, Failover, Heading, Rank, Readings};
 pub use result::RunResult;

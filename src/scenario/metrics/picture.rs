@@ -1,6 +1,7 @@
 //! Plain data for the diagrams on a run's report page: the topology, timeline lanes, activity
 //! and message excerpts.
 
+use super::distribution::Period;
 use super::incident::Incident;
 use super::lookups::{FailedLookup, Harm};
 use serde::{Deserialize, Serialize};
@@ -94,6 +95,27 @@ pub struct Activity {
     pub lost_names: Vec<LostName>,
     /// Sentences that state what was not recorded because the run is too large.
     pub omissions: Vec<String>,
+}
+
+/// How the start or the stop of a server spread through the browse lists.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ListUpdate {
+    /// The name of the metric to which this update gave its largest value.
+    pub metric: String,
+    /// The server's name in the lists.
+    pub server: String,
+    /// Whether the server started. Otherwise it stopped.
+    pub is_start: bool,
+    /// The period from that event until all lists reflected it, or the server stopped or returned.
+    pub period: Period,
+    /// The slowest subnets, fastest first, each with the delay of its last list. The delay is `None`
+    /// if the subnet was still behind at the end of `period`.
+    pub subnets: Vec<(String, Option<SimDuration>)>,
+}
+
+impl ListUpdate {
+    /// The maximum length of [`ListUpdate::subnets`].
+    pub const SUBNETS_MAX: usize = 8;
 }
 
 /// A period in which a host could not resolve a name, or got a wrong address for it.

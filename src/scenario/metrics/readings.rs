@@ -79,6 +79,8 @@ pub struct Readings {
     pub metrics: SortedMap<Heading, Vec<Metric>>,
     /// The metrics with which a report could open. See [`super::RunResult::rank_headlines`].
     pub headlines: Vec<super::Headline>,
+    /// See [`super::RunResult::list_updates`].
+    pub list_updates: Vec<super::ListUpdate>,
     /// See [`super::RunResult::metric_caveats`].
     pub metric_caveats: SortedMap<String, String>,
     /// See [`super::RunResult::alternatives`].

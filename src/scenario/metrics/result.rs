@@ -55,6 +55,8 @@ pub struct RunResult {
     pub metrics: Vec<Metric>,
     /// The metrics with which a report can open, the most relevant first.
     pub headlines: Vec<super::Headline>,
+    /// The slowest update of the browse lists after a server started, and after one stopped.
+    pub list_updates: Vec<super::ListUpdate>,
     /// The boot storms that began during the run.
     pub storms: Vec<super::Storm>,
     /// The names of the metrics that the expectations test.
@@ -125,6 +127,7 @@ impl RunResult {
         let texts = verdicts
             .chain(lanes)
             .chain(self.labels.values_mut())
+            .chain(self.list_updates.iter_mut().map(|update| &mut update.server))
             .chain(&mut self.warnings)
             .chain(&mut self.trigger_warnings)
             .chain(needs.map(|need| &mut need.name))

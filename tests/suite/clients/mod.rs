@@ -1,4 +1,4 @@
-//! Confirms the five headline figures by computing them a second way, as a client would.
+//! Confirms the headline figures by computing them a second way, as a client would.
 //!
 //! Probes are added to generated scenarios, and use only packets. The figures that follow from
 //! what they saw must agree with winstorm's. The check reads no history, event or state of
@@ -7,6 +7,7 @@
 //! `WINSTORM_RANDOM_SCENARIOS=2000` sets the number of scenarios, and `WINSTORM_RANDOM_SCENARIO=17`
 //! repeats a single one. With `--nocapture`, the test prints what it compared and what it left out.
 
+mod browse_lists;
 mod comparison;
 mod estimate;
 mod faults;

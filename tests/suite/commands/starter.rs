@@ -13,7 +13,7 @@ use winstorm_test_size::sized;
 const SCHEMA: &str = "winstorm.schema.json";
 
 /// Each template, with sets of overrides that between them make all of its expectations fail.
-const TEMPLATES: [(&str, &[&[&str]]); 10] = [
+const TEMPLATES: [(&str, &[&[&str]]); 11] = [
     (
         "failover",
         &[
@@ -27,6 +27,7 @@ const TEMPLATES: [(&str, &[&[&str]]); 10] = [
         "checkpoint",
         &[&["fault.outage.power_cut=node-*"], &["cluster.mars.checkpoint_save_delay=1min"]],
     ),
+    ("browse-lists", &[&["host.*.browser.backup_periodicity=3h", "duration=8h"]]),
     (
         "cluster",
         &[

@@ -2,15 +2,19 @@
 
 use super::lists::ListAudit;
 use super::masters::Mastership;
+use super::propagation::{ChangeKind, Delays, Propagation};
 use crate::BrowserRole;
 use crate::model::events::{BrowserId, BrowserStatus, Electorate};
-use crate::model::plan::BrowserPlanExt;
+use crate::model::plan::{BrowserPlanExt, BrowsingHosts, ExternalBrowser};
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NetbiosName, Suffix};
+
+/// How long the start-up of a domain lasts after its first server has started. Servers that start in
+/// this time build the first lists, and are not new to them.
+const START_UP: SimDuration = SimDuration::from_mins(15);
 
 /// The statistics collected for one electorate: the hosts of a domain or workgroup on one subnet,
 /// which elect one master browser.
@@ -22,6 +26,11 @@ pub(in crate::model) struct ElectorateState {
     pub spans_subnets: bool,
     pub mastership: Mastership,
     pub lists: ListAudit,
+    /// Whether an external program is a browser on the subnet, so that some lists are unknown.
+    pub has_external_browser: bool,
+    has_had_list: bool,
+    /// The number of members that browse or could keep a list, including those that are paused.
+    participants: u32,
 }
 
 #[derive(Clone, Debug)]
@@ -46,13 +55,19 @@ pub(in crate::model) struct BrowserCensus {
     /// The number of subnets on which each workgroup [has members](Self::has_members).
     subnets_with: SortedMap<NetbiosName, usize>,
     servers: Vec<ServerState>,
-    stale_times: Distribution,
+    /// The subnets on which an external program is a browser.
+    external: Vec<SubnetId>,
+    /// The time at which the first server of each workgroup started.
+    first_starts: SortedMap<NetbiosName, SimTime>,
+    propagation: Propagation,
 }
 
 #[derive(Clone, Debug, Default)]
 struct HostBrowsers {
     /// The server that the host announces itself as.
     server: usize,
+    /// Whether a step or workload makes the host request lists.
+    browses: bool,
     /// The status of the browser on each adapter.
     statuses: Vec<Option<LocatedStatus>>,
 }
@@ -66,8 +81,6 @@ struct LocatedStatus {
 
 #[derive(Clone, Debug, Default)]
 struct ServerState {
-    /// The time at which the server last stopped announcing itself.
-    left_at: Option<SimTime>,
     /// The electorate of each adapter on which the server announces itself.
     announces_in: Vec<usize>,
     /// The electorates whose lists contain or should contain the server, or ever did. Only these
@@ -78,13 +91,23 @@ struct ServerState {
 impl ElectorateState {
     /// Records that `server` starts (`begins` is `true`) or stops announcing itself on the subnet
     /// and workgroup given by `there`.
-    ///
-    /// Returns `true` if stale entries for the server in this electorate's browse lists have become
-    /// valid again.
-    fn announced(&mut self, server: usize, there: &Electorate, begins: bool) -> bool {
+    fn announced(&mut self, server: usize, there: &Electorate, begins: bool) {
         let in_reach = self.spans_subnets || there.subnet == self.electorate.subnet;
-        (there.group, &there.scope) == (self.electorate.group, &self.electorate.scope)
-            && self.lists.announced(server, in_reach, begins)
+        if (there.group, &there.scope) == (self.electorate.group, &self.electorate.scope) {
+            self.lists.announced(server, in_reach, begins);
+        }
+    }
+
+    /// Returns `true` if the lists are known not to reflect that `server` has started or stopped.
+    pub(super) fn is_behind(&self, server: usize, kind: ChangeKind) -> bool {
+        match kind {
+            _ if self.has_external_browser => false,
+            // Losing all lists must not count as catching up, unless nobody is left to miss them.
+            ChangeKind::Start => {
+                self.lists.lacks(server, self.has_had_list && self.participants > 0)
+            }
+            ChangeKind::Stop => self.lists.is_stale(server),
+        }
     }
 
     fn sample(&mut self, at: SimTime) {
@@ -105,6 +128,9 @@ impl BrowserCensus {
             let own = plan.listed_as(host);
             hosts[host.index()].server = names.partition_point(|name| *name < own);
         }
+        for host in plan.facts().flat_map(|(_, BrowsingHosts(browsing))| browsing) {
+            hosts[host.index()].browses = true;
+        }
         let domain_masters = plan.browsers().filter(|&host| plan.may_be_domain_master(host));
         BrowserCensus {
             run: plan.duration,
@@ -117,7 +143,9 @@ impl BrowserCensus {
             indices: SortedMap::new(),
             subnets_with: SortedMap::new(),
             servers: vec![ServerState::default(); names.len()],
-            stale_times: Distribution::default(),
+            external: plan.parts.of().iter().map(|&ExternalBrowser(subnet)| subnet).collect(),
+            first_starts: SortedMap::new(),
+            propagation: Propagation::default(),
             names,
         }
     }
@@ -157,9 +185,11 @@ impl BrowserCensus {
     /// Records a browser's new status, or that the browser is gone if `new` is `None`. A browser
     /// that moves to another electorate (subnet and workgroup) must first be reported as gone.
     pub(super) fn on_status(&mut self, at: SimTime, id: BrowserId, new: Option<&BrowserStatus>) {
+        self.propagation.advance(at, &self.electorates);
         let there = new.map_or_else(|| self.electorate_of(id), |status| status.electorate.clone());
         let index = self.electorate_index(&there);
         let before = self.presence(id);
+        self.count_participant(id, index, new);
 
         let is_backup = |status: &BrowserStatus| status.role == BrowserRole::Backup;
         if !new.is_some_and(is_backup) {
@@ -234,8 +264,23 @@ impl BrowserCensus {
         }
     }
 
+    /// Updates the participants of the electorate `index` before the browser `id` gets a `new` status.
+    fn count_participant(&mut self, id: BrowserId, index: usize, new: Option<&BrowserStatus>) {
+        let (host, _) = id;
+        let browses = self.hosts[host.index()].browses;
+        let takes_part = |status: &BrowserStatus| browses || status.role != BrowserRole::NonBrowser;
+        let [old, new] = [self.status_of(id), new].map(|status| status.is_some_and(takes_part));
+        let ElectorateState { participants, lists, .. } = &mut self.electorates[index];
+        let had_any = *participants > 0;
+        *participants = *participants + u32::from(new) - u32::from(old);
+        if had_any != (*participants > 0) {
+            self.propagation.touch(index, lists.tracked());
+        }
+    }
+
     /// Applies a `change` that concerns the browsers of `host`, and updates their electorates.
     fn change_host(&mut self, at: SimTime, host: HostId, change: impl FnOnce(&mut Self)) {
+        self.propagation.advance(at, &self.electorates);
         let all = Vec::from_iter(
             self.browsers_of(host).map(|(id, index)| (id, index, self.presence(id))),
         );
@@ -269,19 +314,22 @@ impl BrowserCensus {
         let status = self.status_of(id);
         let claims = after.is_some() && status.is_some_and(BrowserStatus::is_master);
         let keeps_list = status.is_some_and(BrowserStatus::keeps_list);
-        let ElectorateState { mastership, lists, .. } = &mut self.electorates[index];
+        let ElectorateState { mastership, lists, has_had_list, .. } = &mut self.electorates[index];
         set_membership(&mut mastership.claimants, id, claims);
         mastership.set(at, id, claims && is_serving);
 
-        let gone = if !keeps_list {
-            lists.close(id)
+        let was_served = lists.is_served_by(id);
+        if !keeps_list {
+            lists.close(id);
         } else if !is_serving || self.unfetched.contains(&id) {
-            lists.withhold(id)
+            lists.withhold(id);
         } else {
             lists.open(id);
-            Vec::new()
-        };
-        self.lingered(at, gone);
+            *has_had_list = true;
+        }
+        if lists.is_served_by(id) != was_served {
+            self.propagation.touch(index, lists.tracked());
+        }
 
         let [before, after] = [before, after].map(Option::unwrap_or_default);
         for &server in before.iter().filter(|server| !after.contains(server)) {
@@ -296,6 +344,7 @@ impl BrowserCensus {
     /// Records that servers were added to or removed from a browser's list.
     pub(super) fn listed(&mut self, at: SimTime, id: BrowserId, changes: &[(NetbiosName, bool)]) {
         let Some(&LocatedStatus { electorate: index, .. }) = self.located(id) else { return };
+        self.propagation.advance(at, &self.electorates);
         let mut known = Vec::with_capacity(changes.len());
         let mut previous = 0;
         for &(name, is_in) in changes {
@@ -308,21 +357,15 @@ impl BrowserCensus {
         for &(server, _) in &known {
             self.track(index, server);
         }
-        let gone = self.electorates[index].lists.listed(id, known.into_iter());
+        self.propagation.touch(index, known.iter().map(|&(server, _)| server));
+        self.electorates[index].lists.listed(id, known.into_iter());
         self.electorates[index].sample(at);
-        self.lingered(at, gone);
     }
 
-    /// Returns how long departed servers stayed in the lists of an electorate. Entries that remain
-    /// are counted up to `end`.
-    pub(in crate::model) fn stale_times(&self, end: SimTime) -> Distribution {
-        let mut times = self.stale_times.clone();
-        for server in self.electorates.iter().flat_map(|state| state.lists.lingering()) {
-            if let Some(left_at) = self.servers[server].left_at {
-                times.record_open(end.since(left_at));
-            }
-        }
-        times
+    /// Returns how long starts and stops of servers took to reach every list, by [`ChangeKind`].
+    /// Those that are still under way count until `end`.
+    pub(in crate::model) fn delays(&self, end: SimTime) -> [Delays; 2] {
+        self.propagation.clone().finish(end, &self.electorates)
     }
 
     /// Returns the servers that a browser with this status announces: its host, and the network
@@ -351,7 +394,7 @@ impl BrowserCensus {
             }
         }
 
-        let ServerState { left_at, announces_in, tracked_by } = &mut self.servers[server];
+        let ServerState { announces_in, tracked_by } = &mut self.servers[server];
         if begins {
             announces_in.push(index);
         } else {
@@ -360,12 +403,22 @@ impl BrowserCensus {
         }
         for &tracker in &*tracked_by {
             let electorate = &mut self.electorates[tracker as usize];
-            if electorate.announced(server, &there, begins) {
-                self.stale_times.record_since(*left_at, at);
-            }
+            electorate.announced(server, &there, begins);
             electorate.sample(at);
         }
-        *left_at = if begins { None } else { Some(at) };
+
+        if announces_in.is_empty() {
+            self.propagation.replace(server, Some(ChangeKind::Stop), tracked_by);
+        } else if begins && announces_in.len() == 1 {
+            let first_start = *self.first_starts.entry(there.group).or_insert(at);
+            let is_new = at.since(first_start) >= START_UP;
+            self.propagation.replace(server, is_new.then_some(ChangeKind::Start), tracked_by);
+        } else {
+            // In a workgroup, each adapter decides whether its own subnet should list the server.
+            for &tracker in &*tracked_by {
+                self.propagation.touch(tracker as usize, std::iter::once(server));
+            }
+        }
     }
 
     /// Returns the electorates whose lists should contain the servers of `there`, ignoring scopes.
@@ -391,13 +444,6 @@ impl BrowserCensus {
         }
     }
 
-    /// Records how long `servers`, which have left, stayed in the lists until `until`.
-    fn lingered(&mut self, until: SimTime, servers: Vec<usize>) {
-        for server in servers {
-            self.stale_times.record_since(self.servers[server].left_at, until);
-        }
-    }
-
     fn find_electorate(&self, electorate: &Electorate) -> Option<usize> {
         let near = self.indices.get(&(electorate.group, electorate.subnet))?;
         near.iter().copied().find(|&index| self.electorates[index].electorate == *electorate)
@@ -419,6 +465,9 @@ impl BrowserCensus {
             spans_subnets: self.domains.contains(&electorate.group),
             mastership: Mastership::default(),
             lists: ListAudit::new(self.run),
+            has_external_browser: self.external.contains(&electorate.subnet),
+            has_had_list: false,
+            participants: 0,
         });
         for server in servers {
             self.track(index, server);
@@ -456,7 +505,9 @@ mod tests {
         let name = |letter| to_netbios_name(&[letter], Suffix::WORKSTATION);
         let mut census = BrowserCensus {
             names: Vec::from(b"ABC".map(name)),
-            hosts: (0..3).map(|server| HostBrowsers { server, statuses: Vec::new() }).collect(),
+            hosts: (0..3)
+                .map(|server| HostBrowsers { server, ..HostBrowsers::default() })
+                .collect(),
             domains: is_domain.then_some(name(b'G')).into_iter().collect(),
             servers: vec![ServerState::default(); 3],
             ..BrowserCensus::new(&Plan::default())
@@ -508,8 +559,8 @@ mod tests {
     fn an_entry_from_another_subnet_is_stale_only_after_its_server_has_left() {
         let mut census = three_masters(false);
         census.listed(SimTime::ZERO, (HostId(0), 0), &[(census.names[2], true)]);
-        assert_eq!(census.electorates[0].lists.lingering().next(), None);
+        assert!(!census.electorates[0].lists.is_stale(2));
         census.on_status(SimTime::ZERO, (HostId(2), 0), None);
-        assert_eq!(census.electorates[0].lists.lingering().next(), Some(2));
+        assert!(census.electorates[0].lists.is_stale(2));
     }
 }

@@ -86,16 +86,25 @@ impl ListAudit {
     /// Returns the index of a server that is missing from a browse list, together with a browser
     /// whose list lacks the server. The browser is `None` if no browser keeps a list.
     pub(crate) fn first_missing(&self) -> Option<(usize, Option<BrowserId>)> {
-        let lists = self.lists.len().max(1) as u32;
-        let (server, _) =
-            self.servers.iter().find(|(_, state)| state.in_reach > 0 && state.copies < lists)?;
-        Some((server, self.lists.iter().find(|(_, has)| !has.get(server)).map(|(id, _)| *id)))
+        let (server, _) = self.servers.iter().find(|&(server, _)| self.lacks(server, true))?;
+        Some((server, self.browser_where(server, false)))
     }
 
-    /// Returns the servers that are gone but still listed.
-    pub(super) fn lingering(&self) -> impl Iterator<Item = usize> {
-        let all = self.servers.iter();
-        all.filter(|(_, state)| state.copies > 0 && state.anywhere == 0).map(|(server, _)| server)
+    /// Returns `true` if a list lacks `server` although it should have it. If `needs_list`, having no
+    /// list at all counts too.
+    pub(super) fn lacks(&self, server: usize, needs_list: bool) -> bool {
+        let state = self.servers.get(server);
+        state.in_reach > 0 && (state.copies as usize) < self.lists.len().max(needs_list.into())
+    }
+
+    /// Returns `true` if `server` is gone but still listed.
+    pub(super) fn is_stale(&self, server: usize) -> bool {
+        self.servers.get(server).counts().stale > 0
+    }
+
+    /// Returns a browser whose list contains `server` if `is_in`, or else one whose list lacks it.
+    pub(crate) fn browser_where(&self, server: usize, is_in: bool) -> Option<BrowserId> {
+        self.lists.iter().find(|(_, list)| list.get(server) == is_in).map(|(id, _)| *id)
     }
 
     /// Prefetches the state of `server`. The audits of a large domain far exceed the processor's
@@ -120,14 +129,12 @@ impl ListAudit {
     /// Records that an adapter of `server` has started or stopped sending announcements, depending
     /// on `begins`. `in_reach` is whether those announcements should put the server in the audited
     /// lists.
-    ///
-    /// Returns `true` if stale list entries for the server have become valid again.
-    pub(super) fn announced(&mut self, server: usize, in_reach: bool, begins: bool) -> bool {
+    pub(super) fn announced(&mut self, server: usize, in_reach: bool, begins: bool) {
         let step = if begins { 1 } else { -1 };
         self.change(server, |state| {
             state.anywhere = state.anywhere.wrapping_add_signed(step);
             state.in_reach = state.in_reach.wrapping_add_signed(step * i16::from(in_reach));
-        })
+        });
     }
 
     /// Returns `true` if browser `id` serves a list to clients.
@@ -143,61 +150,44 @@ impl ListAudit {
         }
     }
 
-    /// Stops counting a browser's list, but keeps track of its entries. Returns the same as
-    /// [`ListAudit::close`].
-    pub(super) fn withhold(&mut self, id: BrowserId) -> Vec<usize> {
+    /// Stops counting a browser's list, but keeps track of its entries.
+    pub(super) fn withhold(&mut self, id: BrowserId) {
         let list = self.withheld.remove(&id).or_else(|| self.lists.get(&id).cloned());
-        let gone = self.close(id);
+        self.close(id);
         self.withheld.insert(id, list.unwrap_or_default());
-        gone
     }
 
-    /// Stops tracking the browse list of browser `id`. Returns the departed servers for which this
-    /// was the last list that still contained them.
-    pub(super) fn close(&mut self, id: BrowserId) -> Vec<usize> {
+    /// Stops tracking the browse list of browser `id`.
+    pub(super) fn close(&mut self, id: BrowserId) {
         self.withheld.remove(&id);
-        let Some(list) = self.lists.get(&id).cloned() else { return Vec::new() };
-        let gone = self.listed(id, list.iter().map(|(server, _)| (server, false)));
+        let Some(list) = self.lists.get(&id).cloned() else { return };
+        self.listed(id, list.iter().map(|(server, _)| (server, false)));
         self.lists.remove(&id);
-        gone
     }
 
     /// Records changes to a browser's list. Each change is a server and a flag, which is `true` if
     /// the server was added and `false` if it was removed.
-    ///
-    /// Returns the servers that have left the network and, as a result of these changes, no longer
-    /// appear in any list.
-    pub(super) fn listed(
-        &mut self,
-        id: BrowserId,
-        changes: impl Iterator<Item = (usize, bool)>,
-    ) -> Vec<usize> {
-        let mut gone = Vec::new();
+    pub(super) fn listed(&mut self, id: BrowserId, changes: impl Iterator<Item = (usize, bool)>) {
         if let Some(list) = self.withheld.get_mut(&id) {
             for (server, is_in) in changes {
                 *list.get_mut(server) = is_in;
             }
-            return gone;
+            return;
         }
         // A browser that is neither master nor backup has no audited list.
-        let Some(mut list) = self.lists.remove(&id) else { return gone };
+        let Some(mut list) = self.lists.remove(&id) else { return };
         for (server, is_in) in changes {
             let was_in = std::mem::replace(list.get_mut(server), is_in);
             let step = i32::from(is_in) - i32::from(was_in);
-            if step != 0
-                && self
-                    .change(server, |state| state.copies = state.copies.wrapping_add_signed(step))
-            {
-                gone.push(server);
+            if step != 0 {
+                self.change(server, |state| state.copies = state.copies.wrapping_add_signed(step));
             }
         }
         self.lists.insert(id, list);
-        gone
     }
 
-    /// Applies `change` to a server and updates the totals. Returns `true` if the server had stale
-    /// entries and now has none.
-    fn change(&mut self, server: usize, change: impl FnOnce(&mut AuditedServer)) -> bool {
+    /// Applies `change` to a server and updates the totals.
+    fn change(&mut self, server: usize, change: impl FnOnce(&mut AuditedServer)) {
         let server = self.servers.get_mut(server);
         let before = server.counts();
         change(server);
@@ -208,7 +198,6 @@ impl ListAudit {
         totals.entries = totals.entries + after.entries - before.entries;
         totals.correct = totals.correct + after.correct - before.correct;
         totals.stale = totals.stale + after.stale - before.stale;
-        before.stale > 0 && after.stale == 0
     }
 
     /// Records how complete and how stale the browse lists are at time `at`.
@@ -241,7 +230,7 @@ mod tests {
                     0 if yes => _ = (audit.open(id), lists.entry(browser).or_default()),
                     0 => _ = (audit.close(id), lists.remove(&browser)),
                     // Server 0 is out of reach.
-                    1 => _ = audit.announced(server, server > 0, !on.remove(&server) && on.insert(server)),
+                    1 => audit.announced(server, server > 0, !on.remove(&server) && on.insert(server)),
                     _ => {
                         audit.listed(id, [(server, yes)].into_iter());
                         if let Some(list) = lists.get_mut(&browser) {

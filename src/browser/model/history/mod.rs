@@ -7,6 +7,7 @@ pub(super) mod frames;
 pub(super) mod gauge;
 mod lists;
 mod masters;
+pub(super) mod propagation;
 pub(super) mod requests;
 mod sparse;
 

@@ -11,6 +11,7 @@ mod roles;
 mod transfers;
 
 use super::history::BrowserHistory;
+use super::history::propagation::ChangeKind;
 use super::metrics::{self, requests};
 use super::plan::{BrowserPlanExt, ElectorateFilter};
 use super::questions::BrowserCheck;
@@ -151,6 +152,27 @@ impl Case<'_, '_> {
         None
     }
 
+    /// Explains why the slowest start or stop of a server has not yet reached every list.
+    fn longest_delay(&mut self, kind: ChangeKind) -> Option<Reported> {
+        let census = &self.history.census;
+        let delay = census.delays(self.now)[kind as usize].longest.take()?;
+        let name = census.names[delay.server];
+        self.inquiry.concerns_object(name.text());
+        // The present state of the lists says nothing about a delay that has ended.
+        let (_, None) = delay.period else { return None };
+        let &(index, _) = delay.electorates.last()?;
+        let state = &census.electorates[index];
+        let Some(id) = state.lists.browser_where(delay.server, kind == ChangeKind::Stop) else {
+            return self.no_master(&state.electorate);
+        };
+        let browser = self.browsers().find(|browser| (browser.host, browser.adapter) == id)?;
+        let entry = Entry { kind: ListKind::Servers, name };
+        match kind {
+            ChangeKind::Start => self.missing(browser, entry),
+            ChangeKind::Stop => self.stale(browser, entry),
+        }
+    }
+
     /// Explains a metric by the state at the end of the run, or by the latest failure.
     fn metric(&mut self, name: &str) -> Option<Reported> {
         // If `name` is an instance of `metric`, `on` and `all` return the electorates it covers.
@@ -167,7 +189,11 @@ impl Case<'_, '_> {
             all(&metrics::VACANT).or(all(&metrics::CONTESTED)).or(on(&metrics::VACANT_ON))
         {
             self.masters(filter, 1)
-        } else if all(&metrics::STALE_TIME).or(all(&metrics::STALENESS)).is_some() {
+        } else if all(&metrics::LISTING_TIME).is_some() {
+            self.longest_delay(ChangeKind::Start)
+        } else if all(&metrics::STALE_TIME).is_some() {
+            self.longest_delay(ChangeKind::Stop)
+        } else if all(&metrics::STALENESS).is_some() {
             let gone = self
                 .plan
                 .browsers()

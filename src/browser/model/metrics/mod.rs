@@ -6,15 +6,18 @@ pub(super) mod requests;
 use super::descriptions::describe_electorate;
 use super::events::Electorate;
 use super::history::BrowserHistory;
-use super::history::census::ElectorateState;
+use super::history::census::{BrowserCensus, ElectorateState};
 use super::history::gauge::ShareGauge;
+use super::history::propagation::{ChangeKind, Delay};
 use super::invariants;
-use super::plan::{BrowserPlanExt, BrowsingHosts, ExternalBrowser};
+use super::plan::{BrowserPlanExt, BrowsingHosts};
 use winstorm_base::{SimTime, keyword_of, sort_by_key};
 use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::metrics::{Caption, Heading, LaneTone, Metric, Readings, TimeLane};
+use winstorm_scenario::metrics::{
+    Caption, Heading, Headline, LaneTone, ListUpdate, Metric, Readings, Subject, TimeLane,
+};
 use winstorm_scenario::{FaultPlan, Plan, View};
 
 metrics! {
@@ -28,10 +31,16 @@ metrics! {
         "%", Less, has_lists, Cost,
         "The percentage of browse list entries whose servers were gone, averaged over time and \
          subnets.";
-    STALE_TIME = each "browser.stale_time", "Time a departed server stayed listed",
+    LISTING_TIME = each "browser.listing_time", "Time until every browse list has a new server",
         "s", Less, has_lists, Cost,
-        "The time from when a server went down until no browser of a subnet listed it, the server \
-         came back, or the run ended.";
+        "The time from when a server started until all master and backup browsers of its domain \
+         listed it, and kept doing so for 15 minutes or until the run ended. For a workgroup, only \
+         the browsers of the same subnet count. A server that starts within 15 minutes of the first \
+         one of its domain has no value, nor has one that was still in every list.";
+    STALE_TIME = each "browser.stale_time", "Time a dead server stayed in a browse list",
+        "s", Less, has_lists, Cost,
+        "The time from when a server went down until the last master or backup browser dropped it \
+         for good, the server came back, or the run ended.";
     VACANT = each "browser.time_without_master", "Time without a master browser",
         "s", Less, has_lists, Cost,
         "The length of each period in which a domain had hosts on a subnet but no master browser \
@@ -95,16 +104,15 @@ pub(super) fn add(history: &BrowserHistory, end: SimTime, view: &View<'_>, out: 
     let mut all = Vec::from_iter(&history.census.electorates);
     // A client may have called an election on a subnet where the domain has no hosts.
     all.retain(|electorate| electorate.mastership.has_had_members());
-    all.retain(|ElectorateState { electorate, .. }| {
-        let is_unknown = plan.parts.of().contains(&ExternalBrowser(electorate.subnet));
-        if is_unknown {
+    all.retain(|state| {
+        if state.has_external_browser {
             out.warnings.push(format!(
                 "masters and browse lists of {} are not measured, because an external program \
                  is a browser there",
-                describe_electorate(plan, electorate)
+                describe_electorate(plan, &state.electorate)
             ));
         }
-        !is_unknown
+        !state.has_external_browser
     });
     sort_by_key(&mut all, |electorate| &electorate.electorate);
     draw(plan, &all, out);
@@ -115,6 +123,7 @@ pub(super) fn add(history: &BrowserHistory, end: SimTime, view: &View<'_>, out: 
         let contested = mastership.contested.0.iter().copied().zip(mastership.rivals.clone());
         out.interrupted(format!("Several master browsers for {of}"), contested.collect());
     }
+    headlines(&history.census, end, plan, out);
     overall(history, &all, end, view, out.under(Heading::NAMES));
     for cause in history.elections.keys() {
         let label = format!("Browser elections by cause ({})", cause.replace('-', " "));
@@ -125,6 +134,30 @@ pub(super) fn add(history: &BrowserHistory, end: SimTime, view: &View<'_>, out: 
         let name = &plan.subnets[on_subnet[0].electorate.subnet.index()].name;
         let metrics = [&COMPLETENESS_ON, &STALENESS_ON, &VACANT_ON];
         electorate_metrics(metrics, &[name], on_subnet, end, out.under(Heading::NETWORK));
+    }
+}
+
+/// Adds the times that starts and stops of servers took to reach every list.
+fn headlines(census: &BrowserCensus, end: SimTime, plan: &Plan, out: &mut Readings) {
+    let all = census.delays(end);
+    for (kind, definition) in [(ChangeKind::Start, &LISTING_TIME), (ChangeKind::Stop, &STALE_TIME)]
+    {
+        let delays = &all[kind as usize];
+        let Some(Delay { server, period, ref electorates, .. }) = delays.longest else { continue };
+        out.under(Heading::NAMES).extend(definition.summarize(&[], &delays.times));
+        let metric = definition.named(&[]);
+        let subject = Subject::Browsing;
+        out.headlines.push(Headline { subject, metric: metric.clone(), period: Some(period) });
+
+        let (from, _) = period;
+        let mut subnets = Vec::new();
+        for &(index, caught_up) in electorates {
+            let subnet = &plan.subnets[census.electorates[index].electorate.subnet.index()];
+            subnets.push((subnet.name.clone(), caught_up.map(|at| at.since(from))));
+        }
+        let server = census.names[server].text();
+        let is_start = kind == ChangeKind::Start;
+        out.list_updates.push(ListUpdate { metric, server, is_start, period, subnets });
     }
 }
 
@@ -141,7 +174,6 @@ fn overall(
     electorate_metrics([&COMPLETENESS, &STALENESS, &VACANT], &[], all, end, out);
     let contested = all.iter().flat_map(|state| &state.mastership.contested.0);
     out.extend(CONTESTED.summarize(&[], &Distribution::of_periods(contested, end)));
-    out.extend(STALE_TIME.summarize(&[], &history.census.stale_times(end)));
     out.push(ELECTIONS.count(&[], history.elections.values().sum::<u64>() as f64));
     out.extend(history.elections.iter().map(|(cause, n)| BY_CAUSE.count(&[cause], *n as f64)));
     out.push(FAILED_FETCHES.count(&[], history.fetches.failures as f64));
