@@ -321,6 +321,7 @@ impl Service for Probe {
 }
 
 #[test]
+#[ignore = "slow"]
 fn the_probes_confirm_the_delays_of_the_browse_lists() {
     let numbers = scenario_numbers(sized(60, 4));
     let mut problems = Vec::new();

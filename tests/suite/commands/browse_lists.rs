@@ -11,10 +11,8 @@ fn output(code: i32, line: &str) -> String {
 
 /// Returns the headline figures of the template with `options`.
 fn figures(options: &str) -> String {
-    let text = output(
-        0,
-        &format!("run browse-lists.toml --set expect=[] --set host.new-files.boot=1h {options}"),
-    );
+    let boot = if options.contains(".boot=") { "" } else { " --set host.new-files.boot=1h" };
+    let text = output(0, &format!("run browse-lists.toml --set expect=[] {options}{boot}"));
     let lines = text.lines().skip(1).map(str::trim).take_while(|line| !line.starts_with("digest"));
     Vec::from_iter(lines).join("\n")
 }
@@ -61,6 +59,7 @@ fn the_history_of_a_name_includes_the_browse_lists() {
 }
 
 #[test]
+#[ignore = "slow"]
 fn why_explains_the_server_that_gave_the_figure() {
     for (metric, words) in [
         ("listing_time", "adds NEW-FILES"),

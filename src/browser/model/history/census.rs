@@ -102,7 +102,7 @@ impl ElectorateState {
     pub(super) fn is_behind(&self, server: usize, kind: ChangeKind) -> bool {
         match kind {
             _ if self.has_external_browser => false,
-            // Losing all lists must not count as catching up, unless nobody is left to miss them.
+            // Losing all lists must not count as catching up, unless no participant is left.
             ChangeKind::Start => {
                 self.lists.lacks(server, self.has_had_list && self.participants > 0)
             }
@@ -357,8 +357,8 @@ impl BrowserCensus {
         for &(server, _) in &known {
             self.track(index, server);
         }
-        self.propagation.touch(index, known.iter().map(|&(server, _)| server));
-        self.electorates[index].lists.listed(id, known.into_iter());
+        let decisive = self.electorates[index].lists.listed(id, known.into_iter());
+        self.propagation.touch(index, decisive.into_iter());
         self.electorates[index].sample(at);
     }
 

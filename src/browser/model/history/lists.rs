@@ -167,23 +167,39 @@ impl ListAudit {
 
     /// Records changes to a browser's list. Each change is a server and a flag, which is `true` if
     /// the server was added and `false` if it was removed.
-    pub(super) fn listed(&mut self, id: BrowserId, changes: impl Iterator<Item = (usize, bool)>) {
+    ///
+    /// Returns the servers for which [`ListAudit::lacks`] or [`ListAudit::is_stale`] may have changed.
+    pub(super) fn listed(
+        &mut self,
+        id: BrowserId,
+        changes: impl Iterator<Item = (usize, bool)>,
+    ) -> Vec<usize> {
+        let mut decisive = Vec::new();
+        let lists = self.lists.len() as u32;
         if let Some(list) = self.withheld.get_mut(&id) {
             for (server, is_in) in changes {
                 *list.get_mut(server) = is_in;
             }
-            return;
+            return decisive;
         }
         // A browser that is neither master nor backup has no audited list.
-        let Some(mut list) = self.lists.remove(&id) else { return };
+        let Some(mut list) = self.lists.remove(&id) else { return decisive };
         for (server, is_in) in changes {
             let was_in = std::mem::replace(list.get_mut(server), is_in);
-            let step = i32::from(is_in) - i32::from(was_in);
-            if step != 0 {
-                self.change(server, |state| state.copies = state.copies.wrapping_add_signed(step));
+            if is_in != was_in {
+                self.change(server, |state| {
+                    let other_copies = state.copies - u32::from(was_in);
+                    state.copies = other_copies + u32::from(is_in);
+                    // The other lists are all right about the server, so this one decides.
+                    let right_copies = if state.anywhere == 0 { 0 } else { lists - 1 };
+                    if other_copies == right_copies {
+                        decisive.push(server);
+                    }
+                });
             }
         }
         self.lists.insert(id, list);
+        decisive
     }
 
     /// Applies `change` to a server and updates the totals.

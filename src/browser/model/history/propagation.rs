@@ -4,7 +4,6 @@
 //! fill it in two events, between which no client can ask.
 
 use super::census::ElectorateState;
-use super::sparse::SparseArray;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::ListUpdate;
 use winstorm_scenario::metrics::distribution::{Distribution, Period};
@@ -14,7 +13,7 @@ use winstorm_scenario::metrics::distribution::{Distribution, Period};
 /// is another incident.
 const STABLE_FOR: SimDuration = SimDuration::from_mins(15);
 
-/// What a server did.
+/// The direction of a [`ServerChange`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(in crate::model) enum ChangeKind {
     Start,
@@ -27,8 +26,8 @@ struct ServerChange {
     server: usize,
     kind: ChangeKind,
     at: SimTime,
-    /// The number of electorates whose lists do not reflect the change.
-    behind: usize,
+    /// The electorates whose lists do not reflect the change.
+    behind: IndexSet,
     /// The last electorates to catch up, in order of time. There are at most
     /// [`ListUpdate::SUBNETS_MAX`], so that memory does not grow with servers times subnets.
     caught_up: Vec<(usize, SimTime)>,
@@ -57,9 +56,7 @@ pub(in crate::model) struct Delay {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Propagation {
     /// The latest change of each server, if it is measured. Empty until the first one.
-    latest: Vec<Option<Box<ServerChange>>>,
-    /// For each electorate, whether it is behind on each server's latest change.
-    is_behind: Vec<SparseArray<bool>>,
+    latest: Vec<Option<ServerChange>>,
     /// The delays of the changes that later ones have replaced, by [`ChangeKind`].
     replaced: [Delays; 2],
     /// The instant to which `touched` belongs.
@@ -71,7 +68,7 @@ pub(super) struct Propagation {
 impl ServerChange {
     /// Returns the time since which all lists reflect the change, or `None` if some do not.
     fn complete_since(&self) -> Option<SimTime> {
-        (self.behind == 0).then(|| self.caught_up.last().map_or(self.at, |&(_, at)| at))
+        (self.behind.len == 0).then(|| self.caught_up.last().map_or(self.at, |&(_, at)| at))
     }
 
     /// Returns `true` if the delay can no longer grow. The entry of a dead server prolongs the delay
@@ -82,9 +79,8 @@ impl ServerChange {
     }
 
     fn catch_up(&mut self, electorate: usize, at: SimTime) {
-        self.behind -= 1;
         // Otherwise enough slower electorates remain to displace this one.
-        if self.behind < ListUpdate::SUBNETS_MAX {
+        if self.behind.len < ListUpdate::SUBNETS_MAX {
             self.caught_up.retain(|&(other, _)| other != electorate);
             if self.caught_up.len() == ListUpdate::SUBNETS_MAX {
                 self.caught_up.remove(0);
@@ -121,20 +117,19 @@ impl Propagation {
     pub(super) fn replace(&mut self, server: usize, kind: Option<ChangeKind>, tracked_by: &[u32]) {
         if let Some(old) = self.latest.get_mut(server).and_then(Option::take) {
             self.record(&old, Some(self.now));
-            if old.behind > 0 {
-                for &electorate in tracked_by {
-                    if let Some(flags) = self.is_behind.get_mut(electorate as usize) {
-                        *flags.get_mut(server) = false;
-                    }
-                }
-            }
         }
         let Some(kind) = kind else { return };
         if self.latest.len() <= server {
             self.latest.resize(server + 1, None);
         }
-        let change = ServerChange { server, kind, at: self.now, behind: 0, caught_up: Vec::new() };
-        self.latest[server] = Some(Box::new(change));
+        let change = ServerChange {
+            server,
+            kind,
+            at: self.now,
+            behind: IndexSet::default(),
+            caught_up: Vec::new(),
+        };
+        self.latest[server] = Some(change);
         self.touched.extend(tracked_by.iter().map(|&electorate| (electorate as usize, server)));
     }
 
@@ -154,18 +149,13 @@ impl Propagation {
     }
 
     fn examine(&mut self, electorates: &[ElectorateState]) {
-        self.is_behind.resize_with(electorates.len(), SparseArray::default);
         for (index, server) in self.touched.drain(..) {
             let Some(change) = &mut self.latest[server] else { continue };
-            let is_behind = electorates[index].is_behind(server, change.kind);
-            let was_behind = self.is_behind[index].get_mut(server);
-            if is_behind == *was_behind || change.is_final(self.now) {
+            if change.is_final(self.now) {
                 continue;
             }
-            *was_behind = is_behind;
-            if is_behind {
-                change.behind += 1;
-            } else {
+            let is_behind = electorates[index].is_behind(server, change.kind);
+            if change.behind.set(index, is_behind) && !is_behind {
                 change.catch_up(index, self.now);
             }
         }
@@ -190,18 +180,52 @@ impl Propagation {
             return;
         }
 
+        let behind = change.behind.to_vec();
         let mut electorates = Vec::new();
         for &(index, at) in &change.caught_up {
-            if !self.is_behind[index].get(change.server) {
+            if !behind.contains(&index) {
                 electorates.push((index, Some(at)));
             }
         }
-        for (index, flags) in self.is_behind.iter().enumerate() {
-            if flags.get(change.server) {
-                electorates.push((index, None));
-            }
-        }
+        electorates.extend(behind.into_iter().map(|index| (index, None)));
         electorates.drain(..electorates.len().saturating_sub(ListUpdate::SUBNETS_MAX));
         delays.longest = Some(Delay { server: change.server, period, length, electorates });
+    }
+}
+
+/// A bit set that stores only the words that it has used. A server of a domain concerns hundreds of
+/// electorates, and one of a workgroup a single electorate among thousands.
+#[derive(Clone, Debug, Default)]
+struct IndexSet {
+    /// Words of 64 bits, each with the index of its lowest bit, in order.
+    words: Vec<(usize, u64)>,
+    len: usize,
+}
+
+impl IndexSet {
+    /// Adds or removes `index`, and returns whether the set has changed.
+    #[inline]
+    fn set(&mut self, index: usize, is_member: bool) -> bool {
+        let (first, bit) = (index - index % 64, 1 << (index % 64));
+        let found = self.words.binary_search_by_key(&first, |&(first, _)| first);
+        let (Ok(place) | Err(place)) = found;
+        if found.is_err() {
+            self.words.insert(place, (first, 0));
+        }
+        let (_, word) = &mut self.words[place];
+        let changes = (*word & bit != 0) != is_member;
+        if changes {
+            *word ^= bit;
+            self.len = if is_member { self.len + 1 } else { self.len - 1 };
+        }
+        changes
+    }
+
+    fn to_vec(&self) -> Vec<usize> {
+        let mut indices = Vec::new();
+        for &(first, word) in &self.words {
+            indices.extend((0..64).filter(|bit| word >> bit & 1 == 1).map(|bit| first + bit));
+        }
+        indices
     }
 }
