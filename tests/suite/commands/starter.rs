@@ -88,7 +88,7 @@ fn every_template_passes_without_warnings_and_each_expectation_can_fail() {
         assert!((30..=60).contains(&read_file(&file).lines().count()), "{name}");
         assert_eq!(expect_code(0, &["check", arg(&file)]).stderr, "");
         // These only limit what their fault costs, so nothing fails without it.
-        if !["convergence", "checkpoint", "multi-site"].contains(&name) {
+        if !["convergence", "checkpoint", "browse-lists", "multi-site"].contains(&name) {
             expect_code(0, &["check", "--each-entry", arg(&file)]);
         }
         let plan = plan_of(&file, &[]);
