@@ -621,6 +621,11 @@ pub enum ClusterObservation {
     Formed,
     /// The node has joined a cluster.
     Joined,
+    /// A full quorum log was reset without the update that did not fit (Q225081).
+    NotLogged {
+        /// The sequence number of the update.
+        sequence: u64,
+    },
     /// The forming node has loaded a hive checkpoint and starts to replay later updates from the
     /// quorum log.
     ReplayBegan {

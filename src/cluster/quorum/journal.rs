@@ -16,7 +16,8 @@ use super::volume::{FilePurpose, QuorumVolume};
 use crate::context::{Context, Notice};
 use crate::wire::{Wire, errors};
 use crate::{
-    ClusterError, ClusterEvent, Database, DbChange, DiskId, FileOperation, FileResult, HaltReason,
+    ClusterError, ClusterEvent, ClusterObservation, Database, DbChange, DiskId, FileOperation,
+    FileResult, HaltReason,
 };
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -463,7 +464,9 @@ impl QuorumJournal {
             let drops = saving.reason == Reason::LogFull && profile.full_log_drops_change;
             if bytes.len() + log::CHANGE_HEADER + change.changes.to_bytes().len() > max {
                 report(saving.waiting_change.take(), Err(errors::LOG_EXCEEDS_MAX), on.cx);
-            } else if !drops {
+            } else if drops {
+                on.cx.observe(ClusterObservation::NotLogged { sequence: change.sequence });
+            } else {
                 self.put_change(change, self.count + 1, &mut bytes);
             }
         }

@@ -46,6 +46,11 @@ impl EarlyEnd {
         if invariant.is_none() && matches!(evaluation, Some(ConditionEvaluation::Interval(_))) {
             return EarlyEnd::default();
         }
+        // An excused violation would end the run before the one that is wanted.
+        let mut violations = result.expectations.iter().flat_map(|outcome| &outcome.violation);
+        if violations.any(|other| other.excuse.is_some() && other.invariant != invariant) {
+            return EarlyEnd::default();
+        }
         EarlyEnd { on_failure_of: index, on_recovery_from: None }
     }
 

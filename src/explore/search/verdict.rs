@@ -42,11 +42,17 @@ pub(super) fn is_bug(
 /// Returns `true` if the simulated product is known to behave as in `violation`, or promises nothing
 /// under its faults. `causes` are the results of its diagnosis.
 pub fn is_documented(violation: &Violation, causes: &[Cause], plan: &Plan) -> bool {
-    let is_listed = |cause: &Cause| {
-        plan.plugins.iter().any(|plugin| plugin.reporting.documented_causes.contains(&cause.code))
-    };
     // An invariant already allows for documented behavior.
-    violation.excuse.is_some() || violation.invariant.is_none() && causes.iter().any(is_listed)
+    if violation.excuse.is_some() || violation.invariant.is_some() {
+        return violation.excuse.is_some();
+    }
+    let lists = || plan.plugins.iter().map(|plugin| &plugin.reporting);
+    let is_listed = |cause: &Cause| lists().any(|own| own.documented_causes.contains(&cause.code));
+    let is_effect = |cause: &Cause| {
+        cause.fault.is_some() || lists().any(|own| own.fault_effects.contains(&cause.code))
+    };
+    // A documented reaction, such as giving up on a resource, does not explain what it reacts to.
+    causes.iter().any(is_listed) && causes.iter().all(|cause| is_listed(cause) || is_effect(cause))
 }
 
 /// Returns whether the added faults of `trial` have changed the scenario's own faults or steps: the

@@ -168,8 +168,10 @@ struct Server {
     host: Option<HostId>,
     /// The latest reading of that host's clock.
     clock: WallTime,
-    /// Whether the server has lost its disk, or an operator has edited its records or partners.
-    is_edited: bool,
+    /// When the server last lost its disk, or an operator last edited its records or partners.
+    edited: Option<SimTime>,
+    /// For each partner, the time of the first grant after the latest edit that was seen to replicate.
+    replicates_since: SortedMap<HostId, SimTime>,
 }
 
 /// The promises about one name.
@@ -179,6 +181,8 @@ struct Name {
     grants: SortedMap<Ipv4Addr, Grant>,
     /// The servers that have ever granted the name.
     granters: SortedSet<HostId>,
+    /// The time of the first grant by any server.
+    first_granted: Option<SimTime>,
     /// The confirmed release by each address.
     releases: SortedMap<Ipv4Addr, Release>,
     /// The addresses whose latest request to any server was a release.
@@ -279,7 +283,7 @@ impl History for NameLedger {
         self.track_clock(server, run.world.host(active).wall(at));
         let is_edit = kind.protocol_event::<DatabaseEdited>().is_some();
         if is_edit || kind.disk_lost_since().is_some() {
-            self.servers.entry(server).or_default().is_edited = true;
+            self.servers.entry(server).or_default().edited = Some(at);
             // An edit can replicate to any server that has partners.
             self.forget_promises(|other| {
                 other == server || (is_edit && !pull_partners(run.plan, other).is_empty())
@@ -524,6 +528,7 @@ impl NameLedger {
         );
         name.releases.remove(&address);
         name.granters.insert(server);
+        name.first_granted.get_or_insert(at);
     }
 
     /// Checks the answer to a query. If the server has not answered, `message` is the query.
@@ -576,7 +581,7 @@ impl NameLedger {
     }
 
     /// Checks that an answer has the address that a pull partner granted long enough ago.
-    fn check_convergence(&self, response: &Response<'_>, run: &mut Recording<'_>) {
+    fn check_convergence(&mut self, response: &Response<'_>, run: &mut Recording<'_>) {
         let Response { server, message, action, at } = *response;
         let name = &self.names[&message.key];
         // Partners may disagree about a name that several hosts hold.
@@ -589,8 +594,21 @@ impl NameLedger {
         };
         let puller = &self.servers[&server];
         let source = &self.servers[&grant.server];
-        if grant.challenged.is_some() || grant.had_rival || puller.is_edited || source.is_edited {
+        if grant.challenged.is_some() || grant.had_rival {
             return;
+        }
+        // An edit may have removed a partner, and a lost disk may make version IDs repeat. That
+        // excuses the older names, and all others until one of them has replicated.
+        if let Some(edited) = puller.edited.max(source.edited) {
+            let Some(granted) = name.first_granted.filter(|&at| at > edited) else { return };
+            let since = puller.replicates_since.get(&grant.server);
+            if !since.is_some_and(|&since| edited < since && since <= granted) {
+                if message.addresses.contains(address) && name.granters.len() == 1 {
+                    let puller = self.servers.entry(server).or_default();
+                    puller.replicates_since.insert(grant.server, granted);
+                }
+                return;
+            }
         }
         // While either server is stopped, this is `SimTime::MAX`, and no quiet time has passed.
         let quiet_since =

@@ -84,14 +84,15 @@ impl PlanBuilder<'_> {
         let until = until.unwrap_or(Moment::At(end));
         // A time after the end has already been reported.
         let is_reported = matches!(from, Moment::At(at) if at > end);
-        if let (Some(begins), Some(node)) = (self.time_bounds(from), keys.from.item())
+        if let (Some(begins), Some(node)) = (self.plan.time_bounds(from), keys.from.item())
             && begins.earliest >= end
             && !is_reported
         {
             let message = format!("the period starts at {}, when the run is over", begins.earliest);
             self.out.refuse(node.span, message, format!("the run ends at {end}"));
         }
-        if let (Some(begins), Some(ends)) = (self.time_bounds(from), self.time_bounds(until))
+        if let (Some(begins), Some(ends)) =
+            (self.plan.time_bounds(from), self.plan.time_bounds(until))
             && let Some(node) = keys.until.item()
             && ends.latest <= begins.earliest
             && !ends.repeats

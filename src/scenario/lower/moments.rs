@@ -3,6 +3,7 @@
 
 use super::PlanBuilder;
 use crate::EntryRef;
+use crate::Plan;
 use crate::plan::expectation::Moment;
 use crate::plan::fault::{FaultPlan, FaultSchedule};
 use crate::plan::types::{DurationRange, FaultRef};
@@ -29,31 +30,34 @@ impl TimeBounds {
     }
 }
 
-impl PlanBuilder<'_> {
+impl Plan {
+    /// Returns the latest time at which `moment` can occur, or `None` if that is not known before the run.
+    pub fn latest_time_of(&self, moment: Moment) -> Option<SimTime> {
+        self.time_bounds(moment).filter(|bounds| !bounds.repeats).map(|bounds| bounds.latest)
+    }
+
     /// Returns the earliest and latest times at which `moment` can occur, or `None` if they cannot
     /// be determined before the run.
     pub(super) fn time_bounds(&self, moment: Moment) -> Option<TimeBounds> {
-        let fault = |fault: FaultRef| &self.plan.faults[fault.index()];
-        let waits = |entry| self.plan.trigger_of(entry).is_some();
+        let fault = |fault: FaultRef| &self.faults[fault.index()];
+        let waits = |entry| self.trigger_of(entry).is_some();
         match moment {
             Moment::At(time) => Some(TimeBounds::at(time)),
             Moment::Step(step) if waits(EntryRef::Step(step)) => None,
             Moment::FaultBegins(f) | Moment::FaultHeals(f) if waits(EntryRef::Fault(f)) => None,
             Moment::LastHeal
                 if self
-                    .plan
                     .faults
                     .iter()
                     .any(|fault| fault.trigger.is_some() && !fault.is_manual()) =>
             {
                 None
             }
-            Moment::Step(step) => Some(TimeBounds::at(self.plan.steps[step.index()].at)),
+            Moment::Step(step) => Some(TimeBounds::at(self.steps[step.index()].at)),
             Moment::FaultBegins(f) => Some(begin(fault(f))),
             Moment::FaultHeals(f) => end(fault(f)),
             Moment::LastHeal => {
-                let ends =
-                    self.plan.faults.iter().filter(|fault| !fault.is_manual()).filter_map(end);
+                let ends = self.faults.iter().filter(|fault| !fault.is_manual()).filter_map(end);
                 ends.reduce(|a, b| TimeBounds {
                     earliest: a.earliest.max(b.earliest),
                     latest: a.latest.max(b.latest),
@@ -62,14 +66,16 @@ impl PlanBuilder<'_> {
             }
         }
     }
+}
 
+impl PlanBuilder<'_> {
     /// Checks that a goal's deadline, which is `length` after the moment `after`, falls within the
     /// run. A goal with a later deadline cannot be evaluated.
     ///
     /// Reports an error if the deadline is after the end of every run, and a warning if this
     /// depends on random timing.
     pub(super) fn check_deadline(&mut self, after: Moment, length: SimDuration, node: &Item) {
-        let Some(when) = self.time_bounds(after) else { return };
+        let Some(when) = self.plan.time_bounds(after) else { return };
         let end = SimTime::ZERO + self.plan.duration;
         let deadline = when.earliest + length;
         if deadline > end {

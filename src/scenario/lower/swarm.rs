@@ -75,7 +75,8 @@ impl PlanBuilder<'_> {
             if plan.is_manual() {
                 continue;
             }
-            let begins = self.time_bounds(Moment::FaultBegins(fault)).map(|when| when.earliest);
+            let begins =
+                self.plan.time_bounds(Moment::FaultBegins(fault)).map(|when| when.earliest);
             if begins.zip(heal_at).is_some_and(|(begins, heal_at)| begins >= heal_at) {
                 let message =
                     format!("the fault `{}` would not start before `heal_at`", plan.label);
@@ -123,7 +124,7 @@ impl PlanBuilder<'_> {
         let Some(keys) = &self.scenario.swarm.value else { return };
         let heal_at = keys.heal_at.value.unwrap_or_default();
         let is_after =
-            |moment| self.time_bounds(moment).is_some_and(|when| when.earliest >= heal_at);
+            |moment| self.plan.time_bounds(moment).is_some_and(|when| when.earliest >= heal_at);
         let converges = self.plan.expects.iter().any(|expect| match expect.kind {
             ExpectKind::Goal { after, .. } => is_after(after),
             // One successful run says nothing about the recovery of the others.

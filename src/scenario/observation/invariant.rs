@@ -156,7 +156,7 @@ impl InvariantLog {
     }
 
     /// Returns the first violation of any of `invariants` from `from` to `until` that the scenario
-    /// does not expect.
+    /// does not expect. One without an excuse goes before any that has one.
     ///
     /// If violations were discarded that may lie in the period, the latest of them stands for all.
     pub fn first_violation(
@@ -169,7 +169,7 @@ impl InvariantLog {
         };
         let kept = self.violations.iter().filter(is_wanted);
         let first = kept.clone().filter(|one| (from..=until).contains(&one.at));
-        first.min_by_key(|violation| violation.at).or_else(|| {
+        first.min_by_key(|violation| precedence(violation)).or_else(|| {
             let discarded = self.records.iter().filter_map(|one| one.latest_discarded.as_ref());
             discarded.filter(is_wanted).find(|latest| {
                 let mut same = kept.clone().filter(|one| one.invariant == latest.invariant);
@@ -179,7 +179,8 @@ impl InvariantLog {
     }
 
     /// Returns a failed expectation for each invariant that is always checked and was violated
-    /// unexpectedly. Each [scope](Violation::scope) has its own, for its first violation.
+    /// unexpectedly. Each [scope](Violation::scope) has its own, for its first violation without an
+    /// excuse, or else for its first.
     pub fn failures(&self) -> Vec<ExpectationResult> {
         let mut first: SortedMap<String, &Violation> = SortedMap::new();
         for violation in self.violations.iter().filter(|violation| !violation.is_expected) {
@@ -193,7 +194,7 @@ impl InvariantLog {
                 None => record.invariant.description.to_string(),
             };
             let earliest = first.entry(name).or_insert(violation);
-            if violation.at < earliest.at {
+            if precedence(violation) < precedence(earliest) {
                 *earliest = violation;
             }
         }
@@ -231,4 +232,10 @@ impl InvariantLog {
     fn record_mut(&mut self, name: &str) -> Option<&mut InvariantRecord> {
         self.records.iter_mut().find(|record| record.invariant.name == name)
     }
+}
+
+/// Returns the key by which one violation is chosen to stand for several. An excused violation must not
+/// hide a later bug.
+fn precedence(violation: &Violation) -> (bool, SimTime) {
+    (violation.excuse.is_some(), violation.at)
 }

@@ -137,8 +137,11 @@ impl Instrumentation {
 /// The means by which a plugin presents its metrics, events, packets and state to people.
 pub struct Reporting {
     /// The codes of the causes that are documented behavior of the simulated product. A search lists the
-    /// failures with such a cause apart from bugs.
+    /// failures with such a cause apart from bugs, if their other causes are documented too or are
+    /// [`fault_effects`](Self::fault_effects).
     pub documented_causes: &'static [&'static str],
+    /// The codes of the causes that only state what a fault or step has done, such as that a disk failed.
+    pub fault_effects: &'static [&'static str],
     /// The importance of the plugin's metrics in reports. Each rank applies to the metrics whose
     /// names start with the prefix paired with it.
     pub ranks: &'static [(&'static str, Rank)],
@@ -175,6 +178,7 @@ impl Reporting {
     /// plugin does not need.
     pub const EMPTY: Reporting = Reporting {
         documented_causes: &[],
+        fault_effects: &[],
         ranks: &[],
         charts: &[],
         events: Vec::new,

@@ -166,7 +166,7 @@ impl Occurrence {
     }
 
     /// Returns whether the occurrence was active at some time from `since` to `until`.
-    pub(crate) fn overlaps(&self, since: SimTime, until: SimTime) -> bool {
+    pub fn overlaps(&self, since: SimTime, until: SimTime) -> bool {
         self.from <= until && self.until.is_none_or(|end| since < end)
     }
 

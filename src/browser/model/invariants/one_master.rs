@@ -29,7 +29,8 @@ pub(super) const ONE_MASTER: Invariant =
 const SETTLED_AFTER: SimDuration = SimDuration::from_mins(1);
 
 /// Marks the subnets and domains in which a scenario's condition expects several master browsers. A
-/// violation of the one-master invariant there is intended and does not fail the run.
+/// violation of the one-master invariant there is intended and does not fail the run, unless the
+/// masters meet after the period of that expectation.
 pub(in crate::model) struct SeveralMasters(pub ElectorateFilter);
 
 #[derive(Clone, Default)]
@@ -133,7 +134,7 @@ impl RivalMasters {
                 describe_electorate(run.plan, electorate)
             );
             let mut violation = note_violation(ONE_MASTER, host, predicate, run).since(meeting.at);
-            violation.is_expected = expects_several_masters(run.plan, electorate);
+            violation.is_expected = expects_several_masters(run.plan, electorate, meeting.at);
             run.violated(violation.with_hosts([other]).with_object(electorate.group.text()));
         }
     }
@@ -143,8 +144,19 @@ fn status(id: BrowserId, census: &BrowserCensus) -> &BrowserStatus {
     census.status_of(id).expect("a master, or a browser that sends, has reported its status")
 }
 
-fn expects_several_masters(plan: &Plan, electorate: &Electorate) -> bool {
-    let wanted = plan.expects.iter().filter(|expect| !matches!(expect.kind, ExpectKind::Never(_)));
+fn expects_several_masters(plan: &Plan, electorate: &Electorate, met: SimTime) -> bool {
+    let wanted = plan.expects.iter().filter(|expect| {
+        let end = match expect.kind {
+            ExpectKind::Never(_) => return false,
+            ExpectKind::Always(period)
+            | ExpectKind::Reach(period)
+            | ExpectKind::ReachInSomeRun(period) => plan.latest_time_of(period.until),
+            ExpectKind::Goal { after, within, stays } => {
+                plan.latest_time_of(after).map(|at| at + within + stays.unwrap_or_default())
+            }
+        };
+        end.is_none_or(|end| met <= end)
+    });
     let mut facts = wanted.flat_map(|expect| expect.condition.facts.of());
     facts.any(|SeveralMasters(filter)| filter.matches(electorate))
 }

@@ -48,7 +48,7 @@ struct TrackedFile {
     /// The resource's next owner must restore this content. If the saving node died during another
     /// write, the content of that write is also acceptable.
     final_save: Option<FinalSave>,
-    /// The reason why the last completed write may be gone, if there is one.
+    /// The reason why the last completed write may be gone, until the next save or restore.
     excuse: Option<Excuse>,
     /// The nodes that were hung or paused while they waited for the file, when it was last saved.
     overtaken_readers: NodeSet,
@@ -129,11 +129,11 @@ pub(super) struct CheckpointChecker {
     saved: SortedMap<u64, SortedSet<u64>>,
     files: SortedMap<CheckpointId, TrackedFile>,
     nodes: SortedMap<NodeId, TrackedNode>,
-    /// The sequence number of the database when a checkpoint was last removed.
-    last_removal: u64,
-    /// Whether a cluster has formed without that removal. The checkpoint is then listed again, but its
-    /// file may have gone to another key.
-    has_undone_removal: bool,
+    /// The sequence number of the database when each checkpoint was last removed.
+    removals: SortedMap<CheckpointId, u64>,
+    /// The checkpoints without whose removal a cluster has formed, and that have not been saved since.
+    /// They are listed again, but their files may have gone to other keys.
+    undone_removals: SortedSet<CheckpointId>,
 }
 
 impl CheckpointChecker {
@@ -314,11 +314,22 @@ impl CheckpointChecker {
             return;
         }
 
+        let mut checkpoints = cx.cluster.listed(cx.node);
+        checkpoints.retain(|listed| listed.key == key);
+        let is_undone = |listed: &SeenCheckpoint| {
+            self.undone_removals.contains(&(listed.resource, listed.number))
+        };
+        let quirk = checkpoints.iter().find_map(|listed| torn_write_quirk(cx, listed));
         let key = cx.cluster.key(cx.node, key);
         let action = format!("restored {key} to a state that was never saved");
         let mut violation = cx.blame(invariant::RESTORED_WAS_SAVED, &action);
-        violation.excuse = self.has_undone_removal.then_some(Excuse::Rule("log/all-up"));
-        cx.report(violation.with_object(key), torn_write_quirk(cx.profile()));
+        violation.excuse = if checkpoints.iter().any(is_undone) {
+            Some(Excuse::Rule("log/all-up"))
+        } else {
+            // The file of another history may belong to another key.
+            checkpoints.iter().find_map(|listed| self.excuse(listed.resource, listed.number))
+        };
+        cx.report(violation.with_object(key), quirk);
     }
 
     /// Processes an observation from a node's service.
@@ -363,9 +374,9 @@ impl CheckpointChecker {
             }
             ClusterObservation::ShutdownTimedOut => self.node_mut(node).owed.clear(),
             ClusterObservation::Formed => {
-                let is_undone =
-                    cluster.sequence(node).is_some_and(|sequence| sequence < self.last_removal);
-                self.has_undone_removal |= is_undone;
+                let Some(loaded) = cluster.sequence(node) else { return };
+                let undone = self.removals.extract_if(.., |_, removal| loaded < *removal);
+                self.undone_removals.extend(undone.map(|(id, _)| id));
             }
             ClusterObservation::Reloaded(None) if cluster.holds_quorum(node) => {
                 self.forget_removed_files(cx);
@@ -390,12 +401,10 @@ impl CheckpointChecker {
         let CheckContext { node, cluster, .. } = *cx;
         // The node may have halted in the same event, and then lists nothing.
         let Some(sequence) = cluster.sequence(node) else { return };
-        let count_before = self.files.len();
-        self.files
-            .retain(|&(resource, number), _| cluster.checkpoint(node, resource, number).is_some());
-        if self.files.len() < count_before {
-            self.last_removal = sequence;
-        }
+        let removed = self.files.extract_if(.., |&(resource, number), _| {
+            cluster.checkpoint(node, resource, number).is_none()
+        });
+        self.removals.extend(removed.map(|(id, _)| (id, sequence)));
     }
 
     /// Processes a resource's change to `state`.
@@ -456,10 +465,8 @@ impl CheckpointChecker {
         }
         file.completed = Some(digest);
         file.completed_began = began;
-        // A failover cluster that has split has two copies of the file, and a save mends only one.
-        if !cx.plan.config.is_failover_cluster() {
-            file.excuse = None;
-        }
+        file.excuse = None;
+        self.undone_removals.remove(&(resource, number));
         let is_overtaken = |&other: &NodeId| {
             self.nodes.get(&other).is_some_and(|tracked| tracked.starting.contains_key(&resource))
                 && !cluster.is_up(other, cx.at)
@@ -513,7 +520,9 @@ impl CheckpointChecker {
         let subject = || format!("checkpoint {number} of {}", cluster.resource(node, resource));
         let checkpoint = cluster.checkpoint(node, resource, number);
         let excuse = self.excuse(resource, number);
-        let report = |cx: &mut CheckContext, invariant, action: String, quirk| {
+        let report = |cx: &mut CheckContext, invariant, action: String, may_be_torn: bool| {
+            let torn = checkpoint.as_ref().filter(|_| may_be_torn);
+            let quirk = torn.and_then(|listed| torn_write_quirk(cx, listed));
             let mut violation = cx.blame(invariant, &action);
             violation.excuse.clone_from(&excuse);
             violation
@@ -521,7 +530,6 @@ impl CheckpointChecker {
                 .extend(checkpoint.as_ref().map(|listed| cluster.key(node, listed.key)));
             cx.report(violation.with_object(cluster.resource(node, resource)), quirk);
         };
-        let torn_write = torn_write_quirk(cx.profile());
         let file = self.files.entry((resource, number)).or_default();
         if file.final_save.is_some() {
             cx.out.checked(invariant::SAVED_IS_RESTORED);
@@ -538,19 +546,20 @@ impl CheckpointChecker {
         if lacks_final_save {
             let action =
                 format!("restored {} to a state that differs from the saved state", subject());
-            report(cx, invariant::SAVED_IS_RESTORED, action, torn_write);
+            report(cx, invariant::SAVED_IS_RESTORED, action, true);
         } else if file.completed.is_some_and(|saved| saved != digest) && !is_unfinished_write {
             let action = format!("restored {} to a state older than the last save", subject());
-            report(cx, invariant::NEWEST_IS_RESTORED, action, torn_write);
+            report(cx, invariant::NEWEST_IS_RESTORED, action, true);
         }
         file.completed = Some(digest);
+        file.excuse = None;
         if let Some(SeenCheckpoint { file, .. }) = &checkpoint {
             cx.out.checked(invariant::NOTHING_COMES_FROM_NOTHING);
             if cluster.has_file(node, file) == Some(false)
                 && !is_being_removed(cx, resource, number)
             {
                 let action = format!("restored {file}, which does not exist");
-                report(cx, invariant::NOTHING_COMES_FROM_NOTHING, action, None);
+                report(cx, invariant::NOTHING_COMES_FROM_NOTHING, action, false);
             }
         }
     }
@@ -601,7 +610,9 @@ impl CheckpointChecker {
                 StartPrecondition::Restored => {
                     let action = format!("starts {name} before its key {key} is restored");
                     // The file may have been lost with its replicas since the start began.
-                    let excuse = self.excuse(resource, number);
+                    let file = self.files.get(&(resource, number));
+                    let lost = file.filter(|file| file.completed.is_none());
+                    let excuse = lost.and_then(|file| file.excuse.clone());
                     Violation { excuse, ..cx.blame(invariant::RESTORED_BEFORE_START, &action) }
                 }
                 StartPrecondition::Kept { digest, .. } if checkpoint.digest != digest => {
@@ -621,12 +632,12 @@ impl CheckpointChecker {
     }
 
     /// Checks at the end of the run that no deleted resource still has a checkpoint, and that every
-    /// checkpoint file belongs to a checkpoint. The node of `cx` owns the quorum. `two_writers`
-    /// explains a file that a second cluster has left.
-    pub(super) fn end(cx: &mut CheckContext, two_writers: Quirk) {
+    /// checkpoint file belongs to a checkpoint. The node of `cx` owns the quorum. `quirk_of`
+    /// returns the defect that explains a file without a checkpoint.
+    pub(super) fn end(cx: &mut CheckContext, quirk_of: impl Fn(&str) -> Quirk) {
         let CheckContext { node, cluster, .. } = *cx;
         let listed = cluster.listed(node);
-        let files = cluster.files(node);
+        let files = unlisted_files(cx);
         if listed.is_empty() && files.is_empty() {
             return;
         }
@@ -638,15 +649,21 @@ impl CheckpointChecker {
             let violation = cx.violation(invariant::NOTHING_LEFT_BEHIND, detail);
             cx.report(violation.with_object(cluster.key(node, left.key)), None);
         }
-        let expected =
-            SortedSet::from_iter(listed.iter().map(|entry| entry.file.to_ascii_uppercase()));
-        if let Some(file) = files.iter().find(|file| !expected.contains(&file.to_ascii_uppercase()))
-        {
+        if let Some(file) = files.iter().min_by_key(|file| quirk_of(file).is_some()) {
             let detail = format!("{file} does not belong to any checkpoint");
             let violation = cx.violation(invariant::NOTHING_LEFT_BEHIND, detail);
-            cx.report(violation.with_object(file), two_writers);
+            cx.report(violation.with_object(file), quirk_of(file));
         }
     }
+}
+
+/// Returns the checkpoint files that belong to no checkpoint in the node's database.
+pub(super) fn unlisted_files(cx: &CheckContext) -> Vec<String> {
+    let listed = cx.cluster.listed(cx.node);
+    let expected = SortedSet::from_iter(listed.iter().map(|entry| entry.file.to_ascii_uppercase()));
+    let mut files = cx.cluster.files(cx.node);
+    files.retain(|file| !expected.contains(&file.to_ascii_uppercase()));
+    files
 }
 
 /// Returns the time within which a node must begin to save a changed key.
@@ -654,10 +671,10 @@ fn time_to_save(profile: &ClusterProfile) -> SimDuration {
     profile.checkpoint_save_delay + SAVE_TOLERANCE
 }
 
-/// Returns `"Q216064"` if this Windows version may restore a partly written checkpoint file, and
-/// `None` otherwise. The string identifies the Knowledge Base article that documents the bug.
-fn torn_write_quirk(profile: &ClusterProfile) -> Quirk {
-    (!profile.checkpoint_atomic).then_some("Q216064")
+/// Returns `"Q216064"` if the file of `checkpoint` is damaged, and this Windows version restores such files.
+fn torn_write_quirk(cx: &CheckContext, checkpoint: &SeenCheckpoint) -> Quirk {
+    let is_torn = !cx.profile().checkpoint_atomic && !cx.cluster.is_intact(&checkpoint.file);
+    is_torn.then_some("Q216064")
 }
 
 /// Returns `true` if the quorum owner has removed a checkpoint, and its file with it. Other nodes apply

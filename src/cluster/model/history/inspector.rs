@@ -68,12 +68,14 @@ pub(super) trait ClusterInspector {
     /// Returns whether `node` would find a file on the quorum resource, or `None` if that depends on
     /// which replicas of a majority node set answer first.
     fn has_file(&self, node: NodeId, file: &str) -> Option<bool>;
+    /// Returns `true` if the quorum disk has a checkpoint file of this name with a valid checksum.
+    fn is_intact(&self, file: &str) -> bool;
     /// Returns the checkpoint files that `node` would certainly find on the quorum resource.
     fn files(&self, node: NodeId) -> Vec<String>;
     /// Returns the time at which a node's local disks were last wiped or restored from an image.
     fn lost_disks_at(&self, node: NodeId) -> Option<SimTime>;
-    /// Returns `true` if the server of a file share or cloud witness has been restored from an image.
-    fn was_witness_restored(&self) -> bool;
+    /// Returns when the server of a file share or cloud witness was last restored from an image.
+    fn witness_restored_at(&self) -> Option<SimTime>;
     /// Returns `true` if a node is a member of a cluster whose members are no majority of the voters, or
     /// if it is the quorum owner and `holds_disk` is not set. The switch `fixquorum` exempts the node.
     fn lacks_quorum(&self, node: NodeId, holds_disk: bool) -> bool;
@@ -289,6 +291,14 @@ impl ClusterInspector for ClusterStateView<'_> {
         }
     }
 
+    fn is_intact(&self, file: &str) -> bool {
+        let Some(disk) = self.site.spec().quorum_signature() else { return false };
+        let bytes = self.site.bus(self.world).file_bytes(disk, file);
+        let mut registry = Registry::with_hives();
+        let hive = registry.mounted().next().expect("the registry has hives");
+        registry.load(hive, &bytes, winstorm_registry::Checks::All).is_ok()
+    }
+
     fn files(&self, node: NodeId) -> Vec<String> {
         let mut names = match self.site.spec().quorum_signature() {
             Some(disk) => self.site.bus(self.world).file_names(disk, FOLDER),
@@ -312,8 +322,8 @@ impl ClusterInspector for ClusterStateView<'_> {
         self.hosts.latest_disk_loss(self.site.host(node)?)
     }
 
-    fn was_witness_restored(&self) -> bool {
-        self.plan.witness.is_some_and(|host| self.hosts.latest_restore(host).is_some())
+    fn witness_restored_at(&self) -> Option<SimTime> {
+        self.hosts.latest_restore(self.plan.witness?)
     }
 
     fn switches(&self, node: NodeId) -> crate::StartSwitches {

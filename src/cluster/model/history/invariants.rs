@@ -12,11 +12,14 @@
 //! suspicion with a deadline from [`allow_time_to_halt`]. [`Invariants::on_deadline`] then judges
 //! the suspicion, or sets a new deadline if the node is not up. When a node's service ends, the
 //! suspicions against the node must be dropped.
+//!
+//! An excuse covers only the nodes, changes or files that its cause has touched, and ends when the
+//! cluster has recovered. Otherwise, one harmless event would hide every later bug.
 
 mod epochs;
 mod updates;
 
-use super::checkpoint_invariants::CheckpointChecker;
+use super::checkpoint_invariants::{CheckpointChecker, unlisted_files};
 use super::describe::describe_overwrite;
 use super::inspector::{CheckContext, Checks, Quirk, removal_detection_time};
 use super::listed_keys::CheckpointId;
@@ -24,13 +27,12 @@ use super::trace::QUORUM;
 use crate::config::QuorumStore;
 use crate::model::events::ClusterProtocolEvent;
 use crate::model::invariant;
-use crate::model::plan::ClusterPlan;
 use crate::quorum::LOG;
 use crate::{
-    BadLogPolicy, ClusterObservation, ClusterProfile, GroupId, HaltReason, NodeId, NodeSet,
+    BadLogPolicy, ClusterObservation, ClusterProfile, DiskId, GroupId, HaltReason, NodeId, NodeSet,
     QuorumKind, ResourceId, ResourceState,
 };
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{Excuse, Violation};
 use winstorm_sim::shared::{BusViolation, Initiator, Signature};
 use winstorm_sim::{DiskRestored, HostEventKind};
@@ -40,12 +42,16 @@ use winstorm_sim::{DiskRestored, HostEventKind};
 const UPDATES_MAX: usize = 4096;
 /// The events that report a damaged quorum log, or a missing or damaged checkpoint of the database.
 const DAMAGED_LOG: [u16; 3] = [1015, 1016, 1019];
+/// The article on the arbitration that lets two nodes win.
+const UNSAFE_ARBITRATION: &str = "Q289863";
 
 /// A confirmed change to the cluster database.
 #[derive(Copy, Clone, Debug)]
 struct Commit {
     digest: u64,
     at: SimTime,
+    /// The defect because of which the quorum log may lack the change.
+    quirk: Quirk,
 }
 
 /// A global update as one node has applied it.
@@ -74,6 +80,7 @@ enum ResetOrigin {
 }
 
 /// The latest occasion on which the files of the quorum may have been lost with their disks.
+/// Only a majority node set has one, and only until every replica has been rewritten.
 #[derive(Clone, Debug)]
 struct LostStore {
     at: SimTime,
@@ -169,8 +176,12 @@ pub(super) struct Invariants {
     /// Whether a second cluster has formed because the quorum owner was hung when it lost the disk. Its
     /// drivers keep sending heartbeats, so the other members carry on (Q257901).
     is_split_by_hang: bool,
-    /// The article that explains why two nodes have written to the same disk, if they have.
+    /// The article that explains why two nodes have written to the quorum disk during this dispute.
     two_writers: Quirk,
+    /// The nodes that believe they hold each shared disk.
+    mounted: SortedMap<DiskId, NodeSet>,
+    /// The checkpoint files without a checkpoint that the two writers of earlier disputes have left.
+    left_by_two_writers: SortedSet<String>,
     /// The nodes that run without quorum, each with the time by which it must have halted.
     without_quorum: SortedMap<NodeId, SimTime>,
     /// The time at which each node's quorum share last received all files.
@@ -178,8 +189,8 @@ pub(super) struct Invariants {
     lost_store: Option<LostStore>,
     /// Whether the replicas were last read under forced quorum.
     was_forced: bool,
-    /// The article on the switches that turn the log off, once a member has run with one.
-    logging_off: Quirk,
+    /// The update that a full quorum log last dropped, since the cluster was formed.
+    dropped_update: Option<u64>,
     /// The nodes that watch the key of each checkpoint.
     watchers: SortedMap<CheckpointId, NodeSet>,
     checkpoints: CheckpointChecker,
@@ -216,10 +227,13 @@ impl Invariants {
             }
             (_, Some(&ClusterProtocolEvent::Observed(observation))) => {
                 self.on_observation(cx, observation);
+                self.checkpoints.observed(cx, observation);
+                // These come last, because they renew the excuses that a save or restore has ended.
                 if plan.config.is_failover_cluster() {
                     self.check_epochs(cx, observation);
+                } else if let Some(article) = self.two_writers {
+                    self.checkpoints.excuse_files(Excuse::Defect(article));
                 }
-                self.checkpoints.observed(cx, observation);
             }
             _ if event.protocol_event::<DiskRestored>().is_some() => {
                 self.restored.insert(node);
@@ -250,15 +264,20 @@ impl Invariants {
         nodes: [Initiator; 2],
     ) {
         let CheckContext { plan, cluster, .. } = *cx;
-        // Two nodes that have mounted the same disk keep writing even after they share a
-        // membership again.
-        let quirk = cx.profile().arbitration_min.is_zero().then_some("Q289863");
-        self.two_writers = quirk;
+        let quirk = self.split_quirk(cx.profile()).filter(|&article| article == UNSAFE_ARBITRATION);
         // The bus numbers the nodes from 0, and the cluster from 1.
         let [last, writer] = nodes.map(|node| NodeId(node.0 + 1));
         let action = describe_overwrite(disk, cluster.node(last));
         let detail = format!("{} {action}", cluster.node(writer));
         let config = plan.config.disks.iter().find(|shared| shared.signature == disk.0);
+        let quorum = plan.config.quorum_disk().map(|id| &plan.config.disks[usize::from(id.0)]);
+        if quirk.is_some() && quorum.is_some_and(|quorum| quorum.signature == disk.0) {
+            self.two_writers = quirk;
+            // Either writer may have overwritten any part of the other's log.
+            for commit in self.committed.values_mut() {
+                commit.quirk = commit.quirk.or(quirk);
+            }
+        }
         let violation = Violation {
             hosts: vec![plan.host(writer), plan.host(last)],
             objects: Vec::from_iter(config.map(|disk| disk.name.clone())),
@@ -360,7 +379,7 @@ impl Invariants {
     fn split_quirk(&self, profile: &ClusterProfile) -> Quirk {
         let is_unsafe = self.disputed && profile.arbitration_min.is_zero();
         if is_unsafe {
-            Some("Q289863")
+            Some(UNSAFE_ARBITRATION)
         } else if self.is_split_by_hang {
             Some("Q257901")
         } else {
@@ -368,15 +387,28 @@ impl Invariants {
         }
     }
 
-    /// Marks the dispute over the quorum as over, if every node is in the cluster and sees all
-    /// nodes as members.
-    fn settle_dispute(&mut self, plan: &ClusterPlan) {
-        let nodes: NodeSet = plan.config.node_ids().collect();
-        if self.in_cluster == nodes
-            && nodes.iter().all(|node| self.members.get(&node) == Some(&nodes))
+    /// Ends the excuses for two clusters or two histories, once the nodes agree on the membership.
+    /// Except after a hang, no node may be missing.
+    fn settle_dispute(&mut self, cx: &CheckContext) {
+        let members = self.in_cluster;
+        if members.is_empty() || members.iter().any(|node| self.members_of(node) != members) {
+            return;
+        }
+        self.is_split_by_hang = false;
+        // Two nodes that have mounted the same disk keep writing even after they share a
+        // membership again.
+        if !members.is_superset(cx.cluster.nodes(cx.node))
+            || self.mounted.values().any(|nodes| nodes.len() > 1)
         {
-            self.disputed = false;
-            self.is_split_by_hang = false;
+            return;
+        }
+        self.disputed = false;
+        if self.two_writers.take().is_some() {
+            self.left_by_two_writers.extend(unlisted_files(cx));
+        }
+        if !self.was_forced {
+            let oldest = members.iter().map(|node| self.installed.get(&node)).min().flatten();
+            self.lost_store.take_if(|lost| oldest >= Some(&lost.at));
         }
     }
 
@@ -405,7 +437,7 @@ impl Invariants {
         self.reused.retain(|reuse| reuse.node != node);
         // If the node is removed again, it gets a new time to find out.
         self.release_deadlines.retain(|deadline| deadline.removed != node);
-        for nodes in self.watchers.values_mut() {
+        for nodes in self.watchers.values_mut().chain(self.mounted.values_mut()) {
             nodes.remove(node);
         }
         self.checkpoints.down(node);
@@ -499,7 +531,9 @@ impl Invariants {
         let mut violation = cx.blame(invariant::ONE_OWNER, &action).with_hosts([plan.host(owner)]);
         // Forcing quorum, or losing the record of evictions, lets two nodes count different voters.
         let voters = |node| cluster.switches(node).force_quorum.unwrap_or(cluster.nodes(node));
-        if voters(owner) != voters(removed) || plan.config.is_failover_cluster() {
+        if plan.config.is_failover_cluster() {
+            violation.excuse = self.epochs.excuse(NodeSet::from_iter([owner, removed]));
+        } else if voters(owner) != voters(removed) {
             violation.excuse = self.lost_store.as_ref().map(|lost| lost.excuse.clone());
         }
         cx.report(violation.with_object(name).since(since), self.split_quirk(cx.profile()));
@@ -516,7 +550,7 @@ impl Invariants {
             }
             ClusterObservation::Members(members) => {
                 self.members.insert(node, members);
-                self.settle_dispute(plan);
+                self.settle_dispute(cx);
             }
             ClusterObservation::Committed { sequence, digest, .. }
                 if self.logged.get(&sequence).is_some_and(|logged| *logged) =>
@@ -527,7 +561,11 @@ impl Invariants {
                 self.sent_unlogged = (!self.logs_changes(cx)).then_some(sequence);
             }
             ClusterObservation::ReplicasRead(nodes) => self.replicas_read(cx, nodes),
-            ClusterObservation::ReplicaInstalled(share) => _ = self.installed.insert(share, cx.at),
+            ClusterObservation::ReplicaInstalled(share) => {
+                self.installed.insert(share, cx.at);
+                self.settle_dispute(cx);
+            }
+            ClusterObservation::NotLogged { sequence } => self.dropped_update = Some(sequence),
             ClusterObservation::ReplayBegan { sequence } => {
                 self.replayed.insert(node, Replay { base: sequence, changes: SortedMap::new() });
             }
@@ -540,7 +578,7 @@ impl Invariants {
             ClusterObservation::Joined => {
                 self.restored.remove(node);
                 self.in_cluster.insert(node);
-                self.settle_dispute(plan);
+                self.settle_dispute(cx);
             }
             ClusterObservation::Resource { resource, state: ResourceState::OnlinePending }
                 if cx.plan.config.quorum == QuorumKind::Disk(resource) =>
@@ -572,6 +610,11 @@ impl Invariants {
             ClusterObservation::DiskHeld { disk, held } => {
                 // The bus examines every write to a disk that a node has taken.
                 cx.out.checked(invariant::ONE_WRITER);
+                let nodes = self.mounted.entry(disk).or_default();
+                nodes.remove(node);
+                if held {
+                    nodes.insert(node);
+                }
                 if plan.config.quorum_disk() == Some(disk) {
                     self.holders.remove(node);
                     if held {
@@ -592,21 +635,38 @@ impl Invariants {
         // The check looks for excuses in the state that is reset below.
         self.check_nothing_lost(cx);
         self.outdated_log = None;
+        self.dropped_update = None;
+        // The node has started a new log from all the changes that are left.
+        let quirk = self.logging_quirk(cx);
+        for commit in self.committed.values_mut() {
+            commit.quirk = quirk;
+        }
         self.was_log_unusable = false;
         self.forming_restored.remove(&node);
         self.restored.remove(node);
-        self.settle_dispute(plan);
+        self.settle_dispute(cx);
     }
 
     /// Remembers a committed update that the quorum log should hold.
     fn record_commit(&mut self, cx: &CheckContext, sequence: u64, digest: u64) {
-        let mut node_switches = cx.plan.config.node_ids().map(|node| cx.cluster.switches(node));
-        if node_switches.any(|switches| switches.no_quorum_logging || switches.fix_quorum) {
-            self.logging_off = Some("Q258078");
-        }
-        self.committed.insert(sequence, Commit { digest, at: cx.at });
+        let dropped = (self.dropped_update == Some(sequence)).then_some("Q225081");
+        let quirk = self.logging_quirk(cx).or(dropped);
+        self.committed.insert(sequence, Commit { digest, at: cx.at, quirk });
         while self.committed.len() > UPDATES_MAX {
             self.committed.pop_first();
+        }
+    }
+
+    /// Returns the article that explains why the quorum log cannot be relied on now: a switch has
+    /// turned it off, or two clusters share it.
+    fn logging_quirk(&self, cx: &CheckContext) -> Quirk {
+        let mut node_switches = cx.plan.config.node_ids().map(|node| cx.cluster.switches(node));
+        if node_switches.any(|switches| switches.no_quorum_logging || switches.fix_quorum) {
+            Some("Q258078")
+        } else if self.holders.len() > 1 {
+            self.split_quirk(cx.profile())
+        } else {
+            self.two_writers
         }
     }
 
@@ -677,7 +737,7 @@ impl Invariants {
                 None => "",
             };
             let action = format!("forms the cluster without committed update {sequence}{instead}");
-            return self.report_loss(cx, sequence, &action, full_log_quirk(cx.profile()));
+            return self.report_loss(cx, sequence, &action, None);
         }
     }
 
@@ -686,12 +746,10 @@ impl Invariants {
         // The articles are about the files on a quorum disk.
         cx.plan.config.quorum_disk()?;
         let profile = cx.profile();
-        // A version without the checksum also trusts a damaged checkpoint without noticing.
-        let trusts_bad_files = self.was_log_unusable || !profile.checkpoint_checksum;
-        if profile.bad_log == BadLogPolicy::Rebuild && trusts_bad_files {
-            return Some("Q217147");
-        }
-        full_log_quirk(profile)
+        // A version without the checksum skips the log of a missing checkpoint without an event.
+        let trusts_bad_files = self.was_log_unusable
+            || !profile.checkpoint_checksum && !self.replayed.contains_key(&cx.node);
+        (profile.bad_log == BadLogPolicy::Rebuild && trusts_bad_files).then_some("Q217147")
     }
 
     /// Reports that the node forms the cluster without the confirmed update `sequence`.
@@ -700,7 +758,7 @@ impl Invariants {
         let violation = cx.blame(invariant::NOTHING_COMMITTED_LOST, action);
         let mut violation = violation.with_object(update_name(sequence)).since(commit.at);
         violation.excuse = self.excuse_for(commit);
-        cx.report(violation, self.logging_off.or(quirk));
+        cx.report(violation, commit.quirk.or(quirk).or(self.logging_quirk(cx)));
     }
 
     /// Returns the excuse for losing `commit`, if the quorum's files may have been lost since.
@@ -713,7 +771,10 @@ impl Invariants {
         let Checks { at, plan, cluster, .. } = *checks;
         let holder = plan.config.node_ids().find(|&node| cluster.holds_quorum(node));
         if let Some(holder) = holder.filter(|&node| cluster.is_up(node, at)) {
-            CheckpointChecker::end(&mut checks.of(holder), self.two_writers);
+            CheckpointChecker::end(&mut checks.of(holder), |file| {
+                let was_left = self.left_by_two_writers.contains(file);
+                self.two_writers.or(was_left.then_some(UNSAFE_ARBITRATION))
+            });
         }
     }
 }
@@ -723,11 +784,6 @@ fn allow_time_to_halt(cx: &mut CheckContext) -> SimTime {
     let deadline = cx.at + removal_detection_time(cx.profile());
     cx.out.set_deadline(deadline);
     deadline
-}
-
-/// Returns `"Q225081"` if this Windows version drops a change that does not fit into a full log.
-fn full_log_quirk(profile: &ClusterProfile) -> Quirk {
-    profile.full_log_drops_change.then_some("Q225081")
 }
 
 /// Returns the name of a global update in traces.

@@ -146,6 +146,10 @@ impl ObservedCluster {
     ) -> Option<Annotation> {
         let nodes = |set: NodeSet| Vec::from_iter(set.iter().map(|id| view.node(id))).join(", ");
         Some(match observation {
+            ClusterObservation::NotLogged { sequence } => {
+                let text = format!("resets the full quorum log, and leaves update {sequence} out");
+                Annotation::new(Change, text, Vec::new())
+            }
             ClusterObservation::ReplayBegan { sequence } => {
                 let loads = format!("loads the database as of update {sequence}");
                 Annotation::new(Change, loads + " and replays the quorum log", Vec::new())

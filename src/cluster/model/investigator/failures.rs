@@ -7,7 +7,7 @@
 
 use super::REQUEST_TIME;
 use super::case::{Case, Reported};
-use crate::model::ClusterProtocolEvent::ResourceError;
+use crate::model::ClusterProtocolEvent::{ResourceError, ResourceRuns};
 use crate::model::current::resource;
 use crate::model::grammar::{GroupKeys, PropertyKeys, ResourceKeys};
 use crate::model::history::{NodeEvent, NodeEventKind, describe_give_up};
@@ -101,6 +101,14 @@ impl Case<'_, '_> {
         if error.is_none() && started.is_some_and(|started| at.since(started) >= timeout) {
             return self.start_timed_out(id, node, timeout, &failed);
         }
+        if error == Some(codes::ADDRESS_IN_USE)
+            && let Some(owner) = self.reachable_former_owner(id, event)
+        {
+            let owner = self.name(owner);
+            let summary =
+                format!("{failed}: {owner} had not released the address yet (error 5057).");
+            return self.event(node, "cluster.address-not-released", summary);
+        }
         if let Some(Diagnosis { code, reason }) = self.diagnose(id, node, &config.kind, error) {
             return self.event(node, code, format!("{failed}: {reason}."));
         }
@@ -110,6 +118,35 @@ impl Case<'_, '_> {
             at_start: started.is_some(),
         };
         self.inquiry.ask(&question).map(|_| Reported)
+    }
+
+    /// Returns another node that still ran the resource `id` at `failure`, unless that node was paused or
+    /// a network fault had hit either node. Only such a node certainly defends an address.
+    fn reachable_former_owner(&self, id: ResourceId, failure: NodeEvent) -> Option<NodeId> {
+        let still_runs = |node| {
+            let (mut is_running, mut is_paused) = (false, false);
+            for event in self.history.on(node).take_while(|event| event.index < failure.index) {
+                match event.kind {
+                    NodeEventKind::Service(ResourceRuns { resource, runs }) if resource == id => {
+                        is_running = runs;
+                    }
+                    NodeEventKind::Stopped(_) => (is_running, is_paused) = (false, false),
+                    NodeEventKind::Paused => is_paused = true,
+                    NodeEventKind::Resumed => is_paused = false,
+                    _ => {}
+                }
+            }
+            is_running && !is_paused
+        };
+        let mut nodes = self.plan.config.node_ids();
+        let owner = nodes.find(|&node| node != failure.node && still_runs(node))?;
+        let hosts = [owner, failure.node].map(|node| self.plan.host(node));
+        let is_disturbed = self.inquiry.faults().any(|fault| {
+            fault.acts_on_network()
+                && fault.overlaps(failure.at, failure.at)
+                && fault.hosts.iter().chain(&fault.cut_off).any(|host| hosts.contains(host))
+        });
+        (!is_disturbed).then_some(owner)
     }
 
     /// Blames `conditional_mount` for the failed start of the Physical Disk resource `id`.

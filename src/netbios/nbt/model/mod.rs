@@ -57,6 +57,7 @@ const NBT: Plugin = Plugin {
         ..Instrumentation::EMPTY
     },
     reporting: Reporting {
+        documented_causes: &["nbt.not-switched-back"],
         ranks: &[("client.", Rank::First(80))],
         events: || EVENTS.to_vec(),
         packets: packets::FORMAT,

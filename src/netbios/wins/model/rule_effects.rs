@@ -17,8 +17,9 @@ pub(super) struct RuleEffects {
 #[derive(Clone)]
 enum Harm {
     /// The server with this index released an expired special group as a whole, although it had
-    /// these members of other owners.
-    MembersDropped { server: usize, members: Vec<Ipv4Addr> },
+    /// these members of other owners, which have not returned. `is_released` holds until the group is
+    /// active again.
+    MembersDropped { server: usize, members: Vec<Ipv4Addr>, is_released: bool },
     /// A registration was refused because the record changed during the challenge.
     RegistrationRefused,
 }
@@ -42,7 +43,8 @@ impl RuleEffects {
             } => {
                 let members = core().map_or(Vec::new(), |core| foreign_members(core, &name));
                 if !members.is_empty() {
-                    self.current.insert(name, Harm::MembersDropped { server, members });
+                    self.current
+                        .insert(name, Harm::MembersDropped { server, members, is_released: true });
                 }
             }
             Observation::ChangedDuringChallenge { name } => {
@@ -69,13 +71,17 @@ impl RuleEffects {
         name: &NetbiosName,
         core: impl FnOnce() -> Option<&'a Core>,
     ) {
-        if let Some(Harm::MembersDropped { server: dropped_by, members }) = self.current.get(name)
+        if let Some(Harm::MembersDropped { server: dropped_by, members, is_released }) =
+            self.current.get_mut(name)
             && *dropped_by == server
             && let Some(record) = core().and_then(|core| core.names.get(name, &ScopeId::none()))
             && record.is_active()
-            && members.iter().all(|&member| record.has_address(member))
         {
-            self.current.remove(name);
+            *is_released = false;
+            members.retain(|&member| !record.has_address(member));
+            if members.is_empty() {
+                self.current.remove(name);
+            }
         }
     }
 
@@ -83,9 +89,13 @@ impl RuleEffects {
     /// addresses, or is empty if the record is missing as a whole.
     pub(super) fn excuse(&self, name: &NetbiosName, missing: &[Ipv4Addr]) -> Option<Excuse> {
         match self.current.get(name)? {
-            Harm::MembersDropped { members, .. } => {
-                let was_dropped =
-                    missing.is_empty() || missing.iter().any(|address| members.contains(address));
+            Harm::MembersDropped { members, is_released, .. } => {
+                let is_dropped = |address| members.contains(address);
+                let was_dropped = if *is_released {
+                    missing.is_empty() || missing.iter().any(is_dropped)
+                } else {
+                    !missing.is_empty() && missing.iter().all(is_dropped)
+                };
                 was_dropped.then_some(Excuse::Rule("scavenge/special-group"))
             }
             Harm::RegistrationRefused => Some(Excuse::Rule("challenge/frozen-record")),

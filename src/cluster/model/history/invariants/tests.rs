@@ -3,7 +3,7 @@
 use super::super::inspector::{ClusterInspector, Findings, SeenCheckpoint};
 use super::*;
 use crate::model::events::{ClusterProtocolEvent, KeyEvent, entry};
-use crate::model::plan::ClusterPlanExt;
+use crate::model::plan::{ClusterPlan, ClusterPlanExt};
 use crate::{DiskId, ResourceState, SaveCause};
 use winstorm_base::{SimDuration, SortedSet};
 use winstorm_scenario::{Invariant, Plan, Plugins, load};
@@ -38,6 +38,7 @@ struct Fake {
     resources: Vec<ResourceId>,
     listed: Vec<SeenCheckpoint>,
     files: Vec<String>,
+    has_torn_files: bool,
 }
 
 impl ClusterInspector for Fake {
@@ -93,8 +94,11 @@ impl ClusterInspector for Fake {
     fn files(&self, _: NodeId) -> Vec<String> {
         self.files.iter().filter(|name| *name != LOG).cloned().collect()
     }
-    fn was_witness_restored(&self) -> bool {
-        false
+    fn is_intact(&self, _: &str) -> bool {
+        !self.has_torn_files
+    }
+    fn witness_restored_at(&self) -> Option<SimTime> {
+        None
     }
 
     fn members(&self, node: NodeId) -> NodeSet {
@@ -362,20 +366,21 @@ fn a_paused_node_that_still_runs_a_group_breaks_nothing() {
 fn a_write_onto_anothers_volume_violates_one_writer_as_documented() {
     let nodes = [Initiator(0), Initiator(1)];
     let violation = BusViolation::TwoWriters { disk: Signature(1), nodes };
-    for (profile, challenged, quirk) in [
+    for (profile, is_mounted_twice, quirk) in [
         (ClusterProfile::w2k(4), true, None),
         (ClusterProfile::nt40(6), true, Some("Q289863")),
-        (ClusterProfile::nt40(6), false, Some("Q289863")),
+        (ClusterProfile::nt40(6), false, None),
     ] {
         let mut history = History::new(profile);
         for node in [A, B, C] {
             history.seen(node, ClusterObservation::Joined);
         }
         history.seen(B, ClusterObservation::ArbitrationBegan { challenge: true });
-        if !challenged {
-            // All nodes share one membership again, but the disk is still mounted twice.
-            history.members(A, [A, B, C]);
-        }
+        let disk = DiskId(1);
+        history.seen(A, ClusterObservation::DiskHeld { disk, held: true });
+        history.seen(B, ClusterObservation::DiskHeld { disk, held: is_mounted_twice });
+        // All nodes share one membership again.
+        history.members(A, [A, B, C]);
         history.emit(B, HostEventKind::Violated(violation));
         assert_eq!((history.violated(), history.quirks()), (vec!["one-writer"], vec![quirk]));
     }
@@ -576,9 +581,9 @@ fn a_confirmed_change_that_is_not_replayed_is_lost() {
     assert_eq!(form(w2k(), 3, &[(3, 30)]).violated(), lost, "one is left out");
     assert_eq!(form(w2k(), 3, &[(2, 21), (3, 30)]).violated(), lost, "another with its number");
     let history = form(ClusterProfile::nt40(6), 3, &[(3, 30)]);
-    assert_eq!(history.quirks(), [Some("Q225081")]);
+    assert_eq!(history.quirks(), [None], "the log was never full");
     let history = form(ClusterProfile::nt40(4), 2, &[(2, 20)]);
-    assert_eq!(history.quirks(), [Some("Q217147")], "SP4 does not verify its checkpoint");
+    assert_eq!(history.quirks(), [None], "the checkpoint was loaded");
 }
 
 #[test]
@@ -699,13 +704,16 @@ fn a_crash_leaves_a_state_that_was_saved() {
 }
 
 /// Restoring a key to contents that were never saved violates the `restored-was-saved` invariant.
-/// On NT 4.0, the violation is attributed to the known defect Q216064.
+/// On NT 4.0, the known defect Q216064 explains that only if the file is damaged.
 #[test]
 fn a_mixture_is_not_a_saved_state() {
-    for (profile, quirk) in
-        [(ClusterProfile::w2k(4), None), (ClusterProfile::nt40(6), Some("Q216064"))]
-    {
+    for (profile, is_torn, quirk) in [
+        (ClusterProfile::w2k(4), true, None),
+        (ClusterProfile::nt40(6), true, Some("Q216064")),
+        (ClusterProfile::nt40(6), false, None),
+    ] {
         let mut history = History::new(profile);
+        history.cluster.has_torn_files = is_torn;
         history.key(A, KeyEvent::Saved, 10);
         history.key(A, KeyEvent::Saved, 11);
         history.key(B, KeyEvent::Restored, 10);

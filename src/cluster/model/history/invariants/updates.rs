@@ -43,7 +43,7 @@ impl Invariants {
         let action = format!("continues without committed {update}");
         let violation = cx.blame(invariant::NOTHING_COMMITTED_LOST, &action);
 
-        let quirk = self.logging_off.or(reuse.quirk).or(self.split_quirk(cx.profile()));
+        let quirk = reuse.quirk.or(self.split_quirk(cx.profile()));
         cx.report(violation.with_object(update).since(reuse.since), quirk);
     }
 
@@ -67,9 +67,11 @@ impl Invariants {
         if !self.committed.is_empty() {
             cx.out.checked(invariant::NOTHING_COMMITTED_LOST);
         }
-        if self.committed.get(&sequence).is_some_and(|commit| commit.digest != digest) {
+        if let Some(commit) = self.committed.get(&sequence)
+            && commit.digest != digest
+        {
             let check_at = allow_time_to_halt(cx);
-            let quirk = self.split_quirk(cx.profile());
+            let quirk = commit.quirk.or(self.logging_quirk(cx)).or(self.split_quirk(cx.profile()));
             self.reused.push(SequenceReuse { since: at, check_at, node, sequence, quirk });
         }
         self.updates.insert(sequence, digest);

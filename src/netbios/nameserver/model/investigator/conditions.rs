@@ -14,7 +14,7 @@ use crate::nbt::model::findable::is_registered;
 use crate::nbt::model::keywords::ClientKeys;
 use crate::nbt::model::metrics::{NAMES_IN_CONFLICT, TIME_UNTIL_FOUND};
 use crate::nbt::model::questions::{NameCondition, RecordFilter};
-use crate::nbt::{NameState, NameUse, Registrar};
+use crate::nbt::{NameState, NameUse, Registrar, ReturnRule};
 use crate::wins::model::convergence::DIVERGENCE_TIME;
 use crate::wins::model::lag::LAG;
 use crate::wins::model::metrics::QUEUE_DROPPED;
@@ -486,6 +486,23 @@ impl<'a> Case<'a, '_> {
         })
     }
 
+    /// Returns `true` if `rule` should by now have brought a client back to the `primary` that it left at
+    /// `switched`. The client's wait is then not the documented one (Q247559).
+    fn is_return_overdue(&self, rule: ReturnRule, switched: SimTime, primary: HostId) -> bool {
+        let heals = self.inquiry.faults().map(|fault| fault.until.unwrap_or(self.at));
+        let steps = self.plan.steps.iter().map(|step| step.at).filter(|&at| at <= self.at);
+        let boot = self.inquiry.view.hosts.first_up(primary);
+        let quiet_since = heals.chain(steps).chain(boot).fold(switched, SimTime::max);
+        match rule {
+            // One probe may come while the server is starting, and another may be lost.
+            ReturnRule::Probe { interval, tries } => {
+                quiet_since + interval * 3 < self.at.min(switched + interval * u64::from(tries))
+            }
+            ReturnRule::After(wait) => quiet_since + wait < self.at,
+            ReturnRule::Never | ReturnRule::Cycle { .. } => false,
+        }
+    }
+
     /// Reports why `host` does not use `server`, if that is so.
     fn other_server(&mut self, host: HostId, server: HostId) -> bool {
         let Some(nbt) = self.world.host(host).nbt() else { return self.netbt_down(host, "") };
@@ -513,7 +530,12 @@ impl<'a> Case<'a, '_> {
         {
             true
         } else if place(address) < place(current) {
-            let at = self.clients.server_changes.get(&host).map_or(clock(self.at), |&at| clock(at));
+            let switched = self.clients.server_changes.get(&host).copied().unwrap_or(self.at);
+            let rule = nbt.config().profile.return_rule;
+            if place(address) == Some(0) && self.is_return_overdue(rule, switched, server) {
+                return false;
+            }
+            let at = clock(switched);
             let summary = format!(
                 "{who} switched to {used} at {at}, when {server_name} did not answer, and has not \
                  tried {server_name} again since it came back."
