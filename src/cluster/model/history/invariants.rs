@@ -180,6 +180,9 @@ pub(super) struct Invariants {
     two_writers: Quirk,
     /// The nodes that believe they hold each shared disk.
     mounted: SortedMap<DiskId, NodeSet>,
+    /// For each disk, the nodes from which another node may have taken it during a dispute. Such a node
+    /// damages the volume until it gives the disk up, even after the other has left.
+    stale_mounts: SortedMap<DiskId, NodeSet>,
     /// The checkpoint files without a checkpoint that the two writers of earlier disputes have left.
     left_by_two_writers: SortedSet<String>,
     /// The nodes that run without quorum, each with the time by which it must have halted.
@@ -264,14 +267,19 @@ impl Invariants {
         nodes: [Initiator; 2],
     ) {
         let CheckContext { plan, cluster, .. } = *cx;
-        let quirk = self.split_quirk(cx.profile()).filter(|&article| article == UNSAFE_ARBITRATION);
         // The bus numbers the nodes from 0, and the cluster from 1.
         let [last, writer] = nodes.map(|node| NodeId(node.0 + 1));
         let action = describe_overwrite(disk, cluster.node(last));
         let detail = format!("{} {action}", cluster.node(writer));
         let config = plan.config.disks.iter().find(|shared| shared.signature == disk.0);
-        let quorum = plan.config.quorum_disk().map(|id| &plan.config.disks[usize::from(id.0)]);
-        if quirk.is_some() && quorum.is_some_and(|quorum| quorum.signature == disk.0) {
+        let is_written = |id: DiskId| {
+            plan.config.disks.get(usize::from(id.0)).is_some_and(|own| own.signature == disk.0)
+        };
+        let is_stale =
+            self.stale_mounts.iter().any(|(&id, nodes)| is_written(id) && nodes.contains(writer));
+        let is_unsafe = (self.disputed || is_stale) && cx.profile().arbitration_min.is_zero();
+        let quirk = is_unsafe.then_some(UNSAFE_ARBITRATION);
+        if is_unsafe && plan.config.quorum_disk().is_some_and(is_written) {
             self.two_writers = quirk;
             // Either writer may have overwritten any part of the other's log.
             for commit in self.committed.values_mut() {
@@ -437,7 +445,8 @@ impl Invariants {
         self.reused.retain(|reuse| reuse.node != node);
         // If the node is removed again, it gets a new time to find out.
         self.release_deadlines.retain(|deadline| deadline.removed != node);
-        for nodes in self.watchers.values_mut().chain(self.mounted.values_mut()) {
+        let mounts = self.mounted.values_mut().chain(self.stale_mounts.values_mut());
+        for nodes in self.watchers.values_mut().chain(mounts) {
             nodes.remove(node);
         }
         self.checkpoints.down(node);
@@ -610,11 +619,7 @@ impl Invariants {
             ClusterObservation::DiskHeld { disk, held } => {
                 // The bus examines every write to a disk that a node has taken.
                 cx.out.checked(invariant::ONE_WRITER);
-                let nodes = self.mounted.entry(disk).or_default();
-                nodes.remove(node);
-                if held {
-                    nodes.insert(node);
-                }
+                self.track_mount(node, disk, held);
                 if plan.config.quorum_disk() == Some(disk) {
                     self.holders.remove(node);
                     if held {
@@ -623,6 +628,23 @@ impl Invariants {
                 }
             }
             _ => {}
+        }
+    }
+
+    /// Records that `node` has taken or given up `disk`.
+    fn track_mount(&mut self, node: NodeId, disk: DiskId, is_held: bool) {
+        let holders = self.mounted.entry(disk).or_default();
+        holders.remove(node);
+        if is_held {
+            holders.insert(node);
+        }
+        // A member that yields the disk to a challenger no longer holds it, but keeps it mounted.
+        let contenders = self.in_cluster.union(*holders);
+        let stale = self.stale_mounts.entry(disk).or_default();
+        if !self.disputed {
+            stale.remove(node);
+        } else if is_held && contenders.len() > 1 {
+            *stale = stale.union(contenders);
         }
     }
 

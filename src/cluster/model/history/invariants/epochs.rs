@@ -140,6 +140,12 @@ impl Invariants {
             // A leader that was paused can learn of its epoch when that is long over. Otherwise,
             // only another history has lower epochs.
             return;
+        } else if !members.is_superset(self.epochs.members) {
+            // The checks stay with the higher epoch while a node has it.
+            let fork = self.epochs.fork.as_mut().expect("only a fork gives an excuse");
+            self.epochs.members = self.epochs.members.without(members);
+            fork.united = self.epochs.members;
+            return;
         }
 
         let epochs = &mut self.epochs;
@@ -164,15 +170,15 @@ impl Invariants {
             && !fork.united.is_superset(members)
         {
             self.checkpoints.excuse_files(fork.excuse.clone());
-            if sponsors.intersection(fork.united).is_empty() {
+            if !sponsors.intersection(fork.united).is_empty() {
+                fork.united.insert(cx.node);
+                epochs.commits.retain(|_, commit| commit.node != cx.node);
+            } else if fork.united.contains(cx.node) || fork.united.is_empty() {
                 // The node has gone over to the other history, so the checks follow that one.
                 fork.united = members;
                 epochs.members = members;
                 epochs.newest = None;
                 epochs.commits.clear();
-            } else {
-                fork.united.insert(cx.node);
-                epochs.commits.retain(|_, commit| commit.node != cx.node);
             }
         }
         if !sponsors.intersection(epochs.members).is_empty() {

@@ -376,9 +376,12 @@ fn a_write_onto_anothers_volume_violates_one_writer_as_documented() {
             history.seen(node, ClusterObservation::Joined);
         }
         history.seen(B, ClusterObservation::ArbitrationBegan { challenge: true });
-        let disk = DiskId(1);
-        history.seen(A, ClusterObservation::DiskHeld { disk, held: true });
-        history.seen(B, ClusterObservation::DiskHeld { disk, held: is_mounted_twice });
+        for node in [A, B] {
+            history.seen(
+                node,
+                ClusterObservation::DiskHeld { disk: DiskId(1), held: is_mounted_twice },
+            );
+        }
         // All nodes share one membership again.
         history.members(A, [A, B, C]);
         history.emit(B, HostEventKind::Violated(violation));
