@@ -29,7 +29,7 @@ usage: cargo xtask ci [--full] [--only STEP,..] [--skip STEP,..] [--list]
        cargo xtask playground
        cargo xtask release [--profile NAME] [--max-events N]
        cargo xtask bench [COMMIT] [--only WORKLOAD,..]
-       cargo xtask harsh disk|majority|failover|names FIRST_SEED COUNT
+       cargo xtask harsh disk|majority|failover|names|unrepaired FIRST_SEED COUNT
        cargo xtask measure [TOPIC [ARGUMENT..]]";
 
 fn main() -> ExitCode {

@@ -4,7 +4,7 @@ use crate::lab::{figure, run};
 use crate::support::files::read_file;
 use std::path::Path;
 use winstorm_base::{SimDuration, SortedSet};
-use winstorm_explore::{Search, SearchError, SearchOptions, TrialRunner};
+use winstorm_explore::{Diagnosis, Search, SearchError, SearchOptions, TrialRunner, is_documented};
 use winstorm_report::{SearchReport, search_files};
 use winstorm_scenario::load_text;
 use winstorm_scenario::metrics::studies::search::{PointKind, Reproduction, SearchResults};
@@ -493,6 +493,51 @@ fn documented_behavior_is_listed_apart_from_bugs() {
     assert!(results.findings.is_empty(), "{:#?}", results.findings);
     assert!(!results.documented.is_empty());
     assert_eq!(points(&search, PointKind::RepeatedStep), 1);
+}
+
+/// Returns the codes of the causes of the first failure of `text`, and whether it counts as documented.
+fn label(text: &str) -> (Vec<&'static str>, bool) {
+    let (plan, result) = (crate::lab::plan(text), run(text));
+    let failure = result.first_failure().expect("the run fails");
+    let runner = TrialRunner::default();
+    let diagnosis = Diagnosis::new(&plan, &result, failure, &runner).expect("it has a violation");
+    let causes = diagnosis.causes().expect("the run repeats").causes;
+    let violation = failure.violation.as_ref().expect("it has a violation");
+    (causes.iter().map(|cause| cause.code).collect(), is_documented(violation, &causes, &plan))
+}
+
+#[test]
+fn a_resource_that_is_left_failed_is_documented_only_if_a_fault_explains_its_failure() {
+    let pair = |faults: &str, timeout: &str| {
+        label(&format!(
+            "title = 't'\nduration = '6min'\nsubnet.lan = '10.1.0.0/24'
+            host.'{{a,b,files}}' = {{ on = 'lan', profile = 'w2022' }}
+            expect = [{{ always = 'online', group_online = 'sales', from = '5min' }}]
+            fault = [{faults}]
+            [cluster.prod]
+            nodes = ['a', 'b']
+            networks.lan = 'all'
+            file_share_witness = 'files'
+            disk.data.letter = 'F'
+            group.sales.resource.data.type = 'physical-disk'
+            group.sales.resource.app = {{ type = 'generic-application', command = 'a.exe', pending_timeout = '{timeout}' }}"
+        ))
+    };
+    assert_eq!(
+        pair("{ at = '0s', lasts = '4min', disk_failed = 'data' }", "3min"),
+        (vec!["cluster.disk-failed", "cluster.left-failed"], true)
+    );
+    assert_eq!(pair("", "1ms"), (vec!["cluster.pending-timeout", "cluster.left-failed"], false));
+}
+
+#[test]
+fn a_client_that_has_stopped_probing_its_primary_is_documented() {
+    let text = "title = 't'\nduration = '6h'\nsubnet.lan = '10.1.0.0/24'
+        host.'{a,b}' = { on = 'lan', wins = {} }
+        host.pc = { on = 'lan', boot = '10min', nbt.servers = ['a', 'b'] }
+        fault = [{ at = '5min', lasts = '2h', power_cut = 'a' }]
+        expect = [{ always = 'back', current_server = { hosts = 'pc', server = 'a' }, from = '5h' }]";
+    assert_eq!(label(text), (vec!["nbt.not-switched-back"], true));
 }
 
 #[test]

@@ -1,4 +1,4 @@
-//! The steps and faults whose harm the repairs do not undo.
+//! The steps and faults whose harm the repairs do not undo, and the causes of documented harm.
 //!
 //! An exemption applies only if the failure disappears when the exempt entries are removed. Except
 //! for the invariants that it names, it never excuses a violated invariant or a panic.
@@ -25,6 +25,125 @@ pub(crate) enum Demands {
 }
 
 const DESTRUCTIVE_STEPS: &[&str] = &["delete_file", "damage_file", "replace_disk", "set_signature"];
+
+const LOST_DISKS: &[&str] = &["wipe", "restore"];
+const STOPS: &[&str] =
+    &["crash", "power_cut", "reboot", "service_crash", "shut_down", "stop_wins", "wipe", "restore"];
+const STALLS: &[&str] = &["pause", "slow_host", "slow_disk", "hang_cluster_service"];
+const DISK_FAULTS: &[&str] =
+    &["disk_failed", "cable_pulled", "bus_reset", "dirty_volume", "full_disk"];
+const RESOURCE_FAULTS: &[&str] = &["service_crash", "monitor_dies", "health_check_hangs"];
+const CUTS: &[&str] = &[
+    "partition",
+    "cut_network",
+    "switch_down",
+    "link_down",
+    "router_down",
+    "block",
+    "loss",
+    "delay",
+    "drop_message",
+    "delay_message",
+    "corrupt_message",
+];
+
+/// The name under which [`DOCUMENTED`] lists every `Excuse::NothingPromised`.
+pub(crate) const NOTHING_PROMISED: &str = "nothing is promised after lost disks";
+pub(crate) const STRICT_COMMITS: &str = "host.wins-*.wins.commit=strict";
+
+/// The cause of harm that winstorm calls documented. Harm whose cause is not listed is not exempt.
+pub(crate) struct DocumentedCause {
+    /// The articles, rules or codes of causes that winstorm gives.
+    pub excuses: &'static [&'static str],
+    /// The faults and steps that a rerun leaves out.
+    pub keywords: &'static [&'static [&'static str]],
+    /// The settings with which a rerun turns a defect off.
+    pub settings: &'static [&'static str],
+}
+
+/// The first entry that applies is used, so the reason for a failure precedes the reaction to it.
+pub(crate) const DOCUMENTED: &[DocumentedCause] = &[
+    caused_by(&[NOTHING_PROMISED], &[LOST_DISKS]),
+    DocumentedCause {
+        excuses: &["Q248663", "Q289863"],
+        keywords: &[],
+        settings: &[
+            "cluster.mars.arbitration_min=7s",
+            "cluster.mars.booting_node_takes_quorum=false",
+            "cluster.mars.loser_breaks_reservation=false",
+        ],
+    },
+    DocumentedCause {
+        excuses: &["Q216064", "Q217147", "cluster.torn-database"],
+        keywords: &[DESTRUCTIVE_STEPS],
+        settings: &[
+            "cluster.mars.checkpoint_atomic=true",
+            "cluster.mars.database_atomic=true",
+            "cluster.mars.quorum_files_atomic=true",
+        ],
+    },
+    DocumentedCause {
+        excuses: &["Q225081"],
+        keywords: &[],
+        settings: &["cluster.mars.full_log_drops_change=false"],
+    },
+    caused_by(&["Q257901"], &[&["hang_cluster_service"]]),
+    caused_by(&["log/all-up"], &[&["remove_checkpoint", "delete_resource"]]),
+    caused_by(&["cluster.disk-failed", "cluster.quorum-disk"], &[DISK_FAULTS]),
+    caused_by(
+        &["cluster.adapter-down", "cluster.interface-failed", "cluster.heartbeats-lost"],
+        &[CUTS],
+    ),
+    caused_by(&["cluster.address-not-released"], &[STALLS]),
+    caused_by(&["cluster.address-not-released"], &[CUTS]),
+    // The cluster gives up after a number of failures, which may be of several kinds.
+    caused_by(GIVEN_UP, &[RESOURCE_FAULTS]),
+    caused_by(GIVEN_UP, &[DISK_FAULTS]),
+    caused_by(GIVEN_UP, &[STALLS]),
+    caused_by(GIVEN_UP, &[CUTS]),
+    DocumentedCause {
+        excuses: &["wins.lost-in-restart"],
+        keywords: &[LOST_DISKS],
+        settings: &[STRICT_COMMITS],
+    },
+    // Records conflict only if a name changes its address or its server.
+    caused_by(
+        CONFLICTS,
+        &[&[
+            "roam",
+            "register",
+            "release",
+            "release_refresh",
+            "promote",
+            "demote",
+            "log_on",
+            "log_off",
+            "tombstone_record",
+        ]],
+    ),
+    caused_by(CONFLICTS, &[&["clock_jump"]]),
+    caused_by(CONFLICTS, &[STOPS]),
+    caused_by(CONFLICTS, &[CUTS, STALLS, DISK_FAULTS]),
+];
+
+const GIVEN_UP: &[&str] =
+    &["cluster.failover-threshold", "cluster.left-failed", "cluster.no-other-node"];
+const CONFLICTS: &[&str] = &[
+    "wins.changed-during-challenge",
+    "wins.changed-without-version",
+    "wins.merged-record-expired",
+    "wins.not-relayed",
+    "wins.record-replaced",
+    "wins.records-swapped",
+    "wins.tombstone-ignored",
+];
+
+const fn caused_by(
+    excuses: &'static [&'static str],
+    keywords: &'static [&'static [&'static str]],
+) -> DocumentedCause {
+    DocumentedCause { excuses, keywords, settings: &[] }
+}
 
 const ALL: &[Exemption] = &[
     Exemption {

@@ -20,6 +20,7 @@ pub(crate) enum Outcome {
     Failed(Failure),
 }
 
+#[derive(Default)]
 pub(crate) struct Failure {
     /// The violated invariant, the demand and the codes of its causes, or `panic`.
     pub kind: String,
@@ -29,37 +30,62 @@ pub(crate) struct Failure {
     objects: Vec<String>,
     /// The codes of the causes that `why` finds.
     causes: Vec<&'static str>,
+    /// The article, rule or causes for which winstorm calls the failure documented, if it does.
+    excuses: Vec<&'static str>,
 }
 
+/// Runs `scenario`. A failure is exempt only if it has an accepted cause, and a rerun without that cause
+/// passes or is exempt in turn. If the rerun fails, it replaces `scenario`.
 pub(crate) fn judge(scenario: &mut Scenario) -> Outcome {
-    let failure = match run(scenario) {
-        Outcome::Failed(failure) => failure,
-        outcome => return outcome,
-    };
-    for exemption in exemptions::of(scenario.network.family) {
-        let mut milder = scenario.clone();
-        milder.entries.retain(|entry| !exemption.keywords.contains(&entry.keyword));
-        if failure.falls_under(exemption) && milder.entries.len() < scenario.entries.len() {
-            let Outcome::Failed(remaining) = judge(&mut milder) else {
-                return Outcome::Exempt(exemption.reason.into());
-            };
-            *scenario = milder;
-            return Outcome::Failed(remaining);
-        }
+    let failures = run(scenario);
+    let mut milder = scenario.clone();
+    let mut first_reason = None;
+    for failure in failures {
+        let Some(reason) = failure.remove_cause(scenario, &mut milder) else {
+            return Outcome::Failed(failure);
+        };
+        first_reason.get_or_insert(reason);
     }
-    if failure.demand == Some(Demand::DatabasesEqual) {
-        let mut strict = scenario.clone();
-        strict.network.text = strict.network.text.replace("commit = 'lazy'", "commit = 'strict'");
-        if !matches!(run(&mut strict), Outcome::Failed(_)) {
-            return Outcome::Exempt(
-                "a WINS server with lazy commits lost its latest changes".into(),
-            );
-        }
-    }
-    Outcome::Failed(failure)
+    let Some(reason) = first_reason else { return Outcome::Passed };
+    // The recursion ends, because each rerun lacks a cause that the previous run had.
+    let Outcome::Failed(remaining) = judge(&mut milder) else { return Outcome::Exempt(reason) };
+    *scenario = milder;
+    Outcome::Failed(remaining)
 }
 
 impl Failure {
+    /// Removes the accepted cause of this failure of `scenario` from `milder`, and returns its description.
+    /// Returns `None` if `scenario` has no such cause.
+    fn remove_cause(&self, scenario: &Scenario, milder: &mut Scenario) -> Option<String> {
+        let mut remove = |keywords: &[&str], settings: &[&'static str]| {
+            milder.entries.retain(|entry| !keywords.contains(&entry.keyword));
+            milder.settings.extend(settings);
+            scenario.entries.iter().any(|entry| keywords.contains(&entry.keyword))
+                || settings.iter().any(|setting| !scenario.settings.contains(setting))
+        };
+        for cause in exemptions::DOCUMENTED {
+            if let Some(excuse) = cause.excuses.iter().find(|own| self.excuses.contains(own))
+                && remove(&cause.keywords.concat(), cause.settings)
+            {
+                return Some(format!("documented: {excuse}"));
+            }
+        }
+        for exemption in exemptions::of(scenario.network.family) {
+            if self.falls_under(exemption) && remove(exemption.keywords, &[]) {
+                return Some(exemption.reason.into());
+            }
+        }
+        // Later versions halt for the same reasons, and the restart of the service hides it.
+        if !scenario.network.is_repaired && self.causes.contains(&"cluster.not-restarted") {
+            milder.network.is_repaired = true;
+            return Some("NT 4.0 needs an operator to restart a service that has halted".into());
+        }
+        let may_have_lost = self.demand == Some(Demand::DatabasesEqual)
+            && scenario.network.text.contains("commit = 'lazy'");
+        (may_have_lost && remove(&[], &[exemptions::STRICT_COMMITS]))
+            .then(|| "a WINS server with lazy commits lost its latest changes".into())
+    }
+
     fn falls_under(&self, exemption: &Exemption) -> bool {
         let is_about = |name| self.objects.iter().any(|object| object == name);
         let is_covered = match exemption.demands {
@@ -94,7 +120,8 @@ pub(crate) fn shrink(scenario: &mut Scenario, mut failure: Failure) -> Failure {
     failure
 }
 
-fn run(scenario: &mut Scenario) -> Outcome {
+/// Returns the failures of `scenario`; see [`evaluate`].
+fn run(scenario: &mut Scenario) -> Vec<Failure> {
     let finished = catch_panic(|| {
         let plan = scenario.load();
         let (result, world) = run_keeping_world("harsh", &plan, RunOptions::default())
@@ -108,13 +135,7 @@ fn run(scenario: &mut Scenario) -> Outcome {
         }
     });
     finished.unwrap_or_else(|detail| {
-        Outcome::Failed(Failure {
-            kind: "panic".into(),
-            detail,
-            demand: None,
-            objects: Vec::new(),
-            causes: Vec::new(),
-        })
+        vec![Failure { kind: "panic".into(), detail, ..Failure::default() }]
     })
 }
 
@@ -130,8 +151,14 @@ fn late_entry(scenario: &Scenario, plan: &Plan, result: &RunResult) -> Option<us
     random_steps.iter().position(|&at| at > Some(limit)).map(|step| plan.faults.len() + step)
 }
 
-fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &World) -> Outcome {
-    let mut outcome = Outcome::Passed;
+/// Returns the documented failures of a run, followed by the first that is not documented.
+fn evaluate(
+    scenario: &Scenario,
+    plan: &Arc<Plan>,
+    result: &RunResult,
+    world: &World,
+) -> Vec<Failure> {
+    let mut failures = Vec::new();
     let mut was_disk_stolen = false;
     // Violated invariants say more than the demands, so they come first.
     let (demands, invariants): (Vec<_>, Vec<_>) =
@@ -145,71 +172,62 @@ fn evaluate(scenario: &Scenario, plan: &Arc<Plan>, result: &RunResult, world: &W
             (_, Some(demand)) if expectation.verdict != Verdict::Pass => format!("{demand:?}"),
             _ => continue,
         };
+        // A documented theft of the quorum disk can leave two clusters.
         if demand == Some(Demand::OneOwner) && was_disk_stolen {
-            return Outcome::Exempt(
-                "a documented theft of the quorum disk left two clusters".into(),
-            );
+            return failures;
         }
         // A theft from a node that has just resumed shows only in the writes that follow it.
         let is_about_quorum = expectation.violation.iter().any(|own| own.objects == ["quorum"]);
         was_disk_stolen |=
             invariant == Some("one-holder") || invariant == Some("one-writer") && is_about_quorum;
-        match explain(expectation, plan, result) {
-            // The other demands on a cluster presuppose all its nodes.
-            Ok(reason) if demand == Some(Demand::OneCluster) => return Outcome::Exempt(reason),
-            Ok(reason) => outcome = Outcome::Exempt(reason),
-            Err(causes) => {
-                let objects =
-                    expectation.violation.iter().flat_map(|own| own.objects.clone()).collect();
-                let (kind, detail) = (
-                    [&[kind.as_str()], &causes[..]].concat().join("-"),
-                    expectation.detail.clone(),
-                );
-                return Outcome::Failed(Failure { kind, detail, demand, objects, causes });
-            }
+        let mut failure = explain(expectation, plan, result, scenario.network.is_repaired);
+        failure.kind = [&[kind.as_str()], &failure.causes[..]].concat().join("-");
+        failure.demand = demand;
+        // The other demands on a cluster presuppose all its nodes and groups.
+        let is_last = failure.excuses.is_empty()
+            || matches!(demand, Some(Demand::OneCluster | Demand::GroupsOnline));
+        failures.push(failure);
+        if is_last {
+            return failures;
         }
     }
     if !cluster_databases_agree(world) {
         let detail = "two members have different databases after the same update".into();
-        return Outcome::Failed(Failure {
-            kind: "DatabasesEqual".into(),
-            detail,
-            demand: None,
-            objects: Vec::new(),
-            causes: Vec::new(),
-        });
+        failures.push(Failure { kind: "DatabasesEqual".into(), detail, ..Failure::default() });
     }
-    outcome
+    failures
 }
 
-/// Returns the reason why winstorm itself calls a failure documented, or else the codes of its causes.
+/// Returns what winstorm itself says about a failed expectation.
 fn explain(
-    failure: &ExpectationResult,
+    expectation: &ExpectationResult,
     plan: &Arc<Plan>,
     result: &RunResult,
-) -> Result<String, Vec<&'static str>> {
-    let Some(violation) = &failure.violation else { return Err(Vec::new()) };
-    match &violation.excuse {
-        Some(Excuse::Defect(source) | Excuse::Rule(source)) => {
-            return Ok(format!("documented: {source}"));
+    is_repaired: bool,
+) -> Failure {
+    let mut failure = Failure { detail: expectation.detail.clone(), ..Failure::default() };
+    let Some(violation) = &expectation.violation else { return failure };
+    failure.objects.clone_from(&violation.objects);
+    match violation.excuse {
+        Some(Excuse::Defect(source) | Excuse::Rule(source)) => failure.excuses.push(source),
+        Some(Excuse::NothingPromised(_)) => failure.excuses.push(exemptions::NOTHING_PROMISED),
+        None if violation.invariant.is_some() => {}
+        None => {
+            let runner = TrialRunner::default();
+            let diagnosis =
+                Diagnosis::new(plan, result, expectation, &runner).expect("it has a violation");
+            let causes = diagnosis.causes().expect("the run repeats").causes;
+            failure.causes = causes.iter().map(|cause| cause.code).collect();
+            if is_documented(violation, &causes, plan) {
+                failure.excuses.clone_from(&failure.causes);
+            }
+            // The repairs restart every service and group that the cluster has given up on.
+            failure.excuses.retain(|&code| {
+                !is_repaired || !code.starts_with("cluster.") || code == "cluster.torn-database"
+            });
         }
-        Some(Excuse::NothingPromised(_)) => return Ok("too many disks were lost".into()),
-        None if violation.invariant.is_some() => return Err(Vec::new()),
-        None => {}
     }
-    let runner = TrialRunner::default();
-    let diagnosis = Diagnosis::new(plan, result, failure, &runner).expect("it has a violation");
-    let mut causes = diagnosis.causes().expect("the run repeats").causes;
-    let codes = Vec::from_iter(causes.iter().map(|cause| cause.code));
-    // The repairs restart every service and group that the cluster has given up on.
-    causes.retain(|cause| {
-        !cause.code.starts_with("cluster.") || cause.code == "cluster.torn-database"
-    });
-    if is_documented(violation, &causes, plan) {
-        Ok(format!("documented: {}", codes.join(", ")))
-    } else {
-        Err(codes)
-    }
+    failure
 }
 
 fn cluster_databases_agree(world: &World) -> bool {

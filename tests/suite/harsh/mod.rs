@@ -1,10 +1,12 @@
-//! Harsh scenarios: many overlapping faults and steps, then repairs, and then everything must work.
+//! Harsh scenarios: many overlapping faults and steps, then repairs, and then everything must work. In
+//! the family `unrepaired`, everything must work again without repairs.
 //!
 //! A scenario is a pure function of its family and seed. `cargo xtask harsh` runs a campaign; see
 //! `results/harsh/README.md`.
 
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "a campaign uses files")]
 
+mod excuses;
 mod exemptions;
 mod judge;
 pub(crate) mod network;
@@ -25,17 +27,20 @@ use winstorm_test_size::sized;
 /// The number of failures of each kind that a campaign shrinks. The others are saved as they are.
 const SHRUNK_MAX: usize = 2;
 
+/// The name of the family without repairs, which has every kind of network.
+const UNREPAIRED: &str = "unrepaired";
+
 #[test]
 fn harsh_scenarios_recover() {
     let count = sized(100, 4);
-    for family in Family::ALL {
-        let work = |seed| Some(judge(&mut Scenario::draw(family, seed)));
+    for family in Family::ALL.map(Family::name).into_iter().chain([UNREPAIRED]) {
+        let work = |seed| Some(judge(&mut draw(family, seed)));
         let mut passed = 0;
         in_order(threads(), count, work, |seed, outcome| match outcome.expect("it is drawn") {
             Outcome::Passed => passed += 1,
             Outcome::Exempt(_) => {}
             Outcome::Failed(failure) => {
-                panic!("{}; run `cargo xtask harsh {} {seed} 1`", failure.detail, family.name())
+                panic!("{}; run `cargo xtask harsh {family} {seed} 1`", failure.detail)
             }
         });
         assert!(4 * passed >= 3 * count, "only {passed} of {family:?} need no exemption");
@@ -71,8 +76,6 @@ fn campaign_on_request() {
     let [name, first, count] = Vec::from_iter(request.split(' '))[..] else {
         panic!("three words")
     };
-    let family = Family::ALL.into_iter().find(|family| family.name() == name);
-    let family = family.expect("the family is `disk`, `majority`, `failover` or `names`");
     let [first, count]: [u64; 2] = [first, count].map(|number| number.parse().expect("a number"));
     let folder = winstorm_test_support::root().join(format!("out/harsh/{name}-{first}"));
     fs::create_dir_all(&folder).expect("the folder can be created");
@@ -83,7 +86,7 @@ fn campaign_on_request() {
     let read_log = || fs::read_to_string(&path).expect("the log is readable");
     let done = read_log().lines().count() as u64;
     let work = |index| {
-        let mut scenario = Scenario::draw(family, first + done + index);
+        let mut scenario = draw(name, first + done + index);
         Some((judge(&mut scenario), scenario))
     };
     let mut failures: BTreeMap<String, usize> = BTreeMap::new();
@@ -112,13 +115,31 @@ fn campaign_on_request() {
     for (outcome, total) in &totals {
         println!("{total:7}  {outcome}");
     }
+    let exempt = read_log().lines().filter(|line| line.starts_with("exempt")).count();
+    let all: u64 = totals.values().sum();
+    println!(
+        "{exempt} of {all} scenarios are exempt ({:.1} %)",
+        100.0 * exempt as f64 / all as f64
+    );
     let has_failed = totals.keys().any(|outcome| outcome.starts_with("FAILED"));
     assert!(!has_failed, "the failing scenarios are in {}", folder.display());
 }
 
+fn draw(family: &str, seed: u64) -> Scenario {
+    if family == UNREPAIRED {
+        return Scenario::draw_unrepaired(seed);
+    }
+    let known = Family::ALL.into_iter().find(|known| known.name() == family);
+    Scenario::draw(known.expect("`cargo xtask help` lists the families"), seed)
+}
+
 /// Writes a failing scenario, and the files that it may name, to `folder`.
 fn save(scenario: &Scenario, failure: &judge::Failure, folder: &Path) {
-    let text = format!("# {}\n{}", failure.detail.replace('\n', "\n# "), scenario.text());
+    let mut text = format!("# {}\n", failure.detail.replace('\n', "\n# "));
+    for setting in &scenario.settings {
+        text += &format!("# Run with --set '{setting}'\n");
+    }
+    text += &scenario.text();
     let name = format!("{}-{}.toml", failure.kind, scenario.seed);
     for (name, text) in scenario::FILES.into_iter().chain([(name.as_str(), text.as_str())]) {
         fs::write(folder.join(name), text).expect("the folder is writable");

@@ -2,7 +2,7 @@
 
 use super::random::Random;
 
-const FAILOVER_VERSIONS: &[&str] =
+pub(crate) const FAILOVER_VERSIONS: &[&str] =
     &["w2008r2", "w2012", "w2012r2", "w2016", "w2019", "w2022", "w2025"];
 
 /// The kinds of network.
@@ -35,6 +35,8 @@ pub(crate) enum Demand {
 #[derive(Clone)]
 pub(crate) struct Network {
     pub family: Family,
+    /// Whether an operator restarts what has stopped. Otherwise, the system must recover by itself.
+    pub is_repaired: bool,
     /// The hosts and their settings, in TOML.
     pub text: String,
     /// The cluster nodes, or the WINS servers.
@@ -85,7 +87,11 @@ impl Network {
     pub(crate) fn recovery(&self, evicted: &[&String]) -> Recovery {
         let healed = self.window + self.longest_fault;
         if self.family == Family::Names {
-            return recovery_of_names(healed);
+            let mut recovery = recovery_of_names(healed);
+            if !self.is_repaired {
+                recovery.repairs.clear();
+            }
+            return recovery;
         }
         let nodes = Vec::from_iter(self.servers.iter().filter(|node| !evicted.contains(node)));
         let mut repairs = vec![(healed + 40, "boot = '*'".to_string())];
@@ -97,6 +103,10 @@ impl Network {
             // A resource that has failed too often stays failed for an hour.
             repairs.push((healed + 260, format!("online_group = '{group}'")));
         }
+        if !self.is_repaired {
+            repairs.clear();
+        }
+        // These steps repair nothing, but show whether changes arrive.
         let last = "value = 'Last', data = 1";
         for action in [
             format!("cluster_registry = {{ key = 'Final', {last} }}"),
@@ -208,6 +218,7 @@ group.work.resource.data.type = 'physical-disk'
     let window = random.pick(&[120, 300, 600]);
     Network {
         family,
+        is_repaired: true,
         text,
         servers,
         others: Vec::from_iter((family == Family::Failover).then(|| "files".to_string())),
@@ -293,6 +304,7 @@ host.dhcp.dhcp_server = { lease = '1h', wins = ['wins-1', 'wins-2'], node_type =
     let window = random.pick(&[600, 3600, 7200]);
     Network {
         family: Family::Names,
+        is_repaired: true,
         text,
         servers,
         others,

@@ -4,7 +4,7 @@ use super::exemptions;
 use super::network::{Demand, Family, Network, Recovery};
 use super::random::Random;
 use super::values::Values;
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 use std::sync::Arc;
 use winstorm_language::diagnose::Diagnostics;
@@ -40,12 +40,31 @@ const FREQUENT: &[&str] = &[
     "delete_resource",
 ];
 
+/// The steps of a scenario without repairs: they neither repair anything nor need to be undone.
+const ROUTINE_STEPS: &[&str] = &[
+    "add_checkpoint",
+    "browse",
+    "check_consistency",
+    "cluster_registry",
+    "flush_dns",
+    "force_election",
+    "hang_cluster_service",
+    "lookup",
+    "move_group",
+    "remove_checkpoint",
+    "replicate",
+    "scavenge",
+    "set_registry",
+];
+
 #[derive(Clone)]
 pub(crate) struct Scenario {
     pub seed: u64,
     pub network: Network,
     /// The faults, followed by the random steps.
     pub entries: Vec<Entry>,
+    /// The `PATH=VALUE` overrides with which a rerun removes the cause of a failure.
+    pub settings: BTreeSet<&'static str>,
 }
 
 /// A fault or step.
@@ -62,24 +81,37 @@ impl Scenario {
     /// Draws a scenario. Some of its entries may be invalid until [`Scenario::load`] removes them.
     pub(crate) fn draw(family: Family, seed: u64) -> Scenario {
         let random = &mut Random::new(seed, family.name());
-        let network = Network::draw(family, random);
-        let plugins = &plugins_of(family);
+        Scenario::draw_on(Network::draw(family, random), seed, random)
+    }
+
+    /// Draws a scenario in which nobody repairs anything. The kinds of network take turns.
+    pub(crate) fn draw_unrepaired(seed: u64) -> Scenario {
+        // Even seeds shuffle events, so each kind gets two seeds in a row.
+        let family = Family::ALL[(seed / 2) as usize % Family::ALL.len()];
+        let random = &mut Random::new(seed, "unrepaired");
+        let network = Network { is_repaired: false, ..Network::draw(family, random) };
+        Scenario::draw_on(network, seed, random)
+    }
+
+    fn draw_on(network: Network, seed: u64, random: &mut Random) -> Scenario {
+        let plugins = &plugins_of(network.family);
         let values = &mut Values { network: &network, random, plugins, recent: BTreeMap::new() };
         let faults = plugins.iter().flat_map(|own| own.keywords.faults).map(|fault| &fault.key);
         let steps = plugins.iter().flat_map(|own| own.keywords.steps).map(|step| &step.key);
+        let steps = steps.filter(|key| network.is_repaired || ROUTINE_STEPS.contains(&key.name));
         let (faults, steps) = (choose(faults.collect(), values), choose(steps.collect(), values));
         let (mut entries, steps): (Vec<_>, Vec<_>) =
             draw_incidents(&faults, &steps, values).into_iter().partition(|entry| entry.is_fault);
         entries.truncate(ENTRIES_MAX);
         entries.extend(steps.into_iter().take(ENTRIES_MAX));
-        Scenario { seed, network, entries }
+        Scenario { seed, network, entries, settings: BTreeSet::new() }
     }
 
     /// Returns the plan, after removing the entries that the loader rejects.
     pub(crate) fn load(&mut self) -> Arc<Plan> {
         loop {
             let (text, lines) = self.text_and_lines();
-            let errors = match load(&text) {
+            let errors = match load(&text, &self.settings) {
                 Ok(plan) => return Arc::new(plan),
                 Err(errors) => errors,
             };
@@ -201,6 +233,9 @@ fn draw_incidents(
         if values.network.family == Family::Failover && values.random.one_in(4) {
             entries.extend(draw_split(start, values));
         }
+        if !values.network.is_repaired {
+            continue;
+        }
         let at = window.min(start + spread + values.random.between(0, 30_000));
         let restart = match values.network.family {
             Family::Names => "start_wins",
@@ -239,10 +274,11 @@ fn draw_split(start: u64, values: &mut Values<'_>) -> Vec<Entry> {
     faults
 }
 
-fn load(text: &str) -> Result<Plan, Diagnostics> {
+fn load(text: &str, settings: &BTreeSet<&str>) -> Result<Plan, Diagnostics> {
     let read = |name: &str| {
         let (_, text) = FILES.iter().find(|(own, _)| *own == name).ok_or("no such file")?;
         Ok(text.to_string())
     };
-    winstorm_scenario::load(&winstorm::plugins(), "harsh.toml", text, &[], &read)
+    let settings = Vec::from_iter(settings.iter().map(|setting| setting.to_string()));
+    winstorm_scenario::load(&winstorm::plugins(), "harsh.toml", text, &settings, &read)
 }

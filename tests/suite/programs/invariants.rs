@@ -86,6 +86,18 @@ fn an_invariant_that_no_packet_tests_is_inconclusive_and_an_edit_is_no_violation
 }
 
 #[test]
+fn an_edit_suspends_the_check_of_convergence_until_a_new_name_has_replicated() {
+    let after = |edit: &str| {
+        let steps = format!(
+            "step = [{{ at = '3min', {edit} }}, {{ at = '5min', register = {{ on = 'near-1', name = 'X#20' }} }}]"
+        );
+        verdict(&steps, "partners-converge", &[])
+    };
+    assert_eq!(after("delete_record = { on = 'a', name = 'NEAR-2#20' }"), Verdict::Pass);
+    assert_eq!(after("set_partners = { on = 'b', push_to = ['a'] }"), Verdict::Inconclusive);
+}
+
+#[test]
 fn swarms_violate_the_invariants_only_with_a_bug() {
     let asking = "workload={ ask.lookups = { hosts = 'client-1', names = ['client-*', 'files', 'spare'], every = '10s', cache = false } }";
     for (swarm, more, bugs) in [
