@@ -519,8 +519,9 @@ fn a_resource_that_is_left_failed_is_documented_only_if_a_fault_explains_its_fai
             networks.lan = 'all'
             file_share_witness = 'files'
             disk.data.letter = 'F'
-            group.sales.resource.data.type = 'physical-disk'
-            group.sales.resource.app = {{ type = 'generic-application', command = 'a.exe', pending_timeout = '{timeout}' }}"
+            [cluster.prod.group.sales.resource]
+            data.type = 'physical-disk'
+            app = {{ type = 'generic-application', command = 'a.exe', pending_timeout = '{timeout}' }}"
         ))
     };
     assert_eq!(

@@ -252,7 +252,9 @@ impl Case {
                 boot_takes = '10s'
                 registry = "REGEDIT4\n[HKEY_LOCAL_MACHINE\\Software\\App]\n"
                 service.App = {{}}
-                service.Ledger = {{ automatic = true, cluster_aware = true, writes = {{ key = 'Ledger', every = '10s..30s' }} }}
+                service.Ledger.automatic = true
+                service.Ledger.cluster_aware = true
+                service.Ledger.writes = {{ key = 'Ledger', every = '10s..30s' }}
                 "#
             );
         }
@@ -262,8 +264,9 @@ impl Case {
             nodes = 'node-*'
             networks = {{ site-1 = 'all'{remote} }}
             injected_bugs = BUGS
-            group.work.resource.app = {{ type = 'generic-service', service = 'App', checkpoints = ['Software\App'] }}
-            {quorum}"
+            {quorum}
+            [cluster.mars.group.work.resource]
+            app = {{ type = 'generic-service', service = 'App', checkpoints = ['Software\App'] }}"
         );
         let mut case = Case { network, invariants: CLUSTER_INVARIANTS, ..Case::default() };
         case.step(

@@ -84,7 +84,7 @@ impl Scenario {
         Scenario::draw_on(Network::draw(family, random), seed, random)
     }
 
-    /// Draws a scenario in which nobody repairs anything. The kinds of network take turns.
+    /// Draws a scenario without repairs. The kinds of network take turns.
     pub(crate) fn draw_unrepaired(seed: u64) -> Scenario {
         // Even seeds shuffle events, so each kind gets two seeds in a row.
         let family = Family::ALL[(seed / 2) as usize % Family::ALL.len()];

@@ -89,7 +89,8 @@ fn an_invariant_that_no_packet_tests_is_inconclusive_and_an_edit_is_no_violation
 fn an_edit_suspends_the_check_of_convergence_until_a_new_name_has_replicated() {
     let after = |edit: &str| {
         let steps = format!(
-            "step = [{{ at = '3min', {edit} }}, {{ at = '5min', register = {{ on = 'near-1', name = 'X#20' }} }}]"
+            "step = [{{ at = '3min', {edit} }}, \
+             {{ at = '5min', register = {{ on = 'near-1', name = 'X#20' }} }}]"
         );
         verdict(&steps, "partners-converge", &[])
     };
