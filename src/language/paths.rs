@@ -274,7 +274,21 @@ pub fn set(
     path: &[PathSegment],
     node: Item,
 ) -> Result<(), Diagnostic> {
-    if let Some(paths) = expand_host_pattern(root, path)? {
+    if let Some(mut paths) = expand_host_pattern(root, path)? {
+        // `host.*.wins.pull_interval` means the WINS servers, and must not turn their clients into servers.
+        if let [_, _, (service, _), _, ..] = path
+            && OPTIONAL_SERVICES.contains(&service.as_str())
+        {
+            let hosts = root.inner(ScenarioKeys::HOST);
+            let templates = HostTemplates::of(hosts);
+            let has_service = |path: &Vec<PathSegment>| {
+                let (host, _) = &path[1];
+                runs_service(hosts, &templates, host, service)
+            };
+            if paths.iter().any(has_service) {
+                paths.retain(has_service);
+            }
+        }
         return paths.iter().try_for_each(|path| set(vocabulary, root, path, node.clone()));
     }
     let Err(node) = add_labelled(root, path, node) else { return Ok(()) };
@@ -291,6 +305,17 @@ pub fn set(
     let top = path.first().and_then(|(key, _)| ScenarioKeys::SPEC.find(vocabulary, key));
     let named = top.is_some_and(|key| matches!(key.kind, Kind::Named(..)));
     set_in(root, path, node, if named { 2 } else { 1 })
+}
+
+/// The keys of a host whose table switches on a service, besides configuring it.
+const OPTIONAL_SERVICES: [&str; 7] =
+    ["wins", "browser", "dns", "dns_server", "dhcp", "dhcp_server", "program"];
+
+/// Returns whether the entry `host`, or else the nearest template around it, switches on `service`.
+fn runs_service(hosts: &Table, templates: &HostTemplates, host: &str, service: &str) -> bool {
+    let parent = |key: &&str| Some(&*hosts.entries[templates.enclosing(key)?].key);
+    let setting = successors(Some(host), parent).find_map(|key| hosts.inner(key).get(service));
+    setting.is_some_and(|item| !matches!(item.value, Toml::Switch(false)))
 }
 
 /// Sets the value at `path` within `table`, creating missing tables along the way.

@@ -17,6 +17,7 @@ const ALIASES: Synonyms = &[
         &["speed", "rate", "bw", "data_rate", "datarate", "throughput", "bandwidth_mbps"],
         &["bandwidth", "every"],
     ),
+    (&["rate", "loss_rate", "drop_rate", "probability", "chance", "percent"], &["odds"]),
     (&["buffer", "buffer_size", "queue_size", "max_queue_size"], &["queue"]),
     (
         &["ip", "ips", "ip_address", "ipaddr", "ipv4", "ipv4_address", "addr", "vip", "virtual_ip"],
