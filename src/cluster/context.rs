@@ -25,6 +25,8 @@ pub(super) struct Context<'a> {
     pub started: SimTime,
     /// The phase with which heartbeats and health polls start.
     pub timer_phase: TimerPhase,
+    /// See [`crate::ClusterNode::set_placement_seed`].
+    pub placement_seed: u64,
     /// Whether the node is gathering with others to form a failover cluster. Observers do not hear of
     /// such views, because they are no cluster yet.
     pub is_forming: bool,

@@ -448,11 +448,10 @@ profile! {
     /// based on an excerpt of its documentation.
     failover_threshold_takes_group_offline: bool = version == W2k3;
 
-    /// Whether a group without preferred owners moves to a random node when its owner fails (KB
-    /// 299631).
+    /// Whether a group without preferred owners moves to a random node when its owner fails, or when
+    /// it is moved to the best possible node (KB 299631).
     ///
-    /// Server 2003 does this unless DisableGroupPreferredOwnerRandomization is set. The model picks
-    /// the node by a hash of the cluster, the group and the group's moves.
+    /// Server 2003 does this unless DisableGroupPreferredOwnerRandomization is set.
     random_owner_on_node_failure: bool = from(W2k3, 0);
 
     /// The Windows error code that is returned for requests on a group that is moving.

@@ -214,7 +214,7 @@ impl Failover {
             Some(to) if self.stopping.contains(to) => return Err(errors::SHUTTING_DOWN),
             Some(to) if !group.can_run_on(to) => return Err(errors::CANT_HOST),
             Some(to) => to,
-            None => match self.best_owner(group, cx.me, cx.config) {
+            None => match self.best_owner(group, cx.me, cx) {
                 Some(to) => to,
                 None if self.members.len() > 1 => return Err(errors::CANT_HOST),
                 None => return Err(errors::NODE_DOWN),

@@ -254,7 +254,7 @@ impl Failover {
     /// already made or scheduled the claim that the position calls for.
     fn rank_to_act_on(&self, id: GroupId, cx: &Context<'_>) -> Option<usize> {
         let group = self.groups.get(&id).filter(|group| self.is_vacant(group))?;
-        let candidates = self.claim_candidates(id, group, cx.config);
+        let candidates = self.claim_candidates(group, cx);
         let rank = candidates.iter().position(|&node| node == cx.me)?;
         let has_acted = match rank {
             0 => self.claims.contains(&id),
@@ -273,7 +273,7 @@ impl Failover {
         let Some(group) = self.groups.get(&id).filter(|group| self.is_vacant(group)) else {
             return;
         };
-        let is_candidate = self.claim_candidates(id, group, cx.config).contains(&cx.me);
+        let is_candidate = self.claim_candidates(group, cx).contains(&cx.me);
         if !is_candidate || self.awaits_quorum || !self.claims.insert(id) {
             return;
         }

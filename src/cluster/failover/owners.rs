@@ -3,8 +3,9 @@
 
 use super::Failover;
 use super::group::Group;
-use crate::{ClusterConfig, Failback, GroupId, NodeId, NodeSet};
-use winstorm_base::{SimDuration, WallTime, hash_path};
+use crate::context::Context;
+use crate::{ClusterConfig, Failback, NodeId, NodeSet};
+use winstorm_base::{RngFactory, SimDuration, WallTime};
 
 /// Returns the nodes in the group's order of preference: the preferred owners, then the other nodes
 /// by ID.
@@ -58,6 +59,17 @@ fn sort_by_site(candidates: &mut [NodeId], group: &Group, config: &ClusterConfig
     });
 }
 
+/// Puts `candidates` in a random order if the group has no preferred owners and the version then chooses
+/// at random. All nodes arrive at the same order, which changes with each move of the group.
+fn shuffle_without_preference(candidates: &mut [NodeId], group: &Group, cx: &Context<'_>) {
+    let is_random =
+        cx.config.profile.random_owner_on_node_failure && group.config.preferred_owners.is_empty();
+    if is_random && candidates.len() > 1 {
+        let path = format!("{}/{}", group.config.name, group.generation);
+        RngFactory::new(cx.placement_seed).stream(&path).shuffle(candidates);
+    }
+}
+
 impl Failover {
     /// Returns `true` if the group can be given to the node now.
     pub(super) fn can_take(&self, group: &Group, node: NodeId) -> bool {
@@ -101,36 +113,31 @@ impl Failover {
 
     /// Returns the node to which `group` goes when an administrator requests a move to the "best
     /// possible" node. This is the first node in the group's order of preference, other than
-    /// `from`, that can take the group.
+    /// `from`, that can take the group, or a random one if the group has no preference.
     pub(super) fn best_owner(
         &self,
         group: &Group,
         from: NodeId,
-        config: &ClusterConfig,
+        cx: &Context<'_>,
     ) -> Option<NodeId> {
-        let mut list = node_list(group, config).into_iter();
-        list.find(|&node| node != from && self.can_take(group, node))
+        let mut candidates = node_list(group, cx.config);
+        candidates.retain(|&node| node != from && self.can_take(group, node));
+        shuffle_without_preference(&mut candidates, group, cx);
+        candidates.first().copied()
     }
 
     /// Returns the nodes that could take over a group whose owner has left the cluster, in order of
     /// preference.
-    pub(super) fn claim_candidates(
-        &self,
-        id: GroupId,
-        group: &Group,
-        config: &ClusterConfig,
-    ) -> Vec<NodeId> {
+    pub(super) fn claim_candidates(&self, group: &Group, cx: &Context<'_>) -> Vec<NodeId> {
+        let config = cx.config;
         let order = rotated_after(&node_list(group, config), group.owner);
         let choose = |fits: &dyn Fn(NodeId) -> bool| -> Vec<NodeId> {
             order.iter().copied().filter(|&node| fits(node)).collect()
         };
         let staying = self.members.without(self.stopping);
         let mut candidates = choose(&|node| self.can_take(group, node));
-        let random = config.profile.random_owner_on_node_failure && group.owner.is_some();
-        if random && group.config.preferred_owners.is_empty() && !candidates.is_empty() {
-            let path = format!("{}/{}/{}", config.name, id.0, group.generation);
-            let at = hash_path(&path) % candidates.len() as u64;
-            candidates.rotate_left(at as usize);
+        if group.owner.is_some() {
+            shuffle_without_preference(&mut candidates, group, cx);
         }
         sort_by_site(&mut candidates, group, config);
         // After a cold start, an availability group returns to its last primary.

@@ -361,6 +361,7 @@ impl ClusterHost {
         let switches = StartSwitches { account: self.site(cx).account, ..switches };
         let mut machine = Box::new(ClusterNode::new(self.spec.config.clone(), self.node));
         machine.set_timer_phase(std::mem::take(&mut self.timer_phase));
+        machine.set_placement_seed(self.site(cx).placement_seed);
         self.machine = Some(machine);
         (self.hung, self.has_crashed) = (false, false);
         cx.emit_event(ClusterProtocolEvent::Up);

@@ -74,7 +74,10 @@ pub(super) fn set_up(
             .expect("a node has the cluster service");
         install_file(world, host, |disk| disk.replace_content(&own_path(CLUSDB), clusdb.clone()));
     }
+    let placement = format!("cluster/{}/placement", spec.config.name);
+    let placement_seed = world.rng_factory().stream(&placement).next_u64();
     world.shared_mut::<Clusters>().0.push(ClusterSite {
+        placement_seed,
         bus,
         account: 0,
         owners: vec![None; spec.config.groups.len()],

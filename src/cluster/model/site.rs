@@ -55,6 +55,8 @@ pub struct ClusterSite {
     /// A counter that increases whenever the service account's password changes. Each cluster
     /// service uses the value from the time it started as its security token.
     pub(super) account: u32,
+    /// See [`crate::ClusterNode::set_placement_seed`].
+    pub(super) placement_seed: u64,
     /// The owner of each group, indexed by group. See [`ClusterSite::owner`].
     pub(super) owners: Vec<Option<NodeId>>,
     /// The nodes whose service claims to own each group, indexed by group.

@@ -94,6 +94,7 @@ pub struct ClusterNode {
     /// The time at which the service last started.
     started: SimTime,
     timer_phase: TimerPhase,
+    placement_seed: u64,
     notices: VecDeque<Notice>,
     buffers: Buffers,
     service: Service,
@@ -142,6 +143,7 @@ impl ClusterNode {
             hung: false,
             started: SimTime::ZERO,
             timer_phase: TimerPhase::ZERO,
+            placement_seed: 0,
             notices: VecDeque::new(),
             buffers: Buffers::default(),
             service: Service::default(),
@@ -152,6 +154,12 @@ impl ClusterNode {
     /// comes online on this node. Call this before [`ClusterInput::Start`].
     pub fn set_timer_phase(&mut self, phase: TimerPhase) {
         self.timer_phase = phase;
+    }
+
+    /// Sets the seed of the random choices of a group's next owner. All nodes of a cluster need the same
+    /// seed to agree on these choices. Call this before [`ClusterInput::Start`].
+    pub fn set_placement_seed(&mut self, seed: u64) {
+        self.placement_seed = seed;
     }
 
     /// Returns this node's ID.
@@ -279,6 +287,7 @@ impl ClusterNode {
             me: self.me,
             started: self.started,
             timer_phase: self.timer_phase,
+            placement_seed: self.placement_seed,
             is_forming: self.service.is_forming(&self.config),
             out,
             notices: &mut self.notices,

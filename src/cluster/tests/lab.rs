@@ -42,6 +42,7 @@ pub(crate) struct Lab<A: Harness> {
     pub verbose: bool,
     pub queue: SortedMap<(SimTime, u64), A::Event>,
     queued: u64,
+    seed: u64,
 }
 
 impl<A: Harness> Lab<A> {
@@ -55,6 +56,7 @@ impl<A: Harness> Lab<A> {
             verbose: false,
             queue: SortedMap::new(),
             queued: 0,
+            seed,
         }
     }
 
@@ -78,6 +80,7 @@ impl<A: Harness> Lab<A> {
             me,
             started: SimTime::ZERO,
             timer_phase: TimerPhase::ZERO,
+            placement_seed: self.seed,
             out: &mut out,
             notices: &mut notices,
             buffers: &mut Default::default(),

@@ -31,14 +31,14 @@ impl OwnSubnet {
 /// The addresses are ranked by distance. The nearest are on the calling adapter's subnet, which is
 /// `own[0]`. Next come addresses on the host's other subnets, and then all remaining addresses.
 ///
-/// Old Windows versions pick one of the nearest addresses at random, using the random number
-/// `draw`. Later versions ping the addresses in ranked order and use the first for which `answers`
+/// Old Windows versions pick one of the nearest addresses at random; `draw(n)` returns a number
+/// below `n`. Later versions ping the addresses in ranked order and use the first for which `answers`
 /// returns `true`. If no address answers, they use the first in the ranking.
 pub(crate) fn choose_address(
     profile: &NbtProfile,
     found: &[Ipv4Addr],
     own: &[OwnSubnet],
-    draw: u64,
+    draw: impl FnOnce(u64) -> u64,
     answers: impl Fn(Ipv4Addr) -> bool,
 ) -> Option<Ipv4Addr> {
     let distance = |address| {
@@ -52,7 +52,7 @@ pub(crate) fn choose_address(
         return order.into_iter().find(|&address| answers(address)).or(Some(first));
     }
     let nearest = order.partition_point(|&address| distance(address) == distance(first));
-    Some(order[(draw % nearest as u64) as usize])
+    Some(if nearest == 1 { first } else { order[draw(nearest as u64) as usize] })
 }
 
 #[cfg(test)]
@@ -67,7 +67,7 @@ mod tests {
     ) -> Option<Ipv4Addr> {
         let mask = Ipv4Addr::new(255, 255, 0, 0);
         let own = [OwnSubnet { network: Ipv4Addr::new(10, 1, 0, 0), mask }];
-        choose_address(&profile, found, &own, draw, |address| address != dead)
+        choose_address(&profile, found, &own, |count| draw % count, |address| address != dead)
     }
 
     #[test]

@@ -19,7 +19,7 @@ use super::security::policy::ChangeSource;
 use super::versions::VersionCounter;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
-use winstorm_base::{Now, Outbox, SimTime, SortedMap, SortedSet, TimerPhase, WallTime};
+use winstorm_base::{Now, Outbox, RngStream, SimTime, SortedMap, SortedSet, TimerPhase, WallTime};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// State shared by the parts of a WINS server.
@@ -31,6 +31,7 @@ pub struct Core {
     pub profile: WinsProfile,
     /// All known records.
     pub names: NameTable,
+    pub(super) rng: RngStream,
     /// When the service started.
     pub started: SimTime,
     /// The phase with which the periodic timers started.
@@ -147,11 +148,14 @@ pub struct ReleaseDemand {
 
 impl Core {
     /// Creates the state of a server with no records.
-    pub fn new(address: Ipv4Addr, profile: WinsProfile) -> Core {
+    pub fn new(address: Ipv4Addr, profile: WinsProfile, rng: RngStream) -> Core {
         Core {
             own: Owner(address),
             profile,
-            names: NameTable::default(),
+            // Draw from a clone, so that the key is as unpredictable as the seed and the stream does
+            // not advance.
+            names: NameTable::keyed(rng.clone().next_u64()),
+            rng,
             started: SimTime::ZERO,
             timer_phase: TimerPhase::ZERO,
             schedule: None,

@@ -64,7 +64,6 @@ pub struct WinsServer {
     backups: Backups,
     /// Static mappings that cannot be entered until more version IDs are available, oldest first.
     pub(super) statics: VecDeque<StaticMapping>,
-    pub(super) rng: RngStream,
     /// The code page in which imported LMHOSTS files are read.
     pub code_page: CodePage,
     running: bool,
@@ -77,19 +76,14 @@ impl WinsServer {
     /// Creates a stopped server with an empty database. `rng` is the server's random stream
     /// (`host/NAME/wins`).
     pub fn new(config: WinsConfig, rng: RngStream) -> WinsServer {
-        let mut core = Core::new(config.address, config.profile);
-        // Draw from a clone, so that the key is as unpredictable as the seed and the stream does
-        // not advance.
-        core.names = NameTable::keyed(rng.clone().next_u64());
         WinsServer {
-            core,
+            core: Core::new(config.address, config.profile, rng),
             replication: Replication::new(config.partners),
             challenges: Challenges::default(),
             scavenger: Scavenger::default(),
             masters: DomainMasters::default(),
             backups: Backups::default(),
             statics: VecDeque::new(),
-            rng,
             code_page: CodePage::DEFAULT,
             running: false,
             background_deadline: None,
@@ -441,7 +435,7 @@ impl WinsServer {
 
     /// Returns the source of random numbers, which a copy for another run must replace.
     pub fn rng_mut(&mut self) -> &mut RngStream {
-        &mut self.rng
+        &mut self.core.rng
     }
 }
 

@@ -2,4 +2,5 @@
 //! select the scenarios.
 
 mod downtime;
+mod renaming;
 mod sites;

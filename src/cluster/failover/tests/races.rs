@@ -131,17 +131,16 @@ fn in_2003_groups_without_preferred_owners_are_scattered_but_alike_everywhere() 
     let mut seen = winstorm_base::SortedSet::new();
     for random in [true, false] {
         profile.random_owner_on_node_failure = random;
-        for name in ["a", "b", "c", "d", "e", "f"] {
-            let mut config = config(4, profile.clone());
-            config.name = name.into();
-            let mut lab = FailoverLab::new(config.clone());
+        for seed in 1..=6 {
+            let config = config(4, profile.clone());
+            let mut lab = FailoverLab::with_delays(config.clone(), 0, seed);
             let updates = lab.updates;
             lab.crash(A);
             lab.run(secs(20));
             assert_eq!(lab.updates - updates, 2, "every node has named the same heir");
             let owner = lab.owner(G).unwrap();
             seen.insert((random, owner));
-            let mut again = FailoverLab::new(config);
+            let mut again = FailoverLab::with_delays(config, 0, seed);
             again.crash(A);
             again.run(secs(20));
             assert_eq!(again.owner(G), Some(owner));

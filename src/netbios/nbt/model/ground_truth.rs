@@ -29,7 +29,7 @@ use crate::nbt::{NameState, NameUse, NbtClient, OwnSubnet, Registrar, choose_add
 use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{SimTime, SortedMap, SortedSet, hash_bytes};
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{Boot, Plan, host_at};
 use winstorm_sim::{HostId, World};
@@ -293,8 +293,11 @@ impl NameGroundTruth {
         let own: Vec<OwnSubnet> = adapters
             .map(|subnet| OwnSubnet { network: subnet.network(), mask: subnet.netmask() })
             .collect();
-        // Use a hash instead of the run's RNG, so that collecting metrics does not change the run.
-        let draw = hash_bytes(&[now.0.to_le_bytes(), u64::from(client.0).to_le_bytes()].concat());
+        // Each choice has a stream of its own, so that collecting metrics does not change the run.
+        let draw = |count| {
+            let path = format!("host/{}/address-choice/{}", self.plan.name_of(client), now.0);
+            world.rng_factory().stream(&path).below(count)
+        };
         let answers = |address| connects(client, address, now, world);
         choose_address(&nbt.profile, found, &own, draw, answers)
     }

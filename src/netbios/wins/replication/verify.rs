@@ -7,8 +7,7 @@
 //! owner. A run started by an administrator has no limit.
 //!
 //! The records are requested from the owner. With `UseRplPnrs`, an owner that is not a pull partner
-//! is replaced by one that is. Windows picks that partner at random; this implementation uses
-//! round-robin.
+//! is replaced by a random one that is.
 
 use super::job::{Fetch, next_due};
 use super::{Ctx, Job, JobKind, Replication};
@@ -42,9 +41,6 @@ pub(super) struct Verification {
     /// The last owner that was verified by a consistency check that stopped at its record limit.
     /// The next check resumes with the following owner.
     resume_after: Option<Owner>,
-    /// A counter that selects the pull partners in turn. It is used to choose which partner to ask
-    /// when the owner being verified is not itself a pull partner.
-    round_robin: usize,
 }
 
 impl Verification {
@@ -158,15 +154,14 @@ impl Replication {
     ///
     /// Returns `None` if this server has no active replica from `owner`, or there is no server to
     /// ask.
-    pub(super) fn plan_verification(&mut self, owner: Owner, ctx: &mut Ctx<'_>) -> Option<Fetch> {
+    pub(super) fn plan_verification(&self, owner: Owner, ctx: &mut Ctx<'_>) -> Option<Fetch> {
         let mut replicas = ctx.core.names.of_owner(owner, VersionId::ALL);
         let max = replicas.rfind(|record| record.is_active())?.version;
         let sources: Vec<Ipv4Addr> =
             self.partners.iter().filter(|p| p.pull.is_some()).map(|p| p.address).collect();
         let mut from = owner.address();
         if ctx.core.profile.verify_with_partners && !sources.contains(&from) {
-            from = *sources.get(self.verification.round_robin % sources.len().max(1))?;
-            self.verification.round_robin = self.verification.round_robin.wrapping_add(1);
+            from = *sources.get(ctx.core.rng.below(sources.len().max(1) as u64) as usize)?;
         }
         Some(Fetch { from, owner, min: VersionId::FIRST, max, refill: false })
     }

@@ -140,7 +140,8 @@ impl WinsServer {
                 }
                 let list = self.ordered_members(stored, primary, now);
                 let rotates = is_1c && self.core.profile.randomize_1c;
-                let start = if rotates { self.rng.below(list.len() as u64) as usize } else { 0 };
+                let start =
+                    if rotates { self.core.rng.below(list.len() as u64) as usize } else { 0 };
                 for &address in list.iter().cycle().skip(start).take(list.len()) {
                     answer.add(address);
                 }
