@@ -299,6 +299,7 @@ fn evaluate(
     let (readings, faults) = observers.readings(end, &driver, world);
     let Readings {
         metrics,
+        mut zeros,
         headlines,
         list_updates,
         mut metric_caveats,
@@ -315,6 +316,7 @@ fn evaluate(
         mut warnings,
         impact,
         failovers: _,
+        name_servers_answered: _,
     } = readings;
 
     let mut metrics: Vec<_> =
@@ -324,6 +326,12 @@ fn evaluate(
     {
         metrics.push(faults::UNFIRED.count(&[], unfired.len() as f64));
     }
+    // The zeros get caveats and verdicts like the other metrics, and are split off afterwards.
+    for metric in &metrics {
+        zeros.remove(&metric.name);
+    }
+    let measured = metrics.len();
+    metrics.extend(zeros.into_values());
     let may_still_fire = unfired.is_none();
     let unfired = unfired.unwrap_or_default();
     warnings.extend_from_slice(&unfired);
@@ -356,6 +364,7 @@ fn evaluate(
         epoch_unix_s: plan.epoch_unix_s,
         sim_time: end.since(SimTime::ZERO),
         expectations,
+        zeros: metrics.split_off(measured),
         metrics,
         headlines,
         list_updates,

@@ -50,7 +50,7 @@ pub use shell::unescape_arguments;
 pub use style::Style;
 pub use survival::SurvivalReport;
 pub use sweep::{
-    Comparison, LONG_TABLES, LongTable, ReadError, RowWriter, Threshold, are_parts, compare_sweeps,
-    is_measured, printed_name, read_sweep, read_unfinished_part, resume_rows, sweep_files,
-    sweep_json, sweep_text, without_occurrence, write_long_tables,
+    Comparison, LONG_TABLES, LongTable, ReadError, RowWriter, SweptScenario, Threshold, are_parts,
+    compare_sweeps, is_measured, printed_name, read_sweep, read_unfinished_part, resume_rows,
+    sweep_files, sweep_json, sweep_text, swept_suite_text, without_occurrence, write_long_tables,
 };

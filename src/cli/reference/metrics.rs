@@ -29,19 +29,33 @@ pub(crate) struct MetricSelection {
 impl MetricSelection {
     /// Returns the names of the selected metrics.
     pub(crate) fn resolve(&self, plugins: &Plugins) -> Result<Vec<String>, Exit> {
-        self.metric.iter().map(|name| known_name(plugins, "--metric", name)).collect()
+        let mut names = Vec::new();
+        for name in &self.metric {
+            names.extend(known_names(plugins, "--metric", name)?);
+        }
+        Ok(names)
     }
 }
 
-/// Returns the name of the metric that `option` names. A word is enough if it fits only one.
-pub(crate) fn known_name(plugins: &Plugins, option: &str, name: &str) -> Result<String, Exit> {
+/// Returns the names of the metrics that `option` selects. A word is enough if it fits only one metric.
+/// The word for a kind of incident, such as `downtime`, selects all metrics whose names end in it.
+pub(crate) fn known_names(
+    plugins: &Plugins,
+    option: &str,
+    name: &str,
+) -> Result<Vec<String>, Exit> {
     let name = expand_storm(name);
     if is_known_metric(plugins, name) {
-        return Ok(name.into());
+        return Ok(vec![name.into()]);
     }
     let matching = matching_metrics(plugins, name);
     if let [only] = matching[..] {
-        return Ok(only.display_pattern());
+        return Ok(vec![only.display_pattern()]);
+    }
+    let ending = format!(".{}", name.to_lowercase());
+    let alike = Vec::from_iter(matching.iter().filter(|metric| metric.name.ends_with(&ending)));
+    if !alike.is_empty() && alike.iter().all(|metric| metric.of_incidents) {
+        return Ok(alike.iter().map(|metric| metric.display_pattern()).collect());
     }
     let similar = abbreviate_list(matching.iter().map(|metric| metric.display_pattern()));
     let hint = if !similar.is_empty() {
@@ -84,7 +98,7 @@ pub(crate) fn recorded_metric<'a>(
     match fitting[..] {
         [metric] => Ok(metric),
         [] => {
-            known_name(plugins, "--metric", name)?;
+            known_names(plugins, "--metric", name)?;
             Err(usage_error!(
                 "--metric {name}: this run did not measure it; `run --format json` lists what it measured"
             ))

@@ -21,7 +21,7 @@ use crate::cli::exit::{
 };
 use crate::cli::files::{PathArgument, ensure_distinct};
 use crate::cli::output::{ReportFormat, ReportOptions, SummaryFormat};
-use crate::cli::reference::metrics::{MetricSelection, known_name};
+use crate::cli::reference::metrics::{MetricSelection, known_names};
 use clap::Args;
 use std::path::{Path, PathBuf};
 use winstorm_report::{
@@ -46,8 +46,9 @@ pub(crate) struct CompareArguments {
     #[arg(required = true, value_name = "DIR")]
     folders: Vec<PathBuf>,
     /// Fail if a metric changes by more than this from BASE to NEW, as in `'failover.time>+10%'`,
-    /// `'failover.time>+2s'` or `'lookup.success<-1%'`. The worst value of each run counts, and of several
-    /// seeds the median. Can be repeated.
+    /// `'failover.time>+2s'` or `'lookup.success<-1%'`. The worst value of each run counts, and a run
+    /// without an outage or failover as zero. The median over the seeds must stay within the limit, and bad
+    /// runs must not become more frequent. Can be repeated.
     #[arg(long, value_name = "METRIC>CHANGE", conflicts_with = "merge")]
     fail_if: Vec<Threshold>,
     /// Put two different folders side by side too, instead of treating the first as a baseline.
@@ -157,8 +158,8 @@ fn compare_searches(
     comparison.merge(&arguments.folders, arguments.merged_folder())
 }
 
-/// Reads the results in `folder`, which have no name, or those in its subfolders, which `run` writes for
-/// several scenarios.
+/// Reads the results in `folder`, which have no name, or those in its subfolders, which `run` and `sweep`
+/// write for several scenarios.
 fn read_side<'a>(plugins: &Plugins, folder: &'a Path) -> Result<Side<'a>, Exit> {
     let read = |folder: &Path| -> Result<Sweep, Exit> {
         let mut sweep = read_results(plugins, folder)?;
@@ -200,9 +201,13 @@ fn compare_with_baseline(
     base: &Side<'_>,
     new: &Side<'_>,
 ) -> Result<Exit, Exit> {
-    let mut thresholds = arguments.fail_if.clone();
-    for threshold in &mut thresholds {
-        threshold.metric = known_name(plugins, "--fail-if", &threshold.metric)?;
+    let mut thresholds = Vec::new();
+    for given in &arguments.fail_if {
+        for metric in known_names(plugins, "--fail-if", &given.metric)? {
+            let mut threshold = given.clone();
+            threshold.metric = metric;
+            thresholds.push(threshold);
+        }
     }
     for wanted in metrics {
         let mut results = base.results.iter().chain(&new.results);

@@ -32,10 +32,10 @@ const SEVERITY: [Exit; 6] = [
 ];
 
 /// A scenario file, or an output folder whose run is repeated.
-struct Entry {
-    path: PathBuf,
+pub(super) struct Entry {
+    pub path: PathBuf,
     /// The folder for its results below `--out`.
-    subfolder: String,
+    pub subfolder: String,
 }
 
 /// The file in `--out` that lists the scenarios of the latest command. Other subfolders are outdated.
@@ -59,9 +59,9 @@ struct Runner<'a> {
 }
 
 /// The reason why a scenario has no result.
-struct NoResult {
-    exit: Exit,
-    message: String,
+pub(super) struct NoResult {
+    pub exit: Exit,
+    pub message: String,
 }
 
 impl From<Exit> for NoResult {
@@ -72,7 +72,8 @@ impl From<Exit> for NoResult {
 
 pub(crate) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, Exit> {
     let is_alone = arguments.more.is_empty() && !is_scenario_folder(&arguments.chosen.file);
-    let entries = find_entries(plugins, arguments)?;
+    let entries =
+        find_entries(plugins, [&arguments.chosen.file].into_iter().chain(&arguments.more))?;
     let output_folder = |entry: &Entry| {
         let out = arguments.out.as_ref()?;
         Some(if is_alone { out.clone() } else { out.join(&entry.subfolder) })
@@ -80,11 +81,8 @@ pub(crate) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     if let Some(file) = &arguments.junit {
         junit::check_destination(file, &Vec::from_iter(entries.iter().filter_map(output_folder)))?;
     }
-    if let Some(out) = arguments.out.as_ref().filter(|out| !is_alone && is_results_folder(out)) {
-        return Err(usage_error!(
-            "--out {} holds the results of a single scenario; choose another folder",
-            out.display()
-        ));
+    if !is_alone && let Some(out) = &arguments.out {
+        ensure_no_results(out)?;
     }
 
     let signals = Signals::listen();
@@ -113,14 +111,30 @@ pub(crate) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     if !is_alone {
         show(&cases, arguments)?;
         if let Some(out) = &arguments.out {
-            write_index(out, &entries, &cases)?;
+            write_index(out, &entries, cases.iter().map(|case| case.error.clone()))?;
         }
     }
     if let Some(file) = &arguments.junit {
         junit::write(file, &cases)?;
     }
+    Ok(most_serious(&exits, &signals))
+}
+
+/// Returns the exit code of a command whose scenarios have ended with `exits`.
+pub(super) fn most_serious(exits: &[Exit], signals: &Signals) -> Exit {
     let worst = SEVERITY.into_iter().rfind(|exit| exits.contains(exit));
-    Ok(signals.received().or(worst).expect("every scenario has ended with a code or a signal"))
+    signals.received().or(worst).expect("every scenario has ended with a code or a signal")
+}
+
+/// Fails if `out` cannot get a subfolder for each scenario, because it holds results itself.
+pub(super) fn ensure_no_results(out: &Path) -> Result<(), Exit> {
+    if is_results_folder(out) {
+        return Err(usage_error!(
+            "--out {} holds the results of a single scenario; choose another folder",
+            out.display()
+        ));
+    }
+    Ok(())
 }
 
 impl Runner<'_> {
@@ -153,16 +167,21 @@ impl Runner<'_> {
     }
 }
 
-fn describe_first_error(diagnostics: &Diagnostics) -> Option<String> {
+pub(super) fn describe_first_error(diagnostics: &Diagnostics) -> Option<String> {
     let errors = diagnostics.errors();
     let first = errors.first()?;
     Some(format!("{} ({}:{})", first.message, first.file, first.line))
 }
 
-fn write_index(out: &Path, entries: &[Entry], cases: &[SuiteCase]) -> Result<(), Exit> {
+/// Writes the [`INDEX`]. `errors` has an item for each of `entries`.
+pub(super) fn write_index(
+    out: &Path,
+    entries: &[Entry],
+    errors: impl Iterator<Item = Option<String>>,
+) -> Result<(), Exit> {
     let mut runs = Vec::new();
-    for (entry, case) in entries.iter().zip(cases) {
-        runs.push(ListedRun { subfolder: entry.subfolder.clone(), error: case.error.clone() });
+    for (entry, error) in entries.iter().zip(errors) {
+        runs.push(ListedRun { subfolder: entry.subfolder.clone(), error });
     }
     let file = out.join(INDEX);
     let json = serde_json::to_string_pretty(&runs).expect("plain data");
@@ -186,7 +205,7 @@ pub(crate) fn runs_in(folder: &Path) -> Result<Vec<ListedRun>, Exit> {
     Ok(runs)
 }
 
-fn is_scenario_folder(path: &Path) -> bool {
+pub(super) fn is_scenario_folder(path: &Path) -> bool {
     path.is_dir() && !is_results_folder(path) && !StoredInputs::is_in(path)
 }
 
@@ -195,9 +214,13 @@ pub(crate) fn scenarios_at(plugins: &Plugins, given: &Path) -> Result<Vec<PathBu
     if is_scenario_folder(given) { scenarios_in(plugins, given) } else { Ok(vec![given.into()]) }
 }
 
-fn find_entries(plugins: &Plugins, arguments: &RunArguments) -> Result<Vec<Entry>, Exit> {
+/// Returns the scenarios in the files and folders at `paths`, each once.
+pub(super) fn find_entries<'a>(
+    plugins: &Plugins,
+    paths: impl IntoIterator<Item = &'a PathBuf>,
+) -> Result<Vec<Entry>, Exit> {
     let mut entries: Vec<Entry> = Vec::new();
-    for given in [&arguments.chosen.file].into_iter().chain(&arguments.more) {
+    for given in paths {
         let root = if is_scenario_folder(given) { given } else { given.parent().unwrap_or(given) };
         for path in scenarios_at(plugins, given)? {
             if entries.iter().any(|entry| entry.path == path) {
@@ -267,7 +290,7 @@ fn without_pictures(mut result: RunResult) -> RunResult {
 }
 
 /// Says why a scenario has no result. The details have been printed to standard error.
-fn describe(exit: Exit) -> &'static str {
+pub(super) fn describe(exit: Exit) -> &'static str {
     match exit {
         Exit::Interrupted | Exit::Terminated => "not finished, because the command was interrupted",
         Exit::NotDeterministic => "the run is not deterministic",

@@ -1,8 +1,10 @@
 //! `winstorm sweep`: runs every combination of the varied values with every seed.
 //!
-//! [`main`] plans the sweep, and hands it to a [`PlannedSweep`]. That appends each finished run to a
+//! [`sweep_file`] plans a sweep, and hands it to a [`PlannedSweep`]. That appends each finished run to a
 //! [`Journal`], from which the same command resumes. The journal may be removed only after the output
 //! files have been written. A part of `--shard` writes these files only when it has all its runs.
+//!
+//! The scenarios of a folder are swept one after another, each into a subfolder, and share one summary.
 //!
 //! A sweep can stop in two ways. A signal or an unwritable journal leaves planned runs missing.
 //! `--budget` and `--until-failure` instead end the range of seeds early.
@@ -13,6 +15,7 @@ use super::parts::{self, SHARD_HELP, parse_shard, refuse_budget};
 use super::run::SEED_HELP;
 use super::run_selection::seed_override;
 use super::stored::{InputCopies, ScenarioInput, StoredInputs, input_files, keep_modes};
+use super::suite::{self, NoResult};
 use crate::cli::exit::{
     Exit, not_deterministic, output_failure, print_json, print_styled, print_warnings,
     progress_bar, report_fatal, report_invalid_input, style, sweep_exit_code,
@@ -30,7 +33,9 @@ use std::time::Duration;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SortedMap, sort_by_key};
 use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep};
-use winstorm_report::{Folder, Journal, RowWriter, SummaryExtras, resume_rows};
+use winstorm_report::{
+    Folder, Journal, OutputError, RowWriter, SummaryExtras, SweptScenario, resume_rows,
+};
 use winstorm_scenario::metrics::studies::merge::MergeError;
 use winstorm_scenario::metrics::studies::sweep::Sweep;
 use winstorm_scenario::{Plugins, SweepPlan, is_replaced, load_sweep, parse_interval};
@@ -44,7 +49,8 @@ const DEFAULT_SEEDS: u64 = 20;
 #[derive(Args, Debug)]
 #[command(after_help = SEED_HELP)]
 pub(crate) struct SweepArguments {
-    /// The scenario file, or an output folder, whose stored scenario, --set and --vary are then used.
+    /// The scenario file; a folder of scenarios, each of which gets a subfolder of --out; or an output
+    /// folder, whose stored scenario, --set and --vary are then used.
     #[arg(value_name = "FILE")]
     file: PathBuf,
     /// The seeds to run: an inclusive range such as `1..1000`, or a single seed [default: 1..20, or from 1
@@ -97,6 +103,8 @@ struct SweepInput {
 struct PlannedSweep<'a> {
     arguments: &'a SweepArguments,
     input: &'a SweepInput,
+    /// The output folder, if the scenario is one of a folder and so prints no summary of its own.
+    subfolder: Option<&'a Path>,
     plan: &'a SweepPlan,
     options: &'a SweepOptions<'a>,
     /// The resolved arguments of `--metric`.
@@ -109,13 +117,12 @@ struct PlannedSweep<'a> {
 }
 
 impl SweepArguments {
-    /// Combines the command line with the stored options, if FILE is an output folder.
-    fn input(&self) -> Result<SweepInput, Exit> {
+    /// Combines the command line with the stored options, if `file` is an output folder.
+    fn input(&self, file: &Path) -> Result<SweepInput, Exit> {
         if let Some(set) = seed_override(&self.set) {
             return Err(usage_error!("--set {set}: use --seeds to choose the seeds of a sweep"));
         }
-        let ScenarioInput { file, mut overrides, origin } =
-            ScenarioInput::at(&self.file, &self.set)?;
+        let ScenarioInput { file, mut overrides, origin } = ScenarioInput::at(file, &self.set)?;
         let varied = match origin {
             Some(mut origin) if self.vary.is_empty() => {
                 origin.varied.retain(|axis| !is_replaced(axis, &self.set));
@@ -130,6 +137,10 @@ impl SweepArguments {
             self.set.contains(set) || !is_superseded
         });
         Ok(SweepInput { file, overrides, varied })
+    }
+
+    fn exit_code(&self, swept: &Sweep) -> Exit {
+        parts::exit_code(sweep_exit_code(swept), self.shard, self.exit_zero)
     }
 
     fn may_end_early(&self) -> bool {
@@ -169,14 +180,91 @@ pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         ));
     }
     let metrics = &arguments.metrics.resolve(plugins)?;
-    let input = arguments.input()?;
+    if suite::is_scenario_folder(&arguments.file) {
+        return sweep_folder(plugins, arguments, metrics);
+    }
+    let swept = sweep_file(plugins, arguments, metrics, &Signals::listen(), &arguments.file, None);
+    Ok(arguments.exit_code(&swept.map_err(|error| error.exit)?))
+}
+
+/// Sweeps every scenario in and below the folder FILE. An error in one does not stop the others.
+fn sweep_folder(
+    plugins: &Plugins,
+    arguments: &SweepArguments,
+    metrics: &[String],
+) -> Result<Exit, Exit> {
+    for (option, is_given) in
+        [("--shard", arguments.shard.is_some()), ("--budget", arguments.budget.is_some())]
+    {
+        if is_given {
+            return Err(usage_error!(
+                "{option} needs a single scenario, but {} is a folder",
+                arguments.file.display()
+            ));
+        }
+    }
+    let entries = suite::find_entries(plugins, [&arguments.file])?;
+    let out = &arguments.out.clone().unwrap_or_else(|| default_folder(&arguments.file));
+    suite::ensure_no_results(out)?;
+    // If the process is killed, `compare` must not take the results of an earlier sweep for new ones.
+    let unfinished = Some(suite::describe(Exit::Interrupted).to_string());
+    suite::write_index(out, &entries, std::iter::repeat(unfinished))?;
+
+    let signals = &Signals::listen();
+    let mut scenarios = Vec::new();
+    let mut exits = Vec::new();
+    for entry in &entries {
+        let subfolder = out.join(&entry.subfolder);
+        let swept = match signals.received() {
+            Some(exit) => Err(exit.into()),
+            None => sweep_file(plugins, arguments, metrics, signals, &entry.path, Some(&subfolder)),
+        };
+        exits.push(
+            swept.as_ref().map_or_else(|error| error.exit, |swept| arguments.exit_code(swept)),
+        );
+        let name = entry.path.display().to_string();
+        scenarios.push(SweptScenario { name, sweep: swept.map_err(|error| error.message) });
+    }
+    suite::write_index(
+        out,
+        &entries,
+        scenarios.iter().map(|one| one.sweep.as_ref().err().cloned()),
+    )?;
+
+    if arguments.report.format == ReportFormat::Json {
+        let sweeps = scenarios.iter().map(|SweptScenario { name, sweep }| match sweep {
+            Ok(sweep) => winstorm_report::sweep_json(sweep, None),
+            Err(error) => serde_json::json!({ "scenario": name, "error": error }).to_string(),
+        });
+        print_json(&format!("{{\"sweeps\":[{}]}}", Vec::from_iter(sweeps).join(",")))?;
+    } else {
+        let extras = SummaryExtras { metrics: metrics.to_vec(), ..arguments.report.extras() };
+        print_styled(&winstorm_report::swept_suite_text(&scenarios, out, &extras, style()))?;
+    }
+    Ok(suite::most_serious(&exits, signals))
+}
+
+/// Sweeps one scenario and writes its files. See [`PlannedSweep`] for `metrics` and `subfolder`.
+fn sweep_file(
+    plugins: &Plugins,
+    arguments: &SweepArguments,
+    metrics: &[String],
+    signals: &Signals,
+    file: &Path,
+    subfolder: Option<&Path>,
+) -> Result<Sweep, NoResult> {
+    let input = arguments.input(file)?;
     let SweepInput { file, overrides, varied } = &input;
-    let plan = load_sweep(plugins, file, overrides, varied).map_err(report_invalid_input)?;
+    let plan = signals.interruptible(|| load_sweep(plugins, file, overrides, varied)).map_err(
+        |errors| {
+            let message = suite::describe_first_error(&errors).unwrap_or_default();
+            NoResult { exit: report_invalid_input(errors), message }
+        },
+    )?;
     print_warnings(&plan.plan.notes);
     let seeds = arguments.seed_range(plan.combinations.len())?;
     let name = file.display().to_string();
 
-    let signals = Signals::listen();
     let unwritable = AtomicBool::new(false);
     let stopped = || signals.received().is_some() || unwritable.load(Ordering::Relaxed);
     #[expect(clippy::disallowed_types, reason = "the budget limits only the number of runs")]
@@ -191,7 +279,7 @@ pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
         overrides,
         varied,
         seeds,
-        shard,
+        shard: arguments.shard,
         threads: 1,
         stopped: &stopped,
     };
@@ -206,21 +294,23 @@ pub(crate) fn main(plugins: &Plugins, arguments: &SweepArguments) -> Result<Exit
     let planned = PlannedSweep {
         arguments,
         input: &input,
+        subfolder,
         plan: &plan,
         options: &options,
         metrics,
-        signals: &signals,
+        signals,
         unwritable: &unwritable,
         elapsed: &|| started.elapsed(),
     };
-    planned.main(begun)
+    Ok(planned.main(begun)?)
 }
 
 impl PlannedSweep<'_> {
     /// Runs or resumes the sweep `begun`, which has no rows yet, and reports on it.
-    fn main(&self, mut begun: Sweep) -> Result<Exit, Exit> {
+    fn main(&self, mut begun: Sweep) -> Result<Sweep, Exit> {
         let arguments = self.arguments;
-        let out = arguments.out.clone().unwrap_or_else(|| default_folder(&self.input.file));
+        let given = self.subfolder.or(arguments.out.as_deref());
+        let out = given.map_or_else(|| default_folder(&self.input.file), PathBuf::from);
         ensure_output_apart_from(&out, &self.plan.plan.files)?;
         let folder = Folder::open(&out).map_err(output_failure)?;
         // Take the header first: resumed rows add metrics and faults, which would change it.
@@ -248,7 +338,7 @@ impl PlannedSweep<'_> {
             Some(exit) if swept.missing() > 0 => return Err(exit),
             _ => journal.remove(&folder).map_err(report_fatal)?,
         }
-        Ok(parts::exit_code(sweep_exit_code(&swept), arguments.shard, arguments.exit_zero))
+        Ok(swept)
     }
 
     /// Adds the runs that earlier attempts have left in `folder` to `sweep`, whose header line is
@@ -338,6 +428,11 @@ impl PlannedSweep<'_> {
             ..report.extras()
         };
         let inputs = input_files(&self.plan.plan, overrides, varied, None);
+        if self.subfolder.is_some() {
+            let written =
+                self.signals.finishing(|| write_files(swept, inputs, folder, report, &extras));
+            return written.map(drop).map_err(report_fatal);
+        }
         self.signals.finishing(|| write_and_show(swept, inputs, folder, report, extras))?;
         if report.format == ReportFormat::Text {
             crate::cli::retire::print_hint(file, &self.plan.plan)?;
@@ -348,7 +443,8 @@ impl PlannedSweep<'_> {
 
 /// Returns `out/NAME` for the scenario `file`, unless that folder holds a run or the scenario itself.
 fn default_folder(file: &Path) -> PathBuf {
-    let mut folder = Path::new("out").join(file.file_stem().unwrap_or_default());
+    // The folder `.` has no name.
+    let mut folder = Path::new("out").join(file.file_stem().unwrap_or("scenarios".as_ref()));
     if StoredInputs::has_run(&folder) || file.starts_with(&folder) {
         folder.as_mut_os_string().push("-sweep");
     }
@@ -380,19 +476,8 @@ pub(crate) fn write_and_show(
     options: ReportOptions,
     extras: SummaryExtras,
 ) -> Result<(), Exit> {
-    for wanted in
-        extras.metrics.iter().filter(|wanted| !winstorm_report::is_measured(sweep, wanted))
-    {
-        noteln!(
-            "warning: --metric {wanted}: no run recorded this metric; runs.csv lists the recorded metrics"
-        );
-    }
-    let mut files = winstorm_report::sweep_files(sweep, &extras, options.file_set());
-    files.extend(inputs.files);
     // Print the summary even if the files could not be written.
-    let written = winstorm_report::write_long_tables(sweep, options.file_set(), folder)
-        .and_then(|tables| folder.replace(&files, tables))
-        .inspect(|written| keep_modes(&inputs.originals, written));
+    let written = write_files(sweep, inputs, folder, options, &extras);
     let extras = SummaryExtras { files: written.as_ref().cloned().unwrap_or_default(), ..extras };
     match options.format {
         ReportFormat::Json => print_json(&winstorm_report::sweep_json(sweep, extras.wall_s))?,
@@ -401,6 +486,28 @@ pub(crate) fn write_and_show(
         }
     }
     written.map(drop).map_err(report_fatal)
+}
+
+/// Writes a sweep's output files and its `inputs`, and returns their paths.
+fn write_files(
+    sweep: &Sweep,
+    inputs: InputCopies,
+    folder: &Folder,
+    options: ReportOptions,
+    extras: &SummaryExtras,
+) -> Result<Vec<PathBuf>, OutputError> {
+    for wanted in
+        extras.metrics.iter().filter(|wanted| !winstorm_report::is_measured(sweep, wanted))
+    {
+        noteln!(
+            "warning: --metric {wanted}: no run recorded this metric; runs.csv lists the recorded metrics"
+        );
+    }
+    let mut files = winstorm_report::sweep_files(sweep, extras, options.file_set());
+    files.extend(inputs.files);
+    winstorm_report::write_long_tables(sweep, options.file_set(), folder)
+        .and_then(|tables| folder.replace(&files, tables))
+        .inspect(|written| keep_modes(&inputs.originals, written))
 }
 
 /// Prints a note for each setting whose runs had exactly the same history as those of another

@@ -26,7 +26,7 @@ use winstorm_scenario::{Plan, View, VirtualServerRef};
 use winstorm_sim::HostEventKind;
 
 metrics! {
-    GROUP_DOWNTIME = each "cluster.CLUSTER?.GROUP.downtime", "Downtime of group \"{GROUP}\"",
+    GROUP_DOWNTIME = each incident "cluster.CLUSTER?.GROUP.downtime", "Downtime of group \"{GROUP}\"",
         "s", Less, always, Cost,
         "The length of each period in which a client could not use the group: a resource that it needs \
          was not online or had crashed, or the owner was paused or out of its reach. Of clients that \
@@ -39,7 +39,7 @@ metrics! {
     DOWNTIME_SHARE = latest "cluster.CLUSTER?.GROUP.downtime_share", "Share of the run without group \"{GROUP}\"",
         "%", Less, always,
         "The total downtime of the group, as a percentage of the length of the run.";
-    DOWNTIME = each "cluster.CLUSTER?.downtime", "Downtime of any group", "s", Less, always,
+    DOWNTIME = each incident "cluster.CLUSTER?.downtime", "Downtime of any group", "s", Less, always,
         "The length of each period of downtime of any group of the cluster.";
     DETECT = each "cluster.CLUSTER?.detection_time", "Time to detect a node failure",
         "s", Less, always, Cost,
@@ -171,6 +171,7 @@ pub(super) fn measure(
         out.resource_lanes.extend(measurement.client_lanes(group));
     }
     measurement.totals(out);
+    measurement.mark_examined(out);
     measurement.headlines(out);
     measurement.track_value(out);
     measurement.alternatives(out);
@@ -545,6 +546,21 @@ impl Measurement<'_> {
             return;
         }
         out.warnings.push(format!("cluster {}: {}", self.plan.name, clauses.join("; ")));
+    }
+
+    /// Makes the downtime of the groups that have served count as zero if they had no outage.
+    fn mark_examined(&self, out: &mut Readings) {
+        let (served, others): (Vec<_>, Vec<_>) = self
+            .observed
+            .groups
+            .iter()
+            .partition(|group| self.downtime_of(group).first_served().is_some());
+        for group in &served {
+            out.examined(&GROUP_DOWNTIME, &[self.name, &slug(self.group_name(group))]);
+        }
+        if !served.is_empty() && !others.iter().any(|group| self.is_wanted(group)) {
+            out.examined(&DOWNTIME, &[self.name]);
+        }
     }
 
     fn downtime_of(&self, group: &GroupHistory) -> &Downtime<'_> {

@@ -13,7 +13,7 @@ use winstorm_scenario::metrics::{
 use winstorm_scenario::{FaultPlan, Plan, View};
 
 metrics! {
-    OUTAGE = each "connections.WORKLOAD.outage", "Outage of clients \"{WORKLOAD}\"",
+    OUTAGE = each incident "connections.WORKLOAD.outage", "Outage of clients \"{WORKLOAD}\"",
         "s", Less, has_connections,
         "The length of each period in which a program got no answer: from the failure of its service, \
          or else from its first unanswered request, until its next answered one. A delay of less than a \
@@ -24,7 +24,7 @@ metrics! {
     OUTAGE_SHARE = latest "connections.WORKLOAD.outage_share", "Share of the run that \"{WORKLOAD}\" was out",
         "%", Less, has_connections,
         "The total outage of the workload, as a percentage of the length of the run.";
-    PHASE = latest "connections.WORKLOAD.phase.PHASE", "Longest outage of \"{WORKLOAD}\": {PHASE}",
+    PHASE = latest incident "connections.WORKLOAD.phase.PHASE", "Longest outage of \"{WORKLOAD}\": {PHASE}",
         "s", Less, has_connections,
         "The part of the workload's longest outage that was spent in one phase: detection, quorum, \
          start-of-resources, name-resolution or reconnection.";
@@ -140,6 +140,12 @@ fn add_metrics(
         metrics.push(FAILED_CONNECTS.count(&[part], workload.failed_calls as f64));
     }
     metrics.push(ANSWERS.count(&[part], workload.answers as f64));
+    if workload.answers > 0 {
+        out.examined(&OUTAGE, &[part]);
+        for phase in OutagePhase::ALL {
+            out.examined(&PHASE, &[part, &slug(phase.title())]);
+        }
+    }
 
     if let Some(caveat) = &kind.caveat {
         out.metric_caveats.insert(OUTAGE.named(&[part]), caveat.clone());

@@ -8,6 +8,7 @@ use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::cost::{Interruptions, charge_interruptions};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{Failover, FaultSpan, Heading, Metric, Readings, faults};
 use winstorm_scenario::observation::serving::{endpoint, is_server, is_serving};
 use winstorm_scenario::{ActionState, Occurrence, PerformsLookups, Plan, Step, StepRef, View};
@@ -111,6 +112,13 @@ impl EndedRun<'_> {
         let failover_time =
             faults::FAILOVER.summarize(&[], &Distribution::of_periods(all, self.end));
         out.under(Heading::NAMES).splice(..0, failover_time);
+        // If clients lost their service and nothing took over, a failover time of zero would flatter.
+        let could_fail_over = self.could_fail_over(out);
+        let is_unharmed = spans.iter().all(|span| span.harmed_lookups == 0)
+            && out.services.iter().all(|service| service.outages.is_empty());
+        if could_fail_over && is_unharmed {
+            out.examined(&faults::FAILOVER, &[]);
+        }
 
         let measured = &self.faults.occurrences[..spans.len().min(MEASURED_MAX)];
         let effects = self.effects_on_servers(measured);
@@ -119,6 +127,16 @@ impl EndedRun<'_> {
             let caused = failovers.caused_by(&spans[fault.index], spans);
             let lengths = Distribution::of_periods(&caused, self.end);
             let mut metrics = Vec::from_iter(faults::FAILOVER_TIME.summarize(&[label], &lengths));
+            let span = &spans[fault.index];
+            if fault.took_effect() && span.harmed_lookups == 0 {
+                let is_spared = |service: &Interruptions| service.caused_by(span, spans).is_empty();
+                if could_fail_over && (is_unharmed || out.interruptions.iter().all(is_spared)) {
+                    out.examined(&faults::FAILOVER_TIME, &[label]);
+                }
+                if self.lookups.counts.total(LookupResult::Right) > 0 {
+                    out.examined(&faults::RECOVERY_TIME, &[label]);
+                }
+            }
             let of_lookups = self.lookup_metrics(fault, label, effects[fault.index]);
             mark_lookup_metrics(&mut out.metric_caveats, &of_lookups, self.view.plan);
             metrics.extend(of_lookups);
@@ -132,6 +150,15 @@ impl EndedRun<'_> {
             }
             out.under(Heading::FAULTS).extend(metrics);
         }
+    }
+
+    /// Returns whether the run had a working service that another server could have taken over.
+    fn could_fail_over(&self, out: &Readings) -> bool {
+        // Clients do not use a cluster's own group.
+        let mut groups = out.services.iter().filter(|service| !service.is_built_in);
+        let was_served =
+            out.name_servers_answered || groups.any(|group| group.first_served.is_some());
+        was_served && (faults::FAILOVER.needs)(self.view.plan, &[]).is_none()
     }
 
     /// Charges the interruptions of `services` to the faults in `spans`, except those that began

@@ -27,15 +27,7 @@ pub fn suite_text(cases: &[SuiteCase], extras: &SummaryExtras, style: Style) -> 
         (None, Some(result)) => result.verdict(),
         _ => Verdict::Fail,
     };
-    let verdicts = Vec::from_iter(cases.iter().map(verdict_of));
-    let title = format!(
-        "{}{}: {}",
-        pluralize(cases.len() as u64, "scenario"),
-        extras.in_wall_time(),
-        count_verdicts(&verdicts)
-    );
-    let mut out = Document::new(verdicts.iter().copied().max(), &title, Vec::new());
-    out.gap();
+    let mut out = suite_document(&Vec::from_iter(cases.iter().map(verdict_of)), extras);
     for case in winstorm_base::sorted_by_key(cases, |case| std::cmp::Reverse(verdict_of(case))) {
         let figures = case.result.iter().flat_map(headline::lines).collect();
         let label =
@@ -67,4 +59,17 @@ pub fn suite_text(cases: &[SuiteCase], extras: &SummaryExtras, style: Style) -> 
         }
     }
     extras.render(&out, style)
+}
+
+/// Begins the summary of scenarios that have these `verdicts`.
+pub(crate) fn suite_document(verdicts: &[Verdict], extras: &SummaryExtras) -> Document {
+    let title = format!(
+        "{}{}: {}",
+        pluralize(verdicts.len() as u64, "scenario"),
+        extras.in_wall_time(),
+        count_verdicts(verdicts)
+    );
+    let mut out = Document::new(verdicts.iter().copied().max(), &title, Vec::new());
+    out.gap();
+    out
 }

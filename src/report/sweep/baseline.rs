@@ -16,7 +16,7 @@ use super::key_metrics::key_metrics;
 use super::some_run::some_run_lines;
 use super::stats::{ComparedMetric, Spread, Statistic, compared_metrics};
 use super::text::describe_median;
-use super::threshold::Threshold;
+use super::threshold::{Exceedance, Threshold};
 use crate::FileSet;
 use crate::charts::chart::Placement;
 use crate::document::{Column, Document, Row, Text, row};
@@ -36,6 +36,11 @@ pub struct Comparison {
     base: String,
     new: String,
     verdict: Verdict,
+    /// Whether a side has only one run of some setting, so that another seed may reverse the verdict.
+    rests_on_one_seed: bool,
+    /// Whether a side has several runs of some setting.
+    #[serde(skip)]
+    has_medians: bool,
     /// The changed verdicts and the judged thresholds, the worst first.
     findings: Vec<Finding>,
     /// The metrics whose medians differ.
@@ -112,6 +117,8 @@ impl Comparison {
             base: base_name,
             new: new_name,
             verdict: Verdict::Pass,
+            rests_on_one_seed: false,
+            has_medians: false,
             findings: Vec::new(),
             metrics: Vec::new(),
         };
@@ -123,6 +130,7 @@ impl Comparison {
         for (name, _) in base {
             comparison.note(Verdict::Inconclusive, &name, "only the base has this scenario".into());
         }
+        unused.dedup_by(|a, b| a.text == b.text);
         for threshold in unused {
             comparison.note(
                 Verdict::Inconclusive,
@@ -243,6 +251,8 @@ impl Comparison {
         let Pair { sweep, place, .. } = pair;
         let (before, after) =
             (pair.base.map_or(&[][..], |base| sweep.rows_of(base)), sweep.rows_of(pair.new));
+        self.rests_on_one_seed |= before.len() == 1 || after.len() == 1;
+        self.has_medians |= before.len() > 1 || after.len() > 1;
         if pair.base.is_none() {
             self.note(Verdict::Pass, place, "new, so there is nothing to compare with".into());
         }
@@ -280,7 +290,11 @@ impl Comparison {
                 } else {
                     format!("went from {from} to {to}")
                 };
-                (threshold.judge(base.median, new.median), change)
+                let of_medians = threshold.judge(base.median, new.median);
+                match pair.judge_frequency(threshold, metric) {
+                    Some((verdict, what)) if verdict > of_medians => (verdict, what),
+                    _ => (of_medians, change),
+                }
             }
         };
         self.note(verdict, &pair.place, format!("{}: {} {what}", threshold.text, metric.name));
@@ -303,6 +317,12 @@ impl Comparison {
         }
         if self.metrics.is_empty() {
             out.paragraph("No metric differs.");
+        }
+        if self.rests_on_one_seed {
+            out.paragraph(
+                "This verdict rests on one seed, and another may reverse it. Use `winstorm sweep` \
+                 with several seeds for both sides.",
+            );
         }
         self.list_findings(&mut out, limits);
         self.list_metrics(&mut out, limits);
@@ -347,10 +367,8 @@ impl Comparison {
             }
         }
         out.section("metrics that differ");
-        out.table(
-            Column::all(&["median over the seeds"], &["base", "new", "new / base", "interval"]),
-            rows,
-        );
+        let statistic = if self.has_medians { "median over the seeds" } else { "with one seed" };
+        out.table(Column::all(&[statistic], &["base", "new", "new / base", "interval"]), rows);
         out.more(self.metrics.len(), shown.len(), " (use --verbose)");
         if shown.iter().any(|change| change.interval.is_some()) {
             out.paragraph(Paint::Dim.text(
@@ -362,6 +380,55 @@ impl Comparison {
 }
 
 impl Pair<'_> {
+    /// Looks for harm that has become more frequent, which the medians need not show. Returns a verdict
+    /// and the text that follows the metric's name. Both sides must have values of `metric`.
+    fn judge_frequency(
+        &self,
+        threshold: &Threshold,
+        metric: &ComparedMetric,
+    ) -> Option<(Verdict, String)> {
+        let sides = [self.base?, self.new];
+        let values = sides.map(|side| metric.values(side));
+        let [base_runs, new_runs] = sides.map(|side| self.sweep.rows_of(side).len());
+        let in_runs = |[before, after]: [usize; 2]| {
+            format!("in {}; before, in {}", of_runs(after, new_runs), of_runs(before, base_runs))
+        };
+
+        let ends = |end: fn(&Bounds) -> f64| values.map(|side| side.iter().map(end).collect());
+        for (verb, ends) in [("is", ends(|value| value.low)), ("may be", ends(|value| value.high))]
+        {
+            if let Some(Exceedance { level, runs }) = threshold.exceedance(ends) {
+                // If the mean is within the limit, other runs make up for the worse ones.
+                let [base, new] = values.map(Bounds::mean);
+                let verdict = threshold.judge(base, new).max(Verdict::Inconclusive);
+                let beyond = if threshold.is_upper { "above" } else { "below" };
+                let level = metric.describe(Bounds::exact(level));
+                return Some((verdict, format!("{verb} {beyond} {level} {}", in_runs(runs))));
+            }
+        }
+
+        let [before, after] = values.map(<[Bounds]>::len);
+        if before * new_runs != after * base_runs {
+            return Some((
+                Verdict::Inconclusive,
+                format!("has a value {}", in_runs([before, after])),
+            ));
+        }
+
+        let [before, after] = sides.map(|side| {
+            metric.incidents(self.sweep, side) as f64 / self.sweep.rows_of(side).len() as f64
+        });
+        if threshold.allows_incidents(before, after) {
+            return None;
+        }
+        let text = format!(
+            "is within the limit, but the incidents per run went from {} to {}",
+            number(before),
+            number(after)
+        );
+        Some((Verdict::Inconclusive, text))
+    }
+
     /// Returns how `metric` has changed, or `None` if both sides print the same.
     fn change(&self, metric: &ComparedMetric) -> Option<MetricChange> {
         let sides = [self.base?, self.new];
@@ -454,10 +521,9 @@ impl<'a> JudgedRuns<'a> {
         }
     }
 
-    /// Returns text such as `3 of 20 runs`.
     fn describe_failures(&self, runs: &[Run]) -> String {
         let failed = runs.iter().filter(|run| self.verdict(run) == Some(Verdict::Fail)).count();
-        format!("{} of {}", grouped(failed as u64), pluralize(runs.len() as u64, "run"))
+        of_runs(failed, runs.len())
     }
 }
 
@@ -469,6 +535,11 @@ impl VerdictChange {
             Self::Cured | Self::KnownFailure => Verdict::Pass,
         }
     }
+}
+
+/// Returns text such as `3 of 20 runs`.
+fn of_runs(count: usize, runs: usize) -> String {
+    format!("{} of {}", grouped(count as u64), pluralize(runs as u64, "run"))
 }
 
 /// Returns the [`Finding::place`] of each setting of a sweep that holds both sides of `scenario`.

@@ -56,6 +56,13 @@ impl Bounds {
         self.low == self.high
     }
 
+    /// Returns the range of the mean of `values`, which must not be empty.
+    pub(super) fn mean(values: &[Bounds]) -> Bounds {
+        let mean =
+            |end: fn(&Bounds) -> f64| values.iter().map(end).sum::<f64>() / values.len() as f64;
+        Bounds { low: mean(|value| value.low), high: mean(|value| value.high) }
+    }
+
     pub(super) fn minus(self, other: Bounds) -> Bounds {
         Bounds { low: self.low - other.high, high: self.high - other.low }
     }

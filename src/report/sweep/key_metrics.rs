@@ -48,7 +48,7 @@ pub(super) fn key_metrics(
     all.retain(|metric| {
         metric.statistic != Statistic::Median
             && match sweep.catalogue.prominence(&metric.key) {
-                Prominence::Headline => true,
+                Prominence::Headline if !metric.of_incidents || is_nonzero(metric) => true,
                 Prominence::Cost if is_nonzero(metric) => true,
                 Prominence::Unfinished if has_lower_bound(metric) => true,
                 _ => is_expected(metric) || headlines.contains(&metric.key),

@@ -23,6 +23,7 @@ mod reach;
 mod rows;
 mod some_run;
 mod stats;
+mod suite;
 mod tables;
 mod text;
 mod threshold;
@@ -36,6 +37,7 @@ pub use long::{LONG_TABLES, LongTable, write_long_tables};
 pub(super) use rows::unfinished_sweep_message;
 pub use rows::{ReadError, RowWriter, read_sweep, read_unfinished_part, resume_rows};
 pub use stats::without_occurrence;
+pub use suite::{SweptScenario, swept_suite_text};
 pub use text::sweep_text;
 pub use threshold::Threshold;
 

@@ -41,6 +41,8 @@ pub(super) struct ComparedMetric {
     /// higher is better, and the maximum if lower is better. If neither is better, there is no
     /// worst value.
     pub better: Better,
+    /// Whether the metric measures incidents, so that zero stands for a run without any.
+    pub of_incidents: bool,
     /// The values under each combination of the sweep. Clones share what has been computed.
     settings: Rc<[SettingValues]>,
 }
@@ -137,6 +139,7 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
         let mark = caveat.map(|caveat| format!(" ({caveat})")).unwrap_or_default();
         let title = metric_label(&sweep.catalogue, &group.key);
         let better = group.better;
+        let of_incidents = sweep.catalogue.find(&group.key).is_some_and(|own| own.of_incidents);
         for &statistic in group.statistics(&figures) {
             compared.push(ComparedMetric {
                 metrics: group.ids.clone(),
@@ -146,6 +149,7 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
                 mark: mark.clone(),
                 unit: group.unit.to_string(),
                 better,
+                of_incidents,
                 settings: values_by_setting(sweep, &figures, statistic.quantile(better), &caveats),
             });
         }
@@ -376,6 +380,17 @@ impl ComparedMetric {
     /// Returns the value for each of [`ComparedMetric::seeds`].
     pub(super) fn values(&self, combination: usize) -> &[Bounds] {
         &self.settings[combination].values
+    }
+
+    /// Returns the number of incidents in all runs of a combination, or 0 for other kinds of metric.
+    pub(super) fn incidents(&self, sweep: &Sweep, combination: usize) -> u64 {
+        let mut count = 0;
+        for (id, values) in sweep.rows_of(combination).iter().flat_map(|row| &row.figures) {
+            if self.of_incidents && values.max > 0.0 && self.metrics.contains(id) {
+                count += values.n;
+            }
+        }
+        count
     }
 
     /// Returns the caveat of the first run of a combination that has one.

@@ -35,7 +35,7 @@ fn metric_columns(sweep: &Sweep) -> Vec<MetricColumns> {
         sweep.metrics.len()
     ];
     for (id, figures) in sweep.rows.iter().flat_map(|row| &row.figures) {
-        all[*id as usize].is_single &= figures.is_single();
+        all[*id as usize].is_single &= figures.n == 0 || figures.is_single();
         all[*id as usize].has_lower_bound |= figures.is_lower_bound;
         all[*id as usize].has_caveat |= figures.caveat.is_some();
     }

@@ -412,6 +412,10 @@ pub(super) fn describe_median(sweep: &Sweep, metric: &ComparedMetric, setting: u
     {
         notes.push(format!("worst {}", metric.describe_briefly(worst)));
     }
+    let harmed = metric.values(setting).iter().filter(|value| value.high > 0.0).count() as u64;
+    if metric.of_incidents && 0 < harmed && harmed < spread.n {
+        notes.push(format!("{} above 0", pluralize(harmed, "run")));
+    }
     notes.extend(metric.partial_coverage(sweep, setting));
     if spread.unfinished > 0 && spread.median.high.is_finite() {
         notes.push(format!("{} unfinished", grouped(spread.unfinished)));

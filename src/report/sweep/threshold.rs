@@ -1,6 +1,7 @@
 //! The limit for the change of a metric, as `winstorm compare --fail-if` takes it.
 
 use super::intervals::Bounds;
+use crate::format::{ascending, quantile};
 use std::str::FromStr;
 use winstorm_language::values::quantity;
 use winstorm_scenario::metrics::Verdict;
@@ -16,7 +17,7 @@ pub struct Threshold {
     /// The threshold as it was written.
     pub(super) text: String,
     /// Whether values above the limit fail, rather than values below it.
-    is_upper: bool,
+    pub(super) is_upper: bool,
     /// The signed change from the base value to the limit.
     change: f64,
     unit: ChangeUnit,
@@ -27,6 +28,13 @@ enum ChangeUnit {
     PercentOfBase,
     Seconds,
     OfMetric,
+}
+
+/// A level that a larger share of the new runs exceeds than of the base's runs.
+pub(super) struct Exceedance {
+    pub level: f64,
+    /// The numbers of runs beyond the level, in the base and on the new side.
+    pub runs: [usize; 2],
 }
 
 impl FromStr for Threshold {
@@ -74,6 +82,49 @@ impl Threshold {
         } else {
             Verdict::Inconclusive
         }
+    }
+
+    /// Compares the whole distributions of two non-empty sets of values, one from each run.
+    ///
+    /// For every value of the base, the share of new runs that exceed it by more than the allowed change
+    /// must not be larger than the share of the base's runs that exceed it at all. This is first-order
+    /// stochastic dominance with a tolerance. Returns the level that violates this most, if any does.
+    pub(super) fn exceedance(&self, sides: [Vec<f64>; 2]) -> Option<Exceedance> {
+        // With this sign, higher is always worse.
+        let sign = if self.is_upper { 1.0 } else { -1.0 };
+        let [base, new] = sides.map(|side| ascending(side.iter().map(|value| sign * value)));
+        let beyond = |side: &[f64], level| side.len() - side.partition_point(|&own| own <= level);
+        let median = quantile(&base, 500).abs();
+        // A threshold that demands an improvement does so only of the median.
+        let change = (sign * self.change).max(0.0);
+
+        let mut worst = None;
+        let mut largest_rise = 0;
+        for &value in base.iter().filter(|value| value.is_finite()) {
+            let tolerance = match self.unit {
+                ChangeUnit::PercentOfBase if value == 0.0 || change == 0.0 => 0.0,
+                // A percentage of the luckiest runs' values would be exceeded by mere noise.
+                ChangeUnit::PercentOfBase => value.abs().max(median) * change / 100.0,
+                ChangeUnit::Seconds | ChangeUnit::OfMetric => change,
+            };
+            let level = value + tolerance;
+            let after = beyond(&new, level);
+            let rise = (after * base.len()).saturating_sub(beyond(&base, value) * new.len());
+            if rise > largest_rise {
+                largest_rise = rise;
+                worst =
+                    Some(Exceedance { level: sign * level, runs: [beyond(&base, level), after] });
+            }
+        }
+        worst
+    }
+
+    /// Returns whether the number of incidents per run may go from `base` to `new`. A percentage applies
+    /// to this number too. An absolute change concerns only their length, and allows no further ones.
+    pub(super) fn allows_incidents(&self, base: f64, new: f64) -> bool {
+        let percent =
+            if self.unit == ChangeUnit::PercentOfBase { self.change.max(0.0) } else { 0.0 };
+        !self.is_upper || new <= base * (1.0 + percent / 100.0)
     }
 }
 

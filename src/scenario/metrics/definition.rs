@@ -59,6 +59,9 @@ pub struct MetricDefinition {
     /// Whether the value may decrease or disappear during a run. Examples are a ratio, a count of
     /// open problems and the time of the last change. If `false`, the value only grows.
     pub may_fall: bool,
+    /// Whether the metric measures incidents, such as outages, so that a run without any counts as zero.
+    /// This applies only to a run that could have seen one; see [`super::Readings::examined`].
+    pub of_incidents: bool,
     /// The unit: `s`, `%`, `1` for a plain count, or the name of the thing counted.
     pub unit: &'static str,
     /// The preferred direction of the value.
@@ -92,7 +95,8 @@ impl std::fmt::Debug for MetricDefinition {
 ///
 /// An entry has the form `ID = "name", "Title", "unit", Better, requirement, "Description.";`.
 /// Write `each` before the name if the metric is a distribution, or `latest` if its value may
-/// decrease. Write `Headline,`, `Cost,` or `Unfinished,` before the description to show the metric in
+/// decrease. Add `incident` if a run without a value can count as zero.
+/// Write `Headline,`, `Cost,` or `Unfinished,` before the description to show the metric in
 /// the short summary (see [`Prominence`]).
 ///
 /// `requirement` names a [`MetricRequirement`] function: `always`, `has_lookups`, or any such
@@ -100,14 +104,14 @@ impl std::fmt::Debug for MetricDefinition {
 #[doc(hidden)]
 #[macro_export]
 macro_rules! __metrics {
-    (@is each each) => { true };
-    (@is latest latest) => { true };
-    (@is each $(latest)?) => { false };
-    (@is latest $(each)?) => { false };
+    (@is each each $(incident)?) => { true };
+    (@is latest latest $(incident)?) => { true };
+    (@is incident $(each)? $(latest)? incident) => { true };
+    (@is $flag:ident $(each)? $(latest)? $(incident)?) => { false };
     (@prominence) => { $crate::metrics::definition::Prominence::Verbose };
     (@prominence $variant:ident) => { $crate::metrics::definition::Prominence::$variant };
     ($(
-        $id:ident = $($kind:ident)? $name:literal, $title:literal, $unit:literal, $better:ident,
+        $id:ident = $($kind:ident)* $name:literal, $title:literal, $unit:literal, $better:ident,
             $needs:ident, $($prominence:ident,)? $what:literal;
     )*) => {
         $(
@@ -118,8 +122,9 @@ macro_rules! __metrics {
                     name: $name,
                     title: $title,
                     prominence: $crate::metrics::definition::metrics!(@prominence $($prominence)?),
-                    each: $crate::metrics::definition::metrics!(@is each $($kind)?),
-                    may_fall: $crate::metrics::definition::metrics!(@is latest $($kind)?),
+                    each: $crate::metrics::definition::metrics!(@is each $($kind)*),
+                    may_fall: $crate::metrics::definition::metrics!(@is latest $($kind)*),
+                    of_incidents: $crate::metrics::definition::metrics!(@is incident $($kind)*),
                     unit: $unit,
                     better: $crate::metrics::definition::Better::$better,
                     needs: {
@@ -147,6 +152,17 @@ impl MetricDefinition {
     /// Panics if the metric is declared as a distribution.
     pub fn count(&self, parts: &[&str], value: f64) -> Metric {
         assert!(!self.each, "{} is a distribution", self.name);
+        self.constant(parts, value)
+    }
+
+    /// Creates the metric of a run without incidents. A distribution has no values, and all its
+    /// statistics are zero.
+    pub(super) fn zero(&self, parts: &[&str]) -> Metric {
+        assert!(self.of_incidents, "{} is not declared with `incident`", self.name);
+        Metric { n: u64::from(!self.each), ..self.constant(parts, 0.0) }
+    }
+
+    fn constant(&self, parts: &[&str], value: f64) -> Metric {
         let (min, p50, p90, p99, max) = (value, value, value, value, value);
         let name = self.named(parts);
         let unit = self.unit.into();
@@ -288,7 +304,7 @@ impl MetricDefinition {
     /// occurred, such as a particular event or violation. For such a metric, a missing value means
     /// zero.
     pub fn is_counted_when_seen(&self) -> bool {
-        self.name.rsplit('.').next().is_some_and(is_placeholder)
+        !self.of_incidents && self.name.rsplit('.').next().is_some_and(is_placeholder)
     }
 
     /// Returns `true` if the metric is a plain run-wide count, with no placeholders.
@@ -405,8 +421,19 @@ mod tests {
     const fn of(name: &'static str) -> MetricDefinition {
         let (better, needs) = (Better::Less, crate::metrics::requirements::always);
         let (title, unit, what, prominence) = ("", "1", "", Prominence::Verbose);
-        let (each, may_fall) = (false, false);
-        MetricDefinition { name, title, each, may_fall, unit, better, needs, prominence, what }
+        let (each, may_fall, of_incidents) = (false, false, false);
+        MetricDefinition {
+            name,
+            title,
+            each,
+            may_fall,
+            of_incidents,
+            unit,
+            better,
+            needs,
+            prominence,
+            what,
+        }
     }
 
     #[test]

@@ -7,12 +7,12 @@
 use super::definition::metrics;
 
 metrics! {
-    FAILOVER = each "failover.time", "Failover time", "s", Less, can_fail_over, Headline,
+    FAILOVER = each incident "failover.time", "Failover time", "s", Less, can_fail_over, Headline,
         "The time for which a client waited until another server took over from one that had \
          failed. For WINS, it lasts from the client's first unanswered request until another \
          server answered. For a cluster, it is an outage of a group that ended on another node. If \
          no server took over, the time until the run ended. A client with a single server has none.";
-    FAILOVER_TIME = each "fault.LABEL.failover_time", "Failover time",
+    FAILOVER_TIME = each incident "fault.LABEL.failover_time", "Failover time",
         "s", Less, can_fail_over, Headline,
         "The values of `failover.time` that the fault caused.";
     DETECTION_TIME = each "fault.LABEL.detection_time", "Detection time", "s", Less, hits_server,
@@ -20,7 +20,7 @@ metrics! {
          another server. If the server stayed down and no client switched, the time until the run \
          ended. This includes the time until the client next needs the server, unlike \
          `fault.LABEL.failover_time`.";
-    RECOVERY_TIME = latest "fault.LABEL.recovery_time", "Time until lookups were normal",
+    RECOVERY_TIME = latest incident "fault.LABEL.recovery_time", "Time until lookups were normal",
         "s", Less, has_lookups, Cost,
         "The recovery time: the time from the start of the fault until every client whose lookups \
          of a name failed or took more than 1 s because of the fault had got a correct answer, or \

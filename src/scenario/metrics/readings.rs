@@ -1,6 +1,7 @@
 //! The metrics and chart data that the histories of a run produce, and their place in reports.
 
 use super::attribution::Interruptions;
+use super::definition::MetricDefinition;
 use super::distribution::Period;
 use super::{Histogram, Metric, Series};
 use winstorm_base::SortedMap;
@@ -77,6 +78,8 @@ pub struct Failover {
 pub struct Readings {
     /// The metrics, grouped by display section.
     pub metrics: SortedMap<Heading, Vec<Metric>>,
+    /// The zero of each metric that has been [examined](Readings::examined), by name.
+    pub zeros: SortedMap<String, Metric>,
     /// The metrics with which a report could open. See [`super::RunResult::rank_headlines`].
     pub headlines: Vec<super::Headline>,
     /// See [`super::RunResult::list_updates`].
@@ -99,6 +102,8 @@ pub struct Readings {
     pub clients: Vec<super::ClientKind>,
     /// The failovers, from which the failover time of the run and of each fault is computed.
     pub failovers: Vec<Failover>,
+    /// Whether there are several name servers, and their clients registered names and always got an answer.
+    pub name_servers_answered: bool,
     /// The lanes of roles that move between hosts.
     pub lanes: Vec<super::TimeLane>,
     /// The lanes of resources that the scenario declares, such as cluster groups. Unlike
@@ -117,6 +122,17 @@ impl Readings {
     /// Returns the list of metrics under `heading`, creating it if necessary.
     pub fn under(&mut self, heading: Heading) -> &mut Vec<Metric> {
         self.metrics.entry(heading).or_default()
+    }
+
+    /// Records that the run would have seen an incident of `metric`, because the service or client that
+    /// `parts` name was working. If the run has no value of the metric, it then counts as zero.
+    ///
+    /// # Panics
+    ///
+    /// Panics unless the metric is declared with `incident`.
+    pub fn examined(&mut self, metric: &MetricDefinition, parts: &[&str]) {
+        let zero = metric.zero(parts);
+        self.zeros.insert(zero.name.clone(), zero);
     }
 
     /// Records the periods in which a service was in the state `title`, such as

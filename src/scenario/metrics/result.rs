@@ -53,6 +53,9 @@ pub struct RunResult {
     pub causes: Vec<FailureCause>,
     /// Distributions and counts, in a fixed order.
     pub metrics: Vec<Metric>,
+    /// The metrics of the incidents that could have occurred and did not, such as the downtime of a group
+    /// that always served. Expectations and sweeps count them as zero. None is among the `metrics`.
+    pub zeros: Vec<Metric>,
     /// The metrics with which a report can open, the most relevant first.
     pub headlines: Vec<super::Headline>,
     /// The slowest update of the browse lists after a server started, and after one stopped.

@@ -5,6 +5,7 @@ mod cli;
 mod command_names;
 #[cfg(target_os = "linux")]
 mod file_safety;
+mod gate;
 mod main_jobs;
 mod printed_commands;
 mod show;

@@ -99,12 +99,8 @@ fn check_and_sweep_take_folders() {
         folder.run(2, "check out/broken failover.toml").stdout,
         @"ok  failover.toml  (23 hosts, 1 fault, 3 expectations)"
     );
-    insta::assert_snapshot!(folder.run(2, "sweep .").stderr, @r"
-    error: cannot read the scenario: this is a folder; name one of its files
-    --> .:1:1
-
-    1 error in 1 file
-    ");
+    folder.run(0, "sweep . --seeds 1");
+    assert!(folder.path("out/scenarios/failover/report.html").exists());
 }
 
 #[test]

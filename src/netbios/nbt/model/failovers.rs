@@ -25,6 +25,8 @@ const KEPT_MAX: usize = 1 << 16;
 /// The failovers that are in progress, and those that have ended.
 #[derive(Clone, Default)]
 pub(crate) struct ClientFailovers {
+    /// Whether any server has left a request unanswered, even if no failover followed.
+    has_met_silence: bool,
     /// The clients to which no server has responded since theirs fell silent.
     waiting: SortedMap<HostId, WaitingClient>,
     /// One in every 2<sup>`halvings`</sup> of the failovers, in order.
@@ -72,6 +74,7 @@ impl ClientFailovers {
         is_repeated: bool,
         run: &Recording<'_>,
     ) {
+        self.has_met_silence = true;
         // The client may have gone down within the same event.
         let Some(nbt) = run.world.host(client).nbt() else { return };
         let waited = request.total_wait(&nbt.config().profile);
@@ -165,6 +168,13 @@ impl ClientFailovers {
             }
         }
         all
+    }
+
+    /// Returns whether some client has a server to fail over to, and none has needed it.
+    pub(super) fn were_unneeded(&self, plan: &Plan, world: &World) -> bool {
+        !self.has_met_silence
+            && plan.name_servers.len() > 1
+            && plan.host_refs().any(|host| servers_of(host, world).len() > 1)
     }
 
     /// Adds the failovers to `out`, with a warning if they are only a sample.

@@ -117,6 +117,8 @@ impl History for NbtHistory {
     fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
         out.under(Heading::NAMES).extend(self.lost.metric(end));
         self.failovers.report(view.plan, out);
+        out.name_servers_answered = self.counts.get(&NAMES_REGISTERED) > 0
+            && self.failovers.were_unneeded(view.plan, view.world);
         if self.lookups.has_assumed_a_choice {
             let caveat = "assumes that programs skip dead addresses; see `connections`";
             out.metric_caveats.insert(SUCCESS.named(&[]), caveat.into());

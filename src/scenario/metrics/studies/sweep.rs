@@ -309,7 +309,7 @@ impl Sweep {
         let mut row = Row {
             digest: result.digest,
             events: result.events,
-            figures: Vec::with_capacity(result.metrics.len()),
+            figures: Vec::with_capacity(result.metrics.len() + result.zeros.len()),
             headlines: result.headlines.iter().map(|headline| headline.metric.clone()).collect(),
             lines,
             impact: result.impact.clone(),
@@ -321,11 +321,12 @@ impl Sweep {
         self.rows.push(row);
     }
 
-    /// Copies the metrics of `result` into `row`, except those that are empty or not finite.
+    /// Copies the zeros of `result` into `row`, and its metrics unless they are empty or not finite.
     fn record_metrics(&mut self, result: &RunResult, row: &mut Row) {
         let mut next_id = 0;
-        for metric in result.metrics.iter().filter(|metric| metric.n > 0 && metric.max.is_finite())
-        {
+        let measured =
+            result.metrics.iter().filter(|metric| metric.n > 0 && metric.max.is_finite());
+        for metric in measured.chain(&result.zeros) {
             let Metric { ref name, n, min, p50, p90, p99, max, is_lower_bound, .. } = *metric;
             let caveat = result.metric_caveats.get(name).map(|caveat| caveat.as_str().into());
             let dispersion = metric.dispersion.clone();
