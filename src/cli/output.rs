@@ -10,7 +10,7 @@ pub(super) struct ReportOptions {
     /// a single run, the registries and checkpoints.
     #[arg(long)]
     pub all_files: bool,
-    /// Print the full summary instead of the short one. JSON output is always complete.
+    /// Print the full summary instead of the short one. JSON output does not depend on this.
     #[arg(long, short)]
     pub verbose: bool,
     /// The output format.

@@ -41,7 +41,7 @@ pub use pool::{catch_panic, in_order, threads};
 pub use recording::formatting::{describe_packet, packet_fields};
 pub use recording::name_history::NameHistory;
 pub use recording::tracer::{Timetable, TraceLine, Tracer};
-pub use recording::tracked_value::read_tracked_value;
+pub use recording::tracked_value::read_tracked_values;
 pub use results::exports::exports;
 pub use results::investigation::Investigation;
 pub use results::lookups;

@@ -51,6 +51,8 @@ pub struct RunOptions<'a> {
     /// Whether [`RunResult::activity`] also lists every lookup and has the lanes of the remaining
     /// hosts. Requires `lanes`.
     pub details: bool,
+    /// Whether [`RunResult::notable`] keeps up to 100,000 events of hosts instead of 400.
+    pub long_timeline: bool,
     /// A packet capture that receives every frame.
     pub capture: Option<Box<dyn Capture>>,
     /// Tracers that receive a description of the dispatched events.
@@ -139,6 +141,7 @@ pub fn run_keeping_world(
     let mut simulation = start(plan, end, &inspectors, &mut options)?;
     let inherited_events = simulation.kernel.events_dispatched();
     simulation.state.world.net.set_capture(options.capture);
+    simulation.state.observers.timeline.is_long = options.long_timeline;
     simulation.state.observers.investigation =
         options.investigation.as_deref_mut().map(std::mem::take).map(Box::new);
 

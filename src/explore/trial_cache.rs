@@ -52,6 +52,7 @@ impl TrialKey {
             ref tracers,
             lanes: false,
             details: false,
+            long_timeline: false,
             capture: None,
             progress: None,
             name_history: None,

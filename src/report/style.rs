@@ -61,6 +61,11 @@ pub(super) fn verdict_name(verdict: Verdict) -> &'static str {
     }
 }
 
+/// Like [`verdict_name`], for a run or sweep, which has no verdict without expectations.
+pub(super) fn stated_verdict_name(verdict: Option<Verdict>) -> &'static str {
+    verdict.map_or("done", verdict_name)
+}
+
 pub(super) fn verdict_paint(verdict: Verdict) -> Paint {
     match verdict {
         Verdict::Pass => Paint::Good,

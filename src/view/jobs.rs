@@ -86,8 +86,7 @@ pub(crate) fn sweep(
             Some(index) => format!("{}: {}", sweep.expectations[index as usize], failure.detail),
             None => failure.detail.clone(),
         });
-        let has_verdict = !row.verdicts.is_empty() || row.verdict != Verdict::Pass;
-        let verdict = has_verdict.then_some(row.verdict);
+        let verdict = row.stated_verdict();
         let title = [&[format!("seed {}", row.seed)], &picks[..]].concat().join(", ");
         let open = Variation::Picks { seed: row.seed.to_string(), picks };
         send_item(client, &title, verdict, failures.collect(), open);

@@ -95,7 +95,7 @@ pub(crate) enum Request {
     Extend { source: Source },
     Variants { source: Source },
     Settings { source: Source },
-    Run { source: Source, previous: Option<Source> },
+    Run { source: Source, previous: Option<Source>, metric: Option<String> },
     Actions { source: Source, target: actions::Target },
     Tables { source: Source, host: String, at: u64, filter: String },
     History { source: Source, name: String },
@@ -201,9 +201,11 @@ impl Session {
                 let value = format!("{:?}", duration.to_exact_string());
                 Ok(Reply::Extend(edit::with_key(&source.text, ScenarioKeys::DURATION, &value)))
             }
-            Request::Run { source, previous } => {
+            Request::Run { source, previous, metric } => {
                 let previous = previous.and_then(|previous| run(previous).ok());
-                Ok(Reply::Run(Box::new(run(source)?.describe(previous.as_deref()))))
+                Ok(Reply::Run(Box::new(
+                    run(source)?.describe(previous.as_deref(), metric.as_deref()),
+                )))
             }
             Request::Actions { source, target } => {
                 actions::offered(&run(source)?.plan, &target).map(Reply::Actions)
@@ -407,8 +409,8 @@ impl Run {
     }
 
     /// Returns all that the page shows without a further request, including the lookups that have
-    /// changed since the run `previous`.
-    fn describe(&self, previous: Option<&Run>) -> RunSummary {
+    /// changed since the run `previous`. The page opens on the incident behind `metric`, if there is one.
+    fn describe(&self, previous: Option<&Run>, metric: Option<&str>) -> RunSummary {
         let Run { plan, result, .. } = self;
         let current = Lookups::of(plan, result);
         let before = previous.and_then(|run| Lookups::of(&run.plan, &run.result));
@@ -417,7 +419,7 @@ impl Run {
             regained: lookups::rows(before.plan(), before.regained_in(current)),
         });
         let problems = current.as_ref().map(Lookups::problems).unwrap_or_default();
-        let picture = data::picture(result, plan, SPANS_MAX);
+        let picture = data::picture(result, plan, SPANS_MAX, metric);
         let protocols =
             plan.plugins.iter().filter(|plugin| !plugin.reporting.packets.kinds.is_empty());
         let registry_keys = actions::clusters(plan).flat_map(|cluster| cluster.registry_keys);

@@ -17,7 +17,7 @@ use std::sync::{Arc, Mutex};
 use winstorm_base::SimTime;
 use winstorm_explore::{
     Diagnosis, ExcerptRecorder, Investigation, RunOptions, Tracer, TrialError, TrialRunner,
-    explain_impact, exports, first_difference, read_tracked_value, run, run_keeping_world,
+    explain_impact, exports, first_difference, read_tracked_values, run, run_keeping_world,
     weigh_guesses, weigh_parameters,
 };
 use winstorm_report::{SummaryExtras, render_all};
@@ -143,6 +143,7 @@ pub(crate) fn execute(
     let mut investigation = Investigation::of_impact(&plan);
     let options = RunOptions {
         lanes: folder.is_some(),
+        long_timeline: folder.is_some() || arguments.report.format == ReportFormat::Json,
         seed: chosen.seed,
         until,
         capture: capture.as_ref().map(CaptureFile::tap),
@@ -215,11 +216,11 @@ pub(crate) fn execute(
             }
         })?;
     }
-    if result.activity.tracked_value.is_some() && !stopped() {
+    if !result.activity.tracked_values.is_empty() && !stopped() {
         signals
             .interruptible(|| {
                 *world = None;
-                read_tracked_value(&plan, &mut result, &stopped)
+                read_tracked_values(&plan, &mut result, &stopped)
             })
             .map_err(report_fatal)?;
     }

@@ -94,7 +94,7 @@ pub(crate) struct SearchArguments {
     /// other exit code.
     #[arg(long)]
     exit_zero: bool,
-    /// Print the full summary instead of the short one. JSON output is always complete.
+    /// Print the full summary instead of the short one. JSON output does not depend on this.
     #[arg(long, short)]
     verbose: bool,
     /// The output format.

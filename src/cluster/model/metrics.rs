@@ -13,6 +13,7 @@ use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use super::topology::{checkpointed_keys, display_name, lane_name};
 use super::{ClusterWorld, invariant};
 use crate::{ClusterObservation, GroupId, ResourceState};
+use std::cmp::Reverse;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
@@ -321,10 +322,15 @@ impl Measurement<'_> {
         }
     }
 
-    /// Chooses the registry key for the overview chart: the one with the largest loss, or else the first.
+    /// Chooses the registry keys for the overview charts: those with the largest losses, or else the first.
     fn track_value(&self, out: &mut Readings) {
-        let tracked = &mut out.activity.tracked_value;
-        if let Some(loss) = self.observed.keys.losses.iter().rev().max_by_key(|loss| loss.count) {
+        /// The maximum number of losses. Each further key costs a repetition of the run.
+        const LOSSES_MAX: usize = 4;
+
+        let tracked = &mut out.activity.tracked_values;
+        let losses =
+            winstorm_base::sorted_by_key(&self.observed.keys.losses, |loss| Reverse(loss.count));
+        for loss in losses.into_iter().take(LOSSES_MAX) {
             let (first, last) = loss.changed;
             let name = loss.key.to_string();
             let host = self.view.plan.name_of(self.plan.host(loss.node)).into();
@@ -337,20 +343,29 @@ impl Measurement<'_> {
                 place: "registry",
                 entry: loss.entry_name(),
             };
-            *tracked = Some(TrackedValue { name, loss: Some(loss), ..TrackedValue::default() });
-        } else if let Some(key) = checkpointed_keys(self.view.plan, self.cluster).first() {
-            tracked.get_or_insert_with(|| TrackedValue {
-                name: key.to_string(),
-                ..TrackedValue::default()
-            });
+            tracked.push(TrackedValue { name, loss: Some(loss), ..TrackedValue::default() });
         }
+        if let Some(key) = checkpointed_keys(self.view.plan, self.cluster).first() {
+            tracked.push(TrackedValue { name: key.to_string(), ..TrackedValue::default() });
+        }
+        // The list also has the values of other clusters.
+        winstorm_base::sort_by_key(tracked, |value| {
+            Reverse(value.loss.as_ref().map(|loss| loss.count))
+        });
+        let with_loss = tracked.partition_point(|value| value.loss.is_some());
+        tracked.truncate(with_loss.clamp(1, LOSSES_MAX));
     }
 
     fn failovers(&self, group: &GroupHistory, out: &mut Readings) {
         let site = &self.view.world.clusters()[self.cluster.index()];
         for outage in self.downtime_of(group).failovers(site, self.view) {
             let hosts = self.plan.hosts.clone();
-            out.failovers.push(Failover { period: outage.period(), hosts, was_server_up: false });
+            out.failovers.push(Failover {
+                period: outage.period(),
+                hosts,
+                was_server_up: false,
+                is_downtime: true,
+            });
         }
     }
 

@@ -15,9 +15,13 @@ use winstorm_sim::{HostEvent, HostEventKind, HostId, LogEntry, World};
 /// The maximum number of notable events kept in the timeline. Without a limit, a burst of activity
 /// could add thousands of identical events.
 const NOTABLE_MAX: usize = 400;
+/// The same limit for a timeline that is written to a file or as JSON.
+const LONG_NOTABLE_MAX: usize = 100_000;
 /// The approximate maximum length in bytes of a step's line in the timeline. Outcomes of the step
 /// are appended to the line until it reaches this length. A trace still shows all outcomes.
 const STEP_TEXT_MAX: usize = 400;
+/// The end of a step's line that lacks some outcomes.
+const MORE_OUTCOMES: &str = "; and more (use --trace)";
 
 /// A recorder of the notable events of a run. While tracing is on, it also collects the incidents
 /// of the event being processed.
@@ -26,6 +30,8 @@ pub(crate) struct Timeline {
     pub(super) plan: Arc<Plan>,
     pub(crate) notable: Vec<NotableEvent>,
     pub(crate) notable_left_out: u64,
+    /// Whether [`LONG_NOTABLE_MAX`] applies.
+    pub(crate) is_long: bool,
     /// The index of each step in `notable`, so that its outcome can be appended.
     step_indices: SortedMap<StepRef, usize>,
     /// While tracing, every incident of the current event, including those omitted from the
@@ -47,6 +53,7 @@ impl Timeline {
             plan,
             notable: Vec::new(),
             notable_left_out: 0,
+            is_long: false,
             step_indices: SortedMap::new(),
             incidents: None,
             operator: ActorId::default(),
@@ -266,14 +273,17 @@ impl Timeline {
         let reported = &mut self.notable[place].what;
         if reported.len() < STEP_TEXT_MAX {
             reported.extend(["; ", outcome]);
+        } else if !reported.ends_with(MORE_OUTCOMES) {
+            reported.push_str(MORE_OUTCOMES);
         }
     }
 
     /// Appends an event to the timeline, from which the summary, report page, charts and JSON are
     /// generated.
     fn push_notable(&mut self, event: NotableEvent) {
+        let limit = if self.is_long { LONG_NOTABLE_MAX } else { NOTABLE_MAX };
         // The scenario bounds the number of steps, so they are never omitted.
-        let has_room = self.notable.len() < NOTABLE_MAX + self.step_indices.len();
+        let has_room = self.notable.len() < limit + self.step_indices.len();
         if has_room || event.by == EventOrigin::Step {
             self.notable.push(event);
         } else {

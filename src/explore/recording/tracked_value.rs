@@ -1,4 +1,4 @@
-//! Reads the copies of the value that the overview chart of a run shows.
+//! Reads the copies of the values that the overview charts of a run show.
 
 use crate::{NameHistory, RunError, RunOptions, run};
 use std::sync::Arc;
@@ -8,31 +8,37 @@ use winstorm_scenario::metrics::{
     LaneTone, NameChange, NameChangeKind, RunResult, TimeLane, TrackedValue,
 };
 
-/// Fills in the copies of the run's tracked value, if it has one. Only the end of a run shows which
-/// value is of interest, so the run is repeated. Does nothing once `stopped` returns `true`.
+/// Fills in the copies of the run's tracked values. Only the end of a run shows which values are of
+/// interest, so the run is repeated for each name. Does nothing once `stopped` returns `true`.
 ///
 /// # Errors
 ///
 /// Fails under the same conditions as [`run`].
-pub fn read_tracked_value(
+pub fn read_tracked_values(
     plan: &Arc<Plan>,
     result: &mut RunResult,
     stopped: &dyn Fn() -> bool,
 ) -> Result<(), RunError> {
-    let Some(tracked) = &mut result.activity.tracked_value else { return Ok(()) };
+    let values = &mut result.activity.tracked_values;
     let end = SimTime::ZERO + result.sim_time;
-    let mut history = NameHistory::new(plan, &tracked.name, &Vec::from_iter(plan.host_refs()));
-    let options = RunOptions {
-        seed: Some(result.seed),
-        until: Some(end),
-        name_history: Some(&mut history),
-        progress: Some(&mut |_| !stopped()),
-        skips_evaluation: true,
-        ..RunOptions::default()
-    };
-    run(&result.scenario, plan, options)?;
-    if !stopped() {
-        add_copies(tracked, &history.finish(end));
+    for name in winstorm_base::unique_in_order(values.iter().map(|value| value.name.clone())) {
+        let mut history = NameHistory::new(plan, &name, &Vec::from_iter(plan.host_refs()));
+        let options = RunOptions {
+            seed: Some(result.seed),
+            until: Some(end),
+            name_history: Some(&mut history),
+            progress: Some(&mut |_| !stopped()),
+            skips_evaluation: true,
+            ..RunOptions::default()
+        };
+        run(&result.scenario, plan, options)?;
+        if stopped() {
+            break;
+        }
+        let changes = history.finish(end);
+        for value in values.iter_mut().filter(|value| value.name == name) {
+            add_copies(value, &changes);
+        }
     }
     Ok(())
 }

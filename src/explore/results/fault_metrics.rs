@@ -7,16 +7,14 @@ use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::cost::{Interruptions, charge_interruptions};
 use winstorm_scenario::metrics::definition::slug;
-use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::distribution::{Distribution, Period};
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::metrics::{Failover, FaultSpan, Heading, Metric, Readings, faults};
+use winstorm_scenario::metrics::{
+    Failover, FaultSpan, Heading, Headline, Metric, Readings, Subject, faults,
+};
 use winstorm_scenario::observation::serving::{endpoint, is_server, is_serving};
 use winstorm_scenario::{ActionState, Occurrence, PerformsLookups, Plan, Step, StepRef, View};
 use winstorm_sim::{HostId, World};
-
-/// The maximum number of fault occurrences that get their own metrics. A fault that recurs every
-/// second would produce too many to read.
-const MEASURED_MAX: usize = 200;
 
 /// A run that has ended, as far as the cost of its faults depends on it.
 pub(crate) struct EndedRun<'a> {
@@ -98,6 +96,19 @@ impl EndedRun<'_> {
                 format!("{} (server up, but not answering in time)", faults::FAILOVER.title);
             out.labels.insert(faults::FAILOVER.name.into(), title);
         }
+        // The failover of a cluster group needs no headline, because its downtime has one.
+        let length = |&(from, until): &Period| until.unwrap_or(self.end).since(from);
+        let of_clients = failovers.iter().filter(|failover| !failover.is_downtime);
+        let mut longest_wait = of_clients.rev().map(|failover| failover.period).max_by_key(length);
+        // The headline is the first metric whose largest value is that wait.
+        let mut propose = |metric: &Metric, out: &mut Readings| {
+            let period =
+                longest_wait.take_if(|wait| (length(wait).as_secs_f64() - metric.max).abs() < 1e-9);
+            if period.is_some() {
+                let metric = metric.name.clone();
+                out.headlines.push(Headline { subject: Subject::Failover, metric, period });
+            }
+        };
         let periods =
             failovers.into_iter().map(|Failover { period, hosts, .. }| (period, hosts)).collect();
         let mut failovers = [Interruptions::new(String::new(), periods)];
@@ -111,6 +122,9 @@ impl EndedRun<'_> {
         let all = failovers.periods.iter().map(|(period, _)| period);
         let failover_time =
             faults::FAILOVER.summarize(&[], &Distribution::of_periods(all, self.end));
+        if let Some(metric) = &failover_time {
+            propose(metric, out);
+        }
         out.under(Heading::NAMES).splice(..0, failover_time);
         // If clients lost their service and nothing took over, a failover time of zero would flatter.
         let could_fail_over = self.could_fail_over(out);
@@ -120,13 +134,16 @@ impl EndedRun<'_> {
             out.examined(&faults::FAILOVER, &[]);
         }
 
-        let measured = &self.faults.occurrences[..spans.len().min(MEASURED_MAX)];
+        let measured = &self.faults.occurrences[..spans.len().min(faults::MEASURED_MAX)];
         let effects = self.effects_on_servers(measured);
         let labels = labels(self.view.plan, self.faults.occurrences);
         for (fault, label) in measured.iter().zip(&labels) {
             let caused = failovers.caused_by(&spans[fault.index], spans);
             let lengths = Distribution::of_periods(&caused, self.end);
             let mut metrics = Vec::from_iter(faults::FAILOVER_TIME.summarize(&[label], &lengths));
+            if let Some(metric) = metrics.first() {
+                propose(metric, out);
+            }
             let span = &spans[fault.index];
             if fault.took_effect() && span.harmed_lookups == 0 {
                 let is_spared = |service: &Interruptions| service.caused_by(span, spans).is_empty();

@@ -8,7 +8,7 @@ use super::canvas::{PngRenderer, Shape, svg};
 use super::{draw, strips};
 use crate::files::output::FileSet;
 use crate::format::{ascending, capitalize, humanize, sorted_by_key, title_of};
-use winstorm_base::SortedSet;
+use winstorm_base::{SimTime, SortedSet};
 use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
 use winstorm_scenario::metrics::studies::sampled::close_up;
 use winstorm_scenario::metrics::{Caption, Catalogue, EventOrigin, FaultSpan, RunResult};
@@ -225,6 +225,15 @@ impl Chart {
         Chart { kind, subtitle, placement, shapes, ..Chart::strips(name, title, String::new(), "") }
     }
 
+    /// Returns the finite values of a time chart between `from` and `until`, with the tops of its bands.
+    pub(crate) fn values_within(&self, from: f64, until: f64) -> impl Iterator<Item = f64> {
+        self.lines.iter().flat_map(move |line| {
+            let band = line.band.iter().filter(move |(at, ..)| (from..=until).contains(at));
+            let tops = band.map(|&(.., high)| high).filter(|high| high.is_finite());
+            line.values_within(from, until).chain(tops)
+        })
+    }
+
     /// Returns whether any line of a time chart, or its band, varies between `from` and `until`.
     pub(crate) fn changes_within(&self, from: f64, until: f64) -> bool {
         self.lines.iter().any(|line| {
@@ -331,7 +340,31 @@ pub(crate) fn series_charts(result: &RunResult) -> Vec<Chart> {
     for chart in &mut all {
         chart.close_up_fault = fault;
     }
-    finish(all, result.sim_time.as_secs_f64())
+    let mut all = finish(all, result.sim_time.as_secs_f64());
+    if let Some(first) = result.first_disturbance() {
+        omit_start_up(&mut all, first, &result.catalogue);
+    }
+    all
+}
+
+/// Starts time charts shortly before `first_disturbance` if the values of the start-up would dwarf the
+/// later ones. The chart of a probe, which `catalogue` does not know, stays as the scenario asked for it.
+pub(crate) fn omit_start_up(
+    charts: &mut [Chart],
+    first_disturbance: SimTime,
+    catalogue: &Catalogue,
+) {
+    let first = first_disturbance.as_secs_f64();
+    for chart in charts {
+        let ChartKind::Time { from: 0.0, until } = chart.kind else { continue };
+        let from = first - first.min(until - first) / 10.0;
+        let peak = |from| chart.values_within(from, until).fold(0.0, f64::max);
+        let is_built_in = catalogue.captions().iter().any(|caption| caption.id == chart.key);
+        if is_built_in && peak(0.0) >= 2.0 * peak(from) && chart.changes_within(from, until) {
+            chart.kind = ChartKind::Time { from, until };
+            chart.subtitle.push_str(" · start-up not shown");
+        }
+    }
 }
 
 /// Returns the subtitle of a run's charts: the scenario, the seed and the overrides.

@@ -297,11 +297,12 @@ fn y_axis(chart: &Chart) -> (f64, Vec<Tick>) {
 
 /// Returns the top and the ticks of an axis that includes all values of a time chart.
 fn value_axis(chart: &Chart) -> (f64, Vec<Tick>) {
-    let tops = chart.lines.iter().flat_map(|line| &line.band).map(|&(_, _, high)| high);
-    let points = chart.lines.iter().flat_map(|line| &line.points).map(|&(_, value)| value);
-    let values = points.chain(tops).filter(|value| value.is_finite());
-    let are_whole = values.clone().all(|value| value.fract() == 0.0);
-    ticks::value(values.fold(0.0, f64::max), &chart.unit, are_whole)
+    let values = || match chart.kind {
+        ChartKind::Time { from, until } => chart.values_within(from, until),
+        _ => chart.values_within(f64::NEG_INFINITY, f64::INFINITY),
+    };
+    let are_whole = values().all(|value| value.fract() == 0.0);
+    ticks::value(values().fold(0.0, f64::max), &chart.unit, are_whole)
 }
 
 /// Returns the number of lanes, and a label at the middle of each, with the first lane at the top.

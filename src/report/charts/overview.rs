@@ -1,6 +1,4 @@
-//! Draws the overview chart, which shows the most damaging fault of a run and the recovery from it.
-//! If the run is about a storm or a lost change, it shows that. Otherwise, in a run without faults, it
-//! shows what followed the first step.
+//! Draws an overview chart for each incident of a run: a fault, storm or step, and the recovery from it.
 //!
 //! The chart stacks panels over one time axis: the states of servers and resources, the server that
 //! answered the clients, the outcome of lookups, and the records on which databases disagree. Panels
@@ -21,17 +19,23 @@ use super::focus::{Focus, longest_wait};
 use super::ticks;
 use crate::format::{capitalize, clock, duration, pluralize};
 use crate::limits::select;
+use crate::sections::clients::longest_outages;
 use crate::sections::headline;
 use crate::sections::timeline::{entries, interruptions, overlapping_faults};
 use plotters::style::RGBColor;
 use std::cmp::Reverse;
+use winstorm_base::{SimTime, unique_in_order};
 use winstorm_scenario::metrics::catalogue::{
     DIFFERING_RECORDS, FIRST_CHARTS, HOSTS_FOUND, STORM_CHARTS,
 };
-use winstorm_scenario::metrics::{FaultSpan, LaneTone, RunResult, Subject, Tally, TimeLane};
+use winstorm_scenario::metrics::{
+    FaultSpan, LaneTone, RunResult, Subject, Tally, TimeLane, TrackedValue,
+};
 
 /// The maximum number of lanes that show the state of a host or resource.
 const LANES_MAX: usize = 8;
+/// The maximum number of lanes that show the outage of a kind of client.
+const CLIENT_LANES_MAX: usize = 3;
 /// The maximum number of lanes that show a copy of the tracked value.
 const COPIES_MAX: usize = 2 * LANES_MAX;
 const STEPS_MAX: usize = 12;
@@ -39,7 +43,7 @@ const PANELS_MAX: usize = 3;
 /// The maximum number of servers with their own color. The remaining servers share one.
 const SERVERS_MAX: usize = 6;
 const LANE_HEIGHT: f64 = 26.0;
-/// The maximum number of entries in the legend of bars that are too short for a label.
+/// The maximum number of entries in a row of the legend of bars that are too short for a label.
 const SHORT_BARS_MAX: usize = 3;
 /// The height of a panel's title row.
 const HEADING: f64 = 38.0;
@@ -58,6 +62,18 @@ const AXIS_NOTE_OFFSET: f64 = 42.0;
 /// The font size of labels that have little room.
 const SMALL_TEXT: f64 = 12.0;
 const DIVERGED: Colour = RGBColor(0x8E, 0x5B, 0xB5);
+/// The colors of the kinds of trouble in a chart after the first, which has the color of its tone.
+/// Kinds without a color of their own share the last.
+const TROUBLES: [Colour; 6] = [
+    RGBColor(0xF5, 0xB9, 0x5F),
+    RGBColor(0xE0, 0x7B, 0xB8),
+    RGBColor(0xEC, 0xE0, 0x5C),
+    RGBColor(0xB8, 0x8A, 0x5E),
+    RGBColor(0xF8, 0xCF, 0xCB),
+    RGBColor(0xA9, 0xA5, 0x6B),
+];
+/// The width to which the bar of a lost value is widened, so that it can be seen.
+const LOST_BAR_MIN: f64 = 4.0;
 
 /// A stacked series of a panel.
 struct Layer {
@@ -106,10 +122,11 @@ enum Panel<'a> {
 /// The data and the time range of the overview chart.
 struct Overview<'a> {
     result: &'a RunResult,
-    /// The main fault, or a storm or step that stands in for it.
+    /// The fault of the incident, or a storm or step that stands in for it.
     fault: &'a FaultSpan,
-    /// The convergence time after the fault, in seconds, if it was measured and is not 0.
-    convergence_time: Option<f64>,
+    focus: &'a Focus,
+    /// The longest outage of each kind of client, if it begins in the period.
+    client_lanes: Vec<TimeLane>,
 
     from: f64,
     until: f64,
@@ -167,20 +184,35 @@ impl Layout {
     }
 }
 
-pub(super) fn overview(result: &RunResult, others: &[Chart]) -> Option<Chart> {
+/// Returns a chart for each incident. `others` has the charts of the run's series.
+pub(super) fn overviews(result: &RunResult, others: &[Chart]) -> Vec<Chart> {
     if result.lanes.is_empty() {
-        return None;
+        return Vec::new();
     }
-    let Focus { cause, fault, from, until, convergence_time } = Focus::of(result)?;
-    // Borrow the fault from the run instead of using the copy in `cause`, because a fault of the
-    // run is told from the others by its address.
-    let cause = fault.map_or(&cause, |index| &result.faults[index]);
-    Overview { convergence_time, ..Overview::new(result, cause, from, until) }.chart(others)
+    let incidents = Focus::all(result);
+    let overviews = Vec::from_iter(incidents.iter().map(|focus| Overview::new(result, focus)));
+    // A kind of trouble has the same color in all charts, if there are enough colors.
+    let troubles = unique_in_order(overviews.iter().flat_map(Overview::troubles));
+    let shared = (troubles.len() <= TROUBLES.len() + 1).then_some(&troubles);
+    let mut charts = Vec::new();
+    for overview in &overviews {
+        charts.extend(overview.chart(others, shared.unwrap_or(&overview.troubles())));
+    }
+    let count = charts.len();
+    if count > 1 {
+        for (number, chart) in (1..).zip(&mut charts) {
+            chart.subtitle += &format!(" · overview {number} of {count}");
+        }
+    }
+    charts
 }
 
 impl<'r> Overview<'r> {
-    /// Creates an overview of the time from about `from` to `until`, in seconds.
-    fn new(result: &'r RunResult, fault: &'r FaultSpan, from: f64, until: f64) -> Self {
+    fn new(result: &'r RunResult, focus: &'r Focus) -> Self {
+        let Focus { from, until, .. } = *focus;
+        // Borrow the fault from the run instead of using the copy in `focus`, because a fault of the
+        // run is told from the others by its address.
+        let fault = focus.fault.map_or(&focus.cause, |index| &result.faults[index]);
         // Widen the bars if lookups are rare, so that a bar stands for several of them.
         let lookups = result.activity.lookups.iter().filter(|(at, _)| (from..until).contains(at));
         let lookups: f64 = lookups.map(|&(_, count)| f64::from(count)).sum();
@@ -188,15 +220,25 @@ impl<'r> Overview<'r> {
         let bar = BAR_SECONDS.into_iter().find(|&bar| bar >= least);
         let bar = bar.unwrap_or((least / 3600.0).ceil() * 3600.0);
         let from = (from / bar).floor() * bar;
-        Overview { result, fault, convergence_time: None, from, until, bar }
+        Overview {
+            result,
+            fault,
+            focus,
+            client_lanes: client_lanes(result, focus),
+            from,
+            until,
+            bar,
+        }
     }
 
-    /// Lays out the chart, or returns `None` if there is nothing to show.
-    fn chart(&self, others: &[Chart]) -> Option<Chart> {
+    /// Lays out the chart, or returns `None` if there is nothing to show. The place of a state in
+    /// `troubles` decides its color.
+    fn chart(&self, others: &[Chart], troubles: &[&str]) -> Option<Chart> {
         let panels = self.panels(others);
         let mut lanes = self.lanes();
         let state_lanes = lanes.len();
-        if let Some(value) = &self.result.activity.tracked_value {
+        let value = self.tracked_value();
+        if let Some(value) = value {
             lanes.extend(value.copies.iter().take(COPIES_MAX));
         }
         if self.until <= self.from || (lanes.is_empty() && panels.is_empty()) {
@@ -222,13 +264,20 @@ impl<'r> Overview<'r> {
         for (row, (lane, name)) in lanes.iter().zip(&names).enumerate() {
             let middle = layout.lane_top(row) + layout.lane_height / 2.0;
             text(&mut out, (layout.left - 10.0, middle), name, TEXT, Anchor::End, INK);
-            let short_bars = self.lane(&mut out, &layout.lane(row), lane);
+            let colour_of = |span: &Span<'_>| match span.tone {
+                LaneTone::Troubled if row >= state_lanes => FAULT,
+                LaneTone::Troubled => trouble_colour(troubles, span.description),
+                tone => fill(tone),
+            };
+            let short_bars = self.lane(&mut out, &layout.lane(row), lane, &colour_of);
             if row < state_lanes {
                 unlabelled.extend(short_bars);
             }
         }
-        if layout.copy_lanes > 0 {
-            self.tracked_value(&mut out, &layout.copies());
+        if layout.copy_lanes > 0
+            && let Some(value) = value
+        {
+            self.value_heading(&mut out, &layout.copies(), value);
         }
         for (index, panel) in panels.iter().enumerate() {
             self.panel(&mut out, layout.panel(index), panel);
@@ -236,25 +285,52 @@ impl<'r> Overview<'r> {
         let steps_height = self.steps(&mut out, &whole);
 
         let mut height = whole.bottom + 58.0 + steps_height;
-        if !unlabelled.is_empty() {
+        for (row, entries) in short_bars_legend(unlabelled).chunks(SHORT_BARS_MAX).enumerate() {
             height += 24.0;
             let bottom_edge = Plot { left: MARGIN, ..layout.area(height, height) };
-            short_bars_legend(&mut out, &bottom_edge, unlabelled);
+            heading(&mut out, &bottom_edge, if row == 0 { "Short bars:" } else { "" }, entries);
         }
-        let titles = [self.headline(), run_subtitle(self.result)];
+        let titles = self.titles();
         Some(Chart::drawing("overview", titles, Placement::Lead, out, (WIDTH, height as u32)))
     }
 
-    /// Draws the heading above the copies of the tracked value, and marks the loss.
-    fn tracked_value(&self, out: &mut Vec<Shape>, plot: &Plot) {
-        let Some(value) = &self.result.activity.tracked_value else { return };
+    /// Returns the value that lost most changes in the period. Without one, the chart of an outage or a
+    /// step shows the first value of the run.
+    fn tracked_value(&self) -> Option<&'r TrackedValue> {
+        let values = &self.result.activity.tracked_values;
+        let with_loss = values.iter().find(|value| {
+            let mut times = value.loss.iter().flat_map(|loss| [loss.first, loss.at]);
+            times.any(|at| self.focus.shows(at.as_secs_f64()))
+        });
+        let is_relevant = matches!(self.focus.subject, None | Some(Subject::Availability));
+        with_loss.or(values.first()).filter(|_| is_relevant)
+    }
+
+    /// Draws the heading above the copies of `value`, and marks the loss.
+    fn value_heading(&self, out: &mut Vec<Shape>, plot: &Plot, value: &TrackedValue) {
         let title =
             shorten(&format!("Value of {} in {}", value.entry, value.name), TEXT + 1.0, 400.0);
         text(out, (MARGIN, plot.top - 16.0), &title, TEXT + 1.0, Anchor::Start, INK);
-        if let Some(loss) = &value.loss {
-            let label = format!("{} lost (red value)", pluralize(loss.count, "change"));
-            mark(out, plot, loss.at.as_secs_f64(), &label, FAULT);
+        let Some(loss) = &value.loss else { return };
+        let at = loss.at.as_secs_f64();
+        if at < self.from || self.until < loss.first.as_secs_f64() {
+            return;
         }
+        let mut label =
+            format!("{} lost at {}", pluralize(loss.count, "change"), clock(at.floor()));
+        // The bar of a value that was lost at once has no room for a label.
+        let mut spans = value.copies.iter().flat_map(|copy| &copy.spans);
+        if let Some((.., lost)) = spans.rfind(|(_, tone, _)| *tone == LaneTone::Troubled) {
+            label += &format!(" (red value: {})", shorten(lost, TEXT, 120.0));
+        }
+        mark(out, plot, at, &label, FAULT, MARGIN + text_width(&title, TEXT + 1.0));
+    }
+
+    /// Returns the kinds of trouble that the lanes show, from top to bottom.
+    fn troubles(&self) -> Vec<&str> {
+        let spans = self.lanes().into_iter().flat_map(|lane| self.spans(lane));
+        let troubled = spans.filter(|span| span.tone == LaneTone::Troubled);
+        unique_in_order(troubled.map(|span| span.description))
     }
 
     /// Marks the steps with numbered lines, and lists them under the time axis. Returns the height
@@ -289,14 +365,30 @@ impl<'r> Overview<'r> {
         height
     }
 
-    /// Returns the title. It states the headline figures, or else the longest interruption of a service.
-    fn headline(&self) -> String {
-        let figures = headline::lines(self.result);
-        if !figures.is_empty() {
-            let count = if self.result.subject() == Some(Subject::Availability) { 2 } else { 1 };
-            return figures[..figures.len().min(count)].join(" · ");
+    /// Returns the title and the subtitle. Headline figures for which the title has no room open the subtitle.
+    fn titles(&self) -> [String; 2] {
+        let lines = headline::lines(self.result);
+        let mut figures = self.focus.headlines.iter().map(|&index| &lines[index]);
+        let mut title = figures.next().cloned().unwrap_or_else(|| self.title_without_figure());
+        let mut subtitle = String::new();
+        for figure in figures {
+            let longer = format!("{title} · {figure}");
+            // A long title is set in a smaller font, down to about this size.
+            if text_width(&longer, TEXT + 2.0) < f64::from(WIDTH) - 3.0 * MARGIN {
+                title = longer;
+            } else {
+                subtitle += &format!("{figure} · ");
+            }
         }
-        if self.result.faults.is_empty() {
+        [title, subtitle + &run_subtitle(self.result)]
+    }
+
+    /// Names the cause, and the longest interruption of a service by a fault.
+    fn title_without_figure(&self) -> String {
+        if self.fault.name.is_empty() {
+            return format!("Before and after {}", clock(self.fault.from.floor()));
+        }
+        if self.focus.fault.is_none() {
             return format!(
                 "Before and after the step \"{}\"",
                 shorten(&self.fault.name, TEXT, 500.0)
@@ -334,7 +426,7 @@ impl<'r> Overview<'r> {
     }
 
     /// Returns the lanes of resources, servers and hosts that the fault hit. If there are too many,
-    /// resources that end the run offline are preferred, and then lanes that change.
+    /// resources that end the run offline are preferred, and then lanes that change. Those of clients follow.
     fn lanes(&self) -> Vec<&TimeLane> {
         let is_hit = |lane: &TimeLane| self.hits(&lane.name);
         let serves = |lane: &TimeLane| {
@@ -346,10 +438,12 @@ impl<'r> Overview<'r> {
 
         let mut candidates = Vec::from_iter(&self.result.lanes);
         candidates.retain(|lane| is_hit(lane) || serves(lane) || ends_offline(lane));
-        select(&candidates, LANES_MAX, |lane| {
+        let mut lanes = select(&candidates, LANES_MAX, |lane| {
             let changes = self.spans(lane).len() > 1;
             Reverse((ends_offline(lane), changes, serves(lane), is_hit(lane)))
-        })
+        });
+        lanes.extend(&self.client_lanes);
+        lanes
     }
 
     /// Returns the sum of `tally` in each bar.
@@ -372,7 +466,7 @@ impl<'r> Overview<'r> {
         for (service, host, tally) in &self.result.activity.answers {
             servers.push(ServerAnswers { service, host, bars: self.bars(tally) });
         }
-        if self.result.subject() == Some(Subject::Availability)
+        if self.focus.subject == Some(Subject::Availability)
             && !servers.iter().any(|server| self.hits(server.host))
             && self.result.activity.lookups.is_empty()
         {
@@ -432,7 +526,7 @@ impl<'r> Overview<'r> {
     /// Selects the panels, from top to bottom. `others` has the other charts of the run.
     fn panels<'a>(&self, others: &'a [Chart]) -> Vec<Panel<'a>> {
         let find = |id: &str| others.iter().find(|chart| chart.key == id);
-        if self.result.subject() == Some(Subject::Storm) {
+        if self.focus.subject == Some(Subject::Storm) {
             return STORM_CHARTS
                 .iter()
                 .map(|caption| find(caption.id).map_or(Panel::Empty(caption.title), Panel::Lines))
@@ -441,10 +535,12 @@ impl<'r> Overview<'r> {
 
         let mut panels = Vec::from_iter(self.answers());
         panels.extend(self.lookups());
+        let mut figures = self.focus.headlines.iter().map(|&index| &self.result.headlines[index]);
+        let has_convergence_figure = figures.any(|figure| figure.subject == Subject::Convergence);
         if let Some(chart) = find(DIFFERING_RECORDS.id) {
-            if self.result.subject() == Some(Subject::Convergence) {
+            if self.focus.subject == Some(Subject::Convergence) {
                 panels.insert(0, Panel::DifferingRecords(chart));
-            } else if chart.changes_within(self.from, self.until) {
+            } else if has_convergence_figure || chart.changes_within(self.from, self.until) {
                 panels.push(Panel::DifferingRecords(chart));
             }
         }
@@ -470,30 +566,30 @@ impl<'r> Overview<'r> {
         text(out, (plot.right, y), "simulated time", TEXT, Anchor::End, SOFT);
     }
 
-    /// Shades and labels the main fault, and lists the other faults under the time axis.
+    /// Shades and labels the fault or storm, and lists the other faults under the time axis.
     fn faults(&self, out: &mut Vec<Shape>, plot: &Plot) {
-        let shows_storm = !self.result.storms.is_empty() && longest_wait(self.result).is_some();
-        if self.result.faults.is_empty() && !shows_storm {
-            return;
-        }
-        let (from, until) = (plot.x(self.fault.from), plot.x(self.fault.until));
-        let until = until.max(from + 3.0);
-        rect(out, (from, plot.top - 10.0), (until, plot.bottom), FAULT, 0.1);
-        rect(out, (from, plot.top - 10.0), (until, plot.top - 4.0), FAULT, 0.8);
+        let is_storm = self.focus.subject == Some(Subject::Storm) && !self.fault.name.is_empty();
+        let is_shaded = (is_storm || self.focus.fault.is_some()) && self.from <= self.fault.until;
+        if is_shaded {
+            let (from, until) = (plot.x(self.fault.from), plot.x(self.fault.until));
+            let until = until.max(from + 3.0);
+            rect(out, (from, plot.top - 10.0), (until, plot.bottom), FAULT, 0.1);
+            rect(out, (from, plot.top - 10.0), (until, plot.top - 4.0), FAULT, 0.8);
 
-        let length = self.fault.until - self.fault.from;
-        let mut label = self.fault.title();
-        if length > 0.0 {
-            label += &format!(", {}", duration(length));
+            let length = self.fault.until - self.fault.from;
+            let mut label = self.fault.title();
+            if length > 0.0 {
+                label += &format!(", {}", duration(length));
+            }
+            let label = shorten(&label, TEXT, 800.0);
+            let x = from.min(plot.right - text_width(&label, TEXT));
+            text(out, (x, plot.top - 22.0), &label, TEXT, Anchor::Start, FAULT);
         }
-        let label = shorten(&label, TEXT, 800.0);
-        let x = from.min(plot.right - text_width(&label, TEXT));
-        text(out, (x, plot.top - 22.0), &label, TEXT, Anchor::Start, FAULT);
 
         let others = self.result.faults.iter().filter(|fault| {
             fault.until >= self.from && fault.from <= self.until && !fault.is_like(self.fault)
         });
-        let others = winstorm_base::unique_in_order(others.map(FaultSpan::title));
+        let others = unique_in_order(others.map(FaultSpan::title));
         if !others.is_empty() {
             let note = format!("Other faults in this period: {}", others.join(", "));
             let note = shorten(&note, TEXT, 950.0);
@@ -501,20 +597,27 @@ impl<'r> Overview<'r> {
         }
     }
 
-    /// Draws `lane`, and returns the labels and tones of the bars of trouble that are too short for a label.
+    /// Draws `lane`, and returns the labels and colors of the bars of trouble that are too short for a label.
     fn lane<'a>(
         &self,
         out: &mut Vec<Shape>,
         plot: &Plot,
         lane: &'a TimeLane,
-    ) -> Vec<(&'a str, LaneTone)> {
+        colour_of: &dyn Fn(&Span<'_>) -> Colour,
+    ) -> Vec<(&'a str, Colour)> {
         let mut unlabelled = Vec::new();
-        for Span { from, until, tone, description } in self.spans(lane) {
-            let (left, right) = (plot.x(from), plot.x(until));
-            let ink = if tone == LaneTone::Off { draw::PAPER } else { INK };
+        for span in self.spans(lane) {
+            let Span { from, until, tone, description } = span;
+            let colour = colour_of(&span);
+            let (mut left, right) = (plot.x(from), plot.x(until));
+            let is_lost_value = colour == FAULT;
+            if is_lost_value {
+                left = left.min(right - LOST_BAR_MIN);
+            }
+            let ink = if tone == LaneTone::Off || is_lost_value { draw::PAPER } else { INK };
             // A gap sets apart bars of one color, such as successive values.
             let gap = if right - left > 6.0 { 1.0 } else { 0.0 };
-            rect(out, (left, plot.top), (right - gap, plot.bottom), fill(tone), 1.0);
+            rect(out, (left, plot.top), (right - gap, plot.bottom), colour, 1.0);
 
             // In a short bar, fall back to one clause, a smaller font, or no text.
             let mut clauses = description.split(", ");
@@ -531,7 +634,7 @@ impl<'r> Overview<'r> {
             } else if right - left >= 1.0 && matches!(tone, LaneTone::Diverged | LaneTone::Troubled)
             {
                 let label = if tone == LaneTone::Diverged { clause } else { description };
-                unlabelled.push((label, tone));
+                unlabelled.push((label, colour));
             }
         }
         unlabelled
@@ -581,7 +684,14 @@ impl<'r> Overview<'r> {
             && chart.key == HOSTS_FOUND.id
             && found_at < self.until
         {
-            mark(out, &plot, found_at, "the host that waited longest is found", INK);
+            mark(
+                out,
+                &plot,
+                found_at,
+                "the host that waited longest is found",
+                INK,
+                title_end(&plot, &chart.title),
+            );
         }
     }
 
@@ -591,7 +701,8 @@ impl<'r> Overview<'r> {
         let steps = points.iter().zip(ends);
         let steps = steps.filter(|((start, _), end)| *end > self.from && *start < self.until);
         let max = steps.clone().map(|(&(_, count), _)| count).fold(0.0, f64::max);
-        heading_and_scale(out, &mut plot, &chart.title, &[], max, "1");
+        let title = format!("{}{}", chart.title, if max == 0.0 { ": none" } else { "" });
+        heading_and_scale(out, &mut plot, &title, &[], max, "1");
 
         // Draw one rectangle per pixel column at most, with the column's highest value.
         let mut peak = 0.0_f64;
@@ -607,11 +718,31 @@ impl<'r> Overview<'r> {
                 peak = 0.0;
             }
         }
-        if let Some(time) = self.convergence_time {
+        if let Some(time) = self.focus.convergence_time
+            && self.focus.shows(self.fault.until + time)
+        {
             let label = format!("convergence time: {}", duration(time));
-            mark(out, &plot, self.fault.until + time, &label, INK);
+            mark(out, &plot, self.fault.until + time, &label, INK, title_end(&plot, &title));
         }
     }
+}
+
+/// Returns a lane for each kind of client whose longest outage begins within `focus`, the worst first.
+fn client_lanes(result: &RunResult, focus: &Focus) -> Vec<TimeLane> {
+    let mut lanes = Vec::new();
+    for longest in longest_outages(result) {
+        if let Some(outage) = longest.outage
+            && focus.shows(outage.from.as_secs_f64())
+        {
+            let mut lane = TimeLane::new(format!("clients \"{}\"", longest.kind.workload), None);
+            lane.set(SimTime::ZERO, LaneTone::On, "");
+            lane.set(outage.from, LaneTone::Troubled, "longest outage");
+            lane.set(outage.from + outage.length(), LaneTone::On, "");
+            lanes.push(lane);
+        }
+    }
+    lanes.truncate(CLIENT_LANES_MAX);
+    lanes
 }
 
 /// Returns whether `chart` may take the place of a panel that has no data.
@@ -636,18 +767,44 @@ fn highest_stack(layers: &[Layer]) -> f64 {
     (0..layers[0].values.len()).map(total).fold(0.0, f64::max)
 }
 
-/// Draws a legend above `plot` for the bars that are too short for their labels.
-fn short_bars_legend(out: &mut Vec<Shape>, plot: &Plot, bars: Vec<(&str, LaneTone)>) {
-    let mut entries = winstorm_base::unique_in_order(bars.into_iter());
-    entries.truncate(SHORT_BARS_MAX);
-    let legend = Vec::from_iter(entries.into_iter().map(|(name, tone)| (name, fill(tone))));
-    heading(out, plot, "Short bars:", &legend);
+/// Returns the color of the trouble `description`, which is one of the `troubles` of a chart.
+fn trouble_colour(troubles: &[&str], description: &str) -> Colour {
+    match troubles.iter().take(TROUBLES.len()).take_while(|&&other| other != description).count() {
+        0 => fill(LaneTone::Troubled),
+        place => TROUBLES[place - 1],
+    }
 }
 
-/// Draws a line through `plot` at the time `at`, with `label` in the heading above it.
-fn mark(out: &mut Vec<Shape>, plot: &Plot, at: f64, label: &str, colour: Colour) {
+/// Returns one legend entry for each color of the `bars` that are too short for their labels.
+fn short_bars_legend(bars: Vec<(&str, Colour)>) -> Vec<(&str, Colour)> {
+    let mut entries: Vec<(&str, Colour)> = Vec::new();
+    for (label, colour) in bars {
+        match entries.iter_mut().find(|(_, other)| *other == colour) {
+            None => entries.push((label, colour)),
+            Some((shared, _)) if *shared != label && TROUBLES.contains(&colour) => {
+                *shared = "other trouble"
+            }
+            Some(_) => {}
+        }
+    }
+    entries
+}
+
+/// Returns the right end of the title that [`heading`] draws above `plot`.
+fn title_end(plot: &Plot, title: &str) -> f64 {
+    plot.left + text_width(title, TEXT + 1.0)
+}
+
+/// Draws a line through `plot` at the time `at`, if the plot reaches it, with `label` in the heading above.
+/// Both stay clear of the title, which ends at the position `title_end`.
+fn mark(out: &mut Vec<Shape>, plot: &Plot, at: f64, label: &str, colour: Colour, title_end: f64) {
     let x = plot.x(at);
-    stroke(out, (x, plot.top - 26.0), (x, plot.bottom), 2.0, colour);
+    let (_, until) = plot.x;
+    if at <= until {
+        let top = if x > title_end { plot.top - 26.0 } else { plot.top - 4.0 };
+        stroke(out, (x, top), (x, plot.bottom), 2.0, colour);
+    }
+    let x = x.max(title_end + 8.0);
     let fits_right = x + 8.0 + text_width(label, TEXT) < plot.right;
     let (x, anchor) = if fits_right { (x + 8.0, Anchor::Start) } else { (x - 8.0, Anchor::End) };
     text(out, (x, plot.top - 16.0), label, TEXT, anchor, colour);
@@ -705,7 +862,7 @@ fn heading_and_scale(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use winstorm_base::{SimDuration, SimTime};
+    use winstorm_base::SimDuration;
     use winstorm_scenario::metrics::cost::{Interruptions, charge_interruptions};
 
     /// Returns a run of 1,000 s with the given faults and downtimes of one group, in seconds.
@@ -730,7 +887,7 @@ mod tests {
     }
 
     fn title(result: &RunResult) -> String {
-        overview(result, &[]).expect("an overview").title
+        overviews(result, &[]).remove(0).title
     }
 
     #[test]
@@ -753,7 +910,7 @@ mod tests {
         let mut result = run(&[("cut", 100.0, 400.0)], &[]);
         result.lanes.push(TimeLane::new("pay".into(), None));
         result.lanes[1].set(SimTime::ZERO, LaneTone::Troubled, "not online");
-        assert_eq!(Overview::new(&result, &result.faults[0], 0.0, 1000.0).lanes().len(), 2);
+        assert_eq!(Overview::new(&result, &Focus::on_fault(&result, 0)).lanes().len(), 2);
     }
 
     #[test]

@@ -3,21 +3,21 @@
 use super::browse_lists::browse_lists;
 use super::chart::{Chart, ChartKind, Placement, series_charts, with_unique_names};
 use super::client_outages::client_outages;
-use super::overview::overview;
+use super::overview::overviews;
 use crate::format::title_of;
 use crate::{FileSet, map};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{RunResult, Subject};
 
-/// The maximum number of charts in [`FileSet::Main`].
+/// The maximum number of charts in [`FileSet::Main`], unless more than that open the page.
 const MAIN_CHARTS_MAX: usize = 5;
 
-/// Returns the charts of a run: the outages of its clients, if they had any; the overview, if the run
+/// Returns the charts of a run: the outages of its clients, if they had any; the overviews, if the run
 /// has a fault or a step and recorded lanes; the delays of its browse lists; and
 /// the charts of its series and distributions.
 pub fn charts(result: &RunResult) -> Vec<Chart> {
     let others = series_charts(result);
-    let leading = client_outages(result).into_iter().chain(overview(result, &others));
+    let leading = client_outages(result).into_iter().chain(overviews(result, &others));
     let mut charts = Vec::from_iter(leading);
     if let Some(chart) = browse_lists(result) {
         let place = if result.subject() == Some(Subject::Browsing) { 0 } else { charts.len() };
@@ -39,16 +39,19 @@ pub(crate) fn charts_and_diagrams(
         let has_probe = |chart: &Chart| {
             plan.is_some_and(|plan| plan.probes.iter().any(|probe| probe.name == chart.key))
         };
+        // A second earlier, because a fault may change a value at its very start.
+        let started = result.first_disturbance().map_or(0.0, |at| at.as_secs_f64() - 1.0);
         // A probe is a chart that the scenario has asked for.
         charts.retain(|chart| match chart.kind {
             ChartKind::Time { from, until } => {
-                has_probe(chart) || chart.changes_within(from, until)
+                has_probe(chart) || chart.changes_within(from.max(started), until)
             }
             _ => true,
         });
         charts.sort_by_key(|chart| (chart.placement != Placement::Lead, !has_probe(chart)));
         diagrams.truncate(1);
-        charts.truncate(MAIN_CHARTS_MAX - diagrams.len());
+        let leading = charts.partition_point(|chart| chart.placement == Placement::Lead);
+        charts.truncate(leading.max(MAIN_CHARTS_MAX - diagrams.len()));
     }
     with_unique_names([charts, diagrams].concat())
 }

@@ -8,11 +8,13 @@
 
 use crate::sections::impact::{self, ImpactLine, ImpactSummary};
 use crate::sections::timeline::{TimelineEntry, entries};
+use crate::style::stated_verdict_name;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
+use winstorm_scenario::metrics::faults::MEASURED_MAX;
 use winstorm_scenario::metrics::{
     ClientDowntime, ExpectationResult, FaultSpan, Findings, Metric, Note, PacketsHit,
-    ProgramIdentity, Reason, RunResult, SwarmResult, Verdict,
+    ProgramIdentity, Reason, RunResult, SwarmResult,
 };
 
 #[derive(Serialize)]
@@ -23,7 +25,7 @@ struct RunSummary<'a> {
     digest: String,
     #[serde(skip_serializing_if = "<[ProgramIdentity]>::is_empty")]
     programs: &'a [ProgramIdentity],
-    verdict: Verdict,
+    verdict: &'static str,
     events: u64,
     sim_time_ns: u64,
     /// The simulated time that was not run, in nanoseconds. Present only for an interrupted run.
@@ -41,8 +43,14 @@ struct RunSummary<'a> {
     downtime_by_client: Option<OrderedObject<&'a [ClientDowntime]>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     faults: Vec<FaultJson<'a>>,
+    /// The number of the last `faults` that have no metrics of their own. Present only if there are any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    faults_without_metrics: Option<usize>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     timeline: Vec<TimelineEntry>,
+    /// The number of events of hosts that exceed the limit of `timeline`. Present only if there are any.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    timeline_omitted: Option<u64>,
     #[serde(skip_serializing_if = "<[Note]>::is_empty")]
     notes: &'a [Note],
     #[serde(skip_serializing_if = "<[String]>::is_empty")]
@@ -133,14 +141,11 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
     RunSummary {
         version: winstorm_scenario::metrics::studies::sweep::VERSION,
         scenario: &result.scenario,
-        headline: crate::sections::headline::shown(result)
-            .iter()
-            .map(|headline| &*headline.metric)
-            .collect(),
+        headline: result.headlines.iter().map(|headline| &*headline.metric).collect(),
         seed: result.seed,
         digest: format!("{:016x}", result.digest),
         programs: &result.programs,
-        verdict: result.verdict(),
+        verdict: stated_verdict_name(result.stated_verdict()),
         events: result.events,
         sim_time_ns: result.sim_time.nanos(),
         missing_ns: Some(result.missing.nanos()).filter(|&missing| missing > 0),
@@ -151,7 +156,13 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
             .then(|| OrderedObject(result.metric_caveats.clone().into_iter().collect())),
         downtime_by_client: downtime_by_client(result),
         faults: result.faults.iter().map(fault).collect(),
+        faults_without_metrics: result
+            .faults
+            .len()
+            .checked_sub(MEASURED_MAX)
+            .filter(|&count| count > 0),
         timeline: entries(result),
+        timeline_omitted: Some(result.notable_left_out).filter(|&count| count > 0),
         impact_summary: impact::summaries(&result.impacts()),
         impact: result.impact.as_ref().map(|_| impact::lines(&result.impacts())),
         notes: &result.notes,

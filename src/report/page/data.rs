@@ -46,7 +46,7 @@ pub struct Outcome {
     /// A string, because a JavaScript number cannot hold every seed.
     seed: String,
     digest: String,
-    /// Null if the scenario only analyzes the impact of a change.
+    /// Null if the scenario has no expectations.
     verdict: Option<Verdict>,
     /// The headline figures, the most important first.
     figures: Vec<Figure>,
@@ -126,8 +126,8 @@ struct TimedEvent {
 }
 
 /// Returns the `Picture` of a run: its map, lanes, markers and lead chart. The lanes of the timeline
-/// have about `spans_max` state changes at most.
-pub fn picture(result: &RunResult, plan: &Plan, spans_max: usize) -> Picture {
+/// have about `spans_max` state changes at most. It opens on the incident behind `metric`, if there is one.
+pub fn picture(result: &RunResult, plan: &Plan, spans_max: usize, metric: Option<&str>) -> Picture {
     let mut omissions = result.activity.omissions.clone();
     for (count, limit, what) in
         [(result.faults.len(), MARKS_MAX, "faults"), (plan.subnets.len(), SUBNETS_MAX, "subnets")]
@@ -144,7 +144,7 @@ pub fn picture(result: &RunResult, plan: &Plan, spans_max: usize) -> Picture {
         end: micros(SimTime::ZERO + result.sim_time),
         nodes,
         layouts,
-        opening: opening(result, plan),
+        opening: opening(result, plan, metric),
         lanes,
         states,
         marks: lanes::marks(result),
@@ -173,7 +173,7 @@ pub fn outcome(result: &RunResult) -> Outcome {
         title: title_of(result).into(),
         seed: result.seed.to_string(),
         digest: format!("{:016x}", result.digest),
-        verdict: (!result.is_impact_only()).then(|| result.verdict()),
+        verdict: result.stated_verdict(),
         figures: headline::figures(result),
         expectations,
         metrics: result.metrics.iter().map(|measured| metric(result, measured)).collect(),

@@ -110,7 +110,7 @@ fn messages_section(page: &mut Document, result: &RunResult, plan: &Plan) {
             escape(&replay_command(result))
         ));
     }
-    let picture = data::picture(result, plan, SPANS_MAX);
+    let picture = data::picture(result, plan, SPANS_MAX, None);
     let all = compact(&(picture, messages));
     // Escape `<`, so that no text can close the script element.
     let all = all.replace('<', "\\u003c");

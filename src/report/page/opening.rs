@@ -10,7 +10,9 @@ use std::cmp::Reverse;
 use ts_rs::TS;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::distribution::Period;
-use winstorm_scenario::metrics::{FaultSpan, LaneTone, LostName, RunResult, TimeLane, Violation};
+use winstorm_scenario::metrics::{
+    FaultSpan, LaneTone, LostName, RunResult, Subject, TimeLane, ValueLoss, Violation,
+};
 use winstorm_scenario::{PerformsLookups, Plan};
 
 /// The moment and period that a page shows first. Times are in microseconds.
@@ -31,20 +33,28 @@ pub struct Opening {
     losses: Vec<String>,
 }
 
-/// Returns the opening of the pages of `result`.
-pub(super) fn opening(result: &RunResult, plan: &Plan) -> Opening {
+/// Returns the opening of the pages of `result`. The incident behind `metric` goes before any other.
+pub(super) fn opening(result: &RunResult, plan: &Plan, metric: Option<&str>) -> Opening {
     let end = micros(SimTime::ZERO + result.sim_time);
     // A failure at the very end, such as that of a metric, says nothing about when things went wrong.
     let violations = result.expectations.iter().filter_map(|one| one.violation.as_ref());
     let failure = violations.filter(|one| micros(one.at) < end).min_by_key(|one| one.at);
     let chooser = Chooser { result, plan };
-    let Some(focus) = failure.map_or_else(|| chooser.damage(), |one| Some(chooser.failure(one)))
-    else {
+    let chosen = metric.and_then(|name| Focus::on_metric(result, name));
+    let failure =
+        failure.filter(|one| chosen.as_ref().is_none_or(|focus| focus.shows(one.at.as_secs_f64())));
+    let on_failure = || Some(chooser.failure(failure?));
+    let Some(mut focus) = chosen.or_else(on_failure).or_else(|| chooser.damage()) else {
         // By a third of a run, the network has usually started.
         let calm = micros_of((result.sim_time.as_secs_f64() / 3.0).floor());
         let at = plan.impact_since.map_or(calm, micros);
         return Opening { at, from: 0, until: end, cause: None, fault: None, losses: Vec::new() };
     };
+    // The step that merely starts a service again is not what lost the change.
+    let lost_edit = chooser.lost_edit(&focus, failure);
+    if let Some(loss) = lost_edit {
+        focus = chooser.last_step((loss.first, Some(loss.at)));
+    }
     let (start, stop) = (micros_of(focus.cause.from), micros_of(focus.cause.until));
     let cause = match focus.fault {
         Some(index) => Some(fault_mark(&result.faults[index])),
@@ -57,6 +67,7 @@ pub(super) fn opening(result: &RunResult, plan: &Plan) -> Opening {
     let (from, until) = (micros_of(focus.from).min(start), micros_of(focus.until));
     let last = if stop > start { stop.min(until) } else { until };
     let at = match failure {
+        _ if lost_edit.is_some() => start,
         None => worst_moment(result, start, last),
         // The first lookup that fails is usually that of one victim among many.
         Some(one) if one.lookup.is_some() => worst_moment(result, micros(one.at), last),
@@ -94,21 +105,34 @@ impl Chooser<'_> {
             }
         }
         let is_on_failure = |focus: &Focus| (focus.cause.from..=focus.until).contains(&at);
-        let main_fault = Focus::of(self.result).filter(|focus| focus.fault.is_some());
-        main_fault
-            .filter(is_on_failure)
+        let mut incidents = Focus::all(self.result).into_iter();
+        incidents
+            .find(|focus| focus.fault.is_some() && is_on_failure(focus))
             .unwrap_or_else(|| self.last_event((failure.at, Some(failure.at))))
+    }
+
+    /// Returns the loss of a change that a step made, if `focus` shows the loss and has no fault to blame.
+    /// A `failure` at another time is about something else.
+    fn lost_edit(&self, focus: &Focus, failure: Option<&Violation>) -> Option<&ValueLoss> {
+        let values = self.result.activity.tracked_values.iter();
+        values.filter_map(|value| value.loss.as_ref()).find(|loss| {
+            focus.fault.is_none()
+                && focus.shows(loss.at.as_secs_f64())
+                && failure.is_none_or(|failure| failure.at == loss.at)
+                && self.step_times().contains(&loss.first)
+        })
     }
 
     /// Returns the focus for a run without a failure, unless nothing happened in it.
     fn damage(&self) -> Option<Focus> {
         let result = self.result;
-        let main_fault = match Focus::of(result) {
-            Some(storm) if longest_wait(result).is_some() && !result.storms.is_empty() => {
+        let is_about_storm = result.subject() == Some(Subject::Storm);
+        let main_fault = match Focus::all(result).into_iter().next() {
+            Some(storm) if is_about_storm && !result.storms.is_empty() => {
                 return Some(storm);
             }
             // Hosts that merely boot are no storm.
-            _ if longest_wait(result).is_some() && !result.faults.is_empty() => {
+            _ if is_about_storm && !result.faults.is_empty() => {
                 Some(Focus::on_fault(result, result.main_fault()))
             }
             usual => usual.filter(|focus| focus.fault.is_some()),
@@ -212,16 +236,20 @@ fn losses(result: &RunResult, focus: &Focus, from: u64, until: u64) -> Vec<Strin
     });
     sentences.extend(disagreement(result, focus));
     let start = micros_of(focus.cause.from);
-    if let Some(value) = &result.activity.tracked_value
-        && let Some(loss) =
+    for value in result.activity.tracked_values.iter().rev() {
+        let Some(loss) =
             value.loss.as_ref().filter(|loss| (start..=until).contains(&micros(loss.at)))
-    {
+        else {
+            continue;
+        };
         let (changes, at) = (pluralize(loss.count, "change"), clock(loss.at.as_secs_f64()));
         let sentence = format!("{changes} to {} on {} lost at {at}", value.name, loss.host);
         sentences.insert(sentences.len().min(1), sentence);
     }
     if !result.storms.is_empty()
         && let Some((since, found)) = longest_wait(result)
+        && since <= focus.until
+        && focus.from <= found
     {
         sentences.push(format!(
             "Hosts could not be found for up to {} after booting",

@@ -9,9 +9,6 @@ use winstorm_scenario::metrics::{Headline, Metric, RunResult, Subject};
 /// The title of the figure with which the report on a storm opens.
 pub const STORM_TITLE: &str = "Time until every host can be found";
 
-/// The maximum number of figures with which a report opens.
-const SHOWN_MAX: usize = 4;
-
 /// A headline figure, as text.
 #[derive(Serialize, TS)]
 pub(crate) struct Figure {
@@ -21,21 +18,14 @@ pub(crate) struct Figure {
     remark: Option<String>,
 }
 
-/// Returns the headlines with which the report on a run opens: those of its main subject.
-pub(crate) fn shown(result: &RunResult) -> Vec<&Headline> {
-    let is_shown = |headline: &&Headline| match (result.subject(), headline.subject) {
-        // A partition or a storm can also make clients fail over.
-        (Some(Subject::Convergence | Subject::Storm), Subject::Failover) => {
-            !result.faults.is_empty()
-        }
-        (main, own) => main == Some(own),
-    };
-    result.headlines.iter().filter(is_shown).take(SHOWN_MAX).collect()
+/// Returns the headline of the storm, if the run has one.
+pub(crate) fn of_storm(result: &RunResult) -> Option<&Headline> {
+    result.headlines.iter().find(|headline| headline.subject == Subject::Storm)
 }
 
-/// Returns the figures of the [`shown`] headlines.
+/// Returns a figure for each of [`RunResult::headlines`].
 pub(crate) fn figures(result: &RunResult) -> Vec<Figure> {
-    shown(result).into_iter().map(|headline| figure(result, headline)).collect()
+    result.headlines.iter().map(|headline| figure(result, headline)).collect()
 }
 
 /// Returns a line such as `Failover time: 4.5 s` for each of the [`figures`].
@@ -49,10 +39,15 @@ pub(crate) fn lines(result: &RunResult) -> Vec<String> {
 
 /// Returns what the figure of a storm counts, which its title leaves open.
 pub(crate) fn explanation(result: &RunResult) -> Option<String> {
-    let storm = result.headlines.first().filter(|first| first.subject == Subject::Storm)?;
+    let storm = of_storm(result)?;
+    let opening = if result.headlines.len() > 1 {
+        "The time until a host can be found counts"
+    } else {
+        "Counted for each host"
+    };
     Some(format!(
-        "Counted for each host from the end of its boot until its own server has stored its computer \
-         name; median {}.",
+        "{opening} from the end of its boot until its own server has stored its computer name; \
+         median {}.",
         median(result.metric(&storm.metric)?)
     ))
 }

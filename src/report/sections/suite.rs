@@ -5,7 +5,7 @@ use super::summary::{SummaryExtras, count_verdicts, mark};
 use crate::command::replay_command;
 use crate::document::{Document, Text, row};
 use crate::format::pluralize;
-use crate::style::{Paint, Style};
+use crate::style::{Paint, Style, stated_verdict_name};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// One of the scenarios that a command has run.
@@ -24,14 +24,17 @@ pub struct SuiteCase {
 /// Returns the summary of `cases`, the worst first, with a trailing newline.
 pub fn suite_text(cases: &[SuiteCase], extras: &SummaryExtras, style: Style) -> String {
     let verdict_of = |case: &SuiteCase| match (&case.error, &case.result) {
-        (None, Some(result)) => result.verdict(),
-        _ => Verdict::Fail,
+        (None, Some(result)) => result.stated_verdict(),
+        _ => Some(Verdict::Fail),
     };
     let mut out = suite_document(&Vec::from_iter(cases.iter().map(verdict_of)), extras);
     for case in winstorm_base::sorted_by_key(cases, |case| std::cmp::Reverse(verdict_of(case))) {
         let figures = case.result.iter().flat_map(headline::lines).collect();
-        let label =
-            if case.error.is_some() { Paint::Bad.text("ERROR") } else { mark(verdict_of(case)) };
+        let label = if case.error.is_some() {
+            Paint::Bad.text("ERROR")
+        } else {
+            stated_mark(verdict_of(case))
+        };
         out.item(row![label, Text::code(&case.name)].with_notes(figures));
         if let Some(error) = &case.error {
             out.item(row!["", error]);
@@ -62,14 +65,30 @@ pub fn suite_text(cases: &[SuiteCase], extras: &SummaryExtras, style: Style) -> 
 }
 
 /// Begins the summary of scenarios that have these `verdicts`.
-pub(crate) fn suite_document(verdicts: &[Verdict], extras: &SummaryExtras) -> Document {
+pub(crate) fn suite_document(verdicts: &[Option<Verdict>], extras: &SummaryExtras) -> Document {
     let title = format!(
         "{}{}: {}",
         pluralize(verdicts.len() as u64, "scenario"),
         extras.in_wall_time(),
-        count_verdicts(verdicts)
+        count_stated(verdicts)
     );
-    let mut out = Document::new(verdicts.iter().copied().max(), &title, Vec::new());
+    let mut out = Document::new(verdicts.iter().copied().max().flatten(), &title, Vec::new());
     out.gap();
     out
+}
+
+/// Counts `verdicts`, where `None` stands for a result without expectations.
+pub(crate) fn count_stated(verdicts: &[Option<Verdict>]) -> String {
+    let stated = Vec::from_iter(verdicts.iter().copied().flatten());
+    let mut counts = count_verdicts(&stated);
+    if stated.len() < verdicts.len() {
+        let separator = if stated.is_empty() { "" } else { ", " };
+        counts += &format!("{separator}{} without expectations", verdicts.len() - stated.len());
+    }
+    counts
+}
+
+/// Returns the label of a scenario with this `verdict`, or without expectations.
+pub(crate) fn stated_mark(verdict: Option<Verdict>) -> Text {
+    verdict.map_or(stated_verdict_name(None).into(), mark)
 }

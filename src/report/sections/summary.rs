@@ -90,10 +90,9 @@ pub(crate) fn document(
         format!("{} simulated{}", duration(result.sim_time.as_secs_f64()), extras.in_wall_time()),
         format!("digest {:016x} (the same whenever this run is repeated)", result.digest),
     ];
-    let verdict = if result.is_impact_only() { None } else { Some(result.verdict()) };
     let impacts = result.impacts();
 
-    let mut out = Document::new(verdict, title_of(result), facts);
+    let mut out = Document::new(result.stated_verdict(), title_of(result), facts);
     for line in headline::lines(result) {
         out.headline(line);
     }
@@ -181,9 +180,7 @@ fn expectations(out: &mut Document, result: &RunResult, limits: Limits) {
     if expectations.is_empty() {
         if limits.verbose || !result.is_impact_only() {
             out.section("expectations");
-            out.paragraph(
-                "The scenario has no expectations, so the verdict means only that it ran.",
-            );
+            out.paragraph("The scenario has no expectations, so it cannot pass.");
         }
         return;
     }
@@ -266,8 +263,12 @@ fn is_key_run_metric(result: &RunResult, metric: &Metric) -> bool {
     !metric.name.starts_with("fault.") && is_key_metric(result, metric)
 }
 
+fn is_headline(result: &RunResult, metric: &Metric) -> bool {
+    result.headlines.iter().any(|headline| headline.metric == metric.name)
+}
+
 fn storms(out: &mut Document, result: &RunResult, limits: Limits) {
-    if !limits.verbose && result.subject() != Some(Subject::Storm) {
+    if !limits.verbose && headline::of_storm(result).is_none() {
         return;
     }
     out.section("storms");
@@ -283,7 +284,7 @@ fn storms(out: &mut Document, result: &RunResult, limits: Limits) {
 }
 
 /// Appends the faults in the order of the run. If there are too many, the short summary keeps the
-/// costliest, and the full summary the first.
+/// costliest, and the full summary the first. Both keep those that a headline figure names.
 fn faults(out: &mut Document, result: &RunResult, limits: Limits) {
     let total = result.faults.len();
     let metrics = result.fault_metrics();
@@ -295,6 +296,11 @@ fn faults(out: &mut Document, result: &RunResult, limits: Limits) {
     } else {
         ranking.iter().take(limits.faults).map(|&(index, _)| index).collect()
     };
+    for (index, own) in metrics.iter().enumerate() {
+        if own.iter().any(|metric| is_headline(result, metric)) && !shown.contains(&index) {
+            shown.push(index);
+        }
+    }
     shown.sort_unstable();
 
     let title = if is_ranked && total > shown.len() { "costliest faults" } else { "faults" };
@@ -428,11 +434,8 @@ fn most_informative<'a>(
 /// kept first, then counts of harm (such as lost changes), then the other costs, and then the metrics
 /// that an expectation names.
 fn key_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
-    let headlines = headline::shown(result);
-    let is_key = |metric: &&Metric| {
-        is_key_run_metric(result, metric)
-            && headlines.iter().all(|headline| headline.metric != metric.name)
-    };
+    let is_key =
+        |metric: &&Metric| is_key_run_metric(result, metric) && !is_headline(result, metric);
     let rows = Vec::from_iter(result.metrics.iter().filter(is_key));
     let shown = select(&rows, lines_shown(rows.len(), limits.metrics), |metric| {
         let is_shortfall = metric.name == lookups::SUCCESS.name && metric.max < 100.0;

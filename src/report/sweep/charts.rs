@@ -15,7 +15,7 @@ use super::stats::{ComparedMetric, EVERY_SETTING, compared_metrics, is_detail};
 use super::text::SweepReport;
 use super::{losses, marks};
 use crate::Chart;
-use crate::charts::chart::{ChartLine, Placement, finish, with_unique_names};
+use crate::charts::chart::{ChartLine, Placement, finish, omit_start_up, with_unique_names};
 use crate::files::output::FileSet;
 use crate::format::{
     ascending, capitalize, duration, metric_label, pluralize, quantile, sorted_by_key,
@@ -257,7 +257,11 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
     for chart in &mut charts {
         builder.tidy(chart);
     }
-    finish(charts, builder.until)
+    let mut charts = finish(charts, builder.until);
+    if let Some(first) = sweep.rows.iter().filter_map(|row| row.first_disturbance).min() {
+        omit_start_up(&mut charts, first, &sweep.catalogue);
+    }
+    charts
 }
 
 /// The facts that all time charts of a sweep share.

@@ -19,6 +19,8 @@ const RUNS_MAX: usize = 600;
 #[derive(Serialize, TS)]
 pub struct SweepChart {
     title: String,
+    /// The name of the metric, without the number of a fault's occurrence.
+    metric: String,
     x: Axis,
     y: Axis,
     /// A curve for each combination of the other varied settings.
@@ -59,7 +61,8 @@ struct RunPoint {
     /// The index of the combination of settings.
     combination: usize,
     seed: String,
-    verdict: Verdict,
+    /// Null if the run had no expectations.
+    verdict: Option<Verdict>,
 }
 
 /// The arrangement of the combinations of a sweep along the horizontal axis.
@@ -109,10 +112,10 @@ fn chart(sweep: &Sweep, metric: &ComparedMetric) -> SweepChart {
                     curve,
                     combination,
                     seed: row.seed.to_string(),
-                    verdict: row.verdict,
+                    verdict: row.stated_verdict(),
                 });
             }
-            own.sort_by_key(|run| run.verdict != Verdict::Fail);
+            own.sort_by_key(|run| run.verdict != Some(Verdict::Fail));
             own.truncate((RUNS_MAX / settings).max(1));
             runs.append(&mut own);
         }
@@ -122,6 +125,7 @@ fn chart(sweep: &Sweep, metric: &ComparedMetric) -> SweepChart {
     let is_over_seeds = settings == 1;
     SweepChart {
         title: capitalize(&metric.name),
+        metric: metric.key.clone(),
         x: if is_over_seeds { seed_axis(sweep) } else { axis },
         y: Axis { title: String::new(), ticks: y_ticks },
         curves: if is_over_seeds { Vec::new() } else { lines },

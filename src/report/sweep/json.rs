@@ -19,12 +19,13 @@ use super::stats::{
 };
 use crate::files::json::{OrderedObject, compact, indented};
 use crate::sections::impact::{self, ImpactLine, ImpactSummary};
+use crate::style::stated_verdict_name;
 use serde::{Deserialize, Serialize};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::studies::failures::FailureGroup;
 use winstorm_scenario::metrics::studies::sweep::{Combination, CommonFaults, Sweep};
-use winstorm_scenario::metrics::{Catalogue, FaultSpan, ProgramIdentity, Verdict};
+use winstorm_scenario::metrics::{Catalogue, FaultSpan, ProgramIdentity};
 
 /// The keywords of [`FaultsJson::Word`].
 const NO_RUN: &str = "no run";
@@ -34,7 +35,7 @@ const DIFFERENT: &str = "different";
 struct SweepSummary<'a> {
     #[serde(flatten)]
     header: SweepHeader,
-    verdict: Verdict,
+    verdict: &'static str,
     runs: u64,
     planned: u64,
     events: u64,
@@ -133,6 +134,8 @@ struct TallyJson {
     combination: String,
     runs: u64,
     passed: u64,
+    /// The number of runs that had no expectation to pass.
+    done: u64,
     failed: u64,
     inconclusive: u64,
     /// Whether there were several seeds, all of which gave the same run.
@@ -233,12 +236,13 @@ impl RateJson {
 
 impl TallyJson {
     fn of(sweep: &Sweep, setting: usize) -> TallyJson {
-        let VerdictCounts { passed, failed, inconclusive } = tally(sweep, setting);
-        let runs = passed + failed + inconclusive;
+        let VerdictCounts { passed, done, failed, inconclusive } = tally(sweep, setting);
+        let runs = passed + done + failed + inconclusive;
         TallyJson {
             combination: label(sweep, setting),
             runs,
             passed,
+            done,
             failed,
             inconclusive,
             identical_runs: has_identical_runs(sweep, setting),
@@ -334,7 +338,7 @@ fn summary<'a>(
     let impacts = sweep.impacts();
     SweepSummary {
         header: SweepHeader::of(sweep),
-        verdict: sweep.outcome(),
+        verdict: stated_verdict_name(sweep.stated_verdict()),
         runs: sweep.rows.len() as u64,
         planned: sweep.planned(),
         events: sweep.rows.iter().map(|row| row.events).sum(),

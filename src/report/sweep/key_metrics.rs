@@ -92,8 +92,13 @@ pub(super) fn key_metrics(
 }
 
 /// Returns the sentence with which the report opens: how the first of the `key` metrics that is a
-/// headline figure, or was `chosen`, depends on the setting.
-pub(super) fn headline(sweep: &Sweep, key: &[ComparedMetric], chosen: &[String]) -> Option<String> {
+/// headline figure, or was `chosen`, depends on the setting. Also returns the settings with its lowest
+/// and highest median.
+pub(super) fn headline(
+    sweep: &Sweep,
+    key: &[ComparedMetric],
+    chosen: &[String],
+) -> Option<(String, [usize; 2])> {
     let headlines = headline_keys(sweep);
     let first = key.first().filter(|metric| !chosen.is_empty() || headlines.contains(&metric.key));
     let metric =
@@ -114,7 +119,7 @@ pub(super) fn headline(sweep: &Sweep, key: &[ComparedMetric], chosen: &[String])
         format!("{low} with {}", label(sweep, lowest))
     };
     let statistic = if sweep.rows.len() > settings { ", median over the seeds" } else { "" };
-    Some(format!("{}{statistic}: {range}", metric.name))
+    Some((format!("{}{statistic}: {range}", metric.name), [lowest, highest]))
 }
 
 /// Returns the keys of the runs' headline figures, the most relevant first.

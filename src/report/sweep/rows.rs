@@ -45,7 +45,7 @@ type StoredSeries = (String, String, String, f64, f64, String);
 struct RowJson {
     combination: u32,
     seed: u64,
-    verdict: Verdict,
+    verdict: RunVerdict,
     digest: String,
     events: u64,
     /// The name and unit of each metric that appears in this row but in no earlier row.
@@ -81,6 +81,8 @@ struct RowJson {
     for_some_run: Vec<u32>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     headlines: Vec<String>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    first_disturbance_ns: Option<u64>,
 }
 
 /// Serializes the rows of one sweep incrementally.
@@ -247,7 +249,7 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
     let line = RowJson {
         combination: row.combination,
         seed: row.seed,
-        verdict: row.verdict,
+        verdict: row.stated_verdict().map_or(RunVerdict::Done, RunVerdict::Stated),
         digest: format!("{:016x}", row.digest),
         events: row.events,
         metrics,
@@ -264,6 +266,7 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         impact: row.impact.clone(),
         for_some_run: row.for_some_run.clone(),
         headlines: row.headlines.clone(),
+        first_disturbance_ns: row.first_disturbance.map(|at| at.0),
         numbers,
         distributions,
         lower_bounds,
@@ -272,6 +275,15 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         series: row.lines.iter().map(encode_series).collect(),
     };
     compact(&line) + "\n"
+}
+
+/// The serialized form of [`Row::stated_verdict`].
+#[derive(Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum RunVerdict {
+    Done,
+    #[serde(untagged)]
+    Stated(Verdict),
 }
 
 /// A parsed line of a rows file.
@@ -299,7 +311,10 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
     let row = Row {
         combination: line.combination,
         seed: line.seed,
-        verdict: line.verdict,
+        verdict: match line.verdict {
+            RunVerdict::Done => Verdict::Pass,
+            RunVerdict::Stated(verdict) => verdict,
+        },
         digest: u64::from_str_radix(&line.digest, 16).ok()?,
         events: line.events,
         verdicts: line.verdicts,
@@ -310,6 +325,8 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         impact: line.impact,
         for_some_run: line.for_some_run,
         headlines: line.headlines,
+        is_done: matches!(line.verdict, RunVerdict::Done),
+        first_disturbance: line.first_disturbance_ns.map(winstorm_base::SimTime),
         figures,
         lines: line.series.into_iter().map(decode_series).collect::<Option<_>>()?,
     };

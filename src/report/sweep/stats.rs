@@ -104,6 +104,8 @@ pub(super) struct Difference {
 #[derive(PartialEq)]
 pub(super) struct VerdictCounts {
     pub passed: u64,
+    /// The number of runs that had no expectation to pass.
+    pub done: u64,
     pub failed: u64,
     pub inconclusive: u64,
 }
@@ -559,11 +561,12 @@ fn unless_identical(are_identical: bool, interval: Interval) -> Interval {
 /// Counts the runs of a combination by verdict.
 pub(super) fn tally(sweep: &Sweep, combination: usize) -> VerdictCounts {
     let rows = sweep.rows_of(combination);
-    let count = |verdict| rows.iter().filter(|row| row.verdict == verdict).count() as u64;
+    let count = |verdict| rows.iter().filter(|row| row.stated_verdict() == verdict).count() as u64;
     VerdictCounts {
-        passed: count(Verdict::Pass),
-        failed: count(Verdict::Fail),
-        inconclusive: count(Verdict::Inconclusive),
+        passed: count(Some(Verdict::Pass)),
+        done: count(None),
+        failed: count(Some(Verdict::Fail)),
+        inconclusive: count(Some(Verdict::Inconclusive)),
     }
 }
 
@@ -580,8 +583,8 @@ pub(super) fn failure_rate(sweep: &Sweep, combination: usize) -> Option<Rate> {
     if sweep.expectations.is_empty() {
         return None;
     }
-    let VerdictCounts { passed, failed, .. } = tally(sweep, combination);
-    rate(sweep, combination, failed, passed + failed)
+    let VerdictCounts { passed, done, failed, .. } = tally(sweep, combination);
+    rate(sweep, combination, failed, passed + done + failed)
 }
 
 /// Returns how much the failure rate of a later combination exceeds that of the first.

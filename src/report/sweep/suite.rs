@@ -6,8 +6,8 @@ use super::some_run::some_run_lines;
 use super::text::SweepReport;
 use crate::document::{Document, Text, row};
 use crate::format::{pluralize, sorted_by_key};
-use crate::sections::suite::suite_document;
-use crate::sections::summary::{SummaryExtras, count_verdicts, mark};
+use crate::sections::suite::{count_stated, stated_mark, suite_document};
+use crate::sections::summary::{SummaryExtras, mark};
 use crate::style::{Paint, Style};
 use std::cmp::Reverse;
 use std::path::Path;
@@ -31,7 +31,7 @@ pub fn swept_suite_text(
     extras: &SummaryExtras,
     style: Style,
 ) -> String {
-    let verdict_of = |one: &SweptScenario| one.sweep.as_ref().map_or(Verdict::Fail, Sweep::outcome);
+    let verdict_of = |one: &SweptScenario| one.sweep.as_ref().map_or(Some(Verdict::Fail), Sweep::stated_verdict);
     let mut out = suite_document(&Vec::from_iter(scenarios.iter().map(verdict_of)), extras);
     for SweptScenario { name, sweep } in sorted_by_key(scenarios, |one| Reverse(verdict_of(one))) {
         match sweep {
@@ -48,12 +48,12 @@ pub fn swept_suite_text(
 }
 
 fn add_sweep(out: &mut Document, name: &str, sweep: &Sweep, extras: &SummaryExtras) {
-    let verdicts = Vec::from_iter(sweep.rows.iter().map(|run| run.verdict));
+    let verdicts = Vec::from_iter(sweep.rows.iter().map(|run| run.stated_verdict()));
     let runs = pluralize(verdicts.len() as u64, "run");
-    let mut notes = vec![format!("{runs}: {}", count_verdicts(&verdicts))];
+    let mut notes = vec![format!("{runs}: {}", count_stated(&verdicts))];
     notes.extend(missing(sweep));
-    notes.extend(headline(sweep, &SweepReport::new(sweep, extras).key, &extras.metrics));
-    out.item(row![mark(sweep.outcome()), Text::code(name)].with_notes(notes));
+    notes.extend(headline(sweep, &SweepReport::new(sweep, extras).key, &extras.metrics).map(|(line, _)| line));
+    out.item(row![stated_mark(sweep.stated_verdict()), Text::code(name)].with_notes(notes));
 
     for (id, _, reason) in sweep.always_inconclusive() {
         let title = sweep.expectation_name(Some(id));

@@ -9,7 +9,7 @@
 use super::advice::replay_command;
 use crate::files::csv::Cell::{Empty, Plain, Text};
 use crate::files::csv::{CsvTable, csv_text};
-use crate::style::verdict_name;
+use crate::style::{stated_verdict_name, verdict_name};
 use std::io;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::studies::failures::RowFailure;
@@ -99,7 +99,7 @@ fn metric_cells(table: &mut CsvTable<'_>, row: &Row, columns: &[MetricColumns]) 
 
 /// Returns the verdict of a run as a single word, or `panic` if the run panicked.
 pub(crate) fn verdict_of(row: &Row) -> &'static str {
-    if row.panicked() { "panic" } else { verdict_name(row.verdict) }
+    if row.panicked() { "panic" } else { stated_verdict_name(row.stated_verdict()) }
 }
 
 /// Describes the failures of a run: each failed expectation and what was observed.

@@ -39,6 +39,8 @@ use winstorm_scenario::metrics::studies::sweep::{INTERNAL_EXPECTATION, Sweep};
 const FAILURES_MAX: usize = 12;
 /// The maximum number of metrics by which the table of settings compares them.
 const COMPARED_MAX: usize = 4;
+/// The number of settings up to which their table, which is the answer of a sweep, is never shortened.
+const UNCUT_SETTINGS_MAX: usize = 16;
 
 /// The maximum number of settings whose confidence intervals get a table of their own in the short summary.
 const PAIRED_SETTINGS_MAX: usize = 6;
@@ -51,6 +53,9 @@ pub(super) struct SweepReport<'a> {
     /// The metrics that the report is about, most important first.
     pub key: Vec<ComparedMetric>,
     notes: Vec<String>,
+    /// The settings at which the first key metric goes against its trend.
+    reversal: Option<Reversal>,
+    failures: Vec<FailureGroup>,
 }
 
 /// Renders the summary of a sweep. The text ends with a newline.
@@ -73,7 +78,10 @@ impl<'a> SweepReport<'a> {
         let metrics = compared_metrics(sweep);
         let key = key_metrics(sweep, &metrics, &extras.metrics);
         let notes = notes(sweep, &metrics, &key);
-        SweepReport { sweep, extras, metrics, key, notes }
+        let reversal = key.first().and_then(|metric| first_reversal(sweep, metric));
+        // Internal errors come first, so that they are never omitted.
+        let failures = sorted_by_key(sweep.failure_groups(), |group| !is_internal_error(group));
+        SweepReport { sweep, extras, metrics, key, notes, reversal, failures }
     }
 
     /// Renders the page, with `charts` embedded.
@@ -92,18 +100,17 @@ impl<'a> SweepReport<'a> {
         let ranks = setting_ranks(sweep, key.first());
         let is_compared = sweep.combinations.len() > 1 && !are_settings_alike(sweep, key);
         if !sweep.is_impact_only() {
-            if sweep.expectations.is_empty() && !sweep.rows.is_empty() {
-                out.paragraph(
-                    "The scenario has no expectations, so a pass means only that it ran.",
-                );
+            if sweep.stated_verdict().is_none() {
+                out.paragraph("The scenario has no expectations, so it cannot pass.");
             }
             if is_compared {
-                comparison(&mut out, sweep, key, &ranks, limits);
+                let mentioned = self.mentioned_settings(&ranks, limits);
+                comparison(&mut out, sweep, key, &ranks, &mentioned, limits);
             } else {
                 verdict_counts(&mut out, sweep);
             }
         }
-        failures(&mut out, sweep, &ranks, limits);
+        failures(&mut out, sweep, &self.failures, &ranks, limits);
         always_inconclusive(&mut out, sweep, limits);
         some_run(&mut out, sweep, limits);
         let is_full_summary = limits.verbose && !limits.is_page;
@@ -125,9 +132,8 @@ impl<'a> SweepReport<'a> {
 
     fn opening(&self, charts: &[RenderedChart<'_>], limits: Limits) -> Document {
         let SweepReport { sweep, extras, .. } = self;
-        let verdict = if sweep.is_impact_only() { None } else { Some(sweep.outcome()) };
-        let mut out = Document::new(verdict, &sweep.title, Vec::new());
-        if let Some(line) = headline(sweep, &self.key, &extras.metrics) {
+        let mut out = Document::new(sweep.stated_verdict(), &sweep.title, Vec::new());
+        if let Some((line, _)) = headline(sweep, &self.key, &extras.metrics) {
             out.headline(line);
         }
         // The files of a sweep must be the same however long it took.
@@ -145,7 +151,7 @@ impl<'a> SweepReport<'a> {
         }
         // The headline gives only the lowest and the highest value, which suggests a steady trend.
         if let Some(metric) = self.key.first()
-            && let Some(Reversal { higher, lower }) = first_reversal(sweep, metric)
+            && let Some(Reversal { higher, lower }) = self.reversal
         {
             out.paragraph(Paint::Open.text(format!(
                 "Against the trend, \"{}\" is higher with `{}` than with `{}`, by more than \
@@ -158,6 +164,22 @@ impl<'a> SweepReport<'a> {
             out.paragraph(Text::code(why_metric_command(sweep, metric, worse)));
         }
         out
+    }
+
+    /// Returns the settings that the headline, the note on the trend and the failures name.
+    fn mentioned_settings(&self, ranks: &[usize], limits: Limits) -> Vec<usize> {
+        let SweepReport { sweep, key, extras, .. } = self;
+        let mut settings = Vec::new();
+        if let Some((_, extremes)) = headline(sweep, key, &extras.metrics) {
+            settings.extend(extremes);
+        }
+        if let Some(Reversal { higher, lower }) = self.reversal {
+            settings.extend([higher, lower]);
+        }
+        for kind in shown_failures(&failure_kinds(&self.failures, ranks), limits) {
+            settings.push(kind.example.combination as usize);
+        }
+        settings
     }
 
     /// Appends the sections that the short summary lacks.
@@ -218,19 +240,21 @@ pub(super) fn facts(sweep: &Sweep) -> String {
 
 /// Appends the verdicts of the first setting, which stands for all.
 fn verdict_counts(out: &mut Document, sweep: &Sweep) {
-    let VerdictCounts { passed, failed, inconclusive } = tally(sweep, 0);
+    let VerdictCounts { passed, done, failed, inconclusive } = tally(sweep, 0);
+    let (count, word) =
+        if passed == 0 && done > 0 { (done, "done") } else { (passed + done, "passed") };
     let (failed, inconclusive) = (grouped(failed), grouped(inconclusive));
-    let mut counts = format!(
-        "{} passed, {failed} failed, {inconclusive} inconclusive",
-        pluralize(passed, "run")
-    );
+    let mut counts =
+        format!("{} {word}, {failed} failed, {inconclusive} inconclusive", pluralize(count, "run"));
     match &sweep.combinations[..] {
         [only] if only.values.is_empty() && only.overrides.is_empty() => {}
         [_] => counts += &format!(" with {}", label(sweep, 0)),
         _ => counts += " with each setting",
     }
     out.paragraph(counts);
-    if let Some(rate) = failure_rate(sweep, 0).filter(|rate| rate.interval.is_ok()) {
+    if sweep.stated_verdict().is_some()
+        && let Some(rate) = failure_rate(sweep, 0).filter(|rate| rate.interval.is_ok())
+    {
         let (percent, interval) = (value(rate.percent, "%"), rate.describe_interval());
         out.paragraph(format!("failure rate {percent}, 95 % confidence interval (CI) {interval}"));
     }
@@ -278,12 +302,13 @@ fn extreme_settings(sweep: &Sweep, metric: Option<&ComparedMetric>) -> [usize; 2
 
 /// Appends the table that compares settings by their verdicts and by the medians of the first few of the
 /// `key` metrics that differ. If there are too many settings, the table keeps the first, the best and the
-/// worst by the first metric, and then those with the lowest `ranks`.
+/// worst by the first metric, those `mentioned` elsewhere, and then those with the lowest `ranks`.
 fn comparison(
     out: &mut Document,
     sweep: &Sweep,
     key: &[ComparedMetric],
     ranks: &[usize],
+    mentioned: &[usize],
     limits: Limits,
 ) {
     let (mut metrics, mut same): (Vec<_>, Vec<_>) =
@@ -292,10 +317,14 @@ fn comparison(
     same.truncate(limits.metrics / 2);
     let settings = Vec::from_iter(0..sweep.combinations.len());
     let extremes = extreme_settings(sweep, metrics.first().copied());
-    let shown = select(&settings, limits.settings, |setting| {
-        let is_essential = setting == 0 || extremes.contains(&setting);
-        (!is_essential, ranks[setting])
-    });
+    let essential = unique_in_order([0].iter().chain(&extremes).chain(mentioned).copied());
+    let rows_max = if settings.len() <= UNCUT_SETTINGS_MAX {
+        settings.len()
+    } else {
+        limits.settings.max(essential.len())
+    };
+    let shown =
+        select(&settings, rows_max, |setting| (!essential.contains(&setting), ranks[setting]));
 
     let table = SettingsTable::new(sweep, &metrics, limits);
     table.append_to(out, &shown);
@@ -316,7 +345,7 @@ fn comparison(
 
 /// Returns whether any run of `setting` ended with `verdict`.
 fn has_verdict(sweep: &Sweep, setting: usize, verdict: Verdict) -> bool {
-    sweep.rows_of(setting).iter().any(|row| row.verdict == verdict)
+    sweep.rows_of(setting).iter().any(|row| row.stated_verdict() == Some(verdict))
 }
 
 /// The table that has a row for each setting.
@@ -328,6 +357,8 @@ struct SettingsTable<'a> {
     metrics: &'a [&'a ComparedMetric],
     limits: Limits,
     shows_rates: bool,
+    shows_passed: bool,
+    shows_done: bool,
     shows_inconclusive: bool,
     /// Whether the confidence intervals of the first metric are left to a table of their own.
     has_separate_intervals: bool,
@@ -337,6 +368,7 @@ impl<'a> SettingsTable<'a> {
     fn new(sweep: &'a Sweep, metrics: &'a [&'a ComparedMetric], limits: Limits) -> Self {
         let count = sweep.combinations.len();
         let occurs = |verdict| (0..count).any(|setting| has_verdict(sweep, setting, verdict));
+        let shows_done = sweep.rows.iter().any(|row| row.stated_verdict().is_none());
         let has_separate_intervals = count <= PAIRED_SETTINGS_MAX && !limits.verbose;
         SettingsTable {
             sweep,
@@ -344,6 +376,8 @@ impl<'a> SettingsTable<'a> {
             limits,
             shows_rates: has_rate_intervals(sweep)
                 && (has_separate_intervals || occurs(Verdict::Fail)),
+            shows_passed: !shows_done || occurs(Verdict::Pass),
+            shows_done,
             shows_inconclusive: occurs(Verdict::Inconclusive),
             has_separate_intervals,
         }
@@ -362,8 +396,10 @@ impl<'a> SettingsTable<'a> {
     }
 
     fn columns(&self) -> Vec<Column> {
-        let mut columns =
-            Column::all(&["setting"], &["passed", "failed", "failure rate", "inconclusive"]);
+        let mut columns = Column::all(
+            &["setting"],
+            &["passed", "done", "failed", "failure rate", "inconclusive"],
+        );
         if let [first, others @ ..] = self.metrics {
             columns.push(Column::number(&first.name));
             // A narrow terminal drops the last metric first, and the interval last.
@@ -382,7 +418,8 @@ impl<'a> SettingsTable<'a> {
         let rate = self.shows_rates.then(|| describe_rate(failure_rate(sweep, setting)));
         let inconclusive = self.shows_inconclusive.then(|| grouped(counts.inconclusive));
         let mut cells = vec![
-            grouped(counts.passed),
+            if self.shows_passed { grouped(counts.passed) } else { String::new() },
+            if self.shows_done { grouped(counts.done) } else { String::new() },
             grouped(counts.failed),
             rate.unwrap_or_default(),
             inconclusive.unwrap_or_default(),
@@ -428,7 +465,7 @@ pub(super) fn describe_median(sweep: &Sweep, metric: &ComparedMetric, setting: u
 fn has_rate_intervals(sweep: &Sweep) -> bool {
     let mut rates =
         (0..sweep.combinations.len()).filter_map(|setting| failure_rate(sweep, setting));
-    rates.any(|rate| rate.interval.is_ok())
+    sweep.stated_verdict().is_some() && rates.any(|rate| rate.interval.is_ok())
 }
 
 fn describe_rate(rate: Option<Rate>) -> String {
@@ -487,22 +524,24 @@ fn is_internal_error(group: &FailureGroup) -> bool {
 
 /// Appends the kinds of failure. If there are too many, those of the settings with the lowest
 /// `ranks` are kept.
-fn failures(out: &mut Document, sweep: &Sweep, ranks: &[usize], limits: Limits) {
-    // Internal errors come first, so that they are never omitted.
-    let groups = sorted_by_key(sweep.failure_groups(), |group| !is_internal_error(group));
+fn failures(
+    out: &mut Document,
+    sweep: &Sweep,
+    groups: &[FailureGroup],
+    ranks: &[usize],
+    limits: Limits,
+) {
     if groups.is_empty() {
         return;
     }
-    let kinds = failure_kinds(&groups, ranks);
+    let kinds = failure_kinds(groups, ranks);
     let most = most_failures(limits);
-    let shown =
-        select(&Vec::from_iter(&kinds), most, |kind| (!is_internal_error(kind.example), kind.rank));
 
     out.section("failures");
     let mut has_cause_command = false;
-    for kind in shown {
+    for kind in shown_failures(&kinds, limits) {
         let example = kind.example;
-        let heading = failure_heading(sweep, kind, &groups, limits);
+        let heading = failure_heading(sweep, kind, groups, limits);
         let reason = example.cause.as_ref().unwrap_or(&example.detail);
         out.item(row![Verdict::Fail, heading].with_notes(vec![reason.clone()]));
         let rerun = replay_command(sweep, example.combination as usize, example.first_seed);
@@ -517,6 +556,12 @@ fn failures(out: &mut Document, sweep: &Sweep, ranks: &[usize], limits: Limits) 
         let omitted = pluralize((kinds.len() - most) as u64, "more kind");
         out.paragraph(format!("and {omitted} of failure"));
     }
+}
+
+fn shown_failures<'a>(kinds: &'a [FailureKind<'a>], limits: Limits) -> Vec<&'a FailureKind<'a>> {
+    select(&Vec::from_iter(kinds), most_failures(limits), |kind| {
+        (!is_internal_error(kind.example), kind.rank)
+    })
 }
 
 fn most_failures(limits: Limits) -> usize {

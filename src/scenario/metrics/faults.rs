@@ -6,6 +6,10 @@
 
 use super::definition::metrics;
 
+/// The maximum number of fault occurrences that get their own metrics. A fault that recurs every
+/// second would produce too many to read.
+pub const MEASURED_MAX: usize = 200;
+
 metrics! {
     FAILOVER = each incident "failover.time", "Failover time", "s", Less, can_fail_over, Headline,
         "The time for which a client waited until another server took over from one that had \

@@ -3,7 +3,8 @@
 use super::cost::FaultCost;
 use super::distribution::Period;
 use super::faults::{CONVERGENCE_TIME, FAILED_LOOKUPS, FAILOVER, RECOVERY_TIME};
-use super::{Metric, RunResult};
+use super::{FaultSpan, Metric, RunResult};
+use std::cmp::Reverse;
 use winstorm_base::{SimDuration, SimTime};
 
 /// The number of starting hosts that count as a storm even without a `boot_storm` workload.
@@ -66,6 +67,18 @@ impl RunResult {
         Some(self.headlines.first()?.subject)
     }
 
+    /// Returns the time of the first fault, step or storm, before which the network only starts up. Returns
+    /// `None` if there is none, or if the start-up is what the run is about.
+    pub fn first_disturbance(&self) -> Option<SimTime> {
+        if self.subject() == Some(Subject::Storm) {
+            return None;
+        }
+        let fault = self.faults.first().map(|fault| SimTime((fault.from * 1e9).round() as u64));
+        let storms = self.storms.iter().map(|storm| storm.from);
+        let first = self.step_times.iter().flatten().copied().chain(storms).chain(fault).min();
+        first.filter(|&at| at < SimTime::ZERO + self.sim_time)
+    }
+
     /// Adds the headlines of the faults to those that the histories have proposed, and puts the most
     /// relevant first.
     pub fn rank_headlines(&mut self) {
@@ -75,28 +88,41 @@ impl RunResult {
             return;
         }
         let main_fault = self.main_fault();
-        let failover = self
-            .metric(FAILOVER.name)
-            .filter(|metric| metric.n > 0)
-            .or_else(|| self.recovery_after_outage(main_fault));
-        headlines
-            .extend(failover.map(|metric| Headline::new(Subject::Failover, metric.name.clone())));
-        let slowest = self.convergence_times().into_iter().max_by(|a, b| a.max.total_cmp(&b.max));
-        headlines
-            .extend(slowest.map(|metric| Headline::new(Subject::Convergence, metric.name.clone())));
+        if self.metric(FAILOVER.name).is_none_or(|metric| metric.n == 0)
+            && let Some(recovery) = self.recovery_after_outage()
+        {
+            headlines.push(Headline::new(Subject::Failover, recovery.name.clone()));
+        }
+        let times = self.convergence_times();
+        let slowest = times.iter().max_by(|(_, a), (_, b)| a.max.total_cmp(&b.max));
+        // The slower recovery from an outage must not hide that from a partition.
+        let partitions = times.iter().filter(|(fault, _)| fault.separates_servers);
+        let partition = partitions.max_by(|(_, a), (_, b)| a.max.total_cmp(&b.max));
+        let names = partition.into_iter().chain(slowest).map(|(_, metric)| &metric.name);
+        for name in winstorm_base::unique_in_order(names) {
+            headlines.push(Headline::new(Subject::Convergence, name.clone()));
+        }
+        let failure = self.first_failure().and_then(|failure| failure.violation.as_ref());
+        let fails_while_converging =
+            partition.zip(failure).is_some_and(|((fault, time), failure)| {
+                (fault.until..=fault.until + time.max).contains(&failure.at.as_secs_f64())
+            });
         headlines
             .retain(|headline| self.metric(&headline.metric).is_some_and(|metric| metric.n > 0));
 
         let is_about_storm =
             headlines.iter().any(|headline| self.is_storm_the_main_event(headline));
-        headlines.retain(|headline| headline.subject != Subject::Storm || is_about_storm);
+        // Hosts that merely boot before a fault are no storm.
+        let has_storm = is_about_storm || !self.storms.is_empty();
+        headlines.retain(|headline| headline.subject != Subject::Storm || has_storm);
         // After an outage of a server, the convergence time is little more than its boot time.
-        let is_about_replication =
-            self.faults.get(main_fault).is_some_and(|fault| fault.separates_servers);
+        let is_about_replication = fails_while_converging
+            || self.faults.get(main_fault).is_some_and(|fault| fault.separates_servers);
         winstorm_base::sort_by_key(&mut headlines, |headline| {
             let is_zero = self.metric(&headline.metric).is_some_and(|metric| metric.max == 0.0);
             let leads = match headline.subject {
-                Subject::Availability | Subject::Storm => true,
+                Subject::Availability => true,
+                Subject::Storm => is_about_storm,
                 Subject::Convergence => is_about_replication,
                 Subject::Failover | Subject::Browsing => false,
             };
@@ -107,7 +133,7 @@ impl RunResult {
 
     /// Returns the convergence times of the faults that hit a server or the path between two. After a fault
     /// that only cuts off clients, that time is merely the usual replication lag.
-    fn convergence_times(&self) -> Vec<&Metric> {
+    fn convergence_times(&self) -> Vec<(&FaultSpan, &Metric)> {
         let mut times = Vec::new();
         // Grouping the metrics by fault is costly if there are many faults.
         if self.metrics.iter().all(|metric| CONVERGENCE_TIME.parts(&metric.name).is_none()) {
@@ -118,21 +144,23 @@ impl RunResult {
                 times.extend(
                     metrics
                         .into_iter()
-                        .filter(|metric| CONVERGENCE_TIME.parts(&metric.name).is_some()),
+                        .filter(|metric| CONVERGENCE_TIME.parts(&metric.name).is_some())
+                        .map(|metric| (fault, metric)),
                 );
             }
         }
         times
     }
 
-    /// Returns the time until lookups were normal, if the fault `index` made lookups fail other than by
-    /// separating the servers. It stands in for the failover time where no server could take over.
-    fn recovery_after_outage(&self, index: usize) -> Option<&Metric> {
-        self.faults.get(index).filter(|fault| !fault.separates_servers)?;
-        let metrics = self.fault_metrics().swap_remove(index);
-        metrics
-            .iter()
-            .find(|metric| FAILED_LOOKUPS.parts(&metric.name).is_some() && metric.max > 0.0)?;
+    /// Returns the time until lookups were normal after the costliest fault that made lookups fail other than
+    /// by separating the servers. It stands in for the failover time where no server could take over.
+    fn recovery_after_outage(&self) -> Option<&Metric> {
+        let has_failures =
+            |metric: &&Metric| FAILED_LOOKUPS.parts(&metric.name).is_some() && metric.max > 0.0;
+        let outages = self.faults.iter().zip(self.fault_metrics()).filter(|(fault, metrics)| {
+            !fault.separates_servers && metrics.iter().any(has_failures)
+        });
+        let (_, metrics) = outages.min_by_key(|(fault, _)| Reverse(fault.harmed_lookups))?;
         metrics.into_iter().find(|metric| RECOVERY_TIME.parts(&metric.name).is_some())
     }
 

@@ -84,8 +84,9 @@ pub struct Activity {
     pub correct: Tally,
     /// The lookups that returned a correct answer within one second.
     pub prompt: Tally,
-    /// The stored value whose copies the overview chart shows, if there is one.
-    pub tracked_value: Option<TrackedValue>,
+    /// The stored values whose copies the overview charts show: one for each of the largest losses, the
+    /// largest first, or else at most one without a loss.
+    pub tracked_values: Vec<TrackedValue>,
     /// The lanes of the hosts that the timeline leaves out. Empty unless details were requested.
     pub other_lanes: Vec<TimeLane>,
     /// Every lookup, whether it failed or not, with the time at which it ended. `None` unless
@@ -144,7 +145,7 @@ pub struct LostName {
 pub struct TrackedValue {
     /// The name under which `winstorm show --name` finds the value, such as a registry key.
     pub name: String,
-    /// The largest loss of changes to the value, if there was any.
+    /// The loss of changes that `copies` mark, if there was any.
     pub loss: Option<ValueLoss>,
     /// The part of the value that `copies` show, such as one value of the registry key.
     pub entry: String,

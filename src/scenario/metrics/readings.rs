@@ -71,6 +71,8 @@ pub struct Failover {
     /// Whether the server was running and could be reached, so that only overload, delay or packet loss
     /// made the client leave it.
     pub was_server_up: bool,
+    /// Whether the period is also reported as the downtime of a service.
+    pub is_downtime: bool,
 }
 
 /// The metrics and chart data collected in a run.

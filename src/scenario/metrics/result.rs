@@ -173,6 +173,11 @@ impl RunResult {
         self.expectations.iter().map(|e| e.verdict).max().unwrap_or(Verdict::Pass)
     }
 
+    /// Returns the verdict that reports state. A run without expectations has none: it is merely done.
+    pub fn stated_verdict(&self) -> Option<Verdict> {
+        (!self.expectations.is_empty()).then(|| self.verdict())
+    }
+
     /// Like [`RunResult::verdict`], but ignores the expectations that only some run of a sweep has
     /// to reach.
     pub fn verdict_in_sweep(&self) -> Verdict {

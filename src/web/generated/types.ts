@@ -431,7 +431,7 @@ export type Outcome = { title: string,
  */
 seed: string, digest: string,
 /**
- * Null if the scenario only analyzes the impact of a change.
+ * Null if the scenario has no expectations.
  */
 verdict: Verdict | null,
 /**
@@ -497,7 +497,7 @@ export type Reply = { "kind": "start", "answer": Launch } | { "kind": "examples"
 /**
  * A request of the page. Times are in microseconds.
  */
-export type Request = { "start": Record<symbol, never> } | { "examples": Record<symbol, never> } | { "open": { name: string, is_example: boolean, } } | { "poll": { name: string, } } | { "save": { name: string, text: string, revision?: string | null, } } | { "check": { source: Source, } } | { "append": { source: Source, entry: NewEntry, } } | { "change_fault": { source: Source, label: string, change: FaultChange, } } | { "variant": { source: Source, seed?: string | null, picks: Array<string>, } } | { "extend": { source: Source, } } | { "variants": { source: Source, } } | { "settings": { source: Source, } } | { "run": { source: Source, previous?: Source | null, } } | { "actions": { source: Source, target: Target, } } | { "tables": { source: Source, host: string, at: number, filter: string, } } | { "history": { source: Source, name: string, } } | { "messages": { source: Source, at: number, looks_back: boolean, filter: Filter, } } | { "packet": { source: Source, host: number, at: number, position: number, } } | { "why": { source: Source, expectation: number, } } | { "why_lookup": { source: Source, host: number, at: number, name: string, } } | { "sweep": { source: Source, seeds: number, vary?: string | null, } } | { "search": { source: Source, only_single_points: boolean, } } | { "shrink": { source: Source, } };
+export type Request = { "start": Record<symbol, never> } | { "examples": Record<symbol, never> } | { "open": { name: string, is_example: boolean, } } | { "poll": { name: string, } } | { "save": { name: string, text: string, revision?: string | null, } } | { "check": { source: Source, } } | { "append": { source: Source, entry: NewEntry, } } | { "change_fault": { source: Source, label: string, change: FaultChange, } } | { "variant": { source: Source, seed?: string | null, picks: Array<string>, } } | { "extend": { source: Source, } } | { "variants": { source: Source, } } | { "settings": { source: Source, } } | { "run": { source: Source, previous?: Source | null, metric?: string | null, } } | { "actions": { source: Source, target: Target, } } | { "tables": { source: Source, host: string, at: number, filter: string, } } | { "history": { source: Source, name: string, } } | { "messages": { source: Source, at: number, looks_back: boolean, filter: Filter, } } | { "packet": { source: Source, host: number, at: number, position: number, } } | { "why": { source: Source, expectation: number, } } | { "why_lookup": { source: Source, host: number, at: number, name: string, } } | { "sweep": { source: Source, seeds: number, vary?: string | null, } } | { "search": { source: Source, only_single_points: boolean, } } | { "shrink": { source: Source, } };
 
 export type RowKind = "gap" | "lookup" | IncidentKind;
 
@@ -521,7 +521,11 @@ curve: number,
 /**
  * The index of the combination of settings.
  */
-combination: number, seed: string, verdict: Verdict, };
+combination: number, seed: string,
+/**
+ * Null if the run had no expectations.
+ */
+verdict: Verdict | null, };
 
 /**
  * All that the page shows of a run without a further request.
@@ -586,7 +590,11 @@ values: string, };
 /**
  * A chart of one metric over a varied setting, or over the seeds if nothing varies.
  */
-export type SweepChart = { title: string, x: Axis, y: Axis,
+export type SweepChart = { title: string,
+/**
+ * The name of the metric, without the number of a fault's occurrence.
+ */
+metric: string, x: Axis, y: Axis,
 /**
  * A curve for each combination of the other varied settings.
  */

@@ -175,8 +175,8 @@ function Results({ job }: { job: Job }) {
             <Notes lines={[summary.picks.length === 1 && !!summary.picks[0]?.[0]?.includes("..") && SINGLE_RANGE]} />
             <SweepChart
               summary={summary}
-              onOpen={(title, seed, picks) =>
-                openVariant(origin, kind, { title, open: { seed, picks } }).catch(showError)
+              onOpen={(title, seed, picks, metric) =>
+                openVariant(origin, kind, { title, open: { seed, picks } }, metric).catch(showError)
               }
             />
             <Disclosure summary="Summary and metrics">

@@ -14,7 +14,7 @@ const COLORS = 4;
 
 interface Props {
   summary: SweepSummary;
-  onOpen(title: string, seed: string, picks: string[]): void;
+  onOpen(title: string, seed: string, picks: string[], metric: string): void;
 }
 
 export function SweepChart({ summary: { charts, picks }, onOpen }: Props) {
@@ -25,7 +25,7 @@ export function SweepChart({ summary: { charts, picks }, onOpen }: Props) {
   const nameOf = (run: RunPoint) => [...(picks[run.combination] ?? []), `seed ${run.seed}`].join(", ");
   const open = (run: RunPoint) => {
     setOpened(nameOf(run));
-    onOpen(nameOf(run), run.seed, picks[run.combination] ?? []);
+    onOpen(nameOf(run), run.seed, picks[run.combination] ?? [], chart.metric);
   };
   const hasLines = chart.curves.some((curve) => curve.is_continuous);
   return (
@@ -117,12 +117,12 @@ function Plot({ chart, opened, nameOf, onOpen }: PlotProps) {
         )}
       </svg>
       {chart.runs.map((run) => {
-        const label = `${nameOf(run)}: ${run.value}, ${run.verdict}`;
+        const label = `${nameOf(run)}: ${run.value}, ${run.verdict ?? "done"}`;
         return (
           <button
             key={nameOf(run)}
             type="button"
-            class={`point series-${run.curve % COLORS} is-${run.verdict} ${run.is_lower_bound ? "is-bound" : ""}`}
+            class={`point series-${run.curve % COLORS} is-${run.verdict ?? "done"} ${run.is_lower_bound ? "is-bound" : ""}`}
             style={`left:${x(run.x)}px;top:${y(run.y)}px`}
             title={label}
             aria-label={label}

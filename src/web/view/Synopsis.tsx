@@ -5,7 +5,7 @@ import type { ShownRun } from "./scenario";
 import { seek, showOpening } from "./state";
 import { Link } from "./widgets";
 
-/** The number of kinds of harm, and the number of figures, for which there is room. */
+/** The number of kinds of harm, and the number of figures, for which there is room. No headline figure is left out. */
 const HARMS_MAX = 2;
 const FIGURES_MAX = 3;
 /** The number of characters above which a figure is set smaller, to stay on one line. */
@@ -130,5 +130,5 @@ function figuresOf({ outcome: { figures, metrics } }: ShownRun): Figure[] {
   const success = metrics.find(({ name }) => name === "lookup.success");
   const isTelling = success?.text && (success.max < 99 || !figures.length);
   const further = isTelling ? [{ title: success.title, value: success.text ?? "", remark: "in the whole run" }] : [];
-  return [...figures, ...further].slice(0, FIGURES_MAX);
+  return [...figures, ...further].slice(0, Math.max(FIGURES_MAX, figures.length));
 }

@@ -119,6 +119,7 @@ export async function openVariant(
   { source, file, version: origin }: ShownRun,
   kind: string,
   { title, open }: Pick<Item, "title" | "open">,
+  metric?: string,
 ) {
   const text = "text" in open ? open.text : await ask("variant", { source, ...open });
   // Only a new seed for the latest text may be saved over the file. Any other text lacks comments or later edits.
@@ -131,7 +132,7 @@ export async function openVariant(
   const all = "picks" in open ? [...(origin.variant?.picks ?? []), ...open.picks] : [];
   const picks = [...new Map(all.map((pick) => [pick.split("=")[0], pick])).values()];
   const variant = picks.length ? { base: origin.variant?.base ?? origin, picks, text } : undefined;
-  commit({ ...source, text, file: name, variant, change: `Open ${title}` });
+  commit({ ...source, text, file: name, variant, change: `Open ${title}` }, { metric });
 }
 
 export const reload = (file: string) => open(file, false, { change: `${file} has changed on disk` });

@@ -21,6 +21,8 @@ export interface Version {
   change: string;
   /** For a version that an action has made, the times to show after undoing and after doing it. */
   times?: [number, number];
+  /** For a point of a sweep's chart, the metric on whose incident the run opens. */
+  metric?: string;
 }
 
 export interface ShownRun extends RunSummary {
@@ -66,9 +68,9 @@ export const sourceOf = ({ name, is_example, text }: Version): Source => ({
 /** Makes `content` the current version, in place of the current one if `replaces` is set. */
 export function commit(
   content: Version,
-  { replaces = false, times }: { replaces?: boolean; times?: Version["times"] } = {},
+  { replaces = false, times, metric }: { replaces?: boolean } & Pick<Version, "times" | "metric"> = {},
 ) {
-  const next = { ...content, times };
+  const next = { ...content, times, metric };
   const { versions, index } = history.value;
   const kept = versions.slice(0, replaces ? index : index + 1);
   history.value = { versions: [...kept, next], index: kept.length, change: next.change, time: next.times?.[1] };
@@ -108,7 +110,7 @@ export function travel(step: -1 | 1) {
 }
 
 async function checkAndRun(current: Version, change: string, signal: AbortSignal) {
-  const [source, { file }] = [sourceOf(current), current];
+  const [source, { file, metric }] = [sourceOf(current), current];
   const previous = run.peek()?.file === file ? run.peek() : undefined;
   const onProgress = (share: number) => {
     progress.value = share;
@@ -120,10 +122,13 @@ async function checkAndRun(current: Version, change: string, signal: AbortSignal
     },
     () => {},
   );
-  const isShown = JSON.stringify(run.peek()?.source) === JSON.stringify(source);
+  const isShown =
+    (!metric || metric === run.peek()?.version.metric) && JSON.stringify(run.peek()?.source) === JSON.stringify(source);
   const result = isShown
     ? undefined
-    : await ask("run", { source, previous: previous?.source }, { signal, onProgress }).catch((error: Error) => error);
+    : await ask("run", { source, previous: previous?.source, metric }, { signal, onProgress }).catch(
+        (error: Error) => error,
+      );
   if (signal.aborted) return;
   batch(() => {
     progress.value = undefined;

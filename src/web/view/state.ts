@@ -130,6 +130,7 @@ effect(() => {
   shownSource = next.source;
   untracked(() => {
     if (next.before) {
+      if (next.version.metric) return showOpening(next);
       // The length of the run may have changed.
       showPeriod(period.value);
       return seek(time.value);

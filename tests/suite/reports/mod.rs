@@ -3,6 +3,7 @@
 mod caveats;
 pub(crate) mod cluster_reports;
 mod diagrams;
+pub(crate) mod incidents;
 mod misleading_results;
 mod run_reporting;
 mod summaries;

@@ -203,7 +203,7 @@ fn a_sweep_says_when_its_seeds_made_no_difference() {
     let same = "Every seed gave the same run";
     let fixed = OFFICE.split_once("workload").unwrap().0;
     let text = swept(0, fixed, &["--seeds", "1..3"]);
-    assert_contains(&text, &[same, "3 runs passed, 0 failed"]);
+    assert_contains(&text, &[same, "3 runs done, 0 failed"]);
     assert!(!swept(0, OFFICE, &["--seeds", "1..3"]).contains(same));
     let one = swept(0, OFFICE, &["--seeds", "1"]);
     assert!(one.contains("  value\n") && !one.contains(same), "{one}");

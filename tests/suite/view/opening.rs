@@ -1,6 +1,7 @@
 //! The moment, period and summary with which the page opens.
 
 use super::support::*;
+use crate::reports::incidents::{EDIT_AND_CRASH, SPLIT_AND_OUTAGE};
 use serde_json::{Value, json};
 use winstorm_test_support::digests::on_two_threads;
 
@@ -44,6 +45,28 @@ fn a_harmless_fault_is_not_blamed_for_what_a_step_did() {
         ));
         assert_eq!(run["picture"]["opening"]["cause"]["at"], 30 * MINUTE);
         assert_eq!([&run["victims"][0]["hosts"], &run["victims"][0]["unrecovered"]], [6, 6]);
+    }
+}
+
+#[test]
+fn a_point_of_a_sweep_opens_on_the_fault_behind_its_metric() {
+    let page = Page::new(None);
+    for (metric, fault) in [("fault.split.convergence_time", "split"), ("failover.time", "outage")]
+    {
+        let run = page.ask("run", json!({ "source": source(SPLIT_AND_OUTAGE), "metric": metric }));
+        assert_eq!(run["picture"]["opening"]["cause"]["fault"], fault);
+        assert_eq!(list(&run["outcome"]["figures"]).len(), 3);
+        assert_eq!(run["outcome"]["verdict"], Value::Null);
+    }
+}
+
+#[test]
+fn the_page_opens_on_the_edit_that_was_lost() {
+    for expect in ["", "expect = [{ always = 'kept', lost_changes.at_most = 0 }]"] {
+        let run = Page::new(None).run(&source(&format!("{EDIT_AND_CRASH}{expect}")));
+        let opening = &run["picture"]["opening"];
+        assert!(opening["cause"]["title"].to_string().contains("set to 4711"), "{opening}");
+        assert_eq!(opening["at"], 6 * MINUTE);
     }
 }
 

@@ -191,6 +191,7 @@ impl ClientFailovers {
                 period: (failover.from, until),
                 hosts,
                 was_server_up: failover.was_server_up && !failover.is_open,
+                is_downtime: false,
             });
         }
         if self.halvings > 0 {

@@ -20,7 +20,7 @@ use crate::metrics::result::RunResult;
 use crate::metrics::values::{Dispersion, Metric};
 use crate::metrics::violation::Violation;
 use std::ops::RangeInclusive;
-use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
 
 /// The number of seeds whose time series are kept; enough for a stable median.
 pub const LINES_SEEDS_MAX: u64 = 100;
@@ -131,6 +131,10 @@ pub struct Row {
     pub figures: Vec<(u32, MetricValues)>,
     /// The names of the metrics in [`RunResult::headlines`].
     pub headlines: Vec<String>,
+    /// Whether the run had no expectations and violated no invariant, so that reports state no verdict.
+    pub is_done: bool,
+    /// See [`RunResult::first_disturbance`].
+    pub first_disturbance: Option<SimTime>,
     /// The sampled time series of the run. Only the runs with the first seeds of a sweep keep their
     /// series.
     pub lines: Vec<SampledSeries>,
@@ -142,6 +146,11 @@ pub struct Row {
 }
 
 impl Row {
+    /// See [`RunResult::stated_verdict`].
+    pub fn stated_verdict(&self) -> Option<Verdict> {
+        (!self.is_done).then_some(self.verdict)
+    }
+
     /// Returns the row of a run that has recorded nothing, and so counts as failed.
     fn empty(combination: usize, seed: u64) -> Row {
         Row {
@@ -157,6 +166,8 @@ impl Row {
             caveats: Vec::new(),
             figures: Vec::new(),
             headlines: Vec::new(),
+            is_done: false,
+            first_disturbance: None,
             lines: Vec::new(),
             impact: None,
             for_some_run: Vec::new(),
@@ -311,6 +322,8 @@ impl Sweep {
             events: result.events,
             figures: Vec::with_capacity(result.metrics.len() + result.zeros.len()),
             headlines: result.headlines.iter().map(|headline| headline.metric.clone()).collect(),
+            is_done: result.stated_verdict().is_none(),
+            first_disturbance: result.first_disturbance(),
             lines,
             impact: result.impact.clone(),
             ..Row::empty(combination, seed)
@@ -529,12 +542,16 @@ impl Sweep {
         impacts
     }
 
-    /// Returns `true` if the sweep has an impact analysis but no expectations. Such runs pass no
-    /// matter what breaks, so a report should not show a verdict for them.
+    /// Returns the [outcome](Sweep::outcome) that reports state. A complete sweep without expectations has
+    /// none: it is merely done.
+    pub fn stated_verdict(&self) -> Option<Verdict> {
+        let outcome = self.outcome();
+        (outcome != Verdict::Pass || self.rows.iter().any(|row| !row.is_done)).then_some(outcome)
+    }
+
+    /// Returns `true` if the sweep has an impact analysis but no expectations.
     pub fn is_impact_only(&self) -> bool {
-        self.expectations.is_empty()
-            && self.outcome() == Verdict::Pass
-            && self.rows.iter().any(|row| row.impact.is_some())
+        self.stated_verdict().is_none() && self.rows.iter().any(|row| row.impact.is_some())
     }
 
     /// Returns the overall verdict of the runs that the sweep contains.

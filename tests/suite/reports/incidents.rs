@@ -1,0 +1,190 @@
+//! Checks that the reports on a run with several incidents leave none out, and claim no more than was checked.
+
+use crate::support::assert_contains;
+use crate::support::workspace::Workspace;
+use serde_json::json;
+use std::collections::BTreeSet;
+
+/// Two WINS servers are separated while a host registers. Much later, one of them loses power.
+pub(crate) const SPLIT_AND_OUTAGE: &str = "
+title = 'a split and an outage'
+duration = '4h'
+subnet = { east = '10.1.0.0/24', west = '10.2.0.0/24' }
+link.wan.joins = ['east', 'west']
+host.wa = { on = 'east', wins = { partners = ['wb'], pull_interval = '10min' } }
+host.wb = { on = 'west', wins = { partners = ['wa'], pull_interval = '10min' } }
+host.'pc-{1..5}' = { on = 'east', boot = '2min', nbt.servers = ['wa', 'wb'] }
+host.late = { on = 'west', boot = '70min', nbt.servers = ['wb'] }
+workload.day.lookups = { hosts = 'pc-1', names = ['pc-2'], every = '4min', from = '40min' }
+fault = [
+    { label = 'split', at = '1h', lasts = '22min', link_down = 'wan' },
+    { label = 'outage', at = '3h', lasts = '20min', power_cut = 'wa' },
+]
+";
+
+/// A value is changed while its group is offline. Much later, the owner crashes before it has saved another.
+pub(crate) const EDIT_AND_CRASH: &str = r"
+title = 'an edit and a crash'
+duration = '40min'
+subnet.lan = '10.1.0.0/24'
+host.'{one,two}' = { on = 'lan', profile = 'nt40', service.App.starts_in = '8s' }
+cluster.mars.nodes = ['one', 'two']
+cluster.mars.networks.lan = 'all'
+cluster.mars.quorum = 'q'
+cluster.mars.disk.q.letter = 'Q'
+cluster.mars.checkpoint_save_delay = '30s'
+cluster.mars.group.work.resource.app = { type = 'generic-service', service = 'App', checkpoints = ['Software\App'] }
+step = [
+    { at = '3min', set_registry = { on = 'owner-of work', key = 'Software\App', value = 'Port', data = 80 } },
+    { at = '5min', offline_group = 'work' },
+    { at = '6min', set_registry = { on = 'owner-of work', key = 'Software\App', value = 'Port', data = 4711 } },
+    { at = '7min', online_group = 'work' },
+    { at = '1795s', set_registry = { on = 'owner-of work', key = 'Software\App', value = 'Size', data = 815 } },
+]
+fault = [{ label = 'crash', at = '30min', lasts = '5min', power_cut = 'owner-of work' }]
+";
+
+fn workspace(scenario: &str) -> Workspace {
+    let folder = Workspace::with(&[]);
+    folder.write("case.toml", scenario);
+    folder
+}
+
+/// Returns whether a text of the chart `svg` is exactly `label`.
+fn has_label(svg: &str, label: &str) -> bool {
+    svg.split(['<', '>']).any(|text| text.trim() == label)
+}
+
+#[test]
+fn each_headline_figure_is_shown_with_the_chart_of_its_own_fault() {
+    let folder = workspace(SPLIT_AND_OUTAGE);
+    let summary = folder.run(0, "run case.toml --out out --format json").json();
+    assert_eq!(
+        summary["headline"],
+        json!(["failover.time", "fault.split.convergence_time", "fault.outage.convergence_time"])
+    );
+    assert_contains(&folder.read("out/charts/overview.svg"), &["Failover time", "outage (wa)"]);
+    assert_contains(
+        &folder.read("out/charts/overview-2.svg"),
+        &["Convergence time (split)", "Records on which the servers disagree", "01:10"],
+    );
+}
+
+#[test]
+fn a_run_that_fails_to_converge_in_time_opens_with_its_convergence_time() {
+    let goal = "expect = [{ goal = 'agree', databases_agree = true, after = 'heal of split', within = '1s' }]";
+    let folder = workspace(&format!("{SPLIT_AND_OUTAGE}{goal}"));
+    let summary = folder.run(1, "run case.toml --format json").json();
+    assert_eq!(summary["headline"][0], "fault.split.convergence_time");
+}
+
+#[test]
+fn a_longer_failover_of_a_cluster_does_not_hide_that_of_wins_clients() {
+    let wins = "
+        host.'{wa,wb}' = { on = 'lan', wins = {} }
+        host.pc = { on = 'lan', boot = '16min', nbt.servers = ['wa', 'wb'] }
+        fault = [{ label = 'wins', at = '15min', lasts = '5min', power_cut = 'wa' }, ";
+    let folder = workspace(&EDIT_AND_CRASH.replace("fault = [", wins));
+    assert_eq!(
+        folder.run(0, "run case.toml --format json").json()["headline"],
+        json!([
+            "cluster.work.downtime",
+            "cluster.lost_changes",
+            "fault.wins.failover_time",
+            "fault.wins.convergence_time"
+        ])
+    );
+}
+
+#[test]
+fn losses_that_lie_far_apart_get_a_chart_each() {
+    let folder = workspace(EDIT_AND_CRASH);
+    folder.run(0, "run case.toml --out out");
+    let edit = folder.read("out/charts/overview.svg");
+    assert!(has_label(&edit, "4711") && !edit.contains("00:30"));
+    let crash = folder.read("out/charts/overview-2.svg");
+    assert!(has_label(&crash, "815") && !crash.contains("00:06"));
+}
+
+#[test]
+fn the_outage_of_clients_has_a_lane_and_each_state_its_own_color() {
+    let folder = Workspace::with(&["multi-site"]);
+    folder.run(0, "run multi-site.toml --out out");
+    let chart = folder.read("out/charts/overview.svg");
+    assert!(has_label(&chart, "longest outage"));
+    let (_, legend) = chart.split_once("Short bars:").expect("a legend");
+    let samples = legend.split("<rect").skip(1);
+    let colours = Vec::from_iter(samples.map(|sample| &sample.split_once("fill=").unwrap().1[..9]));
+    assert!(
+        colours.len() > 1 && BTreeSet::from_iter(&colours).len() == colours.len(),
+        "{colours:?}"
+    );
+}
+
+#[test]
+fn a_sweep_shows_twelve_settings_and_leaves_out_the_start_up() {
+    let goal = "expect = [{ goal = 'agree', databases_agree = true, after = 'heal of split', within = '3min' }]";
+    // The runs have no fault time in common.
+    let folder =
+        workspace(&(SPLIT_AND_OUTAGE.replace("at = '1h'", "between = '60min..62min'") + goal));
+    let sweep = |last: u32| {
+        let vary = format!("host.w*.wins.pull_interval=5min..{last}min~step~1min");
+        folder
+            .run(1, &format!("sweep case.toml --seeds 1..2 --out out-{last} --vary {vary}"))
+            .stdout
+    };
+    let rows =
+        |text: &str| text.lines().filter(|line| line.starts_with("  pull_interval = ")).count();
+    assert_eq!(rows(&sweep(16)), 12);
+    let chart = folder.read("out-16/charts/differing-records.svg");
+    // Only the three names of `late` differ during the split.
+    assert_contains(&chart, &["start-up not shown", "each row runs from 0 to 3"]);
+
+    let text = sweep(24);
+    assert!(rows(&text) < 20);
+    for minutes in 5..=24 {
+        let setting = format!("pull_interval = {minutes}min");
+        assert_eq!(text.contains(&setting), text.contains(&format!("\n  {setting} ")), "{text}");
+    }
+}
+
+#[test]
+fn a_scenario_without_expectations_is_done_in_every_output() {
+    let folder = workspace(EDIT_AND_CRASH);
+    folder.write("other.toml", SPLIT_AND_OUTAGE);
+    for command in [
+        "run case.toml --out run",
+        "run case.toml other.toml",
+        "sweep case.toml --seeds 1..2 --out sweep",
+        "compare sweep",
+    ] {
+        let text = folder.run(0, command).stdout;
+        assert!(text.starts_with("DONE") && !text.contains("passed"), "{text}");
+    }
+    for out in ["run", "sweep"] {
+        assert_contains(&folder.read(&format!("{out}/summary.json")), &[r#""verdict": "done""#]);
+        assert_contains(&folder.read(&format!("{out}/report.html")), &["DONE"]);
+    }
+    assert_eq!(folder.read("sweep/runs.csv").matches(",done,").count(), 2);
+}
+
+#[test]
+fn json_has_the_whole_timeline_and_counts_the_faults_without_metrics() {
+    let (cluster, _) = EDIT_AND_CRASH.split_once("step =").unwrap();
+    let faults = "
+        host.idle.on = 'lan'
+        fault = [
+            { every = '4min', lasts = '1min', power_cut = 'owner-of work' },
+            { every = '1min', lasts = '1s', pause = 'idle' },
+        ]";
+    let folder = workspace(&format!("{cluster}{faults}"));
+    let summary = folder.run(0, "run case.toml --set duration=4h --format json").json();
+    let timeline = summary["timeline"].as_array().unwrap();
+    let of_hosts = Vec::from_iter(timeline.iter().filter(|entry| entry["fault"] == false));
+    assert!(of_hosts.len() > 400 && summary.get("timeline_omitted").is_none());
+    assert!(of_hosts.last().unwrap()["at_s"].as_f64().unwrap() > 3.8 * 3600.0);
+    assert_eq!(
+        summary["faults_without_metrics"],
+        summary["faults"].as_array().unwrap().len() - 200
+    );
+}
