@@ -116,6 +116,7 @@ const STEPS: &[Step] = &[
     step("each-entry", Full, Foreground(scenarios::each_entry)),
     step("fuzz", Full, Foreground(fuzz)),
     step("random-scenarios", Full, Foreground(random_scenarios)),
+    step("properties", Full, Foreground(properties)),
     step("probe-clients", Full, Foreground(probe_clients)),
     step("deny", Full, Foreground(deny)),
     step("msrv", Full, Foreground(msrv)),
@@ -394,8 +395,18 @@ fn random_scenarios(sh: &Shell) -> Result<()> {
 
 /// Compares the headline figures with those of probe clients, and prints what was left out.
 fn probe_clients(sh: &Shell) -> Result<()> {
-    let test =
-        cargo_test(sh, TestSize::Full).args(["--test=suite", "clients::", "--", "--nocapture"]);
+    campaign(sh, &["clients::"])
+}
+
+/// Checks that no bystander, name or expired excuse changes a result.
+fn properties(sh: &Shell) -> Result<()> {
+    campaign(sh, &["properties::", "a_bug_after"])
+}
+
+/// Runs the tests that match `filters`, each on 2,000 generated scenarios.
+fn campaign(sh: &Shell, filters: &[&str]) -> Result<()> {
+    let options = ["--test=suite", "--", "--include-ignored", "--nocapture"];
+    let test = cargo_test(sh, TestSize::Full).args(options).args(filters);
     Ok(test.env("WINSTORM_RANDOM_SCENARIOS", "2000").run()?)
 }
 

@@ -31,7 +31,8 @@ pub fn swept_suite_text(
     extras: &SummaryExtras,
     style: Style,
 ) -> String {
-    let verdict_of = |one: &SweptScenario| one.sweep.as_ref().map_or(Some(Verdict::Fail), Sweep::stated_verdict);
+    let verdict_of =
+        |one: &SweptScenario| one.sweep.as_ref().map_or(Some(Verdict::Fail), Sweep::stated_verdict);
     let mut out = suite_document(&Vec::from_iter(scenarios.iter().map(verdict_of)), extras);
     for SweptScenario { name, sweep } in sorted_by_key(scenarios, |one| Reverse(verdict_of(one))) {
         match sweep {
@@ -52,7 +53,10 @@ fn add_sweep(out: &mut Document, name: &str, sweep: &Sweep, extras: &SummaryExtr
     let runs = pluralize(verdicts.len() as u64, "run");
     let mut notes = vec![format!("{runs}: {}", count_stated(&verdicts))];
     notes.extend(missing(sweep));
-    notes.extend(headline(sweep, &SweepReport::new(sweep, extras).key, &extras.metrics).map(|(line, _)| line));
+    notes.extend(
+        headline(sweep, &SweepReport::new(sweep, extras).key, &extras.metrics)
+            .map(|(line, _)| line),
+    );
     out.item(row![stated_mark(sweep.stated_verdict()), Text::code(name)].with_notes(notes));
 
     for (id, _, reason) in sweep.always_inconclusive() {

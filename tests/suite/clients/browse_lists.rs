@@ -4,7 +4,7 @@
 //! all is running. All hosts run Windows, because Samba returns a list even if it is no browser.
 
 use super::generator::Random;
-use super::scenario_numbers;
+use crate::support::campaign::scenario_numbers;
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex};
@@ -323,7 +323,7 @@ impl Service for Probe {
 #[test]
 #[ignore = "slow"]
 fn the_probes_confirm_the_delays_of_the_browse_lists() {
-    let numbers = scenario_numbers(sized(60, 4));
+    let numbers = Vec::from_iter(scenario_numbers(sized(60, 4)));
     let mut problems = Vec::new();
     let mut confirmed = [0; 2];
     for &number in &numbers {

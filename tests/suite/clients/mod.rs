@@ -4,8 +4,8 @@
 //! what they saw must agree with winstorm's. The check reads no history, event or state of
 //! winstorm's services; it takes only metrics and verdicts from the result of a run.
 //!
-//! `WINSTORM_RANDOM_SCENARIOS=2000` sets the number of scenarios, and `WINSTORM_RANDOM_SCENARIO=17`
-//! repeats a single one. With `--nocapture`, the test prints what it compared and what it left out.
+//! [`campaign`] says how to select the scenarios.
+//! With `--nocapture`, the test prints what it compared and what it left out.
 
 mod browse_lists;
 mod comparison;
@@ -18,51 +18,20 @@ mod observations;
 mod packets;
 mod probes;
 
+use crate::support::campaign;
 use comparison::{Comparison, Figure, Outcome, compare};
 use faults::{Fault, Noise};
 use generator::{Quorum, Random, Scenario, Shape};
 use std::collections::BTreeMap;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use winstorm::RunResult;
 
-/// Returns the numbers of the scenarios to run: `default` of them, unless the environment differs.
-#[allow(clippy::disallowed_methods, reason = "the environment selects the scenarios")]
-fn scenario_numbers(default: u64) -> Vec<u64> {
-    let read = |name| std::env::var(name).ok().map(|text| text.parse().expect("a number"));
-    match read("WINSTORM_RANDOM_SCENARIO") {
-        Some(number) => vec![number],
-        None => (1..=read("WINSTORM_RANDOM_SCENARIOS").unwrap_or(default)).collect(),
-    }
-}
-
-/// Applies `check` to the scenarios on all processors, and returns the results by scenario number.
-/// A run that panics is added to `problems`, so that it does not hide the other results.
+/// Applies `check` to the scenarios, of which there is by default one for each kind of fault.
 fn for_each_scenario<T: Send>(
     check: fn(&Scenario) -> T,
     problems: &mut Vec<(u64, String)>,
 ) -> BTreeMap<u64, T> {
-    let numbers = scenario_numbers(faults::KINDS.len() as u64);
-    let next = AtomicUsize::new(0);
-    let (sender, receiver) = std::sync::mpsc::channel();
-    let work = || {
-        while let Some(&number) = numbers.get(next.fetch_add(1, Ordering::Relaxed)) {
-            let result = std::panic::catch_unwind(|| check(&Scenario::generate(number)));
-            sender.send((number, result)).expect("the receiver outlives the workers");
-        }
-    };
-    std::thread::scope(|scope| {
-        for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
-            scope.spawn(work);
-        }
-    });
-    let mut results = BTreeMap::new();
-    for (number, result) in receiver.try_iter() {
-        match result {
-            Ok(result) => _ = results.insert(number, result),
-            Err(_) => problems.push((number, "the run panicked".into())),
-        }
-    }
-    results
+    let check = |number| check(&Scenario::generate(number));
+    campaign::for_each_scenario(faults::KINDS.len() as u64, check, problems)
 }
 
 fn how_to_repeat(number: u64) -> String {

@@ -1,15 +1,13 @@
 //! An excuse ends: a bug that strikes after the system has recovered from an excusable event is reported
 //! as a bug.
 //!
-//! `WINSTORM_RANDOM_SCENARIOS=2000` sets the number of scenarios, `WINSTORM_RANDOM_FIRST` the number of
-//! the first, and `WINSTORM_RANDOM_SCENARIO=17` repeats a single one.
+//! [`campaign`](crate::support::campaign) says how to select the scenarios.
 
 use super::network::FAILOVER_VERSIONS;
 use super::random::Random;
 use crate::lab::run;
-use winstorm_explore::{in_order, threads};
+use crate::support::campaign::for_each_scenario;
 use winstorm_scenario::metrics::{Excuse, Verdict, Violation};
-use winstorm_test_support::assert_no_problems;
 
 /// The time in seconds by which the system has recovered. Only later entries provoke the bug.
 const RECOVERED: u64 = 600;
@@ -37,23 +35,12 @@ struct Case {
 
 #[test]
 fn a_bug_after_the_recovery_has_no_excuse() {
-    let read = |name| std::env::var(name).ok().map(|text| text.parse::<u64>().expect("a number"));
-    let (first, count) = match read("WINSTORM_RANDOM_SCENARIO") {
-        Some(number) => (number, 1),
-        None => (
-            read("WINSTORM_RANDOM_FIRST").unwrap_or(1),
-            read("WINSTORM_RANDOM_SCENARIOS").unwrap_or(36),
-        ),
-    };
     let mut problems = Vec::new();
-    let mut struck = 0;
-    let work = |index| Some(check(first + index));
-    in_order(threads(), count, work, |index, outcome| match outcome {
-        Ok(has_struck) => struck += u64::from(has_struck),
-        Err(problem) => problems.push(format!("scenario {}: {problem}", first + index)),
-    });
+    let results = for_each_scenario(36, check, &mut problems);
+    let (struck, count) =
+        (results.values().filter(|&&has_struck| has_struck).count(), results.len());
     println!("the bug struck in {struck} of {count} scenarios");
-    assert_no_problems(&problems);
+    assert!(problems.is_empty(), "{problems:#?}");
     assert!(struck >= count * 3 / 4, "too few scenarios test anything");
 }
 

@@ -5,8 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::ops::Range;
-use std::panic::{AssertUnwindSafe, catch_unwind};
-use std::sync::atomic::{AtomicU64, Ordering};
+use winstorm_explore::{in_order, threads};
 
 /// Returns the numbers of the scenarios to run: `default` of them, unless the environment differs.
 #[allow(clippy::disallowed_methods, reason = "the environment selects the scenarios")]
@@ -26,27 +25,11 @@ pub(crate) fn for_each_scenario<T: Send>(
     problems: &mut Vec<(u64, String)>,
 ) -> BTreeMap<u64, T> {
     let numbers = scenario_numbers(default);
-    let next = AtomicU64::new(numbers.start);
-    let (sender, receiver) = std::sync::mpsc::channel();
-    let work = || loop {
-        let number = next.fetch_add(1, Ordering::Relaxed);
-        if number >= numbers.end {
-            break;
-        }
-        let result = catch_unwind(AssertUnwindSafe(|| check(number)));
-        sender.send((number, result)).expect("the receiver outlives the workers");
-    };
-    std::thread::scope(|scope| {
-        for _ in 0..std::thread::available_parallelism().map_or(1, usize::from) {
-            scope.spawn(work);
-        }
-    });
     let mut results = BTreeMap::new();
-    for (number, result) in receiver.try_iter() {
-        match result {
-            Ok(result) => _ = results.insert(number, result),
-            Err(_) => problems.push((number, "the run panicked".into())),
-        }
-    }
+    let work = |index| Some(check(numbers.start + index));
+    in_order(threads(), numbers.end - numbers.start, work, |index, result| match result {
+        Ok(result) => _ = results.insert(numbers.start + index, result),
+        Err(panic) => problems.push((numbers.start + index, panic)),
+    });
     results
 }
