@@ -1,4 +1,4 @@
-//! The four main jobs: each has its figure after the verdict, and its chart at the top of the report.
+//! The main jobs: each has its figure after the verdict, and its chart at the top of the report.
 
 use crate::support::assert_contains;
 use crate::support::workspace::Workspace;
