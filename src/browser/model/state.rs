@@ -1,4 +1,4 @@
-//! State tables for browser roles and lists, the entries for one name, and the label of a browser's timeline lane.
+//! State tables for browser roles and lists, the entries for one name, and the label of a browser's lane.
 
 use super::descriptions::{describe_electorate, describe_role};
 use super::events::{EventKind, event_of};

@@ -172,9 +172,9 @@ pub(super) fn serves_at(host: &Host, address: Ipv4Addr) -> bool {
 /// The resources of a group that must be online.
 #[derive(Copy, Clone)]
 enum Scope {
-    /// All but the witness.
+    /// All resources but the witness.
     Whole,
-    /// Those that clients need.
+    /// The resources that clients need.
     Needed,
 }
 

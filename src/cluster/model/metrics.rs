@@ -263,7 +263,7 @@ impl Measurement<'_> {
         let mut outages_by_host = SortedMap::new();
         for experience in &downtime.experiences {
             for &client in &experience.clients {
-                if let Client::Named { host, port: Some(_) } = downtime.audience.clients[client] {
+                if let Client::Named { host, port: Some(_) } = downtime.client_set.clients[client] {
                     outages_by_host.insert(host, with_milestones(&experience.outages));
                 }
             }
@@ -406,7 +406,7 @@ impl Measurement<'_> {
         }
         let mut lanes = Vec::new();
         for (history, clients) in alike.values().rev().take(CLIENT_LANES_MAX) {
-            let who = abbreviate_list(downtime.audience.names(clients, self.view.plan));
+            let who = abbreviate_list(downtime.client_set.names(clients, self.view.plan));
             lanes.push(self.lane(history, &format!(" for {who}")));
         }
         lanes

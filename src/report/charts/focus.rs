@@ -16,7 +16,7 @@ use winstorm_scenario::metrics::{
 const INCIDENTS_MAX: usize = 4;
 /// The number of faults, and of interruptions, that are examined for further incidents, the worst first.
 const CANDIDATES_MAX: usize = 32;
-/// The factor by which a period may grow to show something else too, before its own event is too small to read.
+/// The factor by which a period may grow to show more, before its own event is too small to read.
 const STRETCH_MAX: f64 = 3.0;
 /// The length in seconds that is assumed for a shorter event, to show what surrounds it.
 const LENGTH_MIN: f64 = 15.0;

@@ -365,7 +365,7 @@ impl<'r> Overview<'r> {
         height
     }
 
-    /// Returns the title and the subtitle. Headline figures for which the title has no room open the subtitle.
+    /// Returns the title and the subtitle. Headline figures that do not fit the title open the subtitle.
     fn titles(&self) -> [String; 2] {
         let lines = headline::lines(self.result);
         let mut figures = self.focus.headlines.iter().map(|&index| &lines[index]);

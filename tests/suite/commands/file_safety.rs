@@ -30,7 +30,7 @@ fn the_inputs_of_a_scenario_are_not_overwritten() {
     fs::write(&scenario, format!("{head}host.wins = {{ on = \"a\", wins = true }}\n"))
         .expect("written");
     let (scenario, shown) = (scenario.display().to_string(), out.display().to_string());
-    assert_prints(0, &["run", &scenario, "--out", &shown, "--all-files"], "PASS");
+    assert_prints(0, &["run", &scenario, "--out", &shown, "--all-files"], "DONE");
     // Use the exported registry as the input of the next run.
     let exported = out.join("registry/wins.reg");
     let before = fs::read(&exported).expect("exported");
@@ -44,7 +44,7 @@ fn the_inputs_of_a_scenario_are_not_overwritten() {
         fs::read(&exported).expect("still there") == before,
         "the registry file must be unchanged"
     );
-    assert_prints(0, &["run", &scenario, "--out", arg(&folder.path().join("other"))], "PASS");
+    assert_prints(0, &["run", &scenario, "--out", arg(&folder.path().join("other"))], "DONE");
 }
 
 #[test]

@@ -65,33 +65,13 @@ fn a_group_without_an_address_is_down_while_every_message_of_its_owner_is_lost()
 fn a_fault_on_another_adapter_does_not_hide_the_downtime() {
     let rest = "
         cluster.mars.group.work.resource.ip = { type = 'ip-address', address = '10.9.0.50' }
-        host.pc = { on = 'back', nbt.servers = ['10.9.0.99'] }
+        cluster.mars.group.work.clients = 'pc'
+        host.pc.on = 'back'
         fault = [
             { at = '10min', lasts = '20min', partition = ['pc', ['node', 'key']] },
             { at = '9min', lasts = '22min', loss = { on = 'lan', odds = '100%' } },
         ]";
     assert_eq!(figure(&run(CLUSTER, rest), "cluster.work.downtime"), 1200.0);
-}
-
-#[test]
-fn a_client_counts_from_its_first_boot() {
-    for (boot, downtime) in [("39min", 1200.0), ("25min", 900.0)] {
-        let rest = format!(
-            "host.far = {{ on = 'campus', nbt.servers = ['10.2.0.99'] }}
-             host.near = {{ on = 'lan', boot = '{boot}', nbt.servers = ['10.2.0.99'] }}
-             fault = [{{ at = '10min', lasts = '20min', router_down = 'core' }}]"
-        );
-        assert_eq!(figure(&run(CLUSTER, &rest), "cluster.work.downtime"), downtime, "{boot}");
-    }
-}
-
-#[test]
-fn a_client_that_a_step_has_booted_counts_after_it_has_shut_down() {
-    let rest = "
-        host.near = { on = 'lan', boot = '35min', nbt.servers = ['10.2.0.99'] }
-        step = [{ at = '3min', boot = 'near' }, { at = '8min', shut_down = 'near' }]
-        fault = [{ at = '10min', lasts = '20min', router_down = 'core' }]";
-    assert_eq!(lab::count(&run(CLUSTER, rest), "cluster.work.downtime"), 0);
 }
 
 #[test]

@@ -11,7 +11,7 @@ host.'node-{1..2}' = { on = 'a', also_on = 'heart', profile = 'w2k3', service.Sq
 host.pc = { on = 'a', browser = true }
 host.spare = { on = 'a', boot = 'off' }
 cluster.c = { nodes = ['node-1', 'node-2'], networks = { a = 'all', heart = 'internal' }, \
-quorum = 'q', disk.q.letter = 'Q', \
+quorum = 'q', disk.q.letter = 'Q', group.db.clients = 'pc', \
 group.db.resource.sql = { type = 'generic-service', service = 'Sql' } }
 ";
 
@@ -108,7 +108,7 @@ fn a_later_fault_takes_over_the_outage_that_it_prolongs() {
 }
 
 #[test]
-fn a_partition_from_every_running_client_is_charged_with_the_downtime() {
+fn a_partition_from_the_client_is_charged_with_the_downtime() {
     let fault = "{ at = '10min', lasts = '10min', partition = ['pc', 'node-*'] }";
     let online = expect("from = '5min', resource_state = { resource = 'sql', state = 'online' }");
     let result = with(CLUSTER, fault, &online);

@@ -13,7 +13,7 @@ subnet = { a = '10.1.0.0/24', heart = '10.9.0.0/24' }
 host.'node-{1..2}' = { on = 'a', also_on = 'heart', profile = 'w2k3', service.Sql = {} }
 host.pc.on = 'a'
 cluster.c = { nodes = ['node-1', 'node-2'], networks = { a = 'all', heart = 'internal' }, \
-quorum = 'q', disk = { q.letter = 'Q', data.letter = 'F' }, group.db.resource = { \
+quorum = 'q', disk = { q.letter = 'Q', data.letter = 'F' }, group.db.clients = 'pc', group.db.resource = { \
 data.type = 'physical-disk', sql = { type = 'generic-service', service = 'Sql', \
 depends_on = 'data', checkpoints = ['SOFTWARE\\Sql'] } } }
 ";

@@ -104,7 +104,9 @@ fn the_overview_leads_the_page_and_agrees_with_the_convergence_time() {
 }
 
 fn overview_of(result: &RunResult) -> String {
-    winstorm_report::charts(result)[0].svg().replace("&quot;", "'")
+    let charts = winstorm_report::charts(result);
+    let overview = charts.iter().find(|chart| chart.name() == "overview").expect("an overview");
+    overview.svg().replace("&quot;", "'")
 }
 
 #[test]

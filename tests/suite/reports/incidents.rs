@@ -1,4 +1,4 @@
-//! Checks that the reports on a run with several incidents leave none out, and claim no more than was checked.
+//! The reports on a run with several incidents leave none out, and claim no more than was checked.
 
 use crate::support::assert_contains;
 use crate::support::workspace::Workspace;
@@ -33,13 +33,15 @@ cluster.mars.networks.lan = 'all'
 cluster.mars.quorum = 'q'
 cluster.mars.disk.q.letter = 'Q'
 cluster.mars.checkpoint_save_delay = '30s'
-cluster.mars.group.work.resource.app = { type = 'generic-service', service = 'App', checkpoints = ['Software\App'] }
+cluster.mars.group.work.resource.app.type = 'generic-service'
+cluster.mars.group.work.resource.app.service = 'App'
+cluster.mars.group.work.resource.app.checkpoints = ['System\App']
 step = [
-    { at = '3min', set_registry = { on = 'owner-of work', key = 'Software\App', value = 'Port', data = 80 } },
+    { at = '3min', set_registry = { on = 'owner-of work', key = 'System\App', value = 'Port', data = 80 } },
     { at = '5min', offline_group = 'work' },
-    { at = '6min', set_registry = { on = 'owner-of work', key = 'Software\App', value = 'Port', data = 4711 } },
+    { at = '6min', set_registry = { on = 'owner-of work', key = 'System\App', value = 'Port', data = 4711 } },
     { at = '7min', online_group = 'work' },
-    { at = '1795s', set_registry = { on = 'owner-of work', key = 'Software\App', value = 'Size', data = 815 } },
+    { at = '1795s', set_registry = { on = 'owner-of work', key = 'System\App', value = 'Size', data = 815 } },
 ]
 fault = [{ label = 'crash', at = '30min', lasts = '5min', power_cut = 'owner-of work' }]
 ";

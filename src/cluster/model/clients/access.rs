@@ -3,7 +3,7 @@
 //! Clients that have always had the same paths form a [`Cohort`], which needs only one history. All clients
 //! of a group begin in one cohort, and a fault that treats them differently splits it for good.
 
-use super::audience::{Audience, Client, Site, audiences};
+use super::client_set::{Client, ClientSet, Site, client_sets};
 use super::peers::{Adapter, Sides};
 use crate::model::plan::{ClusterPlan, ClusterPlanExt};
 use crate::model::site::Clusters;
@@ -41,10 +41,10 @@ pub(in crate::model) enum Path {
 #[derive(Clone, Default, Debug)]
 pub(in crate::model) struct Access {
     adapters: Arc<[Adapter]>,
-    audiences: Arc<[Audience]>,
-    /// The index of each group's audience.
-    audience_of: Arc<[usize]>,
-    /// The cohorts of each audience. New ones are only appended.
+    client_sets: Arc<[ClientSet]>,
+    /// The index of each group's client set.
+    client_set_of: Arc<[usize]>,
+    /// The cohorts of each client set. New ones are only appended.
     cohorts: Vec<Vec<Cohort>>,
     /// Whether each of `adapters` was unplugged at the latest update.
     was_unplugged: Vec<bool>,
@@ -59,7 +59,7 @@ pub(in crate::model) struct Access {
 /// Clients that have always had the same access.
 #[derive(Clone, Debug)]
 pub(in crate::model) struct Cohort {
-    /// Indices into [`Audience::clients`].
+    /// Indices into [`ClientSet::clients`].
     pub clients: Arc<[usize]>,
     /// The index of the cohort from which this one split off, and whose past it shares.
     pub parent: usize,
@@ -84,7 +84,7 @@ pub(in crate::model) fn update_access(plan: &Plan, world: &mut World, now: SimTi
     for (index, cluster) in plan.clusters().iter().enumerate() {
         let mut access = std::mem::take(&mut world.shared_mut::<Clusters>().0[index].access);
         let spec = world.clusters()[index].spec();
-        if access.audiences.is_empty() {
+        if access.client_sets.is_empty() {
             access = Access::new(cluster, spec, plan, world);
         }
         let changes = access.update(spec, world, now);
@@ -149,9 +149,9 @@ impl Changes {
 impl Access {
     fn new(cluster: &ClusterPlan, spec: &ClusterSpec, plan: &Plan, world: &World) -> Access {
         let adapters = Adapter::all(spec);
-        let (audiences, audience_of) = audiences(cluster, plan, world);
+        let (client_sets, client_set_of) = client_sets(cluster, plan, world);
         let mut cohorts = Vec::new();
-        for Audience { clients, .. } in &audiences {
+        for ClientSet { clients, .. } in &client_sets {
             let paths = vec![Path::Clear; adapters.len()];
             let follows_quorum = clients[0] == Client::BesideOwner;
             let position = Position { paths, follows_quorum, is_site_lost: false };
@@ -164,8 +164,8 @@ impl Access {
         Access {
             was_unplugged: vec![false; adapters.len()],
             adapters: adapters.into(),
-            audiences: audiences.into(),
-            audience_of: audience_of.into(),
+            client_sets: client_sets.into(),
+            client_set_of: client_set_of.into(),
             cohorts,
             was_calm: false,
             sides: Sides::default(),
@@ -174,13 +174,13 @@ impl Access {
     }
 
     /// Returns the clients of `group`.
-    pub(in crate::model) fn audience(&self, group: GroupId) -> &Audience {
-        &self.audiences[self.audience_index(group)]
+    pub(in crate::model) fn client_set(&self, group: GroupId) -> &ClientSet {
+        &self.client_sets[self.client_set_index(group)]
     }
 
     /// Returns the cohorts into which the clients of `group` are divided. There is at least one.
     pub(in crate::model) fn cohorts(&self, group: GroupId) -> &[Cohort] {
-        &self.cohorts[self.audience_index(group)]
+        &self.cohorts[self.client_set_index(group)]
     }
 
     /// Returns the path from `cohort` to the adapter of `node` on `subnet` or, without a subnet, the best
@@ -218,14 +218,14 @@ impl Access {
     /// Returns `true` if all clients are assumed, and no fault separates any of them or any nodes.
     fn is_unharmed_and_assumed(&self) -> bool {
         let mut cohorts = self.cohorts.iter().flatten();
-        self.audiences.iter().all(Audience::is_assumed)
+        self.client_sets.iter().all(ClientSet::is_assumed)
             && self.sides.unheard.is_empty()
             && cohorts.all(|cohort| !cohort.position.paths.contains(&Path::Cut))
     }
 
-    fn audience_index(&self, group: GroupId) -> usize {
+    fn client_set_index(&self, group: GroupId) -> usize {
         // A group that was created during the run has the clients of the Cluster Group.
-        *self.audience_of.get(usize::from(group.0)).unwrap_or(&self.audience_of[0])
+        *self.client_set_of.get(usize::from(group.0)).unwrap_or(&self.client_set_of[0])
     }
 
     fn update(&mut self, spec: &ClusterSpec, world: &World, now: SimTime) -> Changes {
@@ -237,7 +237,7 @@ impl Access {
         }
         let has_faults = world.net.has_faults(now) || self.was_unplugged.contains(&true);
         let has_dark_site =
-            self.audiences.iter().any(|own| !dark_sites(own, spec, world).is_empty());
+            self.client_sets.iter().any(|own| !dark_sites(own, spec, world).is_empty());
         let is_calm = !has_faults && !has_dark_site;
         if std::mem::replace(&mut self.was_calm, is_calm) && is_calm {
             return changes;
@@ -255,8 +255,8 @@ impl Access {
         self.sides = sides;
 
         let survey = Survey::new(&self.adapters, &self.sides, spec, world, now);
-        for (audience, cohorts) in self.audiences.iter().zip(&mut self.cohorts) {
-            let positions = survey.positions(audience);
+        for (client_set, cohorts) in self.client_sets.iter().zip(&mut self.cohorts) {
+            let positions = survey.positions(client_set);
             for index in 0..cohorts.len() {
                 split(cohorts, index, &positions, &self.adapters, &mut changes);
             }
@@ -296,15 +296,18 @@ fn split(
     }
 }
 
-/// Returns the sites of `audience` in which the nodes and the clients are all off, while the cluster has
+/// Returns the sites of `client_set` in which the nodes and the clients are all off, while the cluster has
 /// a running node and the group has clients elsewhere.
 ///
 /// Otherwise, a client counts as if it were on: switching it off neither causes downtime nor hides any.
-fn dark_sites<'a>(audience: &'a Audience, spec: &ClusterSpec, world: &World) -> Vec<&'a Site> {
+fn dark_sites<'a>(client_set: &'a ClientSet, spec: &ClusterSpec, world: &World) -> Vec<&'a Site> {
     let is_off = |host| world.host(host).state() == HostState::Off;
-    let is_client_off = |&index: &usize| matches!(audience.clients[index], Client::Named { host, .. } if is_off(host));
+    let is_client_off = |&index: &usize| match client_set.clients[index] {
+        Client::Named { host, .. } => is_off(host),
+        Client::Assumed(_) | Client::BesideOwner => false,
+    };
     let mut dark = Vec::new();
-    for site in audience.sites.iter().filter(|site| !site.nodes.is_empty()) {
+    for site in client_set.sites.iter().filter(|site| !site.nodes.is_empty()) {
         let mut nodes = site.nodes.iter().map(|node| spec.hosts[usize::from(node.0) - 1]);
         if nodes.all(is_off) && site.clients.iter().all(is_client_off) {
             dark.push(site);
@@ -312,7 +315,7 @@ fn dark_sites<'a>(audience: &'a Audience, spec: &ClusterSpec, world: &World) -> 
     }
     let dark_clients: usize = dark.iter().map(|site| site.clients.len()).sum();
     let has_node = spec.hosts.iter().any(|&host| world.host(host).is_up());
-    if has_node && dark_clients < audience.clients.len() { dark } else { Vec::new() }
+    if has_node && dark_clients < client_set.clients.len() { dark } else { Vec::new() }
 }
 
 /// The network at one moment.
@@ -347,17 +350,17 @@ impl<'a> Survey<'a> {
         Survey { adapters, sides, partitions, spec, world, now }
     }
 
-    /// Returns the position of each client of `audience`.
-    fn positions(&self, audience: &Audience) -> Vec<Position> {
+    /// Returns the position of each client of `client_set`.
+    fn positions(&self, client_set: &ClientSet) -> Vec<Position> {
         let mut positions =
-            Vec::from_iter(audience.clients.iter().map(|&client| self.position(client)));
-        for site in &audience.sites {
+            Vec::from_iter(client_set.clients.iter().map(|&client| self.position(client)));
+        for site in &client_set.sites {
             let is_cut_off = self.is_cut_off(site, &positions);
             for &client in &site.clients {
                 positions[client].is_site_lost = is_cut_off;
             }
         }
-        for site in dark_sites(audience, self.spec, self.world) {
+        for site in dark_sites(client_set, self.spec, self.world) {
             for &client in &site.clients {
                 positions[client].is_site_lost = true;
                 positions[client].paths.iter_mut().for_each(|path| *path = Path::Cut.min(*path));

@@ -2,10 +2,10 @@
 //! reach. Downtime is measured for these clients, and no other host has a say in it.
 
 mod access;
-mod audience;
+mod client_set;
 mod needs;
 mod peers;
 
 pub(super) use access::{Access, Cohort, Path, update_access};
-pub(super) use audience::{Audience, Client};
+pub(super) use client_set::{Client, ClientSet};
 pub(super) use needs::auxiliary_resources;

@@ -302,11 +302,11 @@ impl ObservedCluster {
                 .extend(access.cohorts(group)[index].clients.iter());
         }
         for ((verb, node), clients) in by_change {
-            let audience = access.audience(group);
-            let who = if clients.len() == audience.clients.len() {
+            let client_set = access.client_set(group);
+            let who = if clients.len() == client_set.clients.len() {
                 "its clients".into()
             } else {
-                abbreviate_list(audience.names(&clients, now.scenario))
+                abbreviate_list(client_set.names(&clients, now.scenario))
             };
             let name = &now.plan.config.groups[usize::from(group.0)].name;
             run.note_about(now.plan.host(node), format!("{name} {verb} {who}"), &[name]);

@@ -5,7 +5,7 @@ use super::ObservedCluster;
 use super::groups::{GroupHistory, Outage, OutageCause};
 use crate::GroupId;
 use crate::model::ClusterSite;
-use crate::model::clients::{Audience, Client};
+use crate::model::clients::{Client, ClientSet};
 use std::cmp::Reverse;
 use winstorm_base::{SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::metrics::ClientDowntime;
@@ -15,7 +15,7 @@ use winstorm_sim::HostId;
 
 /// The outages of the clients of one group up to some time.
 pub(in crate::model) struct Downtime<'a> {
-    pub audience: &'a Audience,
+    pub client_set: &'a ClientSet,
     /// Each client is in exactly one of these.
     pub experiences: Vec<Experience<'a>>,
     now: SimTime,
@@ -23,7 +23,7 @@ pub(in crate::model) struct Downtime<'a> {
 
 /// The outages that some clients have had.
 pub(in crate::model) struct Experience<'a> {
-    /// Indices into [`Audience::clients`].
+    /// Indices into [`ClientSet::clients`].
     pub clients: Vec<usize>,
     /// The history of the clients' cohort.
     pub history: &'a GroupHistory,
@@ -40,14 +40,15 @@ impl ObservedCluster {
         site: &'a ClusterSite,
         view: &View<'_>,
     ) -> Downtime<'a> {
-        let audience = site.access.audience(group);
+        let client_set = site.access.client_set(group);
         let mut experiences = Vec::new();
         for (cohort, history) in site.access.cohorts(group).iter().zip(self.by_cohort(group)) {
             let mut clients = Vec::new();
             for &client in cohort.clients.iter() {
-                match audience.clients[client] {
+                match client_set.clients[client] {
                     Client::Named { host, port: Some(_) } if !history.impaired.is_empty() => {
-                        let outages = with_stalls(history, &unanswered(host, audience, now, view));
+                        let outages =
+                            with_stalls(history, &unanswered(host, client_set, now, view));
                         experiences.push(Experience { clients: vec![client], history, outages });
                     }
                     _ => clients.push(client),
@@ -57,7 +58,7 @@ impl ObservedCluster {
                 experiences.push(Experience { clients, history, outages: history.outages.clone() });
             }
         }
-        Downtime { audience, experiences, now }
+        Downtime { client_set, experiences, now }
     }
 }
 
@@ -138,7 +139,7 @@ impl Downtime<'_> {
         interval: (SimTime, SimTime),
         plan: &Plan,
     ) -> Vec<ClientDowntime> {
-        if self.audience.clients == [Client::BesideOwner] {
+        if self.client_set.clients == [Client::BesideOwner] {
             return Vec::new();
         }
         let (_, until) = interval;
@@ -164,8 +165,8 @@ impl Downtime<'_> {
         let mut rows = Vec::new();
         for ((is_apart, Reverse(longest), is_lower_bound), clients) in alike {
             rows.push(ClientDowntime {
-                clients: self.audience.names(&clients, plan),
-                is_assumed: self.audience.is_assumed(),
+                clients: self.client_set.names(&clients, plan),
+                is_assumed: self.client_set.is_assumed(),
                 longest_ns: longest.nanos(),
                 is_lower_bound,
                 is_apart,
@@ -178,7 +179,7 @@ impl Downtime<'_> {
     pub(in crate::model) fn has_unmeasured_loss(&self) -> bool {
         self.experiences.iter().any(|Experience { clients, history, .. }| {
             let has_program =
-                matches!(self.audience.clients[clients[0]], Client::Named { port: Some(_), .. });
+                matches!(self.client_set.clients[clients[0]], Client::Named { port: Some(_), .. });
             !has_program && !history.impaired.is_empty()
         })
     }
@@ -191,10 +192,10 @@ fn outermost(mut outages: Vec<Outage>) -> Vec<Outage> {
     outages
 }
 
-/// Returns the periods in which a program on `host` waited for an answer from the group of `audience`.
-fn unanswered(host: HostId, audience: &Audience, now: SimTime, view: &View<'_>) -> Vec<Period> {
+/// Returns the periods in which a program on `host` waited for an answer from the group of `client_set`.
+fn unanswered(host: HostId, client_set: &ClientSet, now: SimTime, view: &View<'_>) -> Vec<Period> {
     let mut periods = Vec::new();
-    for &index in &audience.workloads {
+    for &index in &client_set.workloads {
         for to in view.plan.workloads[index].workload.facts.of::<ConnectsTo>() {
             periods.extend((to.unanswered)(host, now, view));
         }

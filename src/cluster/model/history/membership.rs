@@ -108,7 +108,7 @@ impl Membership {
                 // This may have been the last node that could have detected an earlier failure.
                 self.undetected = self.undetected.filter(|failure| self.is_missed(failure.node));
                 let since = self.hung_since.remove(&node).unwrap_or(at);
-                // The nodes on the losing side of a partition halt one after the other. The failure was the cut.
+                // The losing nodes of a partition halt one after the other. The failure was the cut.
                 let has_lost_split = self
                     .splits
                     .iter()

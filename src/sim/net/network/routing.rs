@@ -40,7 +40,10 @@ impl Network {
         }
         // Routers do not notice that a link loses every packet, so another route is of no help.
         let links = self.rules.severed_links(now);
-        let is_lossy = |medium: &Medium| matches!(medium.place, FrameLocation::Link { link, .. } if links.contains(&link));
+        let is_lossy = |medium: &Medium| match medium.place {
+            FrameLocation::Link { link, .. } => links.contains(&link),
+            _ => false,
+        };
         let is_lost = |from, to| self.route(from, to).into_iter().flatten().any(is_lossy);
         !links.is_empty() && (is_lost(a.0, b.0) || is_lost(b.0, a.0))
     }

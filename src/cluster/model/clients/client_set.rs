@@ -23,7 +23,7 @@ pub(in crate::model) enum Client {
 
 /// The clients of one or more groups.
 #[derive(Debug)]
-pub(in crate::model) struct Audience {
+pub(in crate::model) struct ClientSet {
     /// There is at least one client, and all are of the same variant.
     pub clients: Vec<Client>,
     /// The indices of the workloads that name some of the clients.
@@ -35,7 +35,7 @@ pub(in crate::model) struct Audience {
 /// The parts of a site that matter to a group.
 #[derive(Debug)]
 pub(super) struct Site {
-    /// Indices into [`Audience::clients`].
+    /// Indices into [`ClientSet::clients`].
     pub clients: Vec<usize>,
     pub nodes: crate::NodeSet,
 }
@@ -50,28 +50,28 @@ struct Sources {
     networks: Vec<NetworkId>,
 }
 
-/// Returns the distinct audiences of `cluster`, and for each group the index of its audience.
-pub(super) fn audiences(
+/// Returns the distinct client sets of `cluster`, and for each group the index of its client set.
+pub(super) fn client_sets(
     cluster: &ClusterPlan,
     plan: &Plan,
     world: &World,
-) -> (Vec<Audience>, Vec<usize>) {
-    let mut audiences = Vec::new();
+) -> (Vec<ClientSet>, Vec<usize>) {
+    let mut client_sets = Vec::new();
     let mut known = SortedMap::new();
     let mut indices = Vec::new();
     for sources in sources_by_group(cluster, plan) {
-        let index = *known.entry(sources.clone()).or_insert(audiences.len());
-        if index == audiences.len() {
+        let index = *known.entry(sources.clone()).or_insert(client_sets.len());
+        if index == client_sets.len() {
             let mut clients = named_clients(&sources, cluster, plan);
             if clients.is_empty() {
                 clients = assumed_clients(&sources, cluster, plan, world);
             }
             let sites = sites(&clients, cluster, plan);
-            audiences.push(Audience { clients, workloads: sources.workloads, sites });
+            client_sets.push(ClientSet { clients, workloads: sources.workloads, sites });
         }
         indices.push(index);
     }
-    (audiences, indices)
+    (client_sets, indices)
 }
 
 impl Client {
@@ -85,7 +85,7 @@ impl Client {
     }
 }
 
-impl Audience {
+impl ClientSet {
     /// Returns `true` if the scenario names none of the clients.
     pub(in crate::model) fn is_assumed(&self) -> bool {
         !matches!(self.clients[0], Client::Named { .. })
