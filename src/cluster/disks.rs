@@ -181,6 +181,18 @@ impl DiskDriver {
         self.held(disk, cx);
     }
 
+    /// Stops trying to break another node's reservation, because quorum arbitration now decides on
+    /// the disk. An attempt just after the challenger's bus reset would take it from a live owner.
+    pub(crate) fn stop_contesting(&mut self, disk: DiskId) {
+        if let Some(state) = self.disks.get_mut(disk)
+            && matches!(state.goal, Goal::Take { .. })
+            && state.breaks > 0
+        {
+            state.goal = Goal::Nothing;
+            self.waits.remove(&disk);
+        }
+    }
+
     /// Stops renewing a disk so that a challenger can take it. [`DiskDriver::adopt`] resumes
     /// renewal.
     pub(crate) fn yield_to_others(&mut self, disk: DiskId, cx: &mut Context<'_>) {

@@ -117,6 +117,7 @@ impl Quorum {
         let strategy = if disks.is_held(disk) {
             self.defence(members, cx)
         } else {
+            disks.stop_contesting(disk);
             Strategy::Challenge { wait: self.challenge_wait(cx) }
         };
         self.arbitration.begin(strategy, disk, disks, cx);

@@ -91,7 +91,12 @@ pub(crate) const DOCUMENTED: &[DocumentedCause] = &[
     caused_by(&["log/all-up"], &[&["remove_checkpoint", "delete_resource"]]),
     caused_by(&["cluster.disk-failed", "cluster.quorum-disk"], &[DISK_FAULTS]),
     caused_by(
-        &["cluster.adapter-down", "cluster.interface-failed", "cluster.heartbeats-lost"],
+        &[
+            "cluster.adapter-down",
+            "cluster.interface-failed",
+            "cluster.heartbeats-lost",
+            "cluster.no-adapter",
+        ],
         &[CUTS],
     ),
     caused_by(&["cluster.address-not-released"], &[STALLS]),

@@ -131,9 +131,9 @@ pub(super) struct Invariants {
     replayed: SortedMap<NodeId, Replay>,
     /// The membership that each node last reported. It is kept after the node's service ends.
     members: SortedMap<NodeId, NodeSet>,
-    /// For each update, by sequence number, whether at least one node was down when the update was
-    /// sent and first applied. Only such updates are checked for loss.
-    logged: SortedMap<u64, bool>,
+    /// For each update, by sequence number and digest, whether at least one node was down when the
+    /// update was sent and first applied. Only such updates are checked for loss.
+    logged: SortedMap<(u64, u64), bool>,
     /// The number of the latest update, if all nodes were up when it was sent.
     sent_unlogged: Option<u64>,
     /// The pending deadlines, earliest first. Appending keeps that order, because every deadline
@@ -562,7 +562,7 @@ impl Invariants {
                 self.settle_dispute(cx);
             }
             ClusterObservation::Committed { sequence, digest, .. }
-                if self.logged.get(&sequence).is_some_and(|logged| *logged) =>
+                if self.logged.get(&(sequence, digest)).is_some_and(|logged| *logged) =>
             {
                 self.record_commit(cx, sequence, digest);
             }

@@ -102,7 +102,7 @@ impl Case<'_, '_> {
             return self.start_timed_out(id, node, timeout, &failed);
         }
         if error == Some(codes::ADDRESS_IN_USE)
-            && let Some(owner) = self.reachable_former_owner(id, event)
+            && let Some(owner) = self.former_owner(id, event)
         {
             let owner = self.name(owner);
             let summary =
@@ -120,9 +120,8 @@ impl Case<'_, '_> {
         self.inquiry.ask(&question).map(|_| Reported)
     }
 
-    /// Returns another node that still ran the resource `id` at `failure`, unless that node was paused or
-    /// a network fault had hit either node. Only such a node certainly defends an address.
-    fn reachable_former_owner(&self, id: ResourceId, failure: NodeEvent) -> Option<NodeId> {
+    /// Returns another node that still ran the resource `id` at `failure`, and was not paused.
+    fn former_owner(&self, id: ResourceId, failure: NodeEvent) -> Option<NodeId> {
         let still_runs = |node| {
             let (mut is_running, mut is_paused) = (false, false);
             for event in self.history.on(node).take_while(|event| event.index < failure.index) {
@@ -138,15 +137,7 @@ impl Case<'_, '_> {
             }
             is_running && !is_paused
         };
-        let mut nodes = self.plan.config.node_ids();
-        let owner = nodes.find(|&node| node != failure.node && still_runs(node))?;
-        let hosts = [owner, failure.node].map(|node| self.plan.host(node));
-        let is_disturbed = self.inquiry.faults().any(|fault| {
-            fault.acts_on_network()
-                && fault.overlaps(failure.at, failure.at)
-                && fault.hosts.iter().chain(&fault.cut_off).any(|host| hosts.contains(host))
-        });
-        (!is_disturbed).then_some(owner)
+        self.plan.config.node_ids().find(|&node| node != failure.node && still_runs(node))
     }
 
     /// Blames `conditional_mount` for the failed start of the Physical Disk resource `id`.

@@ -303,8 +303,14 @@ impl Case<'_, '_> {
 
         // A resource that cannot start, or that the cluster has given up on, outweighs any delay.
         let group_events = during.filter(|event| event.group == Some(outage.group));
-        let last_failure = group_events.clone().rfind(|event| event.failed().is_some_and(matters));
-        if let Some(failure) = last_failure {
+        let mut failures = group_events.clone().filter(|event| event.failed().is_some_and(matters));
+        let is_unrepaired = |failure: &NodeEvent| {
+            let online = failure.failed().map(|id| (id, ResourceState::Online));
+            let mut later = group_events.clone().rev().take_while(|own| own.index > failure.index);
+            !later.any(|event| event.state() == online)
+        };
+        let lasting = failures.clone().rfind(is_unrepaired).filter(|_| outage.until.is_none());
+        if let Some(failure) = lasting.or(failures.next_back()) {
             let id = failure.failed()?;
             let gave_up = group_events.rev().find_map(|event| match event.kind.observed()? {
                 ClusterObservation::GaveUp { resource, why } if resource == id => {

@@ -29,6 +29,8 @@ impl Invariants {
         }
         while self.updates.len() > UPDATES_MAX {
             self.updates.pop_first();
+        }
+        while self.logged.len() > UPDATES_MAX {
             self.logged.pop_first();
         }
     }
@@ -76,7 +78,7 @@ impl Invariants {
         }
         self.updates.insert(sequence, digest);
         let is_logged = self.logs_changes(cx) && self.sent_unlogged != Some(sequence);
-        self.logged.insert(sequence, is_logged);
+        self.logged.insert((sequence, digest), is_logged);
     }
 
     /// Checks that `update` is the change that other members applied under the same number.
