@@ -164,7 +164,16 @@ pub(super) fn is_online_on(group: GroupId, host: HostId, world: &World) -> bool 
 /// Unlike [`client_state`], this is what the node knows by itself.
 pub(super) fn serves_at(host: &Host, address: Ipv4Addr) -> bool {
     let Some(node) = host.cluster() else { return false };
-    let Some(group) = node.group_with_address(address) else { return false };
+    node.group_with_address(address).is_some_and(|group| runs_needed(group, node))
+}
+
+/// Returns `true` if the owner of a group runs all that clients need, whether or not they can reach it.
+pub(super) fn runs_for_clients(group: GroupId, site: &ClusterSite, world: &World) -> bool {
+    let owner = site.owner_host(group).and_then(|host| world.host(host).cluster());
+    owner.is_some_and(|node| runs_needed(group, node))
+}
+
+fn runs_needed(group: GroupId, node: &ClusterHost) -> bool {
     let is_needed = |id| Scope::Needed.includes(id, node);
     has_online(group, node, is_needed) && !has_crashed(group, node, is_needed)
 }

@@ -45,7 +45,7 @@ metrics! {
     DETECT = each "cluster.CLUSTER?.detection_time", "Time to detect a node failure",
         "s", Less, always, Cost,
         "The time from when a cluster member stopped, was paused or was cut off from another \
-         until the next regroup, or until the run ended.";
+         until the next regroup, or until the run ended. A node that announces its stop has no value.";
     ARBITRATE = each "cluster.CLUSTER?.arbitration_time", "Quorum arbitration time",
         "s", Less, always,
         "The duration of each successful arbitration for the quorum resource.";
@@ -222,7 +222,7 @@ impl Measurement<'_> {
         let noun = if name == CLUSTER_GROUP_NAME { "Built-in group" } else { "Group" };
         let title = display_name(self.view.plan, self.plan, format!("{noun} \"{key}\""));
         let with_hosts = periods.iter().map(|&period| (period, self.plan.hosts.clone()));
-        out.interrupted(format!("{title} offline"), with_hosts.collect());
+        out.interrupted(format!("{title} unavailable"), with_hosts.collect());
         let lengths = Distribution::of_periods(&periods, self.end);
         if let Some(metric) = GROUP_DOWNTIME.summarize(&[self.name, &slug(name)], &lengths) {
             let mut label = GROUP_DOWNTIME.title_for(&[self.name, key]);
@@ -491,6 +491,7 @@ impl Measurement<'_> {
     fn warnings(&self, out: &mut Readings) {
         let mut never_online = Vec::new();
         let mut offline = Vec::new();
+        let mut unreachable = Vec::new();
         let mut partly_online = Vec::new();
         let mut lossy = Vec::new();
         let mut clauses = Vec::new();
@@ -500,7 +501,9 @@ impl Measurement<'_> {
             if group.state().server().is_none() && downtime.server().is_some() {
                 partly_online.push(name());
             } else if group.state().server().is_none() && self.is_wanted(group) {
-                let list = if downtime.first_served().is_some() {
+                let list = if downtime.open_outage().is_some_and(|outage| outage.online.is_some()) {
+                    &mut unreachable
+                } else if downtime.first_served().is_some() {
                     &mut offline
                 } else {
                     &mut never_online
@@ -524,6 +527,7 @@ impl Measurement<'_> {
         for (names, state) in [
             (never_online, "never came online"),
             (offline, "ended the run offline"),
+            (unreachable, "ended the run online, but out of the reach of all clients"),
             (partly_online, "ended the run partly online, with all that clients need"),
             (
                 lossy,

@@ -127,7 +127,6 @@ const CLUSTER: Plugin = Plugin {
         ],
         fault_effects: &[
             "cluster.adapter-down",
-            "cluster.address-not-released",
             "cluster.disk-failed",
             "cluster.forced-failure",
             "cluster.health-check-timeout",

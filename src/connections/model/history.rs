@@ -87,14 +87,15 @@ pub(super) fn unanswered(index: usize, host: HostId, now: SimTime, view: &View<'
     for wait in history.workloads[index].outages_so_far(plan, now, view) {
         let Range { start, end } = wait.period;
         // A driver that tries an offline address first is slow on the best of networks.
-        let may_try_offline_address = plan.behavior.order != AddressOrder::Parallel
+        let is_merely_slow = plan.behavior.order != AddressOrder::Parallel
             && wait.lost.is_none()
+            && wait.last_failure.is_none()
             && wait.answers.iter().any(|answer| answer.addresses.len() > 1);
-        let unresolved: u64 =
-            wait.without_address().iter().map(|own| own.end.since(own.start).nanos()).sum();
-        let is_mostly_unresolved = 2 * unresolved > end.since(start).nanos();
-        if wait.host == host && !may_try_offline_address && !is_mostly_unresolved {
-            periods.push((start, (!wait.is_open || end < now).then_some(end)));
+        if wait.host == host && !is_merely_slow {
+            // No network would help a program that has been given an outdated address.
+            let mut lookups = wait.answers.iter().filter(|answer| !answer.addresses.is_empty());
+            let misled = lookups.find(|answer| answer.is_outdated).map(|answer| answer.since);
+            periods.push((start, misled.or((!wait.is_open || end < now).then_some(end))));
         }
     }
     periods

@@ -3,7 +3,7 @@
 use super::history::{ConnectionsHistory, Wait, WorkloadHistory};
 use super::plan::{ConnectionsPlan, Server, workloads};
 use std::ops::Range;
-use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::definition::{metrics, slug};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{
@@ -27,7 +27,7 @@ metrics! {
     PHASE = latest incident "connections.WORKLOAD.phase.PHASE", "Longest outage of \"{WORKLOAD}\": {PHASE}",
         "s", Less, has_connections,
         "The part of the workload's longest outage that was spent in one phase: detection, quorum, \
-         start-of-resources, name-resolution or reconnection.";
+         start-of-resources, network, name-resolution or reconnection.";
     CONNECT_TIME = each "connections.WORKLOAD.connect_time", "Time for \"{WORKLOAD}\" to connect",
         "s", Less, has_connections,
         "The duration of each connect call that succeeded, including its name resolution.";
@@ -50,6 +50,7 @@ pub(super) fn measure(
     view: &View<'_>,
     out: &mut Readings,
 ) {
+    let rank = |outage: &ClientOutage| (!outage.is_apart, outage.length());
     let mut longest: Option<(ClientOutage, String)> = None;
     for (workload, plan) in history.workloads.iter().zip(workloads(view.plan)) {
         let kind = client_kind(workload, plan, &out.services, view.plan);
@@ -60,8 +61,7 @@ pub(super) fn measure(
             out.warnings.push(format!("the workload \"{name}\" never began to use {server}"));
         }
         if let Some(&outage) = kind.longest_outage(SimTime::ZERO)
-            && !outage.is_apart
-            && longest.as_ref().is_none_or(|(other, _)| outage.length() > other.length())
+            && longest.as_ref().is_none_or(|(other, _)| rank(&outage) > rank(other))
         {
             longest = Some((outage, OUTAGE.named(&[&plan.metric_part()])));
         }
@@ -71,7 +71,8 @@ pub(super) fn measure(
         let until = (!outage.is_open).then(|| outage.from + outage.length());
         let period = Some((outage.from, until));
         // Users experience the clients' outage, so it comes before the downtime of the group.
-        out.headlines.insert(0, Headline { subject: Subject::Availability, metric, period });
+        let place = if outage.is_apart { out.headlines.len() } else { 0 };
+        out.headlines.insert(place, Headline { subject: Subject::Availability, metric, period });
     }
 }
 
@@ -90,16 +91,21 @@ fn client_kind(
     let outages = workload.outages.iter().map(|wait| {
         split(wait, service.map_or(&[], |service| &service.outages_by_host[&wait.host]))
     });
+    let outages = winstorm_base::sorted_by_key(outages, |outage| outage.from);
+    let apart = outages.iter().filter(|outage| outage.is_apart);
+    let hosts_apart = SortedSet::from_iter(apart.map(|outage| outage.host));
 
-    let is_estimated = whole.workloads.iter().any(|own| own.name == plan.name && own.is_estimated);
-    let caveats = is_estimated.then_some("estimated").into_iter().chain(plan.caveat(whole));
+    let entry =
+        whole.workloads.iter().find(|own| own.name == plan.name).expect("it is in the plan");
+    let caveats = entry.is_estimated.then_some("estimated").into_iter().chain(plan.caveat(whole));
     let caveat = Vec::from_iter(caveats).join("; ");
     ClientKind {
         workload: plan.name.clone(),
         program: plan.program(),
         virtual_server,
         caveat: (!caveat.is_empty()).then_some(caveat),
-        outages: winstorm_base::sorted_by_key(outages, |outage| outage.from),
+        outages,
+        is_all_apart: hosts_apart.len() == entry.workload.hosts.len(),
     }
 }
 
@@ -113,7 +119,7 @@ fn add_metrics(
     let part = &plan.metric_part();
     let mut lengths = Distribution::default();
     let mut totals = SortedMap::<_, SimDuration>::new();
-    for outage in &kind.outages {
+    for outage in kind.counted() {
         *totals.entry(outage.host).or_default() += outage.length();
         if outage.is_open {
             lengths.record_open(outage.length());
@@ -124,7 +130,7 @@ fn add_metrics(
     let mut metrics = Vec::from_iter(OUTAGE.summarize(&[part], &lengths));
     if workload.answers > 0 || !kind.outages.is_empty() {
         let largest = totals.into_values().max().unwrap_or_default();
-        let is_open = kind.outages.iter().any(|outage| outage.is_open);
+        let is_open = kind.counted().any(|outage| outage.is_open);
         metrics.push(TOTAL_OUTAGE.time(&[part], largest, is_open));
         metrics
             .push(OUTAGE_SHARE.count(&[part], 100.0 * largest.as_secs_f64() / end.as_secs_f64()));
@@ -176,10 +182,12 @@ pub(super) fn split(wait: &Wait, service_outages: &[ServiceOutage]) -> ClientOut
     for outage in service_outages {
         let within = |time: Option<SimTime>| time.unwrap_or(end).clamp(up_since, end);
         let began = within(Some(outage.from));
-        let [detected, placed, until] = [outage.detected, outage.placed, outage.until].map(within);
+        let [detected, placed, online, until] =
+            [outage.detected, outage.placed, outage.online, outage.until].map(within);
         add(OutagePhase::Detection, detected.since(began));
         add(OutagePhase::Quorum, placed.since(detected));
-        add(OutagePhase::Start, until.since(placed));
+        add(OutagePhase::Start, online.since(placed));
+        add(OutagePhase::Network, until.since(online));
         service_up.push(up_since..began);
         up_since = until;
     }

@@ -5,7 +5,7 @@ use super::chart::{Chart, Placement, WIDTH};
 use super::draw::{INK, MARGIN, PAPER, Plot, SOFT, TEXT, colour, grid, rect, shorten, text};
 use super::ticks;
 use crate::format::{duration, title_of};
-use crate::sections::clients::{LongestOutage, longest_outages};
+use crate::sections::clients::{LongestOutage, longest_outages, phases_of};
 use winstorm_scenario::metrics::{OutagePhase, RunResult};
 
 /// The most kinds of client that the chart shows.
@@ -38,7 +38,7 @@ pub(super) fn client_outages(result: &RunResult) -> Option<Chart> {
     };
 
     let mut shapes = Vec::new();
-    legend(&mut shapes);
+    legend(&mut shapes, &phases_of(&bars));
     grid(&mut shapes, &plot, &x_ticks, &[], false);
     for (index, bar) in bars.iter().enumerate() {
         draw_bar(&mut shapes, &plot, bar, plot.top + ROW_HEIGHT * (index as f64 + 0.5));
@@ -52,12 +52,12 @@ pub(super) fn client_outages(result: &RunResult) -> Option<Chart> {
     Some(Chart::drawing("client-outages", titles, Placement::Lead, shapes, size))
 }
 
-fn legend(out: &mut Vec<Shape>) {
+fn legend(out: &mut Vec<Shape>, phases: &[OutagePhase]) {
     const SAMPLE: f64 = 14.0;
     let mut x = MARGIN;
-    for (index, phase) in OutagePhase::ALL.into_iter().enumerate() {
+    for &phase in phases {
         let top = LEGEND_Y - SAMPLE / 2.0;
-        rect(out, (x, top), (x + SAMPLE, top + SAMPLE), colour(index), 1.0);
+        rect(out, (x, top), (x + SAMPLE, top + SAMPLE), colour(phase as usize), 1.0);
         text(out, (x + SAMPLE * 1.5, LEGEND_Y), phase.title(), TEXT, Anchor::Start, INK);
         x += SAMPLE * 3.5 + text_width(phase.title(), TEXT);
     }

@@ -44,6 +44,14 @@ impl LongestOutage<'_> {
     }
 }
 
+/// Returns the phases to show for `rows`. The network is no part of a usual failover, so it is left out
+/// unless it kept a client waiting.
+pub(crate) fn phases_of(rows: &[LongestOutage<'_>]) -> Vec<OutagePhase> {
+    let mut outages = rows.iter().filter_map(|row| row.outage);
+    let has_cut = outages.any(|outage| outage.phases[OutagePhase::Network as usize] >= PHASE_MIN);
+    OutagePhase::ALL.into_iter().filter(|&phase| has_cut || phase != OutagePhase::Network).collect()
+}
+
 /// Returns the words that follow the value of `metric` if it is the downtime of a group, such as
 /// `for office and annex; none for lab`.
 pub(crate) fn who_was_out(result: &RunResult, metric: &str) -> Option<String> {
@@ -68,15 +76,17 @@ pub(crate) fn section(out: &mut Document, result: &RunResult, limits: Limits) {
     }
     out.section("longest outage of each kind of client");
     let mut columns = Column::all(&["clients"], &["outage"]);
-    columns.extend(OutagePhase::ALL.map(|phase| Column::number(phase.title())));
+    let phases = phases_of(shown);
+    columns.extend(phases.iter().map(|phase| Column::number(phase.title())));
     let mut rows = Vec::new();
     let mut by_caveat: SortedMap<&str, Vec<&str>> = SortedMap::new();
     for longest in shown {
-        let phases = longest.outage.map(|outage| outage.phases).unwrap_or_default();
-        let cell = |length: SimDuration| {
+        let lengths = longest.outage.map(|outage| outage.phases).unwrap_or_default();
+        let cell = |&phase: &OutagePhase| {
+            let length = lengths[phase as usize];
             if length < PHASE_MIN { "-".to_string() } else { duration(length.as_secs_f64()) }
         };
-        rows.push(row![&longest.kind.workload, longest.length()].and(phases.map(cell)));
+        rows.push(row![&longest.kind.workload, longest.length()].and(phases.iter().map(cell)));
         if let Some(caveat) = &longest.kind.caveat {
             by_caveat.entry(caveat).or_default().push(&longest.kind.workload);
         }

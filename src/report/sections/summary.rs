@@ -413,8 +413,8 @@ pub(crate) fn is_single(metric: &Metric) -> bool {
 
 /// Selects at most `limit` metrics for the full summary, and returns them in their original order.
 ///
-/// If there are too many, metrics whose value is zero are dropped first, followed by metrics that
-/// the catalogue ranks as details. Within each group, later metrics are dropped first.
+/// If there are too many, metrics whose value is zero are dropped first, followed by those of single faults
+/// and those that the catalogue ranks as details. Within each group, later metrics are dropped first.
 fn most_informative<'a>(
     catalogue: &Catalogue,
     rows: &[&'a Metric],
@@ -426,7 +426,7 @@ fn most_informative<'a>(
             || catalogue.find(&metric.name).is_some_and(|known| known.better == Better::More);
         let is_plain_zero = metric.max == 0.0 && !is_more_better();
         let is_detail = matches!(catalogue.rank(&metric.name), Rank::Detail(_));
-        (is_plain_zero, is_detail)
+        (is_plain_zero, metric.name.starts_with("fault."), is_detail)
     })
 }
 

@@ -415,18 +415,22 @@ impl Pair<'_> {
             ));
         }
 
-        let [before, after] = sides.map(|side| {
-            metric.incidents(self.sweep, side) as f64 / self.sweep.rows_of(side).len() as f64
-        });
-        if threshold.allows_incidents(before, after) {
+        let [[before, old_total], [after, new_total]] =
+            sides.map(|side| metric.incidents(self.sweep, side));
+        let totals = [old_total, new_total];
+        // The limit applies to each of the base's incidents.
+        let [old_share, new_share] = totals.map(|total| Bounds::exact(total / before));
+        let (what, [from, to]) = if !threshold.allows_incidents(before, after) {
+            ("the incidents per run", [before, after].map(number))
+        } else if new_total > old_total && threshold.judge(old_share, new_share) == Verdict::Fail {
+            ("the total per run", totals.map(|total| metric.describe(Bounds::exact(total))))
+        } else {
             return None;
-        }
-        let text = format!(
-            "is within the limit, but the incidents per run went from {} to {}",
-            number(before),
-            number(after)
-        );
-        Some((Verdict::Inconclusive, text))
+        };
+        Some((
+            Verdict::Inconclusive,
+            format!("is within the limit, but {what} went from {from} to {to}"),
+        ))
     }
 
     /// Returns how `metric` has changed, or `None` if both sides print the same.

@@ -139,16 +139,19 @@ pub(super) fn is_selected(sweep: &Sweep, metric: &ComparedMetric, wanted: &str) 
     let names = metric.metrics.iter().map(|&id| &sweep.metrics[id as usize]).map(|(name, _)| name);
     // A name that is copied from a table may end with a caveat.
     let wanted = wanted.strip_suffix(&metric.mark).unwrap_or(wanted);
+    let definition = sweep.catalogue.find(&metric.key);
+    // A pattern is compared exactly: `cluster.[CLUSTER.]GROUP.downtime` has the slug of one group's metric.
+    if definition.is_some_and(|definition| definition.display_pattern() == wanted) {
+        return true;
+    }
     let is_named = |name: &String| is_wanted(&sweep.catalogue, name, wanted);
     if names.chain([&metric.key]).any(is_named) {
         return true;
     }
-    // The title or pattern of a definition, such as `Convergence time`, selects it for every fault or group,
+    // The title of a definition, such as `Convergence time`, selects it for every fault or group,
     // unless it is the whole title of another metric.
-    let names_definition = sweep.catalogue.find(&metric.key).is_some_and(|definition| {
-        definition.display_pattern() == wanted
-            || slug(definition.title) == slug(printed_name(wanted))
-    });
+    let names_definition =
+        definition.is_some_and(|definition| slug(definition.title) == slug(printed_name(wanted)));
     names_definition && !sweep.metrics.iter().any(|(name, _)| is_named(name))
 }
 

@@ -91,18 +91,29 @@ pub(super) fn key_metrics(
     all
 }
 
-/// Returns the sentence with which the report opens: how the first of the `key` metrics that is a
-/// headline figure, or was `chosen`, depends on the setting. Also returns the settings with its lowest
-/// and highest median.
-pub(super) fn headline(
-    sweep: &Sweep,
-    key: &[ComparedMetric],
-    chosen: &[String],
-) -> Option<(String, [usize; 2])> {
-    let headlines = headline_keys(sweep);
-    let first = key.first().filter(|metric| !chosen.is_empty() || headlines.contains(&metric.key));
-    let metric =
-        first.or_else(|| key.iter().find(|metric| headlines.first() == Some(&metric.key)))?;
+/// A sentence that says how a metric depends on the setting.
+pub(super) struct Headline {
+    pub text: String,
+    /// The settings with the lowest and the highest median.
+    pub extremes: [usize; 2],
+}
+
+/// Returns the sentences with which the report opens: one for each of the `key` metrics that is a
+/// headline figure, or one for the first that was `chosen`.
+pub(super) fn headlines(sweep: &Sweep, key: &[ComparedMetric], chosen: &[String]) -> Vec<Headline> {
+    let keys = headline_keys(sweep);
+    let figures = key.iter().filter(|metric| !chosen.is_empty() || keys.contains(&metric.key));
+    // With random faults, each run may open with the figure of another fault.
+    let most_of_a_run = sweep.rows.iter().map(|row| row.headlines.len()).max().unwrap_or(0);
+    let count = if chosen.is_empty() { most_of_a_run } else { 1 };
+    let mut headlines = Vec::new();
+    for metric in figures.take(count) {
+        headlines.extend(headline(sweep, metric));
+    }
+    headlines
+}
+
+fn headline(sweep: &Sweep, metric: &ComparedMetric) -> Option<Headline> {
     let settings = sweep.combinations.len();
     let mut medians =
         Vec::from_iter((0..settings).filter_map(|c| Some((c, metric.spread(c)?.median))));
@@ -119,7 +130,10 @@ pub(super) fn headline(
         format!("{low} with {}", label(sweep, lowest))
     };
     let statistic = if sweep.rows.len() > settings { ", median over the seeds" } else { "" };
-    Some((format!("{}{statistic}: {range}", metric.name), [lowest, highest]))
+    Some(Headline {
+        text: format!("{}{statistic}: {range}", metric.name),
+        extremes: [lowest, highest],
+    })
 }
 
 /// Returns the keys of the runs' headline figures, the most relevant first.

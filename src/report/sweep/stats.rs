@@ -384,15 +384,19 @@ impl ComparedMetric {
         &self.settings[combination].values
     }
 
-    /// Returns the number of incidents in all runs of a combination, or 0 for other kinds of metric.
-    pub(super) fn incidents(&self, sweep: &Sweep, combination: usize) -> u64 {
-        let mut count = 0;
-        for (id, values) in sweep.rows_of(combination).iter().flat_map(|row| &row.figures) {
+    /// Returns the number of incidents per run of a combination, and their total length per run. Both
+    /// are 0 for other kinds of metric.
+    pub(super) fn incidents(&self, sweep: &Sweep, combination: usize) -> [f64; 2] {
+        let rows = sweep.rows_of(combination);
+        let (mut count, mut total) = (0.0, 0.0);
+        for (id, values) in rows.iter().flat_map(|row| &row.figures) {
             if self.of_incidents && values.max > 0.0 && self.metrics.contains(id) {
-                count += values.n;
+                let mean = values.dispersion.as_ref().map_or(values.max, |own| own.mean);
+                count += values.n as f64;
+                total += values.n as f64 * mean;
             }
         }
-        count
+        [count, total].map(|sum| sum / rows.len() as f64)
     }
 
     /// Returns the caveat of the first run of a combination that has one.

@@ -1,7 +1,7 @@
 //! The summary of the sweeps of a folder of scenarios.
 
 use super::advice::{missing, replay_command};
-use super::key_metrics::headline;
+use super::key_metrics::headlines;
 use super::some_run::some_run_lines;
 use super::text::SweepReport;
 use crate::document::{Document, Text, row};
@@ -53,10 +53,9 @@ fn add_sweep(out: &mut Document, name: &str, sweep: &Sweep, extras: &SummaryExtr
     let runs = pluralize(verdicts.len() as u64, "run");
     let mut notes = vec![format!("{runs}: {}", count_stated(&verdicts))];
     notes.extend(missing(sweep));
-    notes.extend(
-        headline(sweep, &SweepReport::new(sweep, extras).key, &extras.metrics)
-            .map(|(line, _)| line),
-    );
+    for headline in headlines(sweep, &SweepReport::new(sweep, extras).key, &extras.metrics) {
+        notes.push(headline.text);
+    }
     out.item(row![stated_mark(sweep.stated_verdict()), Text::code(name)].with_notes(notes));
 
     for (id, _, reason) in sweep.always_inconclusive() {

@@ -12,7 +12,7 @@ use super::advice::{missing, replay_command, why_command, why_metric_command};
 use super::charts::run_length;
 use super::curve::{Reversal, first_reversal};
 use super::intervals::Rate;
-use super::key_metrics::{headline, key_metrics};
+use super::key_metrics::{headlines, key_metrics};
 use super::metric_tables::{all_metrics, intervals, metric_table, same_everywhere, setting_label};
 use super::notes::{are_settings_alike, differs_visibly, notes};
 use super::some_run::some_run_lines;
@@ -133,8 +133,8 @@ impl<'a> SweepReport<'a> {
     fn opening(&self, charts: &[RenderedChart<'_>], limits: Limits) -> Document {
         let SweepReport { sweep, extras, .. } = self;
         let mut out = Document::new(sweep.stated_verdict(), &sweep.title, Vec::new());
-        if let Some((line, _)) = headline(sweep, &self.key, &extras.metrics) {
-            out.headline(line);
+        for headline in headlines(sweep, &self.key, &extras.metrics) {
+            out.headline(headline.text);
         }
         // The files of a sweep must be the same however long it took.
         let wall_time = if limits.is_page { String::new() } else { extras.in_wall_time() };
@@ -170,8 +170,8 @@ impl<'a> SweepReport<'a> {
     fn mentioned_settings(&self, ranks: &[usize], limits: Limits) -> Vec<usize> {
         let SweepReport { sweep, key, extras, .. } = self;
         let mut settings = Vec::new();
-        if let Some((_, extremes)) = headline(sweep, key, &extras.metrics) {
-            settings.extend(extremes);
+        for headline in headlines(sweep, key, &extras.metrics) {
+            settings.extend(headline.extremes);
         }
         if let Some(Reversal { higher, lower }) = self.reversal {
             settings.extend([higher, lower]);

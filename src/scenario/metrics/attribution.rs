@@ -19,7 +19,7 @@ const TRANSITION_MAX_S: f64 = 60.0;
 /// The periods in which a service other than name resolution was unavailable.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Interruptions {
-    /// The state of the service during the periods, such as `Group "files" offline`.
+    /// The state of the service during the periods, such as `Group "files" unavailable`.
     pub title: String,
     /// The periods in order of their start, each with the hosts on which it depends. The first host
     /// is the one that lost the service or role.

@@ -51,7 +51,8 @@ pub struct ClientDowntime {
     pub is_assumed: bool,
     /// The length of the outage in nanoseconds, or 0 if these clients had none.
     pub longest_ns: u64,
-    /// Whether the clients were still out when the run ended.
+    /// Whether the clients were still out when the run ended or, if they had no outage, whether loss or
+    /// delay may have caused one that no program has measured.
     pub is_lower_bound: bool,
     /// See [`ServiceOutage::is_apart`].
     pub is_apart: bool,
@@ -76,7 +77,8 @@ impl ClientDowntime {
 impl fmt::Display for ClientDowntime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.longest_ns == 0 {
-            return write!(f, "none for {}", self.who());
+            let length = if self.is_lower_bound { "not measured" } else { "none" };
+            return write!(f, "{length} for {}", self.who());
         }
         let bound = if self.is_lower_bound { "at least " } else { "" };
         let length = duration(SimDuration(self.longest_ns).as_secs_f64());
@@ -96,6 +98,8 @@ pub struct ServiceOutage {
     pub detected: Option<SimTime>,
     /// The time from which the node that then served had quorum and owned the service.
     pub placed: Option<SimTime>,
+    /// The time from which the service ran on that node, so that only the network kept the client out.
+    pub online: Option<SimTime>,
     /// The end of the outage.
     pub until: Option<SimTime>,
     /// Whether the client's site was lost or cut off as a whole, while other clients were served. No
@@ -116,6 +120,8 @@ pub struct ClientKind {
     pub caveat: Option<String>,
     /// The outages of all hosts of the workload, in order of their start.
     pub outages: Vec<ClientOutage>,
+    /// Whether every host has had an outage that is [apart](ClientOutage::is_apart).
+    pub is_all_apart: bool,
 }
 
 /// A period in which the program on one host got no answer from its server.
@@ -143,6 +149,8 @@ pub enum OutagePhase {
     Quorum,
     /// Until the service's resources are online.
     Start,
+    /// While the service runs, but faults keep the client's packets from it.
+    Network,
     /// While the client's name resolution gives it no address at which the service runs.
     NameResolution,
     /// The rest: noticing the dead connection, trying addresses, and waiting for the next retry.
@@ -151,8 +159,14 @@ pub enum OutagePhase {
 
 impl OutagePhase {
     /// All phases in order.
-    pub const ALL: [OutagePhase; 5] =
-        [Self::Detection, Self::Quorum, Self::Start, Self::NameResolution, Self::Reconnection];
+    pub const ALL: [OutagePhase; 6] = [
+        Self::Detection,
+        Self::Quorum,
+        Self::Start,
+        Self::Network,
+        Self::NameResolution,
+        Self::Reconnection,
+    ];
 
     /// Returns the name of the phase in reports.
     pub const fn title(self) -> &'static str {
@@ -160,6 +174,7 @@ impl OutagePhase {
             Self::Detection => "detection",
             Self::Quorum => "quorum",
             Self::Start => "start of resources",
+            Self::Network => "network",
             Self::NameResolution => "name resolution",
             Self::Reconnection => "reconnection",
         }
@@ -167,9 +182,15 @@ impl OutagePhase {
 }
 
 impl ClientKind {
-    /// Returns the longest outage that begins at or after `since`.
+    /// Returns the outages that the figures count. Those in a lost site would hide how the other hosts
+    /// fared, so they count only if there are no others.
+    pub fn counted(&self) -> impl Iterator<Item = &ClientOutage> {
+        self.outages.iter().filter(|outage| self.is_all_apart || !outage.is_apart)
+    }
+
+    /// Returns the longest counted outage that begins at or after `since`.
     pub fn longest_outage(&self, since: SimTime) -> Option<&ClientOutage> {
-        let outages = self.outages.iter().filter(|outage| outage.from >= since);
+        let outages = self.counted().filter(|outage| outage.from >= since);
         outages.max_by_key(|outage| outage.length())
     }
 }

@@ -138,7 +138,7 @@ impl Readings {
     }
 
     /// Records the periods in which a service was in the state `title`, such as
-    /// `Group "files" offline`. Reports show each period as a cost of the faults that caused
+    /// `Group "files" unavailable`. Reports show each period as a cost of the faults that caused
     /// it. Each period comes with the hosts on which it depends; see [`Interruptions::periods`].
     pub fn interrupted(&mut self, title: String, periods: Vec<(Period, Vec<HostId>)>) {
         self.interruptions.push(Interruptions::new(title, periods));

@@ -61,8 +61,8 @@ pub struct ConnectsTo {
     pub server: VirtualServerRef,
     /// The server's TCP port.
     pub port: u16,
-    /// Returns the periods up to the given time in which the workload's program on a host had the
-    /// server's address, and waited for an answer.
+    /// Returns the periods up to the given time in which the workload's program on a host waited for
+    /// an answer, unless it had been given an outdated address.
     pub unanswered: Box<dyn Fn(HostId, SimTime, &View<'_>) -> Vec<Period> + Send + Sync>,
 }
 

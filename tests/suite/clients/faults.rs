@@ -55,6 +55,8 @@ pub(crate) struct Noise {
     pub on_group: bool,
     /// The packets of the name service.
     pub on_names: bool,
+    /// Whether most packets are lost, so that an answer does not prove the end of an outage either.
+    pub is_heavy: bool,
 }
 
 #[derive(Clone, Debug)]
@@ -158,7 +160,7 @@ struct Draw<'a> {
 impl Draw<'_> {
     /// Returns a random value for the key `kind`, and the noise of that fault.
     fn value_of(&mut self, kind: &str) -> (String, Noise) {
-        let on_names = Noise { on_names: true, on_group: false };
+        let on_names = Noise { on_names: true, ..Noise::default() };
         match kind {
             "loss" | "delay" => self.bad_cable(kind),
             "slow_host" => {
@@ -240,11 +242,12 @@ impl Draw<'_> {
         if kind == "loss" && !self.random.one_in(3) {
             return (format!("{{ on = '{place}', odds = '100%' }}"), Noise::default());
         }
+        let amount = self.random.between(1, 90);
         let noise = Noise {
+            is_heavy: kind == "loss" && amount > 50,
             on_group: place.starts_with('s') || place.starts_with("node"),
             on_names: place != "heart",
         };
-        let amount = self.random.between(1, 90);
         if kind == "loss" {
             (format!("{{ on = '{place}', odds = '{amount}%' }}"), noise)
         } else {
@@ -263,7 +266,7 @@ impl Draw<'_> {
         }
         let message = self.random.pick(&messages);
         let by = if kind == "delay_message" { ", by = '2s'" } else { "" };
-        let noise = Noise { on_names: message == "registration", on_group: false };
+        let noise = Noise { on_names: message == "registration", ..Noise::default() };
         (format!("{{ kind = '{message}'{by} }}"), noise)
     }
 

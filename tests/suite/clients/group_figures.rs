@@ -3,6 +3,7 @@
 use super::estimate::{Bounds, Estimate};
 use super::generator::{DURATION_S, Scenario};
 use super::observations::{Contact, Observations, TICK, TIMEOUT, Write};
+use std::ops::Range;
 
 /// The time after a fault in which its delayed packets may still be on their way, in seconds.
 const AFTEREFFECT: f64 = 4.0;
@@ -127,11 +128,14 @@ fn count_not_inherited(writes: &[Write]) -> f64 {
 
 fn outages(scenario: &Scenario, contacts: &[Contact]) -> Vec<Outage> {
     let mut outages = Vec::new();
+    let swamped = swamped_periods(scenario, contacts);
     let mut last_answered: Option<usize> = None;
     for (index, contact) in contacts.iter().enumerate() {
         // One answer between two silences does not show that the service lasted for a second.
         let is_silent = |index: usize| contacts.get(index).is_some_and(|own| own.node.is_none());
-        if contact.node.is_none() || is_silent(index.wrapping_sub(1)) && is_silent(index + 1) {
+        let is_lone = is_silent(index.wrapping_sub(1)) && is_silent(index + 1);
+        if contact.node.is_none() || is_lone || swamped.iter().any(|own| own.contains(&contact.at))
+        {
             continue;
         }
         if let Some(before) = last_answered.filter(|before| before + 1 < index) {
@@ -148,6 +152,21 @@ fn outages(scenario: &Scenario, contacts: &[Contact]) -> Vec<Outage> {
         outages.push(outage);
     }
     outages
+}
+
+/// Returns the periods of heavy loss in which most of `contacts` went unanswered.
+fn swamped_periods(scenario: &Scenario, contacts: &[Contact]) -> Vec<Range<f64>> {
+    let mut periods = Vec::new();
+    for fault in scenario.faults.iter().filter(|own| own.noise.on_group && own.noise.is_heavy) {
+        let period = fault.at as f64..fault.until as f64;
+        let during = contacts.iter().filter(|contact| period.contains(&contact.at));
+        let (answered, silent): (Vec<&Contact>, Vec<_>) =
+            during.partition(|own| own.node.is_some());
+        if silent.len() > answered.len() {
+            periods.push(period);
+        }
+    }
+    periods
 }
 
 fn outage(scenario: &Scenario, unanswered: &[Contact]) -> Outage {

@@ -146,6 +146,31 @@ fn a_client_that_loses_its_only_server_has_no_failover_time_of_zero() {
 }
 
 #[test]
+fn a_longer_outage_hides_no_regression() {
+    let folder = Workspace::with(&[]);
+    let record = |name: &str, [first, second]: [u32; 2]| {
+        let faults = format!(
+            "{{ at = '90s', lasts = '{first}s', partition = ['pc', 'n*'] }}, \
+             {{ at = '150s', lasts = '{second}s', partition = ['pc', 'n*'] }}, \
+             {{ at = '90s', lasts = '2min', partition = ['admin', 'n*'] }}"
+        );
+        let clients = "address = '10.1.0.200'\ngroup.sales.clients = 'pc'\n\
+                       group.cluster-group.clients = 'admin'";
+        folder.write(
+            "s.toml",
+            &format!("host.'{{pc,admin}}'.on = 'lan'\n{}\n{clients}", five_nodes(&faults)),
+        );
+        folder.run(0, &format!("run s.toml --out {name}"));
+    };
+    record("base", [8, 2]);
+    record("longer", [16, 2]);
+    record("both", [8, 8]);
+    folder.run(1, "compare base longer --fail-if downtime>+10%");
+    let text = folder.run(5, "compare base both --fail-if downtime>+10%").stdout;
+    assert_contains(&text, &["total per run"]);
+}
+
+#[test]
 fn a_folder_is_swept_and_a_verdict_from_one_seed_says_so() {
     let folder = Workspace::with(&[]);
     folder.write("all/calm.toml", &five_nodes(""));

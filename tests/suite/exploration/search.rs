@@ -399,7 +399,8 @@ fn the_failover_of_a_cluster_group_is_an_effect() {
     let points = &report.results.single_points;
     let services = |name| &points.iter().find(|point| point.name == name).unwrap().services;
     let mut losses = services("node-1").first.iter();
-    let group = losses.find(|loss| loss.title == "Group \"files\" offline").expect("a failover");
+    let group =
+        losses.find(|loss| loss.title == "Group \"files\" unavailable").expect("a failover");
     assert!(!group.is_lower_bound);
     assert!((1..120).contains(&SimDuration(group.duration_ns).secs()));
     assert_eq!(services("node-2").count, 0);

@@ -237,6 +237,76 @@ fn loss_or_a_filter_that_stops_a_program_is_downtime() {
 }
 
 #[test]
+fn loss_or_delay_is_downtime_also_if_it_stops_the_lookups_or_follows_a_failover() {
+    let short_ttl = "cluster.prod.group.sales.resource.name.host_record_ttl=30s";
+    let delay = "delay = { on = 'pc-office', by = '40s' }";
+    for fault in [delay.into(), format!("{delay} }}, {{ at = '590s', power_cut = 'a'")] {
+        let result = with_fault(ROOMS, &fault, &[PROGRAM, short_ttl]);
+        assert!((595.0..615.0).contains(&figure(&result, SALES)), "{fault}");
+    }
+}
+
+#[test]
+fn a_client_without_a_program_is_not_said_to_be_unharmed_by_loss() {
+    let result = with_fault(ROOMS, "loss = { on = 'pc-*', odds = '50%' }", &[ALL_USERS, PROGRAM]);
+    assert_contains(&by_client(&result), &["for office; not measured for annex and main"]);
+}
+
+#[test]
+fn the_assumed_client_shares_the_fate_of_users_but_not_that_of_servers() {
+    let switch = "host.pc-office.switch=floor";
+    assert_eq!(figure(&with_fault(ROOMS, "switch_down = 'floor'", &[switch]), SALES), 600.0);
+    for cut in ["partition = ['HOST', ['a', 'b']]", "loss = { on = 'HOST', odds = '100%' }"] {
+        let [user, server] =
+            ["pc-office", "dc"].map(|host| with_fault(ROOMS, &cut.replace("HOST", host), &[]));
+        assert_eq!(figure(&user, SALES), 600.0, "{cut}");
+        assert!(server.metric(SALES).is_none(), "{cut}");
+    }
+}
+
+#[test]
+fn the_loss_of_the_site_of_the_witness_is_no_downtime() {
+    let third_site = ["host.dc.site=third", "link.fibre={ joins = ['main', 'annex'] }"];
+    let result = with_fault(ROOMS, "link_down = ['to-main', 'to-annex']", &third_site);
+    assert!(result.metric(SALES).is_none());
+    assert_contains(&by_client(&result), &["10 min for an assumed client on office, whose site"]);
+}
+
+#[test]
+fn a_filter_for_one_port_cuts_no_site_off() {
+    let filter = "block = { from = 'pc-office', to = ['a', 'b'], ports = [7] }";
+    let result = with_fault(ROOMS, filter, &[ALL_USERS, PROGRAM, "host.pc-office.site=hq"]);
+    assert_eq!(figure(&result, SALES), 600.0);
+}
+
+#[test]
+fn a_program_that_is_cut_off_from_a_running_group_waits_for_the_network() {
+    let result = with_fault(ROOMS, "partition = ['pc-office', ['a', 'b']]", &[PROGRAM]);
+    assert_eq!(figure(&result, "connections.office.phase.network"), 600.0);
+    assert_eq!(figure(&result, "connections.office.phase.detection"), 0.0);
+}
+
+#[test]
+fn a_lost_site_hides_neither_the_other_programs_nor_the_failover_time() {
+    let overrides = [
+        PROGRAM,
+        "workload.office.connections.hosts=['pc-office', 'pc-main']",
+        "subnet.floor=10.4.0.0/24",
+        "router.core={ on = ['main', 'floor'] }",
+    ];
+    let result = with_fault(ROOMS, "link_down = 'to-main'", &overrides);
+    for name in ["connections.office.outage", "failover.time"] {
+        assert!((30.0..45.0).contains(&figure(&result, name)), "{name}");
+    }
+}
+
+#[test]
+fn a_node_that_announces_its_stop_has_no_detection_time() {
+    let result = run(&format!("{PAIR}step = [{{ at = '10min', stop_cluster_service = 'a' }}]"));
+    assert!(result.metric("cluster.detection_time").is_none());
+}
+
+#[test]
 fn a_link_that_loses_everything_is_downtime_although_there_is_another_route() {
     let ring = "link.fibre={ joins = ['main', 'annex'] }";
     assert!(with_fault(ROOMS, "link_down = 'to-main'", &[ring]).metric(SALES).is_none());

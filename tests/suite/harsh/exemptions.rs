@@ -99,8 +99,6 @@ pub(crate) const DOCUMENTED: &[DocumentedCause] = &[
         ],
         &[CUTS],
     ),
-    caused_by(&["cluster.address-not-released"], &[STALLS]),
-    caused_by(&["cluster.address-not-released"], &[CUTS]),
     // The cluster gives up after a number of failures, which may be of several kinds.
     caused_by(GIVEN_UP, &[RESOURCE_FAULTS]),
     caused_by(GIVEN_UP, &[DISK_FAULTS]),
@@ -150,7 +148,25 @@ const fn caused_by(
     DocumentedCause { excuses, keywords, settings: &[] }
 }
 
+const ADDRESS_NOT_RELEASED: Exemption = Exemption {
+    keywords: STALLS,
+    families: &[Family::Disk, Family::Majority, Family::Failover],
+    invariants: &[],
+    demands: Demands::Cause("cluster.address-not-released"),
+    reason: "the former owner kept an address until the new one gave up (no source confirms this)",
+};
+
+const DISK_NOT_RELEASED: Exemption = Exemption {
+    demands: Demands::Cause("cluster.disk-lost"),
+    reason: "the former owner kept a disk until the new one gave up (no source confirms this)",
+    ..ADDRESS_NOT_RELEASED
+};
+
 const ALL: &[Exemption] = &[
+    ADDRESS_NOT_RELEASED,
+    Exemption { keywords: CUTS, ..ADDRESS_NOT_RELEASED },
+    DISK_NOT_RELEASED,
+    Exemption { keywords: CUTS, ..DISK_NOT_RELEASED },
     Exemption {
         keywords: DESTRUCTIVE_STEPS,
         families: &[Family::Failover],
@@ -266,7 +282,14 @@ const ALL: &[Exemption] = &[
         reason: "a WINS server lost records or version IDs that its partners still have",
     },
     Exemption {
-        keywords: &["roam"],
+        keywords: &["check_consistency"],
+        families: &[Family::Names],
+        invariants: &[],
+        demands: Demands::Cause("wins.version-skipped"),
+        reason: "a consistency check deleted a replica that had displaced another (verify/gone)",
+    },
+    Exemption {
+        keywords: &["roam", "reboot", "shut_down"],
         families: &[Family::Names],
         invariants: &[],
         demands: Demands::About("CORP<1C>"),

@@ -105,6 +105,9 @@ fn a_partition_a_link_that_is_down_and_a_total_loss_give_the_same_downtime() {
         compare(&partitioned, &downtime(&format!("link_down = 'to-{subnet}'")), "link_down")?;
         let loss = format!("loss = {{ on = 'to-{subnet}', odds = '100%' }}");
         compare(&partitioned, &downtime(&loss), "loss")?;
+        let parted = downtime(&format!("partition = ['pc-{subnet}', ['node-*', 'dc']]"));
+        let loss = format!("loss = {{ on = 'pc-{subnet}', odds = '100%' }}");
+        compare(&parted, &downtime(&loss), "loss on the client")?;
         let loss = "loss = { on = 'node-1', odds = '100%' }";
         compare(&downtime(&isolation), &downtime(loss), "loss on the node")
     });

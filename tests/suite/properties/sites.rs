@@ -181,7 +181,7 @@ impl Sites {
         let subnet = pick(&self.subnets, random);
         let node = random.between(1, self.nodes);
         let site = random.between(1, self.sites);
-        let odds = pick(&[30, 70, 99, 100], random);
+        let odds = pick(&[30, 60, 70, 99, 100], random);
         let actions = [
             "power_cut = 'owner-of sales'".into(),
             "pause = 'owner-of sales'".into(),
@@ -192,6 +192,7 @@ impl Sites {
             format!("partition = {{ from = '{subnet}', to = 'hub', one_way = true }}"),
             format!("loss = {{ on = 'node-{node}', odds = '{odds}%' }}"),
             format!("loss = {{ on = 'to-{subnet}', odds = '{odds}%' }}"),
+            format!("delay = {{ on = 'pc-{subnet}', by = '{odds}s' }}"),
             format!("link_down = 'to-{subnet}'"),
             format!("router_down = '{subnet}-router'"),
             self.partition_around(&subnet),

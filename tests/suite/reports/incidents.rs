@@ -73,6 +73,13 @@ fn each_headline_figure_is_shown_with_the_chart_of_its_own_fault() {
 }
 
 #[test]
+fn a_sweep_opens_with_each_headline_figure() {
+    let text = workspace(SPLIT_AND_OUTAGE).run(0, "sweep case.toml --seeds 1..2").stdout;
+    let (opening, _) = text.split_once("\n\n").expect("several paragraphs");
+    assert_contains(opening, &["Failover time", "Convergence time (split)"]);
+}
+
+#[test]
 fn a_run_that_fails_to_converge_in_time_opens_with_its_convergence_time() {
     let goal = "expect = [{ goal = 'agree', databases_agree = true, after = 'heal of split', within = '1s' }]";
     let folder = workspace(&format!("{SPLIT_AND_OUTAGE}{goal}"));

@@ -108,7 +108,7 @@ fn swept(code: i32, scenario: &str, options: &[&str]) -> String {
 #[ignore = "slow"]
 fn cluster_browser_and_dhcp_faults_show_what_they_interrupted() {
     for (scenario, parts) in [
-        ("cluster/failover", &["Group \"files\" offline: 2", "8.97 s and 2"][..]),
+        ("cluster/failover", &["Group \"files\" unavailable: 2", "8.97 s and 2"][..]),
         ("browser/master-dies", &["No master browser for ", ": 2 min 19 s"]),
         ("dhcp/server-dies", &["Host without a leased address: 100 times, longest 1.02 s"]),
         ("cluster/swarm-four-nodes", &["costliest faults", "Shared with", "Lost registry changes"]),

@@ -13,6 +13,10 @@ use winstorm_scenario::metrics::distribution::{Distribution, Period};
 /// is another incident.
 const STABLE_FOR: SimDuration = SimDuration::from_mins(15);
 
+/// The shortest relapse that prolongs a delay. A browser that resumes after a pause, for example, has its
+/// old list only for the milliseconds until its next fetch.
+const RELAPSE_MIN: SimDuration = SimDuration::from_secs(1);
+
 /// The direction of a [`ServerChange`].
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(in crate::model) enum ChangeKind {
@@ -31,6 +35,8 @@ struct ServerChange {
     /// The last electorates to catch up, in order of time. There are at most
     /// [`ListUpdate::SUBNETS_MAX`], so that memory does not grow with servers times subnets.
     caught_up: Vec<(usize, SimTime)>,
+    /// The latest time at which a list fell behind while all others were up to date.
+    relapsed: Option<SimTime>,
 }
 
 /// The delays of all changes of one kind.
@@ -128,6 +134,7 @@ impl Propagation {
             at: self.now,
             behind: IndexSet::default(),
             caught_up: Vec::new(),
+            relapsed: None,
         };
         self.latest[server] = Some(change);
         self.touched.extend(tracked_by.iter().map(|&electorate| (electorate as usize, server)));
@@ -155,7 +162,11 @@ impl Propagation {
                 continue;
             }
             let is_behind = electorates[index].is_behind(server, change.kind);
-            if change.behind.set(index, is_behind) && !is_behind {
+            if is_behind && change.behind.len == 0 && self.now > change.at {
+                change.relapsed = Some(self.now);
+            }
+            let is_brief = change.relapsed.is_some_and(|since| self.now < since + RELAPSE_MIN);
+            if change.behind.set(index, is_behind) && !is_behind && !is_brief {
                 change.catch_up(index, self.now);
             }
         }

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Plan;
 use winstorm_scenario::observation::serving::{
-    ASSUMED_CLIENT, AccessChanged, is_server, set_unreachable,
+    ASSUMED_CLIENT, AccessChanged, endpoint, is_server, set_unreachable,
 };
 use winstorm_sim::net::{Endpoint, SideMembers, SubnetId};
 use winstorm_sim::{HostId, HostState, World};
@@ -87,7 +87,7 @@ pub(in crate::model) fn update_access(plan: &Plan, world: &mut World, now: SimTi
         if access.client_sets.is_empty() {
             access = Access::new(cluster, spec, plan, world);
         }
-        let changes = access.update(spec, world, now);
+        let changes = access.update(spec, plan, world, now);
         if access.separated_bystander.is_none() && access.is_unharmed_and_assumed() {
             access.separated_bystander = separated_host(cluster, plan, world, now);
         }
@@ -228,7 +228,7 @@ impl Access {
         *self.client_set_of.get(usize::from(group.0)).unwrap_or(&self.client_set_of[0])
     }
 
-    fn update(&mut self, spec: &ClusterSpec, world: &World, now: SimTime) -> Changes {
+    fn update(&mut self, spec: &ClusterSpec, plan: &Plan, world: &World, now: SimTime) -> Changes {
         let mut changes = Changes::default();
         for (adapter, was_unplugged) in self.adapters.iter().zip(&mut self.was_unplugged) {
             let is_unplugged = adapter.is_unplugged(world);
@@ -254,7 +254,7 @@ impl Access {
         }
         self.sides = sides;
 
-        let survey = Survey::new(&self.adapters, &self.sides, spec, world, now);
+        let survey = Survey::new(&self.adapters, &self.sides, spec, plan, world, now);
         for (client_set, cohorts) in self.client_sets.iter().zip(&mut self.cohorts) {
             let positions = survey.positions(client_set);
             for index in 0..cohorts.len() {
@@ -323,6 +323,8 @@ struct Survey<'a> {
     adapters: &'a [Adapter],
     sides: &'a Sides,
     partitions: Vec<[PartitionSide<'a>; 2]>,
+    /// The subnets on which a fault has cut a host other than a server off from its neighbors.
+    silenced: SortedSet<SubnetId>,
     spec: &'a ClusterSpec,
     world: &'a World,
     now: SimTime,
@@ -330,7 +332,7 @@ struct Survey<'a> {
 
 struct PartitionSide<'a> {
     members: &'a SideMembers,
-    /// The subnets of the hosts that the side names.
+    /// The subnets of the hosts that the side names, unless it names only servers.
     subnets_of_hosts: SortedSet<SubnetId>,
 }
 
@@ -339,15 +341,32 @@ impl<'a> Survey<'a> {
         adapters: &'a [Adapter],
         sides: &'a Sides,
         spec: &'a ClusterSpec,
+        plan: &Plan,
         world: &'a World,
         now: SimTime,
     ) -> Survey<'a> {
+        // A fault that singles out servers, such as the witness, says nothing about the users beside them.
+        let is_user = |host: HostId| {
+            !is_server(&plan.hosts[host.index()]) && spec.witness.is_none_or(|own| own.host != host)
+        };
         let side = |members: &'a SideMembers| {
-            let subnets = members.hosts.iter().map(|host| world.host(HostId(host.0)).subnet());
-            PartitionSide { members, subnets_of_hosts: subnets.collect() }
+            let hosts = members.hosts.iter().map(|host| HostId(host.0));
+            let mut subnets_of_hosts = SortedSet::new();
+            if hosts.clone().any(|host| is_user(host) || spec.hosts.contains(&host)) {
+                subnets_of_hosts.extend(hosts.map(|host| world.host(host).subnet()));
+            }
+            PartitionSide { members, subnets_of_hosts }
         };
         let partitions = world.net.partitions(now).map(|both| both.map(side)).collect();
-        Survey { adapters, sides, partitions, spec, world, now }
+
+        let mut silenced = SortedSet::new();
+        for host in (0..plan.hosts.len() as u32).map(HostId).filter(|&host| is_user(host)) {
+            let own @ (subnet, _) = endpoint(host, world);
+            if world.net.is_severed(own, (subnet, ASSUMED_CLIENT), now) {
+                silenced.insert(subnet);
+            }
+        }
+        Survey { adapters, sides, partitions, silenced, spec, world, now }
     }
 
     /// Returns the position of each client of `client_set`.
@@ -355,7 +374,7 @@ impl<'a> Survey<'a> {
         let mut positions =
             Vec::from_iter(client_set.clients.iter().map(|&client| self.position(client)));
         for site in &client_set.sites {
-            let is_cut_off = self.is_cut_off(site, &positions);
+            let is_cut_off = self.is_cut_off(site, &client_set.clients);
             for &client in &site.clients {
                 positions[client].is_site_lost = is_cut_off;
             }
@@ -382,9 +401,10 @@ impl<'a> Survey<'a> {
         position
     }
 
-    /// Puts the assumed client on `subnet` on the side of each partition that names hosts of that subnet.
-    /// The hosts that no partition names are bystanders, and have no say.
+    /// Lets the assumed client on `subnet` share the fate of the hosts there that a fault cuts off. The
+    /// hosts that no fault names are bystanders, and have no say.
     fn join_neighbors(&self, subnet: SubnetId, position: &mut Position) {
+        self.cut(position, |_| self.silenced.contains(&subnet));
         for sides in &self.partitions {
             // A partition that names the subnet itself applies to the client as to any host.
             if sides.iter().any(|side| side.members.subnets.contains(&subnet)) {
@@ -415,13 +435,18 @@ impl<'a> Survey<'a> {
     }
 
     /// Returns `true` if faults separate all nodes and clients of `site` from all nodes outside it.
-    fn is_cut_off(&self, site: &Site, positions: &[Position]) -> bool {
+    fn is_cut_off(&self, site: &Site, clients: &[Client]) -> bool {
         let outside = NodeSet::from_iter(self.spec.config.node_ids()).without(site.nodes);
         let is_node_cut_off = |node| {
             self.sides.unheard.get(&node).is_some_and(|unheard| unheard.is_superset(outside))
         };
         let is_client_cut_off = |&client: &usize| {
-            let paths = self.adapters.iter().zip(&positions[client].paths);
+            // A filter for the program's port cuts no site off.
+            let position = self.position(match clients[client] {
+                Client::Named { host, .. } => Client::Named { host, port: None },
+                assumed => assumed,
+            });
+            let paths = self.adapters.iter().zip(&position.paths);
             let outward = paths.filter(|(adapter, _)| outside.contains(adapter.node));
             outward.map(|(_, &path)| path).max() == Some(Path::Cut)
         };

@@ -16,15 +16,15 @@ pub(in crate::model) enum Client {
     /// The client that a group without named ones gets on each subnet which has a route to it, and has
     /// neither a node nor a cloud witness.
     Assumed(SubnetId),
-    /// The client that is assumed if there is no such subnet. It is on the client network of whichever
-    /// node has the group.
+    /// The client that is assumed if there is no such subnet, or only that of a witness in a site. It is on
+    /// the client network of whichever node has the group.
     BesideOwner,
 }
 
 /// The clients of one or more groups.
 #[derive(Debug)]
 pub(in crate::model) struct ClientSet {
-    /// There is at least one client, and all are of the same variant.
+    /// There is at least one client, and either all or none are named.
     pub clients: Vec<Client>,
     /// The indices of the workloads that name some of the clients.
     pub workloads: Vec<usize>,
@@ -103,10 +103,12 @@ impl ClientSet {
         let mut names = Vec::new();
         for &index in &selected {
             let client = self.clients[index];
-            let Some(subnet) = client.subnet(plan) else { continue };
-            names.push(match client {
-                Client::Named { host, .. } if has_others.contains(&subnet) => plan.name_of(host),
-                _ => &plan.subnets[subnet.index()].name,
+            names.push(match (client, client.subnet(plan)) {
+                (Client::Named { host, .. }, Some(subnet)) if has_others.contains(&subnet) => {
+                    plan.name_of(host)
+                }
+                (_, Some(subnet)) => &plan.subnets[subnet.index()].name,
+                (_, None) => "the owner's subnet",
             });
         }
         unique_in_order(names.into_iter().map(String::from))
@@ -140,10 +142,30 @@ fn sources_by_group(cluster: &ClusterPlan, plan: &Plan) -> Vec<Sources> {
             }
         }
     }
+
+    // Nobody names the administrators, who use the Cluster Group. They are where the other clients are.
+    let (own, others) = all.split_first_mut().expect("the Cluster Group comes first");
+    if own.listed.is_empty() && own.workloads.is_empty() {
+        let mut hosts = SortedSet::new();
+        for other in others {
+            hosts.extend(ports_by_host(other, cluster, plan).into_keys());
+        }
+        own.listed = hosts.into_iter().collect();
+    }
     all
 }
 
 fn named_clients(sources: &Sources, cluster: &ClusterPlan, plan: &Plan) -> Vec<Client> {
+    let ports = ports_by_host(sources, cluster, plan);
+    ports.into_iter().map(|(host, port)| Client::Named { host, port }).collect()
+}
+
+/// Returns the hosts that `sources` name, each with the port to which it connects, if it does.
+fn ports_by_host(
+    sources: &Sources,
+    cluster: &ClusterPlan,
+    plan: &Plan,
+) -> SortedMap<HostId, Option<u16>> {
     let mut ports = SortedMap::from_iter(sources.listed.iter().map(|&host| (host, None)));
     for &index in &sources.workloads {
         let workload = &plan.workloads[index].workload;
@@ -156,7 +178,7 @@ fn named_clients(sources: &Sources, cluster: &ClusterPlan, plan: &Plan) -> Vec<C
             }
         }
     }
-    ports.into_iter().map(|(host, port)| Client::Named { host, port }).collect()
+    ports
 }
 
 fn assumed_clients(
@@ -184,7 +206,10 @@ fn assumed_clients(
             clients.push(Client::Assumed(subnet));
         }
     }
-    if clients.is_empty() {
+    // The loss of a site that is known only for its witness must not count as the loss of all clients.
+    let in_sites: usize =
+        sites(&clients, cluster, plan).iter().map(|site| site.clients.len()).sum();
+    if in_sites == clients.len() {
         clients.push(Client::BesideOwner);
     }
     clients

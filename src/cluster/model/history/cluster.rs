@@ -268,6 +268,7 @@ impl ObservedCluster {
         for (index, history) in histories.iter_mut().enumerate() {
             let was_out = history.open_outage().is_some();
             history.update(event, node, &self.membership, now);
+            history.track_online(now);
             if history.open_outage().is_some() != was_out {
                 changed.push(index);
             }

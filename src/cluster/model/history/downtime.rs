@@ -7,11 +7,15 @@ use crate::GroupId;
 use crate::model::ClusterSite;
 use crate::model::clients::{Client, ClientSet};
 use std::cmp::Reverse;
-use winstorm_base::{SimDuration, SimTime, SortedMap, sort_by_key};
+use winstorm_base::{SimDuration, SimTime, SortedMap, earliest, sort_by_key};
 use winstorm_scenario::metrics::ClientDowntime;
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::{ConnectsTo, Plan, View};
 use winstorm_sim::HostId;
+
+/// The time after an outage in which the timeouts of a driver explain that its program still waits. A
+/// longer wait on an impaired path is downtime.
+const RECONNECTION_MAX: SimDuration = SimDuration::from_mins(2);
 
 /// The outages of the clients of one group up to some time.
 pub(in crate::model) struct Downtime<'a> {
@@ -48,7 +52,7 @@ impl ObservedCluster {
                 match client_set.clients[client] {
                     Client::Named { host, port: Some(_) } if !history.impaired.is_empty() => {
                         let outages =
-                            with_stalls(history, &unanswered(host, client_set, now, view));
+                            with_stalls(history, &unanswered(host, client_set, now, view), now);
                         experiences.push(Experience { clients: vec![client], history, outages });
                     }
                     _ => clients.push(client),
@@ -144,7 +148,7 @@ impl Downtime<'_> {
         }
         let (_, until) = interval;
         let mut alike = SortedMap::<_, Vec<usize>>::new();
-        for Experience { clients, outages, .. } in &self.experiences {
+        for experience @ Experience { clients, outages, .. } in &self.experiences {
             let mut figures = Vec::new();
             for is_apart in [false, true] {
                 let own = outages.iter().filter(|outage| outage.is_apart() == is_apart);
@@ -155,7 +159,7 @@ impl Downtime<'_> {
                 }
             }
             if figures.is_empty() {
-                figures.push((false, Reverse(SimDuration::ZERO), false));
+                figures.push((false, Reverse(SimDuration::ZERO), self.is_unmeasured(experience)));
             }
             for figure in figures {
                 alike.entry(figure).or_default().extend(clients);
@@ -177,11 +181,12 @@ impl Downtime<'_> {
 
     /// Returns `true` if loss or delay has hit a client that has no program to show whether it was stopped.
     pub(in crate::model) fn has_unmeasured_loss(&self) -> bool {
-        self.experiences.iter().any(|Experience { clients, history, .. }| {
-            let has_program =
-                matches!(self.client_set.clients[clients[0]], Client::Named { port: Some(_), .. });
-            !has_program && !history.impaired.is_empty()
-        })
+        self.experiences.iter().any(|experience| self.is_unmeasured(experience))
+    }
+
+    fn is_unmeasured(&self, Experience { clients, history, .. }: &Experience<'_>) -> bool {
+        let client = self.client_set.clients[clients[0]];
+        !matches!(client, Client::Named { port: Some(_), .. }) && !history.impaired.is_empty()
     }
 }
 
@@ -204,19 +209,24 @@ fn unanswered(host: HostId, client_set: &ClientSet, now: SimTime, view: &View<'_
 }
 
 /// Returns the outages of `history` together with the parts of `waits` in which the path was impaired.
-fn with_stalls(history: &GroupHistory, waits: &[Period]) -> Vec<Outage> {
+fn with_stalls(history: &GroupHistory, waits: &[Period], now: SimTime) -> Vec<Outage> {
     let mut outages = history.outages.clone();
     for &(began, ended) in waits {
-        // What remains of a wait after an outage is the program's own reconnection.
-        let next_outage = history.outages.iter().find(|outage| began < outage.end());
-        let limit = ended.into_iter().chain(next_outage.map(|outage| outage.from)).min();
         for impaired in &history.impaired {
             let from = began.max(impaired.from);
-            let until = limit.into_iter().chain(impaired.until).min();
-            if until.is_none_or(|until| from < until) {
+            let until = earliest(&[ended, impaired.until]);
+            let is_reconnecting =
+                history.outages.iter().any(|own| began < own.end() && own.end() <= from);
+            let grace = if is_reconnecting { RECONNECTION_MAX } else { SimDuration::ZERO };
+            if from + grace < until.unwrap_or(now) {
                 let node = impaired.node;
                 let stall = history.outage(from, OutageCause::PathImpaired, node, Some(node));
-                outages.push(Outage { until, served_after: until.map(|_| node), ..stall });
+                outages.push(Outage {
+                    online: Some(from),
+                    until,
+                    served_after: until.map(|_| node),
+                    ..stall
+                });
             }
         }
     }
@@ -224,8 +234,13 @@ fn with_stalls(history: &GroupHistory, waits: &[Period]) -> Vec<Outage> {
     let mut joined: Vec<Outage> = Vec::new();
     for outage in outermost(outages) {
         match joined.last_mut() {
-            Some(last) if outage.from <= last.end() && !outage.is_apart() => {
-                *last = Outage { from: last.from, ..outage };
+            Some(last) if outage.from <= last.end() && !outage.is_apart() && !last.is_apart() => {
+                if outage.cause == OutageCause::PathImpaired {
+                    last.online = last.online.or(last.until);
+                    last.until = outage.until;
+                } else {
+                    *last = Outage { from: last.from, ..outage };
+                }
             }
             _ => joined.push(outage),
         }

@@ -11,13 +11,13 @@ use crate::model::ClusterSite;
 use crate::model::clients::Cohort;
 use crate::model::current::{
     GroupState, client_state, crashed_resource, group_online, group_state, has_quorum,
-    is_path_impaired, member_service,
+    is_path_impaired, member_service, runs_for_clients,
 };
 use crate::model::resources::codes::LEASE_EXPIRED;
 use crate::{
     ClusterObservation, GiveUpReason, GroupId, NodeId, NodeSet, ResourceId, ResourceState,
 };
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, earliest};
 use winstorm_scenario::metrics::ServiceOutage;
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::observation::serving::{BootAborted, is_silent_change};
@@ -70,6 +70,8 @@ pub(in crate::model) struct Outage {
     pub detected: Option<SimTime>,
     /// The last time at which a node took the group, or `None` if none has.
     pub taken: Option<SimTime>,
+    /// The time since which the group has run out of the clients' reach, or `None` if it does not run.
+    pub online: Option<SimTime>,
     /// The end of the outage, or `None` if it continues.
     pub until: Option<SimTime>,
     /// The event that began the outage.
@@ -153,11 +155,13 @@ impl Outage {
     /// owner now.
     pub(in crate::model) fn with_milestones(&self, has_owner: bool) -> ServiceOutage {
         let Outage { from, detected, taken, until, .. } = *self;
+        let online = self.online.or(until);
         // An outage that ends unnoticed, such as a short pause, lies wholly before its detection.
-        let detected = detected.or(until);
+        let detected = earliest(&[detected, online]);
         // A group that restarts in place needs no new owner.
         let placed = if until.is_some() || has_owner { taken.or(detected) } else { None };
-        ServiceOutage { from, detected, placed, until, is_apart: self.is_apart() }
+        let placed = earliest(&[placed, online]);
+        ServiceOutage { from, detected, placed, online, until, is_apart: self.is_apart() }
     }
 
     /// Returns the length of the overlap between the outage and an interval.
@@ -271,6 +275,7 @@ impl GroupHistory {
             from,
             detected: cause.is_known_at_once().then_some(from),
             taken: None,
+            online: None,
             until: None,
             cause,
             node,
@@ -371,6 +376,15 @@ impl GroupHistory {
         }
     }
 
+    /// Records whether only the network now keeps the clients out. Call this after [`Self::update`].
+    pub(super) fn track_online(&mut self, now: &ClusterStateView) {
+        let is_online = matches!(self.state(), GroupState::Unreachable(_))
+            && runs_for_clients(self.id, now.site, now.world);
+        if let Some(outage) = self.open_outage_mut() {
+            outage.online = is_online.then(|| outage.online.unwrap_or(now.at));
+        }
+    }
+
     /// Decides whether the loss of the cohort's site explains its current outage. Call this after all
     /// cohorts have been updated.
     pub(super) fn assign_blame(&mut self, is_any_served: bool, now: &ClusterStateView) {
@@ -429,7 +443,9 @@ impl GroupHistory {
         let is_replaced = site.owner(self.id).is_some_and(|owner| opposite.contains(owner));
         let has_lost_quorum =
             world.host(now.plan.host(server)).is_running() && !has_quorum(server, site, world);
-        let follows_quorum = cohorts.iter().all(|cohort| cohort.position.follows_quorum);
+        let follows = |cohort: &Cohort| cohort.position.follows_quorum;
+        let stays = |cohort| !follows(cohort) && site.access.reaches(cohort, server, world);
+        let follows_quorum = cohorts.iter().any(follows) && !cohorts.iter().any(stays);
         (follows_quorum && (is_replaced || has_lost_quorum)).then_some(split)
     }
 

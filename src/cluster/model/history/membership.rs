@@ -5,10 +5,14 @@ use super::inspector::ClusterStateView;
 use crate::model::ClusterProtocolEvent::{Down, Observed};
 use crate::wire::Weights;
 use crate::{ClusterObservation, NodeId, NodeSet};
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::observation::serving::{AccessChanged, BootAborted, Hung};
 use winstorm_sim::HostEventKind;
+
+/// The least time in which missed heartbeats reveal a failure. An earlier regroup follows the node's own
+/// notice that it is leaving.
+const DETECTION_MIN: SimDuration = SimDuration::from_millis(500);
 
 #[derive(Clone, Default, Debug)]
 pub(in crate::model) struct Membership {
@@ -155,7 +159,9 @@ impl Membership {
                 for split in self.splits.values_mut() {
                     split.detected.get_or_insert(at);
                 }
-                if let Some(failure) = self.undetected.take() {
+                if let Some(failure) = self.undetected.take()
+                    && at.since(failure.at) >= DETECTION_MIN
+                {
                     self.detection_times.record_duration(at.since(failure.at));
                 }
             }
