@@ -310,7 +310,7 @@ const LANE_ASPECT: &str = "connections";
 
 fn note_failure(host: HostId, plan: &ConnectionsPlan, text: String, run: &mut Recording<'_>) {
     run.note(host, format!("{} {text}", plan.name));
-    let state = format!("without {}", plan.server_name.text());
+    let state = format!("waiting for {}", plan.server_name.text());
     run.set_lane_state(host, LANE_ASPECT, Some((LaneTone::Troubled, state)));
 }
 

@@ -64,13 +64,18 @@ const SMALL_TEXT: f64 = 12.0;
 const DIVERGED: Colour = RGBColor(0x8E, 0x5B, 0xB5);
 /// The colors of the kinds of trouble in a chart after the first, which has the color of its tone.
 /// Kinds without a color of their own share the last.
-const TROUBLES: [Colour; 6] = [
+const TROUBLES: [Colour; 11] = [
     RGBColor(0xF5, 0xB9, 0x5F),
     RGBColor(0xE0, 0x7B, 0xB8),
     RGBColor(0xEC, 0xE0, 0x5C),
     RGBColor(0xB8, 0x8A, 0x5E),
     RGBColor(0xF8, 0xCF, 0xCB),
     RGBColor(0xA9, 0xA5, 0x6B),
+    RGBColor(0xD5, 0xB8, 0xEC),
+    RGBColor(0xE8, 0x7D, 0x2A),
+    RGBColor(0xE6, 0xD5, 0xAC),
+    RGBColor(0xB5, 0x85, 0x94),
+    RGBColor(0xBF, 0xBF, 0xBF),
 ];
 /// The width to which the bar of a lost value is widened, so that it can be seen.
 const LOST_BAR_MIN: f64 = 4.0;
@@ -245,7 +250,7 @@ impl<'r> Overview<'r> {
             return None;
         }
 
-        let names = Vec::from_iter(lanes.iter().map(|lane| shorten(&lane.name, TEXT, 220.0)));
+        let names = Vec::from_iter(lanes.iter().map(|lane| shorten(&lane.name, TEXT, 300.0)));
         let names_width = names.iter().map(|name| text_width(name, TEXT)).fold(56.0, f64::max);
         let layout = Layout {
             left: MARGIN + 10.0 + names_width,

@@ -296,6 +296,13 @@ fn faults(out: &mut Document, result: &RunResult, limits: Limits) {
     } else {
         ranking.iter().take(limits.faults).map(|&(index, _)| index).collect()
     };
+    // Of two faults that both did harm, neither is left out.
+    if let [_, (second, cost)] = ranking[..]
+        && cost != FaultCost::default()
+        && !shown.contains(&second)
+    {
+        shown.push(second);
+    }
     for (index, own) in metrics.iter().enumerate() {
         if own.iter().any(|metric| is_headline(result, metric)) && !shown.contains(&index) {
             shown.push(index);

@@ -15,7 +15,7 @@ fn assert_holds(check: fn(&mut Sites) -> Result<(), String>) {
     let mut problems = Vec::new();
     let with_scenario = |number| {
         let mut scenario = Sites::generate(number);
-        check(&mut scenario).map_err(|problem| (problem, scenario))
+        check(&mut scenario).map_err(|problem| (problem, Box::new(scenario)))
     };
     let mut first_text = None;
     for (number, result) in for_each_scenario(SCENARIOS, with_scenario, &mut problems) {

@@ -4,6 +4,7 @@ use super::inspector::{ClusterInspector, ClusterStateView};
 use crate::config::Witness;
 use crate::model::ClusterProtocolEvent::{self, Down, Observed, Up};
 use crate::model::ClusterSite;
+use crate::model::current::has_quorum;
 use crate::model::current::{
     is_quarantined, member_service, owner_host_of, service, state_of, stored_database, votes,
 };
@@ -152,6 +153,12 @@ fn mark_witness(
     run: &mut Recording<'_>,
 ) {
     let Some(host) = now.plan.witness else { return };
+    // A node on the losing side of a partition cannot reach a witness that serves the winner well.
+    if !has_quorum(node, now.site, now.world)
+        && now.plan.config.node_ids().any(|other| has_quorum(other, now.site, now.world))
+    {
+        return;
+    }
     let is_failed = match event {
         Observed(ClusterObservation::VotesAssigned { .. }) => {
             now.database(node).is_some_and(|database| database.quorum.votes.is_witness_failed)

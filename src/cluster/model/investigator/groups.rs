@@ -303,10 +303,15 @@ impl Case<'_, '_> {
 
         // A resource that cannot start, or that the cluster has given up on, outweighs any delay.
         // The owner may have given up before the outage, while a former owner still served.
-        let taken = self.history.events().rfind(|own| own.is(ClusterObservation::GroupTaken(outage.group)));
-        let taken = taken.filter(|own| outage.until.is_none() && outage.served_before != Some(own.node));
+        let taken =
+            self.history.events().rfind(|own| own.is(ClusterObservation::GroupTaken(outage.group)));
+        let taken =
+            taken.filter(|own| outage.until.is_none() && outage.served_before != Some(own.node));
         let period = taken.map_or(outage.from, |own| own.at.min(outage.from))..=outage.end();
-        let group_events = self.history.events().filter(|event| event.group == Some(outage.group) && period.contains(&event.at));
+        let group_events = self
+            .history
+            .events()
+            .filter(|event| event.group == Some(outage.group) && period.contains(&event.at));
         let mut failures = group_events.clone().filter(|event| event.failed().is_some_and(matters));
         let is_unrepaired = |failure: &NodeEvent| {
             let online = failure.failed().map(|id| (id, ResourceState::Online));

@@ -210,11 +210,12 @@ impl Case<'_, '_> {
         let node = outage.node;
         let is_hung =
             outage.until.is_none() && self.world.host(self.plan.host(node)).cluster()?.hung;
-        let was_ended = self.history.on(node).any(|event| {
-            event.at > outage.from
-                && outage.contains(event.at)
-                && matches!(event.kind, NodeEventKind::Service(HangTimedOut))
-        });
+        let during =
+            self.history.on(node).filter(|own| own.at > outage.from && outage.contains(own.at));
+        let mut as_owner =
+            during.take_while(|own| !own.is(ClusterObservation::GroupGiven(outage.group)));
+        let was_ended =
+            as_owner.any(|own| matches!(own.kind, NodeEventKind::Service(HangTimedOut)));
         if !self.plan.config.is_failover_cluster() || !is_hung && !was_ended {
             return None;
         }
