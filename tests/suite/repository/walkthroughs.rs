@@ -81,7 +81,7 @@ fn without_elapsed_time(arguments: &str, text: &str) -> String {
             }
         }
         format!("{}\n{others}      {digest}\n{rest}", title.join(" · "))
-    } else if arguments.starts_with("sweep ") && !text.contains(" scenarios in ") {
+    } else if arguments.starts_with("sweep ") && !text.contains(" scenarios: ") {
         // The elapsed time ends the list of facts, and a line break can fall anywhere in it.
         let (title, facts) = text.split_once(" · ").expect("a list of facts");
         let start = facts.replace('\n', " ").find(" in ").expect("an elapsed time");
