@@ -290,7 +290,8 @@ pub(super) fn is_path_impaired(
     site: &ClusterSite,
     world: &World,
 ) -> bool {
-    path_to(group, node, cohort, Scope::Needed, site, world) == Path::Impaired
+    cohort.position.has_impaired_path()
+        && path_to(group, node, cohort, Scope::Needed, site, world) == Path::Impaired
 }
 
 /// Returns `true` if `node` is running, and is a member of a cluster that has quorum as far as it knows.

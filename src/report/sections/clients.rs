@@ -44,12 +44,20 @@ impl LongestOutage<'_> {
     }
 }
 
-/// Returns the phases to show for `rows`. The network is no part of a usual failover, so it is left out
-/// unless it kept a client waiting.
+/// Returns the phases to show for `rows`: those of a usual failover or, if the network kept a client
+/// waiting, those that took any time. All six would not fit on a line.
 pub(crate) fn phases_of(rows: &[LongestOutage<'_>]) -> Vec<OutagePhase> {
-    let mut outages = rows.iter().filter_map(|row| row.outage);
-    let has_cut = outages.any(|outage| outage.phases[OutagePhase::Network as usize] >= PHASE_MIN);
-    OutagePhase::ALL.into_iter().filter(|&phase| has_cut || phase != OutagePhase::Network).collect()
+    let took_time = |phase: OutagePhase| {
+        let mut outages = rows.iter().filter_map(|row| row.outage);
+        outages.any(|outage| outage.phases[phase as usize] >= PHASE_MIN)
+    };
+    let mut phases = OutagePhase::ALL.to_vec();
+    if took_time(OutagePhase::Network) {
+        phases.retain(|&phase| took_time(phase));
+    } else {
+        phases.retain(|&phase| phase != OutagePhase::Network);
+    }
+    phases
 }
 
 /// Returns the words that follow the value of `metric` if it is the downtime of a group, such as

@@ -18,7 +18,7 @@ fn a_broken_file_does_not_keep_the_others_from_running() {
         let text = folder.run(2, "run . --junit junit.xml --out out --format markdown").stdout;
         assert_contains(
             &text,
-            &["## FAIL: 4 scenarios", "2 failed, 2 passed", "**ERROR**", "Failover time: 4.5 s"],
+            &["## FAIL: 4 scenarios", "2 failed, 1 passed", "**ERROR**", "Failover time: 4.5 s"],
         );
     }
     let xml = folder.read("junit.xml");

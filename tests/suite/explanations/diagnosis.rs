@@ -386,7 +386,7 @@ group.sales.resource.orders = { type = "generic-service", service = "Orders" }"#
     let out = temp_dir();
     ask(1, &["run", "--out", arg(out.path())], &[cluster]);
     let page = read_file(out.path().join("report.html"));
-    assert!(page.contains("Group &quot;sales&quot; offline: "));
+    assert!(page.contains("Group &quot;sales&quot; unavailable: "));
 }
 
 #[test]

@@ -269,7 +269,7 @@ fn clients_and_remedies_in_two_sites() {
     assert_eq!(table.alone("site west cut off")["verdict"], "clients-stay-out");
     assert_eq!(table.alone("site east")["operator"][0], "force quorum");
     // Forced quorum in the west helps the kiosk there, but not the office.
-    assert_contains(&table.alone("router core")["caveats"].to_string(), &["still cut off"]);
+    assert_eq!(table.alone("router core")["verdict"], "stays-down");
 
     assert_contains(text(&table.0["advice"][0]["description"]), &["a third site"]);
     let moved = table.effects("move the witness to site west");

@@ -331,6 +331,12 @@ fn clients_do_not_need_a_resource_that_only_depends_on_their_application() {
 }
 
 #[test]
+fn clients_need_the_disk_of_a_share_that_does_not_depend_on_it() {
+    let result = run(&crate::support::files::read_file("scenarios/kb/Q174940.toml"));
+    assert!(figure(&result, "cluster.old.files-old.downtime") > 15.0);
+}
+
+#[test]
 fn the_totals_add_up_the_outages_of_the_worst_client() {
     let faults = "fault=[{ every = '5min', at = '10min', lasts = '1min', partition = ['pc-office', 'a'] }, \
                   { at = '7min', lasts = '2min', partition = ['pc-main', 'a'] }]";

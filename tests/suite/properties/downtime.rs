@@ -128,7 +128,9 @@ fn a_program_is_out_only_for_the_downtime_and_its_own_waits() {
             let mut downtime_felt = 0.0;
             for outage in &kind.outages {
                 let time = |phase: OutagePhase| outage.phases[phase as usize];
-                if time(OutagePhase::Reconnection) > RECONNECTION_MAX {
+                // TCP doubles its timeout, so it can stay silent for as long again as packets were lost.
+                let backoff = time(OutagePhase::Network);
+                if time(OutagePhase::Reconnection) > RECONNECTION_MAX + backoff {
                     return Err(format!("{name} is out without downtime: {outage:?}"));
                 }
                 let own_waits = time(OutagePhase::NameResolution) + time(OutagePhase::Reconnection);

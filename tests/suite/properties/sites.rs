@@ -21,7 +21,7 @@ const FAILOVER_CLUSTERS: &[&str] =
 /// The way in which a scenario says who uses the group.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Clients {
-    /// It does not say.
+    /// The scenario names no clients.
     Assumed,
     /// The group's key `clients` names the hosts `pc-*`.
     Listed,

@@ -78,6 +78,12 @@ pub(in crate::model) struct Position {
     pub is_site_lost: bool,
 }
 
+impl Position {
+    pub(in crate::model) fn has_impaired_path(&self) -> bool {
+        self.paths.contains(&Path::Impaired)
+    }
+}
+
 /// See [`Setup::update_access`](winstorm_scenario::Setup::update_access).
 pub(in crate::model) fn update_access(plan: &Plan, world: &mut World, now: SimTime) -> Vec<HostId> {
     let mut worsened = Vec::new();

@@ -143,7 +143,7 @@ fn sources_by_group(cluster: &ClusterPlan, plan: &Plan) -> Vec<Sources> {
         }
     }
 
-    // Nobody names the administrators, who use the Cluster Group. They are where the other clients are.
+    // The administrators, who use the Cluster Group, are assumed to be where the other clients are.
     let (own, others) = all.split_first_mut().expect("the Cluster Group comes first");
     if own.listed.is_empty() && own.workloads.is_empty() {
         let mut hosts = SortedSet::new();

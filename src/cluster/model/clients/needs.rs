@@ -18,6 +18,7 @@ pub(in crate::model) fn auxiliary_resources(config: &ClusterConfig) -> SortedSet
         if is_application(resource, config) {
             with_application.insert(resource.group);
             pending.push(id);
+            pending.extend(disk_of_share(resource, config));
         } else if let ResourceKind::NetworkName { .. } = resource.kind {
             with_name.insert(resource.group);
             pending.push(id);
@@ -56,4 +57,19 @@ fn is_application(resource: &ResourceConfig, config: &ClusterConfig) -> bool {
             false
         }
     }
+}
+
+/// Returns the disk with the folder of `resource`, if that is a file share. A share that lacks this
+/// dependency stays online without its disk, but denies all access (Q174940).
+fn disk_of_share(resource: &ResourceConfig, config: &ClusterConfig) -> Option<ResourceId> {
+    let ResourceKind::FileShare { path, .. } = &resource.kind else { return None };
+    let letter = path.chars().next()?.to_ascii_uppercase();
+    for (id, other) in (0..).map(ResourceId).zip(&config.resources) {
+        if let ResourceKind::PhysicalDisk { disk, .. } = other.kind
+            && config.disks[usize::from(disk.0)].letter == letter
+        {
+            return Some(id);
+        }
+    }
+    None
 }

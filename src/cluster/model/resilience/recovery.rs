@@ -30,7 +30,11 @@ pub(super) fn recoveries(
                 service.cluster == cluster.name && service.name == group_key(&group.name)
             });
             let is_out = |cohort| client_state(id, cohort, site, world).server().is_none();
-            if is_judged && site.access.cohorts(id).iter().any(is_out) {
+            // While others are served, no operator can help the clients in a lost site.
+            let cohorts = site.access.cohorts(id);
+            let is_down = cohorts.iter().all(is_out)
+                || cohorts.iter().any(|cohort| !cohort.position.is_site_lost && is_out(cohort));
+            if is_judged && is_down {
                 down.push(id);
             }
         }
