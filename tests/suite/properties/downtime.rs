@@ -121,16 +121,16 @@ const RECONNECTION_MAX: SimDuration = SimDuration::from_secs(120);
 fn a_program_is_out_only_for_the_downtime_and_its_own_waits() {
     assert_holds(|scenario| {
         scenario.clients = Clients::Programs;
-        let result = run_default(&plan(&scenario.text()));
+        // Without a timeout, a request waits until TCP gives up, which can take many minutes after loss.
+        let text = scenario.text().replace("to = 'SALES'", "to = 'SALES', request_timeout = '30s'");
+        let result = run_default(&plan(&text));
         let value = |name: &str| result.metric(name).map_or(0.0, |metric| metric.max);
         for kind in &result.clients {
             let name = &kind.workload;
             let mut downtime_felt = 0.0;
             for outage in &kind.outages {
                 let time = |phase: OutagePhase| outage.phases[phase as usize];
-                // TCP doubles its timeout, so it can stay silent for as long again as packets were lost.
-                let backoff = time(OutagePhase::Network);
-                if time(OutagePhase::Reconnection) > RECONNECTION_MAX + backoff {
+                if time(OutagePhase::Reconnection) > RECONNECTION_MAX {
                     return Err(format!("{name} is out without downtime: {outage:?}"));
                 }
                 let own_waits = time(OutagePhase::NameResolution) + time(OutagePhase::Reconnection);
