@@ -68,10 +68,11 @@ pub(crate) fn run_without_probes(scenario: &Scenario, extra_hosts: &str) -> Run 
 pub(crate) fn probe_hosts(scenario: &Scenario) -> String {
     let mut text = String::new();
     for n in 1..=scenario.shape.subnets {
-        // The odd boot time keeps the ticks from coinciding with faults.
+        // The odd boot time keeps the ticks from coinciding with faults. An older Windows would keep an
+        // outdated ARP entry for ten minutes, which is its own wait, and no downtime.
         text += &format!(
             "host.probe-{n} = {{ on = 's{n}', address = '10.{n}.0.250', nbt = false, \
-             boot = '0s', boot_takes = '370ms' }}\n"
+             profile = 'w11', boot = '0s', boot_takes = '370ms' }}\n"
         );
     }
     if scenario.shape.quorum.is_some() {
