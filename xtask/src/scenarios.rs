@@ -130,6 +130,6 @@ pub(crate) fn shipped(sh: &Shell) -> Result<Vec<String>> {
 }
 
 fn digest_line<'a>(digests: &'a str, scenario: &str) -> Result<&'a str> {
-    let line = digests.lines().find(|line| line.starts_with(&format!("{scenario} end 1 ")));
+    let line = digests.lines().find(|line| line.starts_with(&format!("{scenario} end ")));
     line.with_context(|| format!("tests/digests.txt does not list {scenario}"))
 }
