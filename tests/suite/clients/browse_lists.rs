@@ -24,13 +24,13 @@ use winstorm_test_size::sized;
 use winstorm_test_support::lab;
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The time between two rounds of requests, in seconds.
-const ROUND_S: u64 = 10;
-/// The rounds in 15 minutes: the length of the start-up, and the time for which an entry must last.
-const QUARTER_HOUR: usize = 900 / ROUND_S as usize;
-/// Both ends of a period are seen up to a round late, and a host answers a few seconds before it
-/// announces itself.
-const TOLERANCE_S: f64 = ROUND_S as f64 + 5.0;
+/// The times between two rounds of requests, in seconds. The second is used only if the first has not
+/// confirmed the figures, because a list can be wrong for a few seconds between two rounds.
+const ROUNDS_S: [u64; 2] = [10, 1];
+/// The length of the start-up, and the time for which an entry must last.
+const QUARTER_HOUR_S: u64 = 900;
+/// A host answers up to this long before it announces itself.
+const ANNOUNCEMENT_S: u64 = 5;
 const METRICS: [&str; 2] = ["browser.listing_time", "browser.stale_time"];
 
 #[derive(Clone, Debug)]
@@ -56,8 +56,9 @@ impl Network {
     fn generate(number: u64) -> Network {
         let mut random = Random::new(number, "browse lists");
         let subnets = random.between(1, 3);
+        // The last 30 s let the probes see the end of a fault in the last minute.
         let text = format!(
-            "title = 'browse lists'\nseed = {number}\nduration = '{}min'\ndomain.corp = 'CORP'\n\
+            "title = 'browse lists'\nseed = {number}\nduration = '{}min 30s'\ndomain.corp = 'CORP'\n\
              subnet = {{ s1 = '10.1.0.0/24', s2 = '10.2.0.0/24', s3 = '10.3.0.0/24', \
              spare = '10.4.0.0/24' }}\nrouter.gate.on = ['s1', 's2', 's3', 'spare']\n\
              host.wins = {{ on = 's1', wins = {{}} }}\n\
@@ -116,7 +117,7 @@ impl Network {
         self.hosts.push(Host { name: computer_name(name), subnet, address });
     }
 
-    fn run_with_probes(&self) -> (RunResult, Vec<Round>) {
+    fn run_with_probes(&self, round_s: u64) -> (RunResult, Vec<Round>) {
         let mut text = self.text.clone();
         for n in 1..=self.subnets {
             // The odd boot time keeps the rounds from coinciding with faults.
@@ -127,7 +128,7 @@ impl Network {
         let mut plan = Arc::into_inner(lab::plan(&winstorm::plugins(), &text)).expect("one owner");
         let rounds = Arc::new(Mutex::new(Vec::new()));
         for subnet in 1..=self.subnets {
-            let probe = Probe::new(subnet, self.hosts.clone(), rounds.clone());
+            let probe = Probe::new(subnet, round_s, self.hosts.clone(), rounds.clone());
             let host = plan.host(&format!("probe-{subnet}")).expect("the scenario has the host");
             let what = InstalledService::new("a probe".into(), move |_, _, world, _| {
                 world.add_streams(host, TcpConfig::NT40);
@@ -158,14 +159,14 @@ impl Network {
         served.len() as u64 == if self.is_domain { self.subnets } else { 1 }
     }
 
-    /// Computes the [`METRICS`] from the answers.
-    fn readings(&self, rounds: &[Round]) -> [Reading; 2] {
+    /// Computes the [`METRICS`] from the answers. An entry counts once it has lasted for `stable_s`.
+    fn readings(&self, rounds: &[Round], round_s: u64, stable_s: u64) -> [Reading; 2] {
         let mut readings = [Reading::default(); 2];
         for server in 0..self.hosts.len() {
             let mut end = 0;
             for period in rounds.chunk_by(|a, b| a.contains_key(&server) == b.contains_key(&server))
             {
-                let is_start_up = end < QUARTER_HOUR;
+                let is_start_up = end as u64 * round_s < QUARTER_HOUR_S;
                 end += period.len();
                 if is_start_up {
                     continue;
@@ -173,7 +174,7 @@ impl Network {
                 let is_running = period[0].contains_key(&server);
                 let mut delay = 0;
                 for (index, round) in period.iter().enumerate() {
-                    if is_running && index > delay + QUARTER_HOUR {
+                    if is_running && (index - delay) as u64 * round_s > stable_s {
                         break;
                     }
                     if !self.is_up_to_date(round, server) {
@@ -181,12 +182,41 @@ impl Network {
                     }
                 }
                 let reading = &mut readings[usize::from(!is_running)];
-                reading.longest_s = reading.longest_s.max(delay as u64 * ROUND_S);
+                reading.longest_s = reading.longest_s.max(delay as u64 * round_s);
                 reading.is_open |= delay == period.len() && end == rounds.len();
                 reading.is_cut_short |= delay == period.len() && is_running;
             }
         }
         readings
+    }
+
+    /// Returns the [`METRICS`] in seconds if probes with rounds of `round_s` confirm them, or else the
+    /// contradiction.
+    fn confirm(&self, round_s: u64) -> Result<[f64; 2], String> {
+        let (result, rounds) = self.run_with_probes(round_s);
+        // The probes cannot tell on which side of the quarter hour an entry is lost in its last round.
+        let readings = [QUARTER_HOUR_S, QUARTER_HOUR_S - round_s]
+            .map(|stable_s| self.readings(&rounds, round_s, stable_s));
+        let mut figures = [0.0; 2];
+        for (index, name) in METRICS.into_iter().enumerate() {
+            let (longest, is_lower_bound) = result
+                .metric(name)
+                .map_or((0.0, false), |metric| (metric.max, metric.is_lower_bound));
+            let agrees = |seen: &Reading| {
+                let is_bound_right =
+                    if is_lower_bound { seen.is_open || seen.is_cut_short } else { !seen.is_open };
+                let error = (longest - seen.longest_s as f64).abs();
+                is_bound_right && error <= (round_s + ANNOUNCEMENT_S) as f64
+            };
+            let seen = readings.map(|both| both[index]);
+            if !seen.iter().any(agrees) {
+                return Err(format!(
+                    "{name} is {longest} s (lower bound: {is_lower_bound}), but the probes saw {seen:?}"
+                ));
+            }
+            figures[index] = longest;
+        }
+        Ok(figures)
     }
 }
 
@@ -207,6 +237,7 @@ fn computer_name(host: &str) -> NetbiosName {
 #[derive(Clone, Debug)]
 struct Probe {
     subnet: u64,
+    round_s: u64,
     hosts: Vec<Host>,
     rounds: Arc<Mutex<Vec<Round>>>,
     rounds_begun: usize,
@@ -225,7 +256,7 @@ impl ListSource for NoLists {
 }
 
 impl Probe {
-    fn new(subnet: u64, hosts: Vec<Host>, rounds: Arc<Mutex<Vec<Round>>>) -> Probe {
+    fn new(subnet: u64, round_s: u64, hosts: Vec<Host>, rounds: Arc<Mutex<Vec<Round>>>) -> Probe {
         let profile = SessionProfile {
             smb1: true,
             anonymous: true,
@@ -235,11 +266,20 @@ impl Probe {
         };
         let sessions = ListSessions::new(profile, computer_name("probe"));
         let streams = BTreeMap::new();
-        Probe { subnet, hosts, rounds, rounds_begun: 0, next_round: None, sessions, streams }
+        Probe {
+            subnet,
+            round_s,
+            hosts,
+            rounds,
+            rounds_begun: 0,
+            next_round: None,
+            sessions,
+            streams,
+        }
     }
 
     fn begin_round(&mut self, now: SimTime, out: &mut Outbox<SessionOutput>) {
-        self.next_round = Some(now + SimDuration::from_secs(ROUND_S));
+        self.next_round = Some(now + SimDuration::from_secs(self.round_s));
         self.rounds_begun += 1;
         self.rounds.lock().unwrap().resize(self.rounds_begun, Round::new());
         for (request, &Host { name: server, subnet, address }) in (0..).zip(&self.hosts) {
@@ -328,22 +368,15 @@ fn the_probes_confirm_the_delays_of_the_browse_lists() {
     let mut confirmed = [0; 2];
     for &number in &numbers {
         let network = Network::generate(number);
-        let (result, rounds) = network.run_with_probes();
-        for (index, seen) in network.readings(&rounds).into_iter().enumerate() {
-            let name = METRICS[index];
-            let (longest, is_lower_bound) = result
-                .metric(name)
-                .map_or((0.0, false), |metric| (metric.max, metric.is_lower_bound));
-            let is_bound_right =
-                if is_lower_bound { seen.is_open || seen.is_cut_short } else { !seen.is_open };
-            if (longest - seen.longest_s as f64).abs() <= TOLERANCE_S && is_bound_right {
-                confirmed[index] += usize::from(longest > TOLERANCE_S);
-            } else {
-                println!(
-                    "scenario {number}: {name} is {longest} s (lower bound: {is_lower_bound}), but the \
-                     probes saw {seen:?}\n{}",
-                    network.text
-                );
+        let [coarse, fine] = ROUNDS_S;
+        match network.confirm(coarse).or_else(|_| network.confirm(fine)) {
+            Ok(figures) => {
+                for (count, seconds) in confirmed.iter_mut().zip(figures) {
+                    *count += usize::from(seconds > (coarse + ANNOUNCEMENT_S) as f64);
+                }
+            }
+            Err(contradiction) => {
+                println!("scenario {number}: {contradiction}\n{}", network.text);
                 problems.push(number);
             }
         }
