@@ -8,8 +8,8 @@ pub(super) use winstorm_console::{
 use indicatif::{ProgressBar, ProgressStyle};
 use std::fmt::Display;
 use std::io::IsTerminal;
+use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_report::{OutputError, Style};
-use winstorm_scenario::metrics::studies::sweep::Sweep;
 use winstorm_scenario::metrics::{Note, Verdict};
 
 /// Help text that explains the exit codes.

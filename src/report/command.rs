@@ -5,7 +5,7 @@ use super::shell::Shell;
 use std::path::Path;
 use std::sync::OnceLock;
 use winstorm_base::SimDuration;
-use winstorm_scenario::metrics::studies::sweep::Sweep;
+use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// The name of the program, if it is not `winstorm`. The name affects no run.

@@ -24,14 +24,14 @@ use crate::cli::output::{ReportFormat, ReportOptions, SummaryFormat};
 use crate::cli::reference::metrics::{MetricSelection, known_names};
 use clap::Args;
 use std::path::{Path, PathBuf};
+use winstorm_explore::studies::results::merge::MergeError;
+use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_report::{
     Comparison, Folder, Journal, ReadError, SavedSearch, SummaryExtras, Threshold, are_parts,
     command_line, compare_sweeps, is_results_folder, path_argument, read_sweep,
     read_unfinished_part, sweep_command,
 };
 use winstorm_scenario::Plugins;
-use winstorm_scenario::metrics::studies::merge::MergeError;
-use winstorm_scenario::metrics::studies::sweep::Sweep;
 
 #[derive(Args, Debug)]
 #[command(after_help = "\

@@ -7,8 +7,8 @@ use std::fs;
 use std::path::{Path, PathBuf, absolute};
 use std::time::Duration;
 use winstorm_console::folder_of;
+use winstorm_explore::studies::results::sweep::distinct;
 use winstorm_report::{Style, SuiteCase, SummaryExtras};
-use winstorm_scenario::metrics::studies::sweep::distinct;
 use winstorm_scenario::metrics::{ExpectationResult, Verdict};
 
 /// Fails if `file` is something other than earlier XML, or lies in the output folder `out`.

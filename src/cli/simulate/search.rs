@@ -32,13 +32,13 @@ use std::time::Duration;
 use winstorm_base::figures::{duration, grouped, pluralize};
 use winstorm_base::{SimDuration, SortedMap, hash_bytes};
 use winstorm_console::folder_of;
+use winstorm_explore::studies::results::search::SearchOutline;
 use winstorm_explore::{Search, SearchError, SearchOptions, TrialRunner, in_order};
 use winstorm_report::{
     BaselineFailure, EarlyFailure, Folder, Journal, OutputError, SavedSearch, SavedSearchError,
     SearchExtras, SearchHeader, SearchReport, SummaryExtras, path_argument, search_files,
     search_json, search_text,
 };
-use winstorm_scenario::metrics::studies::search::SearchOutline;
 use winstorm_scenario::{Plugins, SweepPlan, load_sweep, parse_interval};
 
 /// The name of the scenario file that shows a failure without an added fault.

@@ -6,9 +6,9 @@ use serde::{Deserialize, Serialize};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 use winstorm_base::{NAMED_BYTES_MAX, file_mode, hash_bytes, read_bytes};
+use winstorm_explore::studies::results::sweep::VERSION;
 use winstorm_report::is_results_folder;
 use winstorm_scenario::metrics::RunResult;
-use winstorm_scenario::metrics::studies::sweep::VERSION;
 use winstorm_scenario::{Plan, is_replaced};
 
 /// The subfolder with the copies of the scenario and of the files that it refers to.

@@ -32,12 +32,12 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SortedMap, sort_by_key};
+use winstorm_explore::studies::results::merge::MergeError;
+use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep};
 use winstorm_report::{
     Folder, Journal, OutputError, RowWriter, SummaryExtras, SweptScenario, resume_rows,
 };
-use winstorm_scenario::metrics::studies::merge::MergeError;
-use winstorm_scenario::metrics::studies::sweep::Sweep;
 use winstorm_scenario::{Plugins, SweepPlan, is_replaced, load_sweep, parse_interval};
 
 /// Maximum number of runs in a sweep. More rows would not fit in memory and would take too long to

@@ -9,8 +9,8 @@ use super::{draw, strips};
 use crate::files::output::FileSet;
 use crate::format::{ascending, capitalize, humanize, sorted_by_key, title_of};
 use winstorm_base::{SimTime, SortedSet};
+use winstorm_explore::studies::results::sampled::close_up;
 use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
-use winstorm_scenario::metrics::studies::sampled::close_up;
 use winstorm_scenario::metrics::{Caption, Catalogue, EventOrigin, FaultSpan, RunResult};
 
 /// The width of a chart, in pixels.

@@ -139,7 +139,7 @@ fn fault(fault: &FaultSpan) -> FaultJson<'_> {
 
 fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
     RunSummary {
-        version: winstorm_scenario::metrics::studies::sweep::VERSION,
+        version: winstorm_explore::studies::results::sweep::VERSION,
         scenario: &result.scenario,
         headline: result.headlines.iter().map(|headline| &*headline.metric).collect(),
         seed: result.seed,

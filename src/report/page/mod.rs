@@ -18,8 +18,8 @@ use crate::files::json::compact;
 use crate::sections::summary::{self, SummaryExtras};
 use crate::sections::{causes, diagnosis};
 use winstorm_base::SimTime;
+use winstorm_explore::studies::results::sweep::VERSION;
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::studies::sweep::VERSION;
 use winstorm_scenario::metrics::{Excerpt, RunResult};
 
 /// The maximum number of timeline rows shown on the page. The file `timeline.txt` contains all

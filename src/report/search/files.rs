@@ -10,9 +10,9 @@ use crate::files::output::FileSet;
 use serde::Serialize;
 use std::io;
 use std::path::Path;
+use winstorm_explore::studies::results::search::{AddedFault, PointKind};
+use winstorm_explore::studies::results::single_points::SinglePoint;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::studies::search::{AddedFault, PointKind};
-use winstorm_scenario::metrics::studies::single_points::SinglePoint;
 
 /// The name of the file from which `winstorm compare` reads a [`SearchReport`].
 pub(crate) const SAVED_REPORT: &str = "search-state.json";

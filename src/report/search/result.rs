@@ -10,12 +10,12 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use winstorm_base::SortedSet;
 use winstorm_base::text::wrap;
-use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::definition::slug;
-use winstorm_scenario::metrics::studies::search::{
+use winstorm_explore::studies::results::search::{
     PointKind, Reproduction, SearchOutline, SearchResults,
 };
-use winstorm_scenario::metrics::studies::single_points::SinglePoint;
+use winstorm_explore::studies::results::single_points::SinglePoint;
+use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::definition::slug;
 
 /// The maximum number of characters that the name of a reproduction's file takes from its title.
 const NAME_MAX: usize = 40;

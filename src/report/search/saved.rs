@@ -15,8 +15,8 @@ use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use winstorm_base::SortedMap;
-use winstorm_scenario::metrics::studies::search::{Reproduction, SearchResults};
-use winstorm_scenario::metrics::studies::sweep::VERSION;
+use winstorm_explore::studies::results::search::{Reproduction, SearchResults};
+use winstorm_explore::studies::results::sweep::VERSION;
 
 /// The definition of a search, or of one part of it.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -9,7 +9,7 @@ use crate::charts::draw::{
 use crate::charts::ticks;
 use crate::format::{clock, duration, grouped, pluralize, unique_in_order};
 use crate::sections::rows::seconds;
-use winstorm_scenario::metrics::studies::single_points::{
+use winstorm_explore::studies::results::single_points::{
     Listed, NameEffect, NameLoss, ServiceLoss, SinglePoint,
 };
 

@@ -15,8 +15,8 @@ use std::path::Path;
 
 use winstorm_base::figures::abbreviate_list;
 
+use winstorm_explore::studies::results::search::Reproduction;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::studies::search::Reproduction;
 
 /// The number of findings, of impacts and of single points of failure in the short summary.
 const SHOWN_MAX: usize = 5;

@@ -6,7 +6,7 @@ use crate::document::{Document, Row, Text, row};
 use crate::format::duration;
 use crate::limits::Limits;
 use crate::style::Paint;
-use winstorm_scenario::metrics::studies::survival::{
+use winstorm_explore::studies::results::survival::{
     Advice, Change, Effect, MATERIAL_DIFFERENCE, MATERIAL_DIVISOR, Section,
 };
 

@@ -4,7 +4,7 @@ use super::wording::{outage_words, verdict_paint};
 use crate::document::{Document, Text, row};
 use crate::style::Paint;
 use winstorm_base::SortedMap;
-use winstorm_scenario::metrics::studies::survival::{
+use winstorm_explore::studies::results::survival::{
     Case, CaseResult, Outage, Outcome, Survival, SurvivalTable,
 };
 

@@ -13,8 +13,8 @@ use crate::sections::summary::{SummaryExtras, files};
 use crate::style::Style;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
-use winstorm_scenario::metrics::studies::single_points::SinglePoint;
-use winstorm_scenario::metrics::studies::survival::{Advice, SurvivalTable};
+use winstorm_explore::studies::results::single_points::SinglePoint;
+use winstorm_explore::studies::results::survival::{Advice, SurvivalTable};
 
 /// A survival table, and how it was made.
 #[derive(Clone, Debug)]

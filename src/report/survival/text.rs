@@ -9,10 +9,10 @@ use crate::search::lookups_section;
 use crate::sections::rows::seconds;
 use crate::style::Paint;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::studies::survival::{
+use winstorm_explore::studies::results::survival::{
     CaseResult, Change, Outage, Section, Survival, SurvivalRow, SurvivalTable,
 };
+use winstorm_scenario::metrics::Verdict;
 
 /// The number of rows of pairs in the short summary. Single failures are never left out.
 const PAIR_ROWS_MAX: usize = 6;

@@ -3,7 +3,7 @@
 use crate::format::duration;
 use crate::sections::rows::seconds;
 use crate::style::Paint;
-use winstorm_scenario::metrics::studies::survival::{Outage, Survival, SurvivalTable};
+use winstorm_explore::studies::results::survival::{Outage, Survival, SurvivalTable};
 
 pub(super) fn verdict_words(verdict: Survival) -> &'static str {
     match verdict {

@@ -3,8 +3,8 @@
 use super::stats::ComparedMetric;
 use crate::command::{command, run_command, shell_line};
 use crate::format::{grouped, pluralize};
-use winstorm_scenario::metrics::studies::failures::FailureGroup;
-use winstorm_scenario::metrics::studies::sweep::{Combination, Sweep};
+use winstorm_explore::studies::results::failures::FailureGroup;
+use winstorm_explore::studies::results::sweep::{Combination, Sweep};
 
 /// Describes how many runs are missing, or returns `None` if the sweep is complete.
 pub(super) fn missing(sweep: &Sweep) -> Option<String> {

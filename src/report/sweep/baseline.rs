@@ -27,8 +27,8 @@ use crate::style::{Paint, Style};
 use serde::Serialize;
 use std::cmp::Reverse;
 use winstorm_base::figures::number;
+use winstorm_explore::studies::results::sweep::{Row as Run, Sweep};
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::studies::sweep::{Row as Run, Sweep};
 
 /// The differences between a baseline and new results. Its JSON form is a stable interface.
 #[derive(Serialize)]

@@ -21,11 +21,11 @@ use crate::format::{
     ascending, capitalize, duration, metric_label, pluralize, quantile, sorted_by_key,
     unique_in_order,
 };
+use winstorm_explore::studies::results::sampled::{CELLS, SampledSeries, close_up};
+use winstorm_explore::studies::results::sweep::{CommonFaults, Sweep};
 use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
 use winstorm_scenario::metrics::definition::{Better, slug};
 use winstorm_scenario::metrics::lookups::ALL_SITES_LINE;
-use winstorm_scenario::metrics::studies::sampled::{CELLS, SampledSeries, close_up};
-use winstorm_scenario::metrics::studies::sweep::{CommonFaults, Sweep};
 use winstorm_scenario::metrics::{Catalogue, FaultSpan, catalogue, faults};
 
 /// The maximum number of key metrics that have a chart among the main files.

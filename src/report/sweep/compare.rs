@@ -1,8 +1,8 @@
 //! Combines several sweeps or runs into one comparison.
 
 use crate::format::unique_in_order;
-use winstorm_scenario::metrics::studies::merge::MergeError;
-use winstorm_scenario::metrics::studies::sweep::{Combination, Sweep, distinct};
+use winstorm_explore::studies::results::merge::MergeError;
+use winstorm_explore::studies::results::sweep::{Combination, Sweep, distinct};
 
 /// The name of the axis that distinguishes the sweeps in a comparison. The axis comes first, and
 /// its values are the names of the sweeps' folders. If a varied parameter already has this name,
@@ -117,8 +117,8 @@ mod tests {
     use super::*;
     use std::ops::RangeInclusive;
     use winstorm_base::SimDuration;
+    use winstorm_explore::studies::results::sweep::FinishedRun;
     use winstorm_scenario::metrics::Verdict;
-    use winstorm_scenario::metrics::studies::sweep::FinishedRun;
 
     /// Creates a test sweep over the range `seeds`, with one axis named `folder`. Only the seeds
     /// listed in `run` have results.

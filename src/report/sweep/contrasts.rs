@@ -9,9 +9,9 @@ use crate::document::{Column, Document, Text, TextKind, row};
 use crate::format::{capitalize, sorted_by_key, unique_in_order, value};
 use crate::style::Paint;
 use winstorm_base::SortedMap;
-use winstorm_scenario::metrics::axis_label;
+use winstorm_explore::studies::results::axis_label;
+use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::studies::sweep::Sweep;
 
 /// The maximum number of metrics that get a difference chart or a heat map.
 const METRICS_MAX: usize = 4;

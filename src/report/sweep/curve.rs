@@ -9,9 +9,9 @@ use crate::charts::chart::{Chart, ChartLine, HEIGHT, Placement, WIDTH};
 use crate::charts::draw::{self, MARGIN, Plot, SOFT, TEXT, text};
 use crate::charts::ticks::{self, Tick};
 use crate::format::{capitalize, unique_in_order};
+use winstorm_explore::studies::results::axis_label;
+use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_language::values::quantity;
-use winstorm_scenario::metrics::axis_label;
-use winstorm_scenario::metrics::studies::sweep::Sweep;
 
 /// An axis is logarithmic if its middle value is less than this share of its highest.
 const CROWDED_SHARE: f64 = 0.15;

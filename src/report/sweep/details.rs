@@ -8,8 +8,8 @@ use crate::document::{Column, Document, Text, row};
 use crate::format::grouped;
 use crate::style::Paint;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
+use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::studies::sweep::Sweep;
 
 /// The maximum number of failed runs listed on the page. The file `failures.csv` lists all of them.
 const FAILED_MAX: usize = 200;

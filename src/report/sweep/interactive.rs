@@ -7,8 +7,8 @@ use crate::charts::ticks::{self, Tick};
 use crate::format::capitalize;
 use serde::Serialize;
 use ts_rs::TS;
+use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::studies::sweep::Sweep;
 
 /// The maximum number of metrics that get a chart.
 const CHARTS_MAX: usize = 12;

@@ -22,9 +22,9 @@ use crate::sections::impact::{self, ImpactLine, ImpactSummary};
 use crate::style::stated_verdict_name;
 use serde::{Deserialize, Serialize};
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_explore::studies::results::failures::FailureGroup;
+use winstorm_explore::studies::results::sweep::{Combination, CommonFaults, Sweep};
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::studies::failures::FailureGroup;
-use winstorm_scenario::metrics::studies::sweep::{Combination, CommonFaults, Sweep};
 use winstorm_scenario::metrics::{Catalogue, FaultSpan, ProgramIdentity};
 
 /// The keywords of [`FaultsJson::Word`].

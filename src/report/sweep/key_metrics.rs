@@ -5,8 +5,8 @@ use super::intervals::Bounds;
 use super::stats::{ComparedMetric, MEDIAN_SUFFIX, Statistic, label, without_occurrence};
 use super::text::describe_median;
 use crate::format::{sorted_by_key, unique_in_order};
+use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_scenario::metrics::definition::Prominence;
-use winstorm_scenario::metrics::studies::sweep::Sweep;
 
 /// Returns the metrics of the short summary, most important first. A distribution is represented by
 /// its worst value in each run. If any metrics are `chosen` with `--metric`, only those are returned.

@@ -15,10 +15,10 @@ use crate::style::verdict_name;
 use crate::{FileSet, Folder, OutputError, PendingFile};
 use std::io::{self, Write};
 use winstorm_base::SortedMap;
+use winstorm_explore::studies::results::sweep::{Row, Sweep};
 use winstorm_language::values::quantity;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::distribution::edges;
-use winstorm_scenario::metrics::studies::sweep::{Row, Sweep};
 
 /// The columns that every table begins with.
 const RUN_COLUMNS: [&str; 5] = ["scenario", "combination", "setting", "plan", "seed"];

@@ -8,8 +8,8 @@ use crate::Chart;
 use crate::charts::chart::Panel;
 use crate::charts::panels::BARS_MAX;
 use crate::document::{Column, Document, row};
-use winstorm_scenario::metrics::axis_label;
-use winstorm_scenario::metrics::studies::sweep::Sweep;
+use winstorm_explore::studies::results::axis_label;
+use winstorm_explore::studies::results::sweep::Sweep;
 
 /// The loss metrics, as (name, chart subtitle).
 const LOSSES: [(&str, &str); 3] = [

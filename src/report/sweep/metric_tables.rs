@@ -7,7 +7,7 @@ use crate::document::{Column, Document, Row, row};
 use crate::limits::Limits;
 use crate::style::Paint;
 use winstorm_base::text::{columns, one_line};
-use winstorm_scenario::metrics::studies::sweep::Sweep;
+use winstorm_explore::studies::results::sweep::Sweep;
 
 /// The maximum number of lines of metrics to print. The limit is exceeded if necessary to show at
 /// least `METRICS_MIN` metrics.

@@ -1,6 +1,6 @@
 //! Reports on a sweep: tables, an HTML page, charts and the terminal summary.
 //!
-//! Everything is a function of [`winstorm_scenario::metrics::studies::sweep::Sweep`] alone, all of which is
+//! Everything is a function of [`winstorm_explore::studies::results::sweep::Sweep`] alone, all of which is
 //! stored in `rows.jsonl`. Reading that file back reproduces the same files byte for byte.
 
 mod advice;
@@ -44,7 +44,8 @@ pub use threshold::Threshold;
 use super::{FileSet, SummaryExtras};
 use crate::charts::chart::{Chart, RenderedChart, chart_files};
 use winstorm_base::SimDuration;
-use winstorm_scenario::metrics::studies::sweep::{
+use winstorm_explore::studies::results::sampled::sampled_series;
+use winstorm_explore::studies::results::sweep::{
     Combination, CommonFaults, Sweep, VERSION, distinct,
 };
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
@@ -117,7 +118,7 @@ fn sweep_of(runs: Vec<RunResult>, duration: SimDuration) -> Sweep {
     let only = vec![plain_combination(duration)];
     let mut sweep = Sweep::new(Default::default(), String::new(), 1..=2, vec![], only, vec![]);
     for (seed, run) in (1..).zip(runs) {
-        let lines = run.sampled_series(duration);
+        let lines = sampled_series(&run, duration);
         sweep.add_result(0, seed, &run, lines);
     }
     sweep.finish();
@@ -139,7 +140,7 @@ fn whole_run(result: &RunResult) -> Sweep {
     let (catalogue, title) = (result.catalogue.clone(), result.title.clone());
     let mut sweep = Sweep::new(catalogue, title, seeds, vec![], vec![combination], expectations);
     sweep.expected_metrics.clone_from(&result.expected_metrics);
-    let lines = result.sampled_series(result.sim_time);
+    let lines = sampled_series(&result, result.sim_time);
     sweep.add_result(0, result.seed, result, lines);
     sweep.finish();
     sweep

@@ -5,7 +5,7 @@ use super::intervals::{MEDIAN_VALUES_MIN, NoInterval};
 use super::stats::{ComparedMetric, Spread, has_identical_runs, informative_metrics, label, tally};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, SortedSet};
-use winstorm_scenario::metrics::studies::sweep::Sweep;
+use winstorm_explore::studies::results::sweep::Sweep;
 
 const HOW_TO_VARY: &str = "give a server's `boot` a range such as \"00:00..01:00\", or replace a \
                            fault's `at` with `between`";

@@ -6,7 +6,7 @@ use crate::document::{Document, Text, row};
 use crate::format::{grouped, metric_label, sorted_by_key};
 use crate::limits::Limits;
 use serde::Serialize;
-use winstorm_scenario::metrics::studies::sweep::Sweep;
+use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_scenario::metrics::{Verdict, faults};
 
 /// The coverage of one counter or expectation.

@@ -17,11 +17,11 @@ use crate::files::json::compact;
 use serde::{Deserialize, Serialize};
 use std::fmt::{Display, Write};
 use std::path::Path;
+use winstorm_explore::studies::results::failures::RowFailure;
+use winstorm_explore::studies::results::sampled::{CELLS, SampledSeries};
+use winstorm_explore::studies::results::sweep::{MetricValues, Row, Sweep, VERSION};
 use winstorm_scenario::metrics::distribution::BIN_MAX;
 use winstorm_scenario::metrics::impact::Impact;
-use winstorm_scenario::metrics::studies::failures::RowFailure;
-use winstorm_scenario::metrics::studies::sampled::{CELLS, SampledSeries};
-use winstorm_scenario::metrics::studies::sweep::{MetricValues, Row, Sweep, VERSION};
 use winstorm_scenario::metrics::{Catalogue, Dispersion, FailureCause, FaultSpan, Verdict};
 
 /// Name of the file that holds all rows of a finished sweep or run.

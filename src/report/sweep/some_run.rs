@@ -4,8 +4,9 @@ use super::advice::replay_command;
 use super::stats::label;
 use crate::format::{grouped, pluralize};
 use serde::Serialize;
-use winstorm_scenario::metrics::studies::sweep::Sweep;
-use winstorm_scenario::metrics::{SomeRunResult, Verdict};
+use winstorm_explore::studies::results::SomeRunResult;
+use winstorm_explore::studies::results::sweep::Sweep;
+use winstorm_scenario::metrics::Verdict;
 
 /// The result of one expectation under one setting, as the reports show it.
 #[derive(Serialize)]

@@ -13,8 +13,8 @@ use crate::format::{grouped, metric_label, pluralize, sorted_by_key, value};
 use std::cell::OnceCell;
 use std::rc::Rc;
 use winstorm_base::{SortedMap, sort_by_key};
+use winstorm_explore::studies::results::sweep::{MetricValues, Sweep};
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::studies::sweep::{MetricValues, Sweep};
 use winstorm_scenario::metrics::{Catalogue, Rank, Verdict, faults};
 
 /// The label of a row or line that stands for all settings, because their values are equal.

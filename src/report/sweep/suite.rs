@@ -11,8 +11,8 @@ use crate::sections::summary::{SummaryExtras, mark};
 use crate::style::{Paint, Style};
 use std::cmp::Reverse;
 use std::path::Path;
+use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::studies::sweep::Sweep;
 
 /// A scenario of a folder, with the result of its sweep.
 #[derive(Debug)]

@@ -11,9 +11,9 @@ use crate::files::csv::Cell::{Empty, Plain, Text};
 use crate::files::csv::{CsvTable, csv_text};
 use crate::style::{stated_verdict_name, verdict_name};
 use std::io;
+use winstorm_explore::studies::results::failures::RowFailure;
+use winstorm_explore::studies::results::sweep::{MetricValues, Row, Sweep};
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::studies::failures::RowFailure;
-use winstorm_scenario::metrics::studies::sweep::{MetricValues, Row, Sweep};
 
 /// Column suffixes for the six statistics of a distribution.
 const FIGURES: [&str; 6] = ["n", "min", "p50", "p90", "p99", "max"];

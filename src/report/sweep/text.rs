@@ -30,10 +30,10 @@ use crate::sections::summary::{SummaryExtras, files, mark};
 use crate::style::{Paint, Style};
 use winstorm_base::SortedMap;
 use winstorm_base::text::one_line;
+use winstorm_explore::studies::results::failures::FailureGroup;
+use winstorm_explore::studies::results::sweep::{INTERNAL_EXPECTATION, Sweep};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::studies::failures::FailureGroup;
-use winstorm_scenario::metrics::studies::sweep::{INTERNAL_EXPECTATION, Sweep};
 
 /// Maximum number of failure kinds printed. The output files list all of them.
 const FAILURES_MAX: usize = 12;

@@ -22,8 +22,8 @@ mod picture;
 mod readings;
 pub mod requirements;
 mod result;
+pub mod signature;
 mod state;
-pub mod studies;
 pub mod values;
 mod violation;
 
@@ -52,7 +52,5 @@ pub use state::{
     NameChange, NameChangeKind, NameEntries, NameEntry, PlaceUpdate, StateTable, StateTableHeader,
     StateTables,
 };
-pub use studies::setting_labels::axis_label;
-pub use studies::some_run::SomeRunResult;
 pub use values::{Dispersion, Histogram, Metric, Series, StepSeries};
 pub use violation::{Excuse, Violation};

@@ -149,8 +149,7 @@ impl RunResult {
         self.impact.iter().map(|impact| (String::new(), impact.without_pairs())).collect()
     }
 
-    /// Returns `true` if the scenario requests an impact analysis and has no expectations. See
-    /// [`Sweep::is_impact_only`](super::studies::sweep::Sweep::is_impact_only).
+    /// Returns `true` if the scenario requests an impact analysis and has no expectations.
     pub fn is_impact_only(&self) -> bool {
         self.impact.is_some() && self.expectations.is_empty()
     }

@@ -4,10 +4,10 @@ use crate::lab::{figure, run};
 use crate::support::files::read_file;
 use std::path::Path;
 use winstorm_base::{SimDuration, SortedSet};
+use winstorm_explore::studies::results::search::{PointKind, Reproduction, SearchResults};
 use winstorm_explore::{Diagnosis, Search, SearchError, SearchOptions, TrialRunner, is_documented};
 use winstorm_report::{SearchReport, search_files};
 use winstorm_scenario::load_text;
-use winstorm_scenario::metrics::studies::search::{PointKind, Reproduction, SearchResults};
 
 const DEFAULT: SearchOptions = SearchOptions {
     seed: None,

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use std::fs;
 use std::path::PathBuf;
 use std::process::{Child, Command};
+use winstorm_explore::studies::results::search::{SearchOutline, SearchResults};
 use winstorm_report::{SearchReport, search_json};
 use winstorm_scenario::metrics::Verdict;
-use winstorm_scenario::metrics::studies::search::{SearchOutline, SearchResults};
 use winstorm_test_size::sized;
 
 /// Two sites with one WINS server. The client at the far site depends on the routers and the link.

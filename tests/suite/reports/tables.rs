@@ -4,13 +4,13 @@
 //! and interruptions do not change their bytes.
 
 use winstorm_base::{SimDuration, SortedMap};
+use winstorm_explore::studies::results::sampled::sample;
+use winstorm_explore::studies::results::sweep::{
+    Combination, CommonFaults, FinishedRun, INTERNAL_EXPECTATION, Sweep,
+};
 use winstorm_report::{LONG_TABLES, RowWriter, read_sweep, render_all, resume_rows, sweep_files};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::lookups::TIME;
-use winstorm_scenario::metrics::studies::sampled::sample;
-use winstorm_scenario::metrics::studies::sweep::{
-    Combination, CommonFaults, FinishedRun, INTERNAL_EXPECTATION, Sweep,
-};
 use winstorm_scenario::metrics::{ExpectationKind, ExpectationResult, RunResult, Series, Verdict};
 
 const DURATION: SimDuration = SimDuration::from_secs(240);

@@ -14,11 +14,11 @@ use crate::cli::simulate::parts::{Part, completion_commands, name_odd_part};
 use crate::cli::simulate::stored::{InputCopies, keep_modes};
 use std::path::{Path, PathBuf};
 use winstorm_base::SortedMap;
+use winstorm_explore::studies::results::search::Reproduction;
 use winstorm_report::{
     Folder, SavedSearch, SavedSearchError, SearchExtras, SearchReport, SummaryExtras, listed_files,
     path_argument, search_files,
 };
-use winstorm_scenario::metrics::studies::search::Reproduction;
 
 /// The options of `winstorm compare` that apply to searches.
 pub(crate) struct SearchComparison {

@@ -1,0 +1,156 @@
+//! Clones a paused simulation, and lets the clone continue with other faults or random numbers.
+//!
+//! A *branch* must be indistinguishable from a run of its plan from time zero. It is therefore made
+//! only if that run would have been the same as the original up to the pause. In case of doubt, an
+//! earlier snapshot is used, or none.
+
+use super::schedule::{Course, PlannedOccurrence, Schedule, WaitingEntry};
+use super::simulation::{RunState, Simulation};
+use super::world_builder::fault_actor_name;
+use crate::run::recording::observers::Recorded;
+use std::sync::Arc;
+use winstorm_scenario::{AwaitedEvent, EntryRef, FaultPlan, Plan};
+use winstorm_sim::{Cloner, Handle};
+
+impl Simulation {
+    /// Returns an independent copy that draws the random numbers of `course`, or `None` if some
+    /// part cannot be cloned.
+    pub(crate) fn try_clone(&self, course: &Course, recorded: Recorded) -> Option<Simulation> {
+        let RunState { world, driver, observers, schedule, triggers } = &self.state;
+        let cloner = &mut Cloner::new(world, course.streams());
+        let mut state = RunState {
+            world: world.try_clone(cloner)?,
+            observers: observers.try_clone(recorded)?,
+            driver: driver.clone(),
+            schedule: schedule.clone(),
+            triggers: triggers.clone(),
+        };
+        state.driver.rebind(cloner);
+        cloner.has_rebound_all(world).then(|| Simulation {
+            kernel: self.kernel.clone(),
+            state,
+            actor_names: self.actor_names.clone(),
+            paused_at: self.paused_at,
+            events_by_time: self.events_by_time.clone(),
+            stalls: self.stalls.clone(),
+        })
+    }
+
+    /// Returns the state that a run of `plan` on `course` has at this pause, or `None` if that may
+    /// differ from this simulation. The plans must [differ only in their
+    /// faults](Plan::differs_only_in_faults).
+    pub(crate) fn branch(
+        &self,
+        plan: &Arc<Plan>,
+        course: &Course,
+        recorded: Recorded,
+    ) -> Option<Simulation> {
+        let RunState { driver, observers, triggers, .. } = &self.state;
+        let added_faults = plan.faults.get(driver.plan.faults.len()..)?;
+        if added_faults.len() > self.kernel.spare_actors().len()
+            || !observers.recorded.includes(recorded)
+            || !self.has_followed(course)
+            || !self.keeps_committed_faults(plan)
+        {
+            return None;
+        }
+        let schedule = Schedule::new(plan, course, &triggers.fired);
+        if !self.has_same_past(plan, &schedule)
+            || !observers.can_reschedule(plan, &schedule, self.paused_at)
+        {
+            return None;
+        }
+
+        let mut branch = self.try_clone(course, recorded)?;
+        let Simulation { kernel, state, actor_names, .. } = &mut branch;
+        let actors = &mut state.driver.action_state.actors;
+        for _ in added_faults {
+            let actor = kernel.take_spare_actor().expect("the spare actors have been counted");
+            actors.fault_actors.push(actor);
+        }
+        for (actor, fault) in actors.fault_actors.iter().zip(&plan.faults) {
+            let name = fault_actor_name(fault);
+            if actor_names[actor.0 as usize] != name {
+                Arc::make_mut(actor_names)[actor.0 as usize] = name;
+            }
+        }
+        if course.is_forked() {
+            state.driver.agenda.redraw_starts(plan, actors, state.world.rng_factory());
+        }
+        state.driver.course = course.clone();
+        state.schedule = Arc::new(schedule);
+        state.apply_schedule(plan, self.paused_at, kernel);
+        Some(branch)
+    }
+
+    /// Returns whether `course` asks for nothing else than what has happened so far.
+    fn has_followed(&self, course: &Course) -> bool {
+        let RunState { driver, schedule, .. } = &self.state;
+        let own = &driver.course;
+        let is_still_to_come = |entry: EntryRef| match entry {
+            EntryRef::Fault(fault) => self.past_of(schedule).iter().all(|past| past.fault != fault),
+            EntryRef::Step(step) => {
+                schedule.step_times[step.index()].is_none_or(|at| at >= self.paused_at)
+            }
+            EntryRef::Workload(_) | EntryRef::Bundle(_) => false,
+        };
+        let is_released = |index: &&usize| **index < driver.agenda.released;
+
+        own.seed == course.seed
+            && !own.is_forked()
+            && course.first_forked_time() >= self.paused_at
+            && own.without.is_none()
+            && course.without.is_none_or(is_still_to_come)
+            && own.skipped.iter().filter(is_released).eq(course.skipped.iter().filter(is_released))
+    }
+
+    /// Returns whether `plan` leaves alone the faults that have already left a trace.
+    fn keeps_committed_faults(&self, plan: &Plan) -> bool {
+        let RunState { driver, schedule, triggers, .. } = &self.state;
+        let old = &driver.plan.faults;
+        let is_unchanged = |index: usize| {
+            let new = &plan.faults[index];
+            old.get(index)
+                .is_some_and(|old| old.label == new.label && old.what.source == new.what.source)
+        };
+
+        let begun = self.past_of(schedule).iter().map(|past| EntryRef::Fault(past.fault));
+        let armed = self.armed_in(&driver.plan, schedule).map(|waiting| waiting.entry);
+        for entry in begun.chain(armed).chain(triggers.fired.keys().copied()) {
+            if matches!(entry, EntryRef::Fault(fault) if !is_unchanged(fault.index())) {
+                return false;
+            }
+        }
+        let mut all = old.iter().enumerate().chain(plan.faults.iter().enumerate());
+        all.all(|(index, fault)| !is_prepared_at_start(fault) || is_unchanged(index))
+    }
+
+    /// Returns whether `schedule` agrees with the simulation's own on everything before the pause.
+    fn has_same_past(&self, plan: &Plan, schedule: &Schedule) -> bool {
+        let own = &*self.state.schedule;
+        // The IDs of the events that a fault causes follow those of all its starts.
+        let has_same_ids = |past: &PlannedOccurrence| {
+            own.occurrences_max[past.fault.index()] == schedule.occurrences_max[past.fault.index()]
+        };
+        self.past_of(own) == self.past_of(schedule)
+            && self.past_of(own).iter().all(has_same_ids)
+            && self.armed_in(&self.state.driver.plan, own).eq(self.armed_in(plan, schedule))
+    }
+
+    fn past_of<'a>(&self, schedule: &'a Schedule) -> &'a [PlannedOccurrence] {
+        let all = &schedule.occurrences;
+        &all[..all.partition_point(|occurrence| occurrence.from < self.paused_at)]
+    }
+
+    /// Returns the entries whose events are being counted. Conditions are tracked from time zero.
+    fn armed_in(&self, plan: &Plan, schedule: &Schedule) -> impl Iterator<Item = WaitingEntry> {
+        let all = schedule.waiting.iter().copied();
+        all.filter(|waiting| waiting.since < self.paused_at || waiting.condition(plan).is_some())
+    }
+}
+
+/// Returns whether a run prepares for `fault` at time zero, with an image or a tracked condition.
+fn is_prepared_at_start(fault: &FaultPlan) -> bool {
+    let awaited = fault.trigger.as_ref().map(|trigger| &trigger.event);
+    fault.what.image_at.is_some() || matches!(awaited, Some(AwaitedEvent::Condition(_)))
+}

@@ -1,0 +1,109 @@
+//! The history of the lookups of a run, whichever protocol answered them.
+
+use super::episodes::Episodes;
+use super::suspects::FaultView;
+use crate::run::results::impact::ImpactHistory;
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_scenario::metrics::LostName;
+use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::lookups::{Lookup, LookupCounts, LookupResult};
+use winstorm_scenario::metrics::losses::Losses;
+use winstorm_scenario::{CompletedLookup, HostHistory, Occurrence, Plan};
+use winstorm_sim::HostId;
+
+/// The maximum number of recent fault occurrences that are searched for the cause when a client
+/// gives up on a server.
+const OVERLAPS_MAX: usize = 64;
+
+/// The history of the lookups of a run.
+#[derive(Clone)]
+pub(crate) struct LookupHistory {
+    pub(crate) counts: LookupCounts,
+    pub(crate) episodes: Episodes,
+    /// The time that clients have lost.
+    pub(crate) losses: Losses,
+    /// The lookups before and after a change; `None` unless the scenario analyzes one.
+    pub(crate) impact: Option<ImpactHistory>,
+    /// The times that clients took to give up on a server, by the index of the fault occurrence that
+    /// hit the server.
+    pub(crate) detection_times: SortedMap<usize, Distribution>,
+}
+
+impl LookupHistory {
+    pub(crate) fn new(plan: &Arc<Plan>) -> LookupHistory {
+        let sites = plan.subnets.iter().map(|subnet| subnet.name.clone()).collect();
+        LookupHistory {
+            counts: LookupCounts::new(sites, window_of(plan.duration)),
+            episodes: Episodes::new(plan.clone()),
+            losses: Losses::default(),
+            impact: ImpactHistory::new(plan),
+            detection_times: SortedMap::new(),
+        }
+    }
+
+    /// Records a completed lookup, and returns the loss of a name that the lookup ends, if any.
+    pub(crate) fn record(
+        &mut self,
+        completed: &CompletedLookup<'_>,
+        plan: &Plan,
+        hosts: &HostHistory,
+        faults: FaultView<'_>,
+    ) -> Option<LostName> {
+        let lookup = &completed.lookup;
+        self.counts.record(lookup);
+        let ended_loss = self.episodes.record(completed, faults);
+        self.losses.record_lookup(lookup);
+        if let Some(impact) = &mut self.impact
+            && lookup.answer != LookupResult::ClientDown
+        {
+            impact.looked_up(plan, completed);
+            impact.check_addresses(completed, |host| {
+                // The target of a lookup need not be a host.
+                let is_up = host.index() < plan.hosts.len() && hosts.is_up(host);
+                let address = || faults.world.host(host).address();
+                is_up
+                    && (address().is_unspecified() || faults.world.unrouted_network(host).is_some())
+            });
+        }
+        ended_loss
+    }
+
+    /// Records a lookup that is in progress at the end of the run, and returns whether it is
+    /// overdue. See [`LookupCounts::record_unfinished`].
+    pub(crate) fn record_unfinished(&mut self, so_far: &Lookup) -> bool {
+        let is_overdue = self.counts.record_unfinished(so_far);
+        if is_overdue {
+            self.losses.record_lookup(so_far);
+        }
+        is_overdue
+    }
+
+    /// Records that a client has given up on the server for whose host `is_server` returns `true`.
+    pub(crate) fn record_detection(
+        &mut self,
+        now: SimTime,
+        is_server: &dyn Fn(HostId) -> bool,
+        occurrences: &[Occurrence],
+    ) {
+        let begun = &occurrences[..occurrences.partition_point(|fault| fault.from <= now)];
+        let cause = begun.iter().rev().take(OVERLAPS_MAX).find(|fault| {
+            fault.took_effect()
+                && fault.until.is_none_or(|until| now <= until)
+                && fault.hosts.iter().copied().any(is_server)
+        });
+        if let Some(fault) = cause {
+            let times = self.detection_times.entry(fault.index).or_default();
+            times.record_duration(now.since(fault.from));
+        }
+    }
+}
+
+/// Returns the length of the time windows in which lookups are counted for charts. The length is a
+/// round value that divides a run of length `duration` into about two hundred windows.
+fn window_of(duration: SimDuration) -> SimDuration {
+    const LENGTHS_S: [u64; 12] = [1, 2, 5, 10, 15, 30, 60, 120, 300, 600, 1800, 3600];
+    let wanted = duration.secs() / 200;
+    let length = LENGTHS_S.iter().copied().find(|&length| length >= wanted);
+    SimDuration::from_secs(length.unwrap_or(wanted.div_ceil(3600) * 3600))
+}

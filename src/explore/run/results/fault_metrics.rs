@@ -1,0 +1,322 @@
+//! Computes what each fault of a run has cost, from the histories.
+
+use crate::run::recording::lookup_history::LookupHistory;
+use crate::run::recording::suspects::{FaultView, end_of};
+use crate::run::verdicts::caveats::mark_lookup_metrics;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimTime, SortedMap};
+use winstorm_scenario::metrics::cost::{Interruptions, charge_interruptions};
+use winstorm_scenario::metrics::definition::slug;
+use winstorm_scenario::metrics::distribution::{Distribution, Period};
+use winstorm_scenario::metrics::lookups::LookupResult;
+use winstorm_scenario::metrics::{
+    Failover, FaultSpan, Heading, Headline, Metric, Readings, Subject, faults,
+};
+use winstorm_scenario::observation::serving::{endpoint, is_server, is_serving};
+use winstorm_scenario::{ActionState, Occurrence, PerformsLookups, Plan, Step, StepRef, View};
+use winstorm_sim::{HostId, World};
+
+/// A run that has ended, as far as the cost of its faults depends on it.
+pub(crate) struct EndedRun<'a> {
+    pub(crate) end: SimTime,
+    pub(crate) view: View<'a>,
+    pub(crate) faults: FaultView<'a>,
+    pub(crate) lookups: &'a LookupHistory,
+    pub(crate) name_servers: &'a [HostId],
+    /// The steps that were executed, each with its time.
+    pub(crate) steps: Vec<(StepRef, SimTime)>,
+}
+
+/// Returns a warning about the faults that occurred, but touched nothing, such as a filter for a port that
+/// no simulated service uses. A run that passes says nothing about such a fault.
+pub(crate) fn idle_faults_warning(
+    plan: &Plan,
+    occurrences: &[Occurrence],
+    actions: &ActionState,
+    world: &World,
+) -> Option<String> {
+    let is_used = |&host: &HostId| {
+        is_server(&plan.hosts[host.index()])
+            || plan.group_of(host).use_servers
+            || plan.workloads.iter().any(|entry| host.index_in(&entry.workload.hosts).is_some())
+    };
+    let mut is_idle = SortedMap::new();
+    for occurrence in occurrences.iter().filter(|occurrence| occurrence.took_effect()) {
+        let hits_no_packet =
+            occurrence.packets_hit(actions, world).is_some_and(|hit| hit.count == 0);
+        // An assumed client sends no packets, and a stopped host may be missed without any.
+        *is_idle.entry(occurrence.fault.index()).or_insert(true) &= hits_no_packet
+            && occurrence.cut_off.is_empty()
+            && (occurrence.acts_on_network() || !occurrence.hosts.iter().any(is_used));
+    }
+    let mut labels = Vec::new();
+    for (index, is_idle) in is_idle {
+        let fault = &plan.faults[index];
+        if is_idle && fault.background.is_none() {
+            labels.push(format!("`{}`", fault.label));
+        }
+    }
+    let (noun, pronoun) = if labels.len() == 1 { ("fault", "it") } else { ("faults", "they") };
+    (!labels.is_empty()).then(|| {
+        format!(
+            "the {noun} {} touched nothing: no simulated traffic used what {pronoun} hit",
+            abbreviate_list(&labels)
+        )
+    })
+}
+
+/// The effect of a fault occurrence on the name servers.
+#[derive(Copy, Clone, Default)]
+struct ServerEffect {
+    /// The fault may have disturbed replication.
+    disturbs: bool,
+    /// The fault hit a server, or the path between two servers.
+    obstructs: bool,
+    /// A server that the fault hit is still not serving at the end of the run.
+    keeps_server_down: bool,
+}
+
+impl EndedRun<'_> {
+    /// Adds the metrics of the faults to `out`, which must already have the interruptions and
+    /// failovers. Also records the costs in `spans`, which are the occurrences that began, in order.
+    pub(crate) fn charge_faults(&self, spans: &mut [FaultSpan], out: &mut Readings) {
+        for (index, span) in spans.iter_mut().enumerate() {
+            let damage = self.lookups.episodes.damage(index);
+            span.harmed_lookups = damage.harmed;
+            span.is_shared = damage.is_shared;
+            span.is_inferred = damage.is_inferred;
+            span.separates_servers = self.faults.occurrences[index]
+                .separates_servers(self.faults.actions, self.view.world);
+        }
+        self.charge(&mut out.interruptions, spans, &|_| true);
+        let failovers = std::mem::take(&mut out.failovers);
+        // Otherwise a reader would look for the server that failed.
+        if !failovers.is_empty() && failovers.iter().all(|failover| failover.was_server_up) {
+            let title =
+                format!("{} (server up, but not answering in time)", faults::FAILOVER.title);
+            out.labels.insert(faults::FAILOVER.name.into(), title);
+        }
+        // The failover of a cluster group needs no headline, because its downtime has one.
+        let length = |&(from, until): &Period| until.unwrap_or(self.end).since(from);
+        let of_clients = failovers.iter().filter(|failover| !failover.is_downtime);
+        let mut longest_wait = of_clients.rev().map(|failover| failover.period).max_by_key(length);
+        // The headline is the first metric whose largest value is that wait.
+        let mut propose = |metric: &Metric, out: &mut Readings| {
+            let period =
+                longest_wait.take_if(|wait| (length(wait).as_secs_f64() - metric.max).abs() < 1e-9);
+            if period.is_some() {
+                let metric = metric.name.clone();
+                out.headlines.push(Headline { subject: Subject::Failover, metric, period });
+            }
+        };
+        let periods =
+            failovers.into_iter().map(|Failover { period, hosts, .. }| (period, hosts)).collect();
+        let mut failovers = [Interruptions::new(String::new(), periods)];
+        // A step on a client may reveal that a server has failed, but cannot make it fail.
+        let hosts = &self.view.plan.hosts;
+        self.charge(&mut failovers, spans, &|step| {
+            step.performed_by.is_empty()
+                || step.performed_by.iter().any(|host| is_server(&hosts[host.index()]))
+        });
+        let [failovers] = failovers;
+        let all = failovers.periods.iter().map(|(period, _)| period);
+        let failover_time =
+            faults::FAILOVER.summarize(&[], &Distribution::of_periods(all, self.end));
+        if let Some(metric) = &failover_time {
+            propose(metric, out);
+        }
+        out.under(Heading::NAMES).splice(..0, failover_time);
+        // If clients lost their service and nothing took over, a failover time of zero would flatter.
+        let could_fail_over = self.could_fail_over(out);
+        let is_unharmed = spans.iter().all(|span| span.harmed_lookups == 0)
+            && out.services.iter().all(|service| service.outages.is_empty());
+        if could_fail_over && is_unharmed {
+            out.examined(&faults::FAILOVER, &[]);
+        }
+
+        let measured = &self.faults.occurrences[..spans.len().min(faults::MEASURED_MAX)];
+        let effects = self.effects_on_servers(measured);
+        let labels = labels(self.view.plan, self.faults.occurrences);
+        for (fault, label) in measured.iter().zip(&labels) {
+            let caused = failovers.caused_by(&spans[fault.index], spans);
+            let lengths = Distribution::of_periods(&caused, self.end);
+            let mut metrics = Vec::from_iter(faults::FAILOVER_TIME.summarize(&[label], &lengths));
+            if let Some(metric) = metrics.first() {
+                propose(metric, out);
+            }
+            let span = &spans[fault.index];
+            if fault.took_effect() && span.harmed_lookups == 0 {
+                let is_spared = |service: &Interruptions| service.caused_by(span, spans).is_empty();
+                if could_fail_over && (is_unharmed || out.interruptions.iter().all(is_spared)) {
+                    out.examined(&faults::FAILOVER_TIME, &[label]);
+                }
+                if self.lookups.counts.total(LookupResult::Right) > 0 {
+                    out.examined(&faults::RECOVERY_TIME, &[label]);
+                }
+            }
+            let of_lookups = self.lookup_metrics(fault, label, effects[fault.index]);
+            mark_lookup_metrics(&mut out.metric_caveats, &of_lookups, self.view.plan);
+            metrics.extend(of_lookups);
+            if effects[fault.index].disturbs {
+                metrics.extend(self.recovery_metrics(fault, label, &effects, spans));
+            }
+            if let Some(sent) = fault.packets_sent(self.view.world.net.totals().sent)
+                && !self.is_over_at_once(fault)
+            {
+                metrics.push(faults::PACKETS_SENT.count(&[label], sent as f64));
+            }
+            out.under(Heading::FAULTS).extend(metrics);
+        }
+    }
+
+    /// Returns whether the run had a working service that another server could have taken over.
+    fn could_fail_over(&self, out: &Readings) -> bool {
+        // Clients do not use a cluster's own group.
+        let mut groups = out.services.iter().filter(|service| !service.is_built_in);
+        let was_served =
+            out.name_servers_answered || groups.any(|group| group.first_served.is_some());
+        was_served && (faults::FAILOVER.needs)(self.view.plan, &[]).is_none()
+    }
+
+    /// Charges the interruptions of `services` to the faults in `spans`, except those that began
+    /// with a step that `can_interrupt` them.
+    fn charge(
+        &self,
+        services: &mut [Interruptions],
+        spans: &mut [FaultSpan],
+        can_interrupt: &dyn Fn(&Step) -> bool,
+    ) {
+        let mut step_times = Vec::new();
+        for &(step, at) in &self.steps {
+            let step = &self.view.plan.steps[step.index()].action;
+            // A lookup only reveals an interruption, so it must not take the blame from a fault.
+            if !step.facts.has::<PerformsLookups>() && can_interrupt(step) {
+                step_times.push(at.as_secs_f64());
+            }
+        }
+        step_times.sort_unstable_by(f64::total_cmp);
+        let FaultView { occurrences, actions, world } = self.faults;
+        charge_interruptions(services, spans, &step_times, self.end, |index, hosts| {
+            occurrences[index].may_interrupt(hosts, self.end, self.view.plan, actions, world)
+        });
+    }
+
+    fn lookup_metrics(&self, fault: &Occurrence, label: &str, effect: ServerEffect) -> Vec<Metric> {
+        let mut metrics = Vec::new();
+        match self.lookups.detection_times.get(&fault.index) {
+            Some(times) => metrics.extend(faults::DETECTION_TIME.summarize(&[label], times)),
+            None if effect.keeps_server_down => {
+                let open = Distribution::of_periods(&[(fault.from, None)], self.end);
+                metrics.extend(faults::DETECTION_TIME.summarize(&[label], &open));
+            }
+            None => {}
+        }
+        let damage = self.lookups.episodes.damage(fault.index);
+        if let Some(recovered) = damage.recovered {
+            // A lookup that began before the fault can be the last that it has harmed.
+            let time = recovered.max(fault.from).since(fault.from);
+            metrics.push(faults::RECOVERY_TIME.time(&[label], time, damage.not_recovered > 0));
+        }
+        let has_lookups = self.lookups.counts.count() > 0;
+        if has_lookups {
+            metrics.push(faults::NOT_RECOVERED.count(&[label], damage.not_recovered as f64));
+            metrics.push(faults::FAILED_LOOKUPS.count(&[label], damage.failed as f64));
+            metrics.push(faults::STALE_ANSWERS.count(&[label], damage.stale as f64));
+        }
+        if has_lookups || damage.missed > 0 {
+            metrics.push(faults::MISSED_LOOKUPS.count(&[label], damage.missed as f64));
+        }
+        metrics
+    }
+
+    /// Returns the times that the protocols took to recover from `fault`, except those that were
+    /// mostly spent waiting for another fault to end. Marks the fault as shared if another one
+    /// overlaps with it or with the recovery.
+    fn recovery_metrics(
+        &self,
+        fault: &Occurrence,
+        label: &str,
+        effects: &[ServerEffect],
+        spans: &mut [FaultSpan],
+    ) -> Vec<Metric> {
+        let period = (fault.from, fault.until.filter(|&until| until <= self.end));
+        let histories = self.view.histories.iter();
+        let mut metrics = Vec::from_iter(
+            histories.filter_map(|history| history.after_fault(label, period, self.end)),
+        );
+        let ends_at = |fault| end_of(fault, self.view.plan).min(self.end).as_secs_f64();
+        let from = fault.from.as_secs_f64();
+        let until = ends_at(fault);
+        metrics.retain(|metric| {
+            let recovered = until + metric.max;
+            let mut is_shared = false;
+            for (other, effect) in self.faults.occurrences.iter().zip(effects) {
+                let other_from = other.from.as_secs_f64();
+                let other_until = ends_at(other);
+                let overlaps = metric.max > 0.0 && other_from < recovered && from < other_until;
+                if other.index == fault.index || !effect.obstructs || !overlaps {
+                    continue;
+                }
+                // A fault that outlasts the recovery did not prevent it. A millisecond absorbs
+                // rounding.
+                let waited = other_until - other_from.max(until);
+                if other_until <= recovered + 1e-3 && waited > metric.max / 2.0 {
+                    return false;
+                }
+                is_shared = true;
+            }
+            spans[fault.index].is_shared |= is_shared;
+            true
+        });
+        metrics
+    }
+
+    fn effects_on_servers(&self, faults: &[Occurrence]) -> Vec<ServerEffect> {
+        let (View { plan, world, .. }, end) = (self.view, self.end);
+        let servers = self.name_servers;
+        let endpoints = Vec::from_iter(servers.iter().map(|&server| endpoint(server, world)));
+        let effect_of = |fault: &Occurrence| {
+            if !fault.took_effect() {
+                return ServerEffect::default();
+            }
+            let hit = Vec::from_iter(servers.iter().filter(|server| fault.hosts.contains(server)));
+            let keeps_server_down =
+                end_of(fault, plan) > end && hit.iter().any(|&&server| !is_serving(server, world));
+            let (disturbs, obstructs) = if self.is_over_at_once(fault) {
+                (false, false)
+            } else if plan.faults[fault.fault.index()].what.hosts.is_some() {
+                (!hit.is_empty(), !hit.is_empty())
+            } else if let Some(packets) = fault.packets_hit(self.faults.actions, world) {
+                let has_hit = packets.count > 0;
+                let is_between = fault.lies_between_any(&endpoints, end, world);
+                (has_hit || is_between, has_hit && (is_between || fault.impairs_link(world)))
+            } else {
+                (true, true)
+            };
+            ServerEffect { disturbs, obstructs, keeps_server_down }
+        };
+        faults.iter().map(effect_of).collect()
+    }
+
+    fn is_over_at_once(&self, fault: &Occurrence) -> bool {
+        fault.until.is_none() && self.view.plan.faults[fault.fault.index()].what.is_instantaneous
+    }
+}
+
+/// Returns the label of each occurrence: the fault's label, numbered if the fault occurs more than
+/// once.
+fn labels(plan: &Plan, occurrences: &[Occurrence]) -> Vec<String> {
+    let mut totals = vec![0usize; plan.faults.len()];
+    for occurrence in occurrences {
+        totals[occurrence.fault.index()] += 1;
+    }
+    let mut numbers = vec![0usize; plan.faults.len()];
+    let mut labels = Vec::new();
+    for occurrence in occurrences {
+        let fault = occurrence.fault.index();
+        let label = slug(&plan.faults[fault].label);
+        numbers[fault] += 1;
+        labels.push(if totals[fault] == 1 { label } else { format!("{label}.{}", numbers[fault]) });
+    }
+    labels
+}

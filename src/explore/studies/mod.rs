@@ -1,0 +1,15 @@
+//! Questions that take many runs. A study varies a plan, runs the variations, and compares their results.
+
+pub(crate) mod ablation;
+pub(crate) mod diagnosis;
+pub(crate) mod fingerprint;
+pub(crate) mod guesses;
+pub(crate) mod plan_digest;
+pub mod results;
+pub(crate) mod runner;
+pub(crate) mod search;
+pub(crate) mod servers;
+pub(crate) mod shrink;
+pub(crate) mod survival;
+pub(crate) mod sweep;
+pub(crate) mod trial_cache;

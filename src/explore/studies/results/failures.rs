@@ -1,0 +1,159 @@
+//! Groups the failures of a sweep. Runs that fail the same expectation for the same cause count as
+//! one finding. If the cause is unknown, the code, roles and objects of the violations are compared.
+
+use super::sweep::{INTERNAL_EXPECTATION, Row, Sweep};
+use winstorm_base::{SortedMap, sort_by_key};
+use winstorm_scenario::metrics::FailureCause;
+use winstorm_scenario::metrics::signature::signature_of_abort;
+
+/// A failure in one run of a sweep.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct RowFailure {
+    /// The index of the expectation, or `None` for a panic in winstorm.
+    pub expectation: Option<u32>,
+    /// The description of the failure.
+    pub detail: String,
+    /// The key that the failure shares with others of its kind; see
+    /// [`Violation::signature`](winstorm_scenario::metrics::Violation::signature).
+    pub signature: String,
+}
+
+impl RowFailure {
+    /// Creates the failure of a run that panicked or stalled. Its message is all that is known.
+    pub(crate) fn aborted(message: String) -> RowFailure {
+        let signature = signature_of_abort(&message);
+        RowFailure { expectation: None, detail: message, signature }
+    }
+}
+
+impl Row {
+    /// Returns the cause of this run's failure of an expectation, if it is known.
+    pub fn cause_of(&self, expectation: Option<u32>) -> Option<&FailureCause> {
+        self.causes.iter().find(|cause| Some(cause.expectation) == expectation)
+    }
+
+    /// Returns the signature by which a failure of this run is grouped: that of its cause, or else
+    /// its own.
+    pub fn signature_of<'a>(&'a self, failure: &'a RowFailure) -> &'a str {
+        self.cause_of(failure.expectation).map_or(&failure.signature, |cause| &cause.signature)
+    }
+}
+
+/// A group of runs in a sweep that used the same combination of settings and failed in the same
+/// way.
+#[derive(Clone, PartialEq, Debug)]
+pub struct FailureGroup {
+    /// The index of the sweep's combination of settings that these runs used.
+    pub combination: u32,
+    /// The expectation's name, or [`INTERNAL_EXPECTATION`] for a panic.
+    pub expectation: String,
+    /// The signature that the failures share; see [`Row::signature_of`].
+    pub signature: String,
+    /// The cause of the first occurrence, if it is known.
+    pub cause: Option<String>,
+    /// The full message of the first occurrence.
+    pub detail: String,
+    /// The number of runs that failed in this way.
+    pub count: u64,
+    /// The total number of runs of the combination.
+    pub runs: u64,
+    /// The seed of the first run that failed in this way.
+    pub first_seed: u64,
+}
+
+impl FailureGroup {
+    /// Returns the percentage of runs that failed in this way.
+    pub fn share(&self) -> f64 {
+        self.count as f64 * 100.0 / self.runs as f64
+    }
+}
+
+impl Sweep {
+    /// Returns the name of the expectation `id`, or [`INTERNAL_EXPECTATION`] for `None`.
+    ///
+    /// # Panics
+    ///
+    /// Panics if `id` is out of range.
+    pub fn expectation_name(&self, id: Option<u32>) -> &str {
+        id.map_or(INTERNAL_EXPECTATION, |id| self.expectations[id as usize].as_str())
+    }
+
+    /// Groups the failures by combination, expectation and signature. Within a combination, the
+    /// most frequent group comes first.
+    pub fn failure_groups(&self) -> Vec<FailureGroup> {
+        let mut groups = Vec::new();
+        for combination in 0..self.combinations.len() {
+            let rows = self.rows_of(combination);
+            let mut found = SortedMap::new();
+            for row in rows {
+                // A run counts once per group, however often it fails in that way.
+                let mut counted = SortedSet::new();
+                for failure @ RowFailure { expectation: id, detail, .. } in &row.failures {
+                    let signature = row.signature_of(failure);
+                    let key = (*id, signature);
+                    let group = found.entry(key).or_insert_with(|| FailureGroup {
+                        combination: combination as u32,
+                        expectation: self.expectation_name(*id).to_string(),
+                        signature: signature.to_string(),
+                        cause: row.cause_of(*id).map(|cause| cause.summary.clone()),
+                        detail: detail.clone(),
+                        count: 0,
+                        runs: rows.len() as u64,
+                        first_seed: row.seed,
+                    });
+                    group.count += u64::from(counted.insert(key));
+                }
+            }
+            let first = groups.len();
+            groups.extend(found.into_values());
+            sort_by_key(&mut groups[first..], |group| std::cmp::Reverse(group.count));
+        }
+        groups
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::super::sweep::FinishedRun;
+    use super::super::sweep::tests::{empty, result};
+    use super::*;
+    use winstorm_scenario::metrics::Verdict;
+
+    #[test]
+    fn a_role_is_a_name_without_its_number_or_letter() {
+        let names = ["client-17", "hub-a", "pc07", "w95", "nt40-2", "file-server"];
+        assert_eq!(names.map(role_of), ["client", "hub", "pc", "w95", "nt40", "file-server"]);
+    }
+
+    #[test]
+    fn a_signature_depends_on_neither_numbers_nor_wording() {
+        let signature = |host: &str, object: &str, description: &str| {
+            let mut violation = Violation::at(Default::default(), description.into());
+            violation.condition = Some("server_knows");
+            violation.host_names.push(host.into());
+            violation.with_object(object).signature()
+        };
+        let expected = "server_knows at spoke about PC-#<20>";
+        assert_eq!(signature("spoke-1", "PC-7<20>", "no record"), expected);
+        assert_eq!(signature("spoke-2", "PC-12<20>", "hub is down"), expected);
+        assert_ne!(signature("hub", "PC-7<20>", "no record"), expected);
+        assert_ne!(signature("spoke-1", "PC-7<00>", "no record"), expected);
+    }
+
+    #[test]
+    fn failures_are_grouped_whatever_their_messages() {
+        let mut sweep = empty();
+        for seed in 1..=10 {
+            sweep.add(0, seed, result(seed, [3, 4, 9].contains(&seed), "x"));
+        }
+        sweep.add(1, 1, FinishedRun::Aborted("index 7 of 3".into()));
+        sweep.finish();
+        let groups = sweep.failure_groups();
+        assert_eq!(groups.len(), 2, "{groups:?}");
+        assert_eq!((groups[0].count, groups[0].runs, groups[0].first_seed), (3, 10, 3));
+        assert_eq!(groups[0].share(), 30.0);
+        assert_eq!(groups[1].signature, "index # of #");
+        assert_eq!(groups[1].expectation, INTERNAL_EXPECTATION);
+        assert!(sweep.panicked() && sweep.verdict() == Verdict::Fail);
+    }
+}

@@ -1,0 +1,20 @@
+//! Searches a scenario for single faults, and pairs of faults, that it does not survive.
+//!
+//! The scenario is run once as a *baseline*, and every message and disk write of that run yields
+//! *points*: faults that could occur at that moment. Each point is tried in a run of its own, loaded
+//! from the exact text that a finding would have. The user guide is `docs/search.md`.
+
+pub(crate) mod baseline;
+mod branch_times;
+mod classes;
+mod jobs;
+mod lineage;
+pub(crate) mod outages;
+pub(crate) mod point;
+mod recorder;
+mod trial;
+mod verdict;
+
+pub use baseline::SearchError;
+pub use jobs::{Search, SearchOptions};
+pub use verdict::is_documented;

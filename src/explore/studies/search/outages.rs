@@ -1,0 +1,144 @@
+//! The points that follow from the plan alone: outages of its parts, and repetitions of its steps.
+
+use super::classes::{Actor, Circumstance, ClassKey, Classes};
+use super::point::{Part, Point, PointFault, equipment};
+use crate::studies::servers::serving_hosts;
+use winstorm_base::{SimDuration, SimTime, unique_in_order};
+use winstorm_scenario::{FailureDomainKind, PerformsLookups, Plan, ServiceRole};
+use winstorm_sim::HostId;
+use winstorm_sim::net::{Carrier, LinkId, RouterId};
+
+/// The largest number of hosts with a role on their subnet that are treated as individual servers.
+const NAMED_PEERS_MAX: usize = 8;
+
+/// Returns how a search treats each host of `plan`.
+pub(crate) fn actors(plan: &Plan) -> Vec<Actor> {
+    let servers = serving_hosts(plan);
+    let actor = |host: HostId| {
+        if host.index() >= plan.host_count() {
+            // The host runs the services of a router, and fails only with it.
+            Actor::Client
+        } else if servers.contains(&host) {
+            Actor::Server(host)
+        } else if plan.has_role(host, ServiceRole::SubnetPeer) {
+            Actor::Peer
+        } else {
+            Actor::Client
+        }
+    };
+
+    let mut all = Vec::from_iter(plan.host_refs().map(actor));
+    if all.iter().filter(|actor| **actor == Actor::Peer).count() <= NAMED_PEERS_MAX {
+        for (host, actor) in plan.host_refs().zip(&mut all) {
+            if *actor == Actor::Peer {
+                *actor = Actor::Server(host);
+            }
+        }
+    }
+    all
+}
+
+/// Returns `false` for a router that exists only as the end of a link, and has no name of its own.
+pub(crate) fn can_fail(carrier: Carrier, plan: &Plan) -> bool {
+    !matches!(carrier, Carrier::Router(router) if plan.routers[router.index()].implied)
+}
+
+/// Returns the servers, routers, links, sites and other hardware of `plan`, each with the part that
+/// stands for its class. All the hosts that are an [`Actor::Peer`] share one class.
+pub(crate) fn parts(plan: &Plan) -> Vec<(Part, Part)> {
+    let mut all = Vec::new();
+    let mut first_peer = None;
+    for (host, actor) in plan.host_refs().zip(actors(plan)) {
+        if actor == Actor::Client {
+            continue;
+        }
+        let like = if actor == Actor::Peer { *first_peer.get_or_insert(host) } else { host };
+        all.push((Part::Server(host), Part::Server(like)));
+    }
+
+    let routers = (0..plan.routers.len() as u32).map(RouterId).map(Carrier::Router);
+    let links = (0..plan.links.len() as u32).map(LinkId).map(Carrier::Link);
+    let carriers =
+        routers.chain(links).filter(|&carrier| can_fail(carrier, plan)).map(Part::Carrier);
+    let mut domains = Vec::new();
+    for (index, domain) in plan.failure_domains.iter().enumerate() {
+        domains.push(Part::Domain(index));
+        if domain.kind == FailureDomainKind::Site && domain.hosts.len() < plan.host_count() {
+            domains.push(Part::SiteConnection(index));
+        }
+    }
+    let equipment = (0..equipment(plan).len()).map(Part::Equipment);
+    all.extend(carriers.chain(domains).chain(equipment).map(|part| (part, part)));
+    all
+}
+
+/// Adds the permanent failure of each part at the time `at`.
+pub(crate) fn add_single_points(plan: &Plan, at: SimTime, classes: &mut Classes) {
+    for (part, like) in parts(plan) {
+        classes.add(
+            ClassKey::SinglePoint(like),
+            Point { at, fault: PointFault::Outage(part, None) },
+            &[],
+        );
+    }
+}
+
+/// Adds outages that last a third of the run, which is long enough for timers to expire. They begin
+/// with the run, and after each eighth of the `instants` at which the hosts are active. At the later
+/// of these times, a server also loses its disk during a `short` outage.
+pub(crate) fn add_long_outages(
+    plan: &Plan,
+    instants: &[SimTime],
+    short: SimDuration,
+    classes: &mut Classes,
+) {
+    let long = SimDuration(round_down(plan.duration.0 / 3).max(1));
+    let start = |eighths: usize| match eighths {
+        0 => Some(SimTime::ZERO),
+        _ => instants.get(instants.len() * eighths / 8).map(|at| SimTime(round_down(at.0))),
+    };
+    let starts = unique_in_order([4, 0, 2, 6, 1, 5, 3, 7].into_iter().filter_map(start));
+
+    for (part, like) in parts(plan) {
+        let mut add = |part, like, lasts| {
+            for (phase, &at) in (0..).zip(&starts) {
+                if at == SimTime::ZERO && matches!(part, Part::Disk(_)) {
+                    continue;
+                }
+                let point = Point { at, fault: PointFault::Outage(part, Some(lasts)) };
+                classes.add(ClassKey::LongOutage(like), point, &[Circumstance::Phase(phase)]);
+            }
+        };
+        add(part, like, long);
+        if let (Part::Server(host), Part::Server(like)) = (part, like) {
+            add(Part::Cable(host), Part::Cable(like), long);
+            if plan.hosts[host.index()].has_server || plan.has_registry(host) {
+                add(Part::Disk(host), Part::Disk(like), short);
+            }
+        }
+    }
+}
+
+/// Adds a repetition of each step, as if two administrators had had the same idea.
+pub(crate) fn add_repeated_steps(plan: &Plan, classes: &mut Classes) {
+    for (index, step) in plan.steps.iter().enumerate() {
+        if step.trigger.is_none() && !step.action.facts.has::<PerformsLookups>() {
+            classes.add(
+                ClassKey::RepeatedStep(index),
+                Point { at: step.at, fault: PointFault::RepeatedStep(index) },
+                &[],
+            );
+        }
+    }
+}
+
+/// Rounds a time in nanoseconds down to a whole number of hours, minutes, seconds or milliseconds,
+/// whichever is the largest unit that changes it by less than a tenth.
+pub(crate) fn round_down(nanos: u64) -> u64 {
+    let units = [3_600_000, 60_000, 1000, 1].map(|millis| SimDuration::from_millis(millis).0);
+    units
+        .into_iter()
+        .map(|unit| nanos % unit)
+        .find(|rest| *rest <= nanos / 10)
+        .map_or(nanos, |rest| nanos - rest)
+}

@@ -1,0 +1,317 @@
+//! A point: one fault at one moment of a run, and its form as a scenario entry.
+
+use super::baseline::Document;
+use crate::run::execution::schedule::WaitingEntry;
+use crate::studies::results::search::AddedFault;
+use crate::studies::shrink::exactly;
+use winstorm_base::{SimDuration, SimTime, unique_in_order};
+use winstorm_language::document::{quoted, quoted_list};
+use winstorm_scenario::metrics::Equipment;
+use winstorm_scenario::{Boots, EntryRef, FailureDomain, Plan, amounts, ordinal};
+use winstorm_sim::HostId;
+use winstorm_sim::net::Carrier;
+
+/// The outcome of a write of which the first operations are kept, and the others have not begun.
+pub(crate) const INCOMPLETE: &str = "incomplete";
+
+/// A fault that could occur in a run.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Point {
+    /// The time of the event that triggers the fault, or else of the fault itself.
+    pub at: SimTime,
+    pub fault: PointFault,
+}
+
+#[derive(Copy, Clone, Debug)]
+pub(crate) enum PointFault {
+    /// The host loses power, and its unflushed writes, just after it has sent the message.
+    AfterSend(HostId, Message),
+    /// The host loses power `delay` after it has submitted its `nth` write of this kind. `writes` is
+    /// the value of that key of `power_cut`, or [`INCOMPLETE`].
+    DuringWrite {
+        host: HostId,
+        kind: &'static str,
+        nth: u32,
+        delay: SimDuration,
+        writes: &'static str,
+    },
+    /// The message is lost.
+    Lost(Message),
+    /// The link or router goes down before it can carry the message.
+    Down(Carrier, Message),
+    /// The part fails, for the given time or else for good.
+    Outage(Part, Option<SimDuration>),
+    /// The step with this index is performed a second time.
+    RepeatedStep(usize),
+}
+
+/// A message, identified as a trigger identifies it.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Message {
+    /// The sender, or `None` if scenarios cannot name it.
+    pub from: Option<HostId>,
+    /// The kind, or `None` if no plugin has declared it.
+    pub kind: Option<&'static str>,
+    /// The position among the messages with this sender and kind, counted from 1.
+    pub nth: u32,
+    /// The number of those messages that precede this one at the same instant.
+    pub preceding: u32,
+}
+
+/// A part of the network that can be taken out.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(crate) enum Part {
+    /// The power of a server.
+    Server(HostId),
+    /// The network connection of a server.
+    Cable(HostId),
+    /// The power and the disk of a server.
+    Disk(HostId),
+    Carrier(Carrier),
+    /// The switch, power supply or site at this position in the plan's failure domains.
+    Domain(usize),
+    /// The connection between the site at that position and all other hosts.
+    SiteConnection(usize),
+    /// The processor of a server, which is paused.
+    Processor(HostId),
+    /// The hardware at this position in [`equipment`].
+    Equipment(usize),
+}
+
+impl Point {
+    /// Returns the time at which the fault begins, to within a nanosecond.
+    pub(crate) fn begins(&self) -> SimTime {
+        match self.fault {
+            PointFault::DuringWrite { delay, .. } => self.at + delay,
+            _ => self.at,
+        }
+    }
+
+    /// Returns how long the fault lasts if a short outage lasts `outage`, or `None` if it never ends.
+    fn lasts(&self, outage: SimDuration) -> Option<SimDuration> {
+        match self.fault {
+            PointFault::Lost(_) | PointFault::RepeatedStep(_) => Some(SimDuration::ZERO),
+            PointFault::Outage(_, lasts) => lasts,
+            _ => Some(outage),
+        }
+    }
+
+    /// Returns the time at which the fault is over, or [`SimTime::MAX`] if it never is. A lost disk is
+    /// never over, because its data does not come back.
+    pub(crate) fn healed(&self, outage: SimDuration) -> SimTime {
+        if matches!(self.fault, PointFault::Outage(Part::Disk(_), _)) {
+            return SimTime::MAX;
+        }
+        self.lasts(outage).map_or(SimTime::MAX, |lasts| self.begins() + lasts)
+    }
+
+    /// Returns the count with which the trigger of the fault, if it has one, can be armed at the
+    /// time of the point. `entry` is the fault in the trial's plan.
+    pub(crate) fn counted(&self, entry: EntryRef) -> Option<WaitingEntry> {
+        let count = match self.fault {
+            PointFault::Outage(..) | PointFault::RepeatedStep(_) => return None,
+            PointFault::Lost(message)
+            | PointFault::AfterSend(_, message)
+            | PointFault::Down(_, message) => message.nth - 1 - message.preceding,
+            // The fault begins at the same time after any of the writes of one instant.
+            PointFault::DuringWrite { nth, .. } => nth - 1,
+        };
+        Some(WaitingEntry { entry, since: self.at, count: count.into() })
+    }
+
+    /// Returns whether the point is the permanent failure of a part.
+    pub(crate) fn is_single_point(&self) -> bool {
+        matches!(self.fault, PointFault::Outage(_, None))
+    }
+
+    /// Returns the scenario entry and the description of the fault.
+    pub(crate) fn added_fault(
+        &self,
+        document: &Document,
+        plan: &Plan,
+        outage: SimDuration,
+    ) -> AddedFault {
+        let cut = |host, writes: &str| {
+            format!("power_cut = {{ on = {}, writes = {writes:?} }}", quoted(plan.name_of(host)))
+        };
+        let after = |message: Message| {
+            format!("when = {{ message = {{ {} }}, nth = {} }}", message.keys(plan), message.nth)
+        };
+        let time = amounts::clock(self.begins());
+        let (mut keys, mut description) = match self.fault {
+            PointFault::RepeatedStep(index) => {
+                let description = format!(
+                    "the step at {time} is performed twice: {}",
+                    plan.steps[index].action.description
+                );
+                return AddedFault {
+                    description,
+                    at_ns: self.at.0,
+                    entry: document.step_entry(index),
+                    is_step: true,
+                };
+            }
+            PointFault::AfterSend(host, message) => {
+                let name = plan.name_of(host);
+                let what = message.noun();
+                let text = format!("{name} loses power at {time}, just after sending its {what}");
+                (format!("{}, {}", after(message), cut(host, "lost")), text)
+            }
+            PointFault::DuringWrite { host, kind, nth, delay, writes } => {
+                let name = plan.name_of(host);
+                let position = ordinal(nth.into());
+                let write = format!("disk_write = {{ kind = {kind:?}, on = {} }}", quoted(name));
+                let when =
+                    format!("when = {{ {write}, nth = {nth}, delay = {:?} }}", exactly(delay.0));
+                let text = format!(
+                    "{name} loses power at {time}, and its {position} write of the {kind} is {writes}"
+                );
+                let writes = if writes == INCOMPLETE { "kept" } else { writes };
+                (format!("{when}, {}", cut(host, writes)), text)
+            }
+            PointFault::Lost(message) => {
+                let keys = [message.keys(plan), format!("nth = {}", message.nth)].join(", ");
+                let keys = format!("drop_message = {{ {} }}", keys.trim_start_matches(", "));
+                (keys, format!("{} is lost at {time}", message.describe(plan)))
+            }
+            PointFault::Down(carrier, message) => {
+                let (keys, text) = Part::Carrier(carrier).failure(plan);
+                let text = format!("{text} at {time}, ahead of {}", message.describe(plan));
+                (format!("{}, {keys}", after(message)), text)
+            }
+            PointFault::Outage(part, _) => {
+                let (keys, text) = part.failure(plan);
+                (format!("at = {:?}, {keys}", exactly(self.at.0)), format!("{text} at {time}"))
+            }
+        };
+        match self.lasts(outage) {
+            Some(SimDuration::ZERO) => {}
+            Some(lasts) => {
+                keys += &format!(", lasts = {:?}", exactly(lasts.0));
+                description += &format!(" (for {lasts})");
+            }
+            None => {
+                // A `boot` step would end a fault that has no `lasts`.
+                if plan.steps.iter().any(|step| step.action.facts.has::<Boots>()) {
+                    keys += &format!(", lasts = {:?}", exactly(plan.duration.0 - self.at.0));
+                }
+                description += " (until the end of the run)";
+            }
+        }
+        AddedFault {
+            description,
+            at_ns: self.begins().0,
+            entry: format!("{{ {keys} }}"),
+            is_step: false,
+        }
+    }
+}
+
+impl Message {
+    /// Returns the keys that select the message's kind and sender.
+    fn keys(&self, plan: &Plan) -> String {
+        let kind = self.kind.map(|kind| format!("kind = {}", quoted(kind)));
+        let from = self.from.map(|host| format!("from = {}", quoted(plan.name_of(host))));
+        Vec::from_iter(kind.into_iter().chain(from)).join(", ")
+    }
+
+    fn noun(&self) -> String {
+        let kind = self.kind.map(|kind| format!(" \"{kind}\"")).unwrap_or_default();
+        format!("{}{kind} message", ordinal(self.nth.into()))
+    }
+
+    fn describe(&self, plan: &Plan) -> String {
+        let from = self.from.map(|host| format!(" from {}", plan.name_of(host)));
+        format!("the {}{}", self.noun(), from.unwrap_or_default())
+    }
+}
+
+impl Part {
+    /// Returns the kind of the part, such as `router`, and its name.
+    pub(crate) fn named(self, plan: &Plan) -> (&'static str, String) {
+        match self {
+            Part::Domain(index) => {
+                let domain = domain(plan, index);
+                (domain.kind.noun(), domain.name.into())
+            }
+            Part::SiteConnection(index) => ("connection of site", domain(plan, index).name.into()),
+            Part::Server(host) | Part::Cable(host) | Part::Disk(host) | Part::Processor(host) => {
+                ("server", plan.name_of(host).into())
+            }
+            Part::Carrier(Carrier::Link(link)) => {
+                ("link", plan.links[link.0 as usize].name.clone())
+            }
+            Part::Carrier(Carrier::Router(router)) => {
+                ("router", plan.routers[router.index()].name.clone())
+            }
+            Part::Equipment(index) => {
+                let Equipment { kind, name, .. } = equipment(plan).swap_remove(index);
+                (kind, name)
+            }
+        }
+    }
+
+    /// Returns the key of the fault that takes the part out, and a clause that describes it.
+    pub(crate) fn failure(self, plan: &Plan) -> (String, String) {
+        let (kind, name) = self.named(plan);
+        let value = quoted(&name);
+        match self {
+            Part::Processor(_) => (format!("pause = {value}"), format!("{name} is paused")),
+            Part::Equipment(index) => {
+                (equipment(plan).swap_remove(index).fault, format!("{kind} {name} fails"))
+            }
+            Part::Server(_) => (format!("power_cut = {value}"), format!("{name} loses power")),
+            Part::Cable(_) => (
+                format!("loss = {{ on = {value}, odds = \"100%\" }}"),
+                format!("{name} is cut off from the network"),
+            ),
+            Part::Domain(index) => {
+                (domain(plan, index).fault_text(), format!("{kind} {name} fails"))
+            }
+            Part::SiteConnection(index) => {
+                let site = quoted(&format!("site {name}"));
+                let others = quoted_list(hosts_outside(domain(plan, index), plan));
+                (format!("partition = [{site}, {others}]"), format!("site {name} is cut off"))
+            }
+            Part::Disk(_) => (format!("wipe = {value}"), format!("{name} loses its disk")),
+            Part::Carrier(_) => {
+                (format!("{kind}_down = {value}"), format!("{kind} {name} goes down"))
+            }
+        }
+    }
+}
+
+/// Returns the hardware that the plugins have added to `plan`, such as shared disks.
+pub(crate) fn equipment(plan: &Plan) -> Vec<Equipment> {
+    plan.plugins.iter().flat_map(|plugin| (plugin.reporting.topology)(plan).equipment).collect()
+}
+
+/// Returns the selectors of all that is not in `site`: the other sites, the hosts without one, and the
+/// empty subnets.
+fn hosts_outside(site: FailureDomain<'_>, plan: &Plan) -> Vec<String> {
+    let mut selectors = Vec::new();
+    for host in plan.host_refs().take(plan.host_count()) {
+        match plan.failure_domains.site_of(host) {
+            Some(name) if name == site.name => {}
+            Some(name) => selectors.push(format!("site {name}")),
+            None => selectors.push(plan.name_of(host).into()),
+        }
+    }
+    // A subnet without hosts may have an assumed client.
+    let mut has_host = vec![false; plan.subnets.len()];
+    for host in &plan.hosts {
+        for subnet in host.interfaces.iter().map(|adapter| adapter.subnet).chain([host.subnet]) {
+            has_host[subnet.index()] = true;
+        }
+    }
+    for (subnet, has_host) in plan.subnets.iter().zip(has_host) {
+        if !has_host {
+            selectors.push(format!("subnet {}", subnet.name));
+        }
+    }
+    unique_in_order(selectors.into_iter())
+}
+
+pub(crate) fn domain(plan: &Plan, index: usize) -> FailureDomain<'_> {
+    plan.failure_domains.iter().nth(index).expect("the index comes from the same scenario")
+}

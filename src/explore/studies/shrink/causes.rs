@@ -1,0 +1,91 @@
+//! Decides whether a smaller scenario fails for the same cause as the original.
+
+use super::hosts::hosts_of;
+use super::node::ScenarioNode;
+use winstorm_base::SortedSet;
+use winstorm_language::tables::{HostKeys, ScenarioKeys};
+use winstorm_scenario::metrics::signature::role_of;
+use winstorm_scenario::metrics::{Cause, Findings, Origin};
+
+/// Returns `true` if the investigation of a smaller scenario, `now`, agrees with the investigation
+/// `then` of the original scenario.
+///
+/// Both must have the same causes: the same reasons at the same stage of the path, at hosts
+/// with the same roles, and with the same values of the settings that the original gives and that
+/// are to blame. If the original has no known cause, the hosts that were examined must remain.
+pub(super) fn is_same_cause(now: &Findings, then: &Findings) -> bool {
+    let roles = |findings: &Findings| {
+        SortedSet::from_iter(findings.ruled_out.iter().map(|hop| role_of(&hop.host).to_string()))
+    };
+    now.causes.len() >= then.causes.len()
+        && then.causes.iter().all(|old| now.causes.iter().any(|new| keeps(new, old)))
+        && now.causes.iter().all(|new| then.causes.iter().any(|old| keeps(new, old)))
+        && (!then.causes.is_empty() || roles(now) == roles(then))
+}
+
+/// Returns `true` if both causes have the same code, at hosts with the same role.
+pub(super) fn is_same_reason(a: &Cause, b: &Cause) -> bool {
+    (a.code, role_of(&a.host)) == (b.code, role_of(&b.host))
+}
+
+/// Returns the causes that `why` has `explained` only by changing the scenario, because the
+/// `visible` causes hide them. A setting that was merely found by trial is no further cause.
+pub(super) fn hidden_causes(explained: &Findings, visible: &[Cause]) -> Vec<Cause> {
+    let is_hidden = |cause: &&Cause| {
+        !cause.is_found_by_trial() && !visible.iter().any(|other| is_same_reason(cause, other))
+    };
+    explained.causes.iter().filter(is_hidden).cloned().collect()
+}
+
+fn keeps(new: &Cause, old: &Cause) -> bool {
+    let key = |path: &str| path.rsplit('.').next().map(str::to_string);
+    let mut written = old.settings.iter().filter(|setting| {
+        setting
+            .origin
+            .iter()
+            .any(|origin| matches!(origin, Origin::File { .. } | Origin::CommandLine))
+    });
+    // One reason, such as a host that is down, can stop a path at different stages.
+    old.path.iter().all(|old| new.path.iter().any(|new| new.code == old.code))
+        && is_same_reason(new, old)
+        && written.all(|old| {
+            new.settings
+                .iter()
+                .any(|new| key(&new.path) == key(&old.path) && new.value == old.value)
+        })
+}
+
+/// Returns `true` if the hosts that remain in the scenario `now` are configured as in `then`. If
+/// `with_network` is set, the connections between them must be the same too.
+///
+/// Any change to a configuration may add a second cause that the first one hides.
+pub(super) fn has_same_configuration(
+    now: &ScenarioNode,
+    then: &ScenarioNode,
+    with_network: bool,
+) -> bool {
+    let is_configuration = |setting: &&ScenarioNode| match &*setting.key {
+        HostKeys::BOOT | HostKeys::COUNT | HostKeys::TIMER_PHASE => false,
+        HostKeys::ON | HostKeys::ADDRESS => with_network,
+        _ => true,
+    };
+    let is_unchanged = |new: &ScenarioNode| {
+        let name = hosts_of(new).pop().unwrap_or_default();
+        let mut old = then
+            .children_of(ScenarioKeys::HOST)
+            .iter()
+            .filter(|entry| hosts_of(entry).contains(&name));
+        old.any(|old| {
+            let mut settings = old.children.iter().filter(is_configuration);
+            settings.all(|setting| {
+                new.get(&setting.key).is_some_and(|own| own.has_same_content(setting))
+            })
+        })
+    };
+    let has_same = |key| match (now.get(key), then.get(key)) {
+        (Some(new), Some(old)) => new.has_same_content(old),
+        (new, old) => new.is_none() && old.is_none(),
+    };
+    now.children_of(ScenarioKeys::HOST).iter().all(is_unchanged)
+        && (!with_network || [ScenarioKeys::ROUTER, ScenarioKeys::LINK].into_iter().all(has_same))
+}

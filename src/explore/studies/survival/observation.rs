@@ -1,0 +1,287 @@
+//! Runs one stage of a case, and reads its outcome from the result, the final world and the investigators.
+
+use super::setting::{JudgedKind, Setting};
+use crate::run::RunOptions;
+use crate::run::results::investigation::Investigation;
+use crate::studies::results::survival::{Outage, Outcome, Reason, Survival};
+use crate::studies::runner::{TrialError, TrialRunner};
+use std::sync::Arc;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet, unique_in_order};
+use winstorm_scenario::metrics::{
+    Cause, ClientOutage, ClusteredService, Excuse, OutagePhase, RunResult, Violation,
+};
+use winstorm_scenario::observation::serving::endpoint;
+use winstorm_scenario::{ParameterAlternative, Plan, Procedure, UnavailableService};
+use winstorm_sim::{HostId, World};
+
+/// The state of a case at the end of a stage.
+pub(super) struct Observation {
+    /// The outcome if the run ended now. No operator has been considered.
+    pub outcome: Outcome,
+    pub ended: SimTime,
+    /// The last time at which a service or client came back, or a fault or step occurred.
+    pub last_change: SimTime,
+    /// Whether some client is out although its service runs and can be reached.
+    pub awaits_clients: bool,
+    /// Whether some client is out because faults separate it from its service, which runs.
+    pub has_cut_off_clients: bool,
+    /// What an operator could do about the services that are down.
+    pub procedures: Vec<Procedure>,
+    pub alternatives: Vec<ParameterAlternative>,
+}
+
+/// For each client host that is running, the nodes that faults separate it from.
+type RunningClients = SortedMap<HostId, Vec<HostId>>;
+
+/// The longest outage of one kind of client.
+struct ClientState {
+    outage: Outage,
+    /// The cause of the time that the clients add to the outage of their service.
+    reason: Option<Reason>,
+    is_awaited: bool,
+    is_cut_off: bool,
+}
+
+/// Runs `plan` with `options`, which must have an end. Only the outages that last beyond `since` count.
+pub(super) fn observe(
+    plan: &Arc<Plan>,
+    setting: &Setting,
+    since: SimTime,
+    options: RunOptions<'_>,
+    runner: &TrialRunner<'_>,
+) -> Result<Observation, TrialError> {
+    let ended = options.until.expect("a stage has an end");
+    let mut investigation = Investigation::default();
+    for service in &setting.services {
+        let question = UnavailableService { service: service.into(), period: since..ended };
+        investigation.questions.push(Box::new(question));
+    }
+    let mut running = RunningClients::new();
+    let mut procedures = Vec::new();
+    let mut at_end = |world: &World| {
+        running = running_clients(plan, setting, world, ended);
+        for find in &setting.recoveries {
+            procedures.extend(find(plan, world, &setting.services));
+        }
+    };
+    let options = RunOptions {
+        investigation: Some(&mut investigation),
+        at_end: Some(&mut at_end),
+        ..options.shortened()
+    };
+    let result = runner.run("", plan, options)?;
+
+    let mut services = Vec::new();
+    for judged in &setting.services {
+        let is_same =
+            |own: &&ClusteredService| own.cluster == judged.cluster && own.name == judged.name;
+        services.push(result.services.iter().find(is_same).expect("no override removes a service"));
+    }
+    let outages = Vec::from_iter(services.iter().map(|service| service_outage(service, since)));
+    let mut clients = Vec::new();
+    for judged in &setting.clients {
+        let node = services[judged.service].served_by;
+        let kind = result.clients.iter().find(|kind| kind.workload == judged.kind.workload);
+        let own = &kind.expect("no override removes a workload").outages;
+        let mut state = client_state(own, node, since, &running, setting);
+        if !hosts_of(judged, plan).iter().any(|host| running.contains_key(host)) {
+            state.outage = Outage::HostsLost;
+        }
+        clients.push(state);
+    }
+
+    let verdict = if outages.contains(&Outage::Endless) {
+        Survival::StaysDown
+    } else if clients.iter().any(|state| state.outage == Outage::Endless) {
+        Survival::ClientsStayOut
+    } else {
+        Survival::Survives
+    };
+    // The clients are the reason only where they make the longest outage materially longer.
+    let worst =
+        (0..outages.len()).rev().max_by_key(|&index| outages[index]).expect("there is a service");
+    let mut reason = service_reason(&investigation.answers[worst].causes, setting, plan);
+    if let Some(state) = clients.iter().rev().max_by_key(|state| state.outage)
+        && state.outage.exceeds(outages[worst])
+    {
+        let details = reason.map(|reason| reason.details).unwrap_or_default();
+        reason = state.reason.clone().map(|reason| Reason { details, ..reason });
+    }
+
+    let mut violations = Vec::from_iter(invariant_violations(&result));
+    violations.retain(|violation| !setting.known_violations.contains(&violation.code()));
+    let mut caveats = describe(&violations);
+    if result.services.iter().any(|service| service.ran_twice) {
+        caveats.insert(0, "A group runs on two nodes at once for a while (split brain).".into());
+    }
+    let outcome = Outcome {
+        verdict,
+        services: outages,
+        clients: clients.iter().map(|state| state.outage).collect(),
+        reason,
+        operator: Vec::new(),
+        caveats,
+        has_bug: violations.iter().any(|violation| violation.excuse.is_none()),
+    };
+    Ok(Observation {
+        outcome,
+        ended,
+        last_change: last_recovery(&services, &result),
+        awaits_clients: clients.iter().any(|state| state.is_awaited),
+        has_cut_off_clients: clients.iter().any(|state| state.is_cut_off),
+        procedures,
+        alternatives: result.alternatives,
+    })
+}
+
+/// Returns the violations of invariants in `result`.
+pub(super) fn invariant_violations(result: &RunResult) -> impl Iterator<Item = &Violation> {
+    let all = result.expectations.iter().filter_map(|result| result.violation.as_ref());
+    all.filter(|violation| violation.invariant.is_some())
+}
+
+fn running_clients(plan: &Plan, setting: &Setting, world: &World, now: SimTime) -> RunningClients {
+    let mut running = RunningClients::new();
+    for judged in &setting.clients {
+        for &client in hosts_of(judged, plan) {
+            if !world.host(client).is_running() {
+                continue;
+            }
+            let is_cut_off = |&node: &HostId| {
+                world.adapters(node).all(|(_, subnet, _)| {
+                    world.net.is_severed((subnet, ActorId(node.0)), endpoint(client, world), now)
+                })
+            };
+            let nodes = plan.failover_sets().iter().flat_map(|set| set.hosts.iter().copied());
+            running.insert(client, nodes.filter(is_cut_off).collect());
+        }
+    }
+    running
+}
+
+fn hosts_of<'a>(judged: &JudgedKind, plan: &'a Plan) -> &'a [HostId] {
+    let entry = plan.workloads.iter().find(|entry| entry.name == judged.kind.workload);
+    &entry.expect("a kind of client has a workload").workload.hosts
+}
+
+fn service_outage(service: &ClusteredService, since: SimTime) -> Outage {
+    if service.served_by.is_none() {
+        return Outage::Endless;
+    }
+    let mut longest = Outage::None;
+    for outage in &service.outages {
+        if let Some(until) = outage.until.filter(|&until| until > since) {
+            longest = longest.max(Outage::Ended { duration_ns: until.since(outage.from).nanos() });
+        }
+    }
+    longest
+}
+
+/// Returns the state of the clients with these `outages`, whose service runs on `node` if it runs at all.
+fn client_state(
+    outages: &[ClientOutage],
+    node: Option<HostId>,
+    since: SimTime,
+    running: &RunningClients,
+    setting: &Setting,
+) -> ClientState {
+    let mut state =
+        ClientState { outage: Outage::None, reason: None, is_awaited: false, is_cut_off: false };
+    for outage in outages.iter().filter(|outage| outage.from + outage.length() > since) {
+        // A client that has failed itself misses nothing.
+        let Some(out_of_reach) = running.get(&outage.host) else { continue };
+        let is_cut_off = node.is_some_and(|node| out_of_reach.contains(&node));
+        let can_recover = node.is_some() && !is_cut_off;
+        state.is_awaited |= outage.is_open && can_recover;
+        state.is_cut_off |= outage.is_open && is_cut_off;
+        // A client that is slow at every connect call is in a short outage whenever the run ends.
+        let is_passing = can_recover && outage.length() < setting.reaction_time;
+        let length = if outage.is_open && !is_passing {
+            Outage::Endless
+        } else {
+            Outage::Ended { duration_ns: outage.length().nanos() }
+        };
+        if length > state.outage {
+            state.outage = length;
+            state.reason = Some(client_reason(outage, length, is_cut_off));
+        }
+    }
+    state
+}
+
+fn client_reason(outage: &ClientOutage, length: Outage, is_cut_off: bool) -> Reason {
+    let is_endless = length == Outage::Endless;
+    let time_of = |phase: OutagePhase| outage.phases[phase as usize];
+    let is_name = time_of(OutagePhase::NameResolution) > time_of(OutagePhase::Reconnection);
+    let (code, brief) = if is_cut_off {
+        ("clients.cut-off", "The service runs, but some clients are cut off from its node.")
+    } else if is_name && is_endless {
+        (
+            "clients.no-address",
+            "The service runs, but name resolution gives clients no working address.",
+        )
+    } else if is_name {
+        (
+            "clients.old-address",
+            "Clients keep the name's old address, which can last for up to its whole TTL.",
+        )
+    } else if is_endless {
+        (
+            "clients.no-connection",
+            "The service runs, but clients do not manage to connect to it again.",
+        )
+    } else {
+        (
+            "clients.reconnection",
+            "After the service is back, clients need more time to notice the failure and to reconnect.",
+        )
+    };
+    Reason { code, brief: brief.into(), details: Vec::new() }
+}
+
+/// Returns the one of `causes` that the plugins list first among their reasons, or else the first cause.
+fn service_reason(causes: &[Cause], setting: &Setting, plan: &Plan) -> Option<Reason> {
+    let mut details = unique_in_order(causes.iter().map(|cause| cause.summary.clone()));
+    for text in &mut details {
+        plan.code_page.decode_escapes(text);
+    }
+    for &(code, brief) in &setting.reasons {
+        if causes.iter().any(|cause| cause.code == code) {
+            return Some(Reason { code, brief: brief.into(), details });
+        }
+    }
+    // That a host is off is the failure itself, and the reason only if there is no other.
+    let Some(cause) = causes.iter().find(|cause| !cause.code.starts_with("host.")) else {
+        let brief = "The nodes that could run the service are down.".into();
+        return (!causes.is_empty()).then_some(Reason { code: "host.down", brief, details });
+    };
+    let mut brief = cause.summary.clone();
+    plan.code_page.decode_escapes(&mut brief);
+    Some(Reason { code: cause.code, brief, details })
+}
+
+/// Returns a sentence about the violated invariants for each excuse. It is the same for like violations.
+fn describe(violations: &[&Violation]) -> Vec<String> {
+    let mut by_excuse: SortedMap<String, SortedSet<String>> = SortedMap::new();
+    for violation in violations {
+        let excuse = violation.excuse.as_ref().map(Excuse::to_string);
+        let excuse = excuse.unwrap_or_else(|| "this may be a bug in winstorm".into());
+        by_excuse.entry(excuse).or_default().insert(format!("`{}`", violation.code()));
+    }
+    let mut sentences = Vec::new();
+    for (excuse, names) in by_excuse {
+        sentences.push(format!("Invariants are violated ({excuse}): {}.", abbreviate_list(names)));
+    }
+    sentences
+}
+
+/// Returns the last time at which one of `services`, or any client, came back.
+fn last_recovery(services: &[&ClusteredService], result: &RunResult) -> SimTime {
+    let of_services =
+        services.iter().flat_map(|service| &service.outages).filter_map(|outage| outage.until);
+    let of_clients = result.clients.iter().flat_map(|kind| &kind.outages);
+    let of_clients =
+        of_clients.filter(|outage| !outage.is_open).map(|outage| outage.from + outage.length());
+    of_services.chain(of_clients).max().unwrap_or(SimTime::ZERO)
+}
