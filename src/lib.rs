@@ -110,8 +110,8 @@ pub mod plugin {
         Step, Tally, Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan, host_at,
     };
     pub use winstorm_scenario::{
-        Assumption, EntryDescription, ExportedFile, NameServer, PacketFormat, ParameterAlternative,
-        ServiceDescription, ServiceRole,
+        Alternative, Approximation, Assumption, AssumptionKind, Edit, EntryDescription,
+        ExportedFile, NameServer, PacketFormat, ServiceDescription, ServiceRole, Variation,
     };
     pub use winstorm_wire::NameError;
 }

@@ -54,7 +54,7 @@ const EXTERNAL: Plugin = Plugin {
         state: observers::state,
         lane: observers::lane,
         topology: setup::topology,
-        assumptions: setup::assumptions,
+        approximations: setup::approximations,
         programs: setup::identities,
         exports: exports::exports,
         ..Reporting::EMPTY

@@ -28,7 +28,7 @@ use winstorm_netbios::wins::model::keywords::ServerKeys;
 use winstorm_netbios::wins::model::plan::{WinsPlan, WinsPlanExt};
 use winstorm_scenario::metrics::{ProgramIdentity, Topology};
 use winstorm_scenario::{
-    Assumption, Diagnostic, ExplainSections, InputFile, MemoryUse, Plan, PlanBuilder, ReadPass,
+    Approximation, Diagnostic, ExplainSections, InputFile, MemoryUse, Plan, PlanBuilder, ReadPass,
     RunsProgram, ServiceDescription, Setup, WorldBuilder, WorldPlan,
 };
 use winstorm_sim::{HostId, World};
@@ -142,7 +142,7 @@ pub(crate) fn topology(plan: &Plan) -> Topology {
 }
 
 /// Marks the results that are computed from the state of simulated servers alone.
-pub(crate) fn assumptions(plan: &Plan) -> Vec<Assumption> {
+pub(crate) fn approximations(plan: &Plan) -> Vec<Approximation> {
     let metrics = [
         "wins.",
         "replication.",
@@ -152,7 +152,7 @@ pub(crate) fn assumptions(plan: &Plan) -> Vec<Assumption> {
         "dns.",
         "fault.LABEL.convergence_time",
     ];
-    Vec::from_iter(plan.has_programs().then(|| Assumption {
+    Vec::from_iter(plan.has_programs().then(|| Approximation {
         hosts: plan.host_refs().collect(),
         reason: "external programs not counted",
         metrics: metrics.map(String::from).into(),

@@ -90,7 +90,8 @@ pub use plan::world_plan::{
 pub use plugin::conflicts::PluginError;
 pub use plugin::list::Plugins;
 pub use plugin::resilience::{
-    Adjustment, FindRecoveries, Maintenance, Procedure, Remedy, Resilience, TimedStep,
+    ApplicationFailure, Defect, FindRecoveries, Maintenance, Placement, Procedure, Remedy,
+    Resilience, TimedStep,
 };
 pub use plugin::setup::{
     Cells, DiskImpairment, EntityKind, EntryDescription, ExplainSections, IdleService,
@@ -107,6 +108,7 @@ pub use winstorm_language::schema::{SCHEMA_TITLE, schema};
 
 pub use investigation::suspect::Suspect;
 pub use observation::observations::{Annotation, CompletedLookup, host_at, host_name_at};
+pub use plan::assumption::{Alternative, Assumption, AssumptionKind};
 pub use plan::swarm::{FaultBudget, FaultFamily, SwarmPlan};
 pub use plan::target::{DynamicTarget, HostTarget, Selection};
 pub use plan::trigger::{AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, WriteKind, ordinal};
@@ -114,8 +116,9 @@ pub use plan::types::{
     BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, ImpactGuess, KbPlan,
     ParameterOverride, Port, StepRef, VaryPlan, VaryValue, WorkloadRef,
 };
+pub use plan::variation::{Edit, InvalidEdit, Variation};
 pub use plan::workload::{NextWork, Probe, ProbePlan, ProbeSource, Workload, WorkloadPlan};
-pub use plugin::assumption::{Assumption, ParameterAlternative};
+pub use plugin::approximation::Approximation;
 pub use plugin::keyword::{
     ExportedFile, Instrumentation, Keyword, KeywordReader, KeywordSelector, Keywords, PacketFormat,
     Plugin, Reporting, keyword, table_keyword,

@@ -79,7 +79,7 @@ const BROWSERS: Plugin = Plugin {
         state: state::state,
         name_reader: state::name_reader,
         lane: state::lane,
-        assumptions: setup::assumptions,
+        approximations: setup::approximations,
         ..Reporting::EMPTY
     },
     ..Plugin::named("browser")

@@ -22,7 +22,7 @@ use winstorm_netbios::nbt::{NameUse, Role};
 use winstorm_registry::Registry;
 use winstorm_registry::services::browser::READS;
 use winstorm_scenario::{
-    Assumption, EntityKind, ExplainSections, HostProfile, HostTarget, IdleService, KeywordMatch,
+    Approximation, EntityKind, ExplainSections, HostProfile, HostTarget, IdleService, KeywordMatch,
     MemoryUse, Plan, PlanBuilder, ReadPass, RegistryValues, Reported, ServiceDescription,
     ServiceRole, Setup, WorldBuilder, WorldPlan, amounts, changes,
 };
@@ -249,9 +249,9 @@ fn profile_of(host: HostProfile, role: DomainRole) -> BrowserProfile {
 }
 
 /// Returns the results that depend on the browsers for which XP or Server 2003 stands in.
-pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
+pub(super) fn approximations(plan: &Plan) -> Vec<Approximation> {
     let is_later = |host: &HostId| matches!(plan.group_of(*host).profile, HostProfile::Later(_));
-    vec![Assumption {
+    vec![Approximation {
         hosts: plan.browsers().filter(is_later).collect(),
         reason: "browser modeled as XP or Server 2003",
         metrics: vec!["browse.".into(), "browser.".into()],

@@ -202,7 +202,7 @@ pub(crate) fn execute(
             }
         })?;
     }
-    if !result.alternatives.is_empty() {
+    if !result.assumptions.is_empty() {
         with_runner(signals, &plan, JobsOption::ONE, |runner| {
             *world = None;
             match weigh_parameters(&plan, &mut result, runner) {

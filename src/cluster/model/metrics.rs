@@ -175,7 +175,7 @@ pub(super) fn measure(
     measurement.mark_examined(out);
     measurement.headlines(out);
     measurement.track_value(out);
-    measurement.alternatives(out);
+    measurement.assumptions(out);
 }
 
 /// Returns the names of the downtime metrics that cover a group with `not_simulated`.
@@ -285,21 +285,9 @@ impl Measurement<'_> {
         }
     }
 
-    /// Names the alternatives to the guesses that the run has used, to be judged by the groups' downtimes.
-    fn alternatives(&self, out: &mut Readings) {
-        let groups = &self.plan.config.groups;
-        let mut downtimes = Vec::new();
-        // Clients do not use the cluster's own group.
-        for group in
-            groups.iter().filter(|group| groups.len() == 1 || group.name != CLUSTER_GROUP_NAME)
-        {
-            downtimes.push(GROUP_DOWNTIME.named(&[self.name, &slug(&group.name)]));
-        }
-        out.alternatives.extend(self.observed.guesses.alternatives(
-            self.plan,
-            self.view.plan,
-            &downtimes,
-        ));
+    /// Lists the assumptions that the run has consulted.
+    fn assumptions(&self, out: &mut Readings) {
+        out.assumptions.extend(self.observed.guesses.assumptions(self.plan, self.view.plan));
     }
 
     /// Proposes the longest downtime of a group, and the lost changes, for the top of a report.

@@ -175,7 +175,7 @@ const CLUSTER: Plugin = Plugin {
         name_reader: history::name_reader,
         lane: history::lane,
         topology: topology::topology,
-        assumptions: plan::assumptions,
+        approximations: plan::approximations,
         resilience: resilience::resilience,
         exports: history::exports,
         ..Reporting::EMPTY

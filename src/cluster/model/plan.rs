@@ -14,7 +14,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedSet, index_type};
 use winstorm_language::document::quoted_key;
 use winstorm_netbios::wins::model::plan::WinsPlan;
-use winstorm_scenario::{Assumption, DurationRange, ParameterOverride, Plan, WorldPlan};
+use winstorm_scenario::{Approximation, DurationRange, ParameterOverride, Plan, WorldPlan};
 use winstorm_sim::HostId;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
@@ -81,12 +81,12 @@ pub trait ClusterPlanExt {
 }
 
 /// Returns the results that depend on a guess, or on something that is not simulated.
-pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
-    let mut assumptions = nt40_assumptions(plan);
+pub(super) fn approximations(plan: &Plan) -> Vec<Approximation> {
+    let mut approximations = nt40_approximations(plan);
     for cluster in plan.clusters() {
         let metrics = super::metrics::incomplete_downtimes(plan, cluster);
         if !metrics.is_empty() {
-            assumptions.push(Assumption {
+            approximations.push(Approximation {
                 hosts: cluster.hosts.clone(),
                 reason: "parts of the cluster are not simulated",
                 metrics,
@@ -94,18 +94,18 @@ pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
             });
         }
     }
-    assumptions
+    approximations
 }
 
 /// Returns the results that depend on the number of heartbeats that an NT 4.0 node may miss, which
 /// is not published. A scenario that changes the number makes no such assumption.
-fn nt40_assumptions(plan: &Plan) -> Vec<Assumption> {
+fn nt40_approximations(plan: &Plan) -> Vec<Approximation> {
     let assumed = ClusterProfile::new(ClusterVersion::Nt40, 0);
     let is_assumed = |cluster: &&ClusterPlan| {
         let profile = &cluster.config.profile;
         (profile.version, profile.node_lost_after) == (assumed.version, assumed.node_lost_after)
     };
-    let assumption = |cluster: &ClusterPlan| Assumption {
+    let approximation = |cluster: &ClusterPlan| Approximation {
         hosts: cluster.hosts.clone(),
         reason: "NT 4.0 timeout assumed",
         // The name of a metric omits the cluster if there is only one.
@@ -115,7 +115,7 @@ fn nt40_assumptions(plan: &Plan) -> Vec<Assumption> {
         ],
         conditions: &[],
     };
-    plan.clusters().iter().filter(is_assumed).map(assumption).collect()
+    plan.clusters().iter().filter(is_assumed).map(approximation).collect()
 }
 
 impl ClusterPlanExt for WorldPlan {

@@ -5,7 +5,7 @@ use super::plan::{ConnectionsPlan, Server, workloads};
 use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_language::tables::ScenarioKeys;
-use winstorm_scenario::{Adjustment, Plan, Remedy, Resilience, path_of};
+use winstorm_scenario::{Edit, Plan, Remedy, Resilience, Variation, path_of};
 
 /// The time by which TCP has given up a dead connection, and the driver a connect call or two. Linux
 /// retransmits for a little over 15 minutes.
@@ -27,7 +27,7 @@ pub(super) fn resilience(plan: &Plan) -> Resilience {
         let until = path(workload, ConnectionsKeys::UNTIL);
         if plan.source.get(&until).is_some() {
             let note = "The `until` of a workload of connections is left out.";
-            all.adjustments.push(Adjustment { assignment: format!("{until}="), note });
+            all.adjustments.push(Variation::new(note, [Edit::remove(until)]));
         }
         let changes_address = !plan.virtual_servers()[server.index()].alternatives.is_empty();
         let has_option = workload.preset.multi_subnet_failover.is_some();
@@ -41,8 +41,10 @@ pub(super) fn resilience(plan: &Plan) -> Resilience {
         let paths =
             without_option.iter().map(|own| path(own, ConnectionsKeys::MULTI_SUBNET_FAILOVER));
         all.remedies.push(Remedy {
-            description: format!("set MultiSubnetFailover in {names}"),
-            overrides: paths.map(|path| path + "=true").collect(),
+            variation: Variation::new(
+                format!("set MultiSubnetFailover in {names}"),
+                paths.map(|path| Edit::set(path, true)),
+            ),
             drawback: None,
             is_for_clients: true,
             is_partial: true,

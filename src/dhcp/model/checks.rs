@@ -15,7 +15,7 @@ use winstorm_language::document::{Span, Table};
 use winstorm_language::tables::HostKeys;
 use winstorm_registry::services::dhcp;
 use winstorm_scenario::{
-    Assumption, EntryDescription, HostProfile, IdleService, MemoryUse, NeedsFixedAddress, Plan,
+    Approximation, EntryDescription, HostProfile, IdleService, MemoryUse, NeedsFixedAddress, Plan,
     PlanBuilder, ReadPass, Setup, WorldPlan,
 };
 use winstorm_sim::HostId;
@@ -486,19 +486,19 @@ impl Setup for DhcpSetup {
 /// Returns the results that depend on servers for which Server 2003 stands in, or on the time for
 /// which an offer is reserved, which is published only for NT 3.5 and 3.51, or on the DHCP client
 /// of a Linux host.
-pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
+pub(super) fn approximations(plan: &Plan) -> Vec<Approximation> {
     let about_servers = |applies: fn(HostProfile) -> bool, reason, metrics: &[&str]| {
         let servers = ServerFact::of(plan).flat_map(|(hosts, _)| hosts).copied();
         let hosts = servers.filter(|&host| applies(plan.group_of(host).profile)).collect();
         let metrics = metrics.iter().map(ToString::to_string).collect();
-        Assumption { hosts, reason, metrics, conditions: &[] }
+        Approximation { hosts, reason, metrics, conditions: &[] }
     };
     let is_linux_client = |host: &HostId| {
         plan.hosts[host.index()].obtains_address
             && plan.group_of(*host).profile == HostProfile::Samba
     };
     vec![
-        Assumption {
+        Approximation {
             hosts: plan.host_refs().filter(is_linux_client).collect(),
             reason: "Linux DHCP client modeled as NT 4.0",
             metrics: vec!["dhcp.".into()],

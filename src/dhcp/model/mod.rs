@@ -60,7 +60,7 @@ const DHCP: Plugin = Plugin {
         state: state::state,
         lane: state::lane,
         topology: state::topology,
-        assumptions: checks::assumptions,
+        approximations: checks::approximations,
         ..Reporting::EMPTY
     },
     ..Plugin::named("dhcp")

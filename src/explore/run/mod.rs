@@ -22,7 +22,7 @@ use crate::run::recording::tracer::Tracer;
 use crate::run::results::fault_metrics::idle_faults_warning;
 use crate::run::results::investigation::Investigation;
 use crate::run::snapshots::Snapshots;
-use crate::run::verdicts::caveats::{assumptions, mark_assumed_metrics};
+use crate::run::verdicts::caveats::{approximations, mark_assumed_metrics};
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, Fork, Scheduler, SimDuration, SimTime};
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
@@ -312,7 +312,7 @@ fn evaluate(
         headlines,
         list_updates,
         mut metric_caveats,
-        alternatives,
+        assumptions,
         labels,
         mut series,
         histograms,
@@ -345,14 +345,14 @@ fn evaluate(
     let unfired = unfired.unwrap_or_default();
     warnings.extend_from_slice(&unfired);
     warnings.extend(idle_faults_warning(plan, occurrences, &driver.action_state, world));
-    let assumptions = assumptions(plan);
-    mark_assumed_metrics(&mut metric_caveats, &metrics, &assumptions, plan);
+    let approximations = approximations(plan);
+    mark_assumed_metrics(&mut metric_caveats, &metrics, &approximations, plan);
     observers.probes.charts(&mut series);
 
     // The verdicts read the metrics and their caveats, which must be complete by now. The results
     // of the plan's expectations come first, so that they have the indices of `plan.expects`.
     let mut expectations = observers.with_evaluator(world, |evaluator, view| {
-        evaluator.verdicts(end, &metrics, &metric_caveats, &assumptions, view)
+        evaluator.verdicts(end, &metrics, &metric_caveats, &approximations, view)
     });
     if may_still_fire {
         observers.evaluator.withdraw_provisional(&mut expectations, schedule);
@@ -384,7 +384,7 @@ fn evaluate(
             .sum(),
         expected_metrics: plan.expects.iter().filter_map(|expect| expect.metric_name()).collect(),
         metric_caveats,
-        alternatives,
+        assumptions,
         labels,
         series,
         histograms,

@@ -8,7 +8,6 @@
 
 mod parameters;
 
-pub(crate) use parameters::guess_caveat;
 pub use parameters::weigh_parameters;
 
 use crate::run::RunOptions;

@@ -1,9 +1,11 @@
 //! Questions that take many runs. A study varies a plan, runs the variations, and compares their results.
 
 pub(crate) mod ablation;
+pub mod comparison;
 pub(crate) mod diagnosis;
 pub(crate) mod fingerprint;
 pub(crate) mod guesses;
+pub(crate) mod parts;
 pub(crate) mod plan_digest;
 pub mod results;
 pub(crate) mod runner;
@@ -13,3 +15,4 @@ pub(crate) mod shrink;
 pub(crate) mod survival;
 pub(crate) mod sweep;
 pub(crate) mod trial_cache;
+pub mod weighing;

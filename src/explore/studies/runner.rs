@@ -49,6 +49,9 @@ pub enum TrialError {
     /// The run could not be built or finished.
     #[error(transparent)]
     Run(#[from] RunError),
+    /// A variation does not fit the scenario.
+    #[error(transparent)]
+    Invalid(#[from] winstorm_scenario::InvalidEdit),
     /// The run panicked with this message.
     #[error("{0}")]
     Panicked(String),

@@ -277,7 +277,9 @@ fn run_one(
         Err(error @ (TrialError::Panicked(_) | TrialError::Run(RunError::Stalled(_)))) => {
             Ok(Some(FinishedRun::Aborted(error.to_string())))
         }
-        Err(TrialError::Run(error)) => Err(SweepError::Build(error.to_string())),
+        Err(error @ (TrialError::Run(_) | TrialError::Invalid(_))) => {
+            Err(SweepError::Build(error.to_string()))
+        }
     }
 }
 

@@ -15,12 +15,13 @@
 use super::cascading_errors::plan_of;
 use super::expansion_limits::check_expansion;
 use super::include::{Includer, OUTSIDE, ReadIncluded, confined, rebase_file_names};
-use super::overrides::apply_options;
+use super::overrides::{apply_edits, apply_options};
 use super::required_plugins::check_required_plugins;
 use super::source::{FileSource, InputFile, ScenarioSource};
 use super::variants::VariantChecker;
 use crate::lower::ReadFile;
 use crate::plan::scenario_plan::Plan;
+use crate::plan::variation::{Edit, InvalidEdit};
 use crate::plugin::list::Plugins;
 use std::cell::RefCell;
 use std::path::{Path, PathBuf};
@@ -199,6 +200,62 @@ impl Plan {
         Arc::new(plan)
     }
 
+    /// Returns this plan with `edits`, and without its guesses and its `vary` table. No file is read or
+    /// parsed again. A run of the result can resume from the snapshots of `self.varied(&[])` if the edits
+    /// only add faults and steps.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first error that the edits cause.
+    pub fn varied(&self, edits: &[Edit]) -> Result<Plan, InvalidEdit> {
+        let source = &*self.source;
+        let plugins = &self.plugins;
+        let mut root = without_guesses(&source.root);
+        let mut errors = source.texts.clone();
+        apply_edits(plugins, &mut root, edits, &mut errors)
+            .and_then(|()| check_expansion(plugins, &root))
+            .map_err(|error| InvalidEdit(error.message))?;
+        check_scenario(plugins.vocabulary(), &root, Span::default(), &mut errors);
+        let plan = plan_of(plugins, &root, Vec::new(), &mut errors, &|file| self.stored_file(file));
+        if let Some(error) = errors.sorted().first() {
+            return Err(InvalidEdit(error.message.clone()));
+        }
+
+        let source = ScenarioSource {
+            root,
+            texts: source.texts.clone(),
+            picks: source.picks.clone(),
+            edits: [&source.edits[..], &[edits.to_vec()]].concat(),
+            files: source.files.clone(),
+            file_source: source.file_source,
+            templates: Default::default(),
+        };
+        Ok(Plan { source: Arc::new(source), files: self.files.clone(), ..plan })
+    }
+
+    /// Returns the values that the scenario marks as guessed.
+    pub fn guesses(&self) -> Vec<crate::Assumption> {
+        // TEMPORARY: `ImpactGuess` is to hold an `Assumption`.
+        let edit = |text: &String| match text.split_once('=').unwrap() {
+            (path, "") => Edit::remove(path),
+            (path, value) => Edit::set(path, value),
+        };
+        self.impact_guesses
+            .iter()
+            .map(|guess| crate::Assumption {
+                kind: crate::AssumptionKind::Input,
+                subject: guess.unknown.clone(),
+                settled_by: Some(guess.settled_by.clone()),
+                alternatives: guess
+                    .conditions
+                    .iter()
+                    .zip(&guess.alternatives)
+                    .map(|(label, all)| crate::Variation::new(label, all.iter().map(edit)).into())
+                    .collect(),
+            })
+            .collect()
+    }
+
     /// Builds the plan in which some guesses are replaced by alternatives. Each item of `chosen`
     /// holds an index into [`Plan::impact_guesses`] and the index of one of that guess's
     /// alternatives. The new plan has no guesses and no source.
@@ -262,6 +319,13 @@ impl Plan {
         let Loaded { mut plan, .. } =
             load_checked(&self.plugins, path, text, &overrides, &[], &read_file, &read_included)?;
         Arc::make_mut(&mut plan.source).file_source = *file_source;
+        for edits in &self.source.edits {
+            plan = plan.varied(edits).map_err(|InvalidEdit(message)| {
+                let mut errors = self.source.texts.clone();
+                errors.add(Diagnostic::new(Span::default(), message));
+                errors
+            })?;
+        }
         Ok(plan)
     }
 }

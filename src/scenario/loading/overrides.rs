@@ -4,11 +4,13 @@
 //! the file, but points at the override. `--set path=` removes a key.
 
 use super::normalize::Normalizer;
+use crate::plan::variation::Edit;
 use crate::plugin::list::Plugins;
 use winstorm_language::diagnose::{Diagnostic, Diagnostics};
-use winstorm_language::document::{Table, override_value, span_of};
+use winstorm_language::document::{Span, Table, Toml, override_value, span_of};
 use winstorm_language::grammar::Vocabulary;
-use winstorm_language::paths::{remove_gaps, set, split_assignment, split_path, take};
+use winstorm_language::paths::{put, remove_gaps, set, split_assignment, split_path, take};
+use winstorm_language::tables::ScenarioKeys;
 use winstorm_language::vary::{apply_vary, check_options, choose, pin};
 
 /// Applies the `--set` and `--vary` options to a normalized document, and normalizes the result.
@@ -34,6 +36,38 @@ pub(crate) fn apply_options(
         paths.push(path.to_string());
     }
     check_options(overrides, varied, &paths, out);
+}
+
+/// Applies `edits` to a normalized document, and normalizes the result.
+///
+/// # Errors
+///
+/// Fails if a path does not exist. Other errors are added to `out`.
+pub(crate) fn apply_edits(
+    plugins: &Plugins,
+    root: &mut Table,
+    edits: &[Edit],
+    out: &mut Diagnostics,
+) -> Result<(), Diagnostic> {
+    // An edit is written nowhere, so its errors have no location.
+    let span = Span::default();
+    let append = |root: &mut Table, key, entry: &str| {
+        let list = root.or_insert(key, span, Toml::List(Vec::new()));
+        list.value = Toml::List([list.items(), &[override_value(0, 0, entry)]].concat());
+    };
+    for edit in edits {
+        match edit {
+            Edit::Set { path, value } => {
+                put(plugins.vocabulary(), root, path, span, override_value(0, 0, value))?;
+            }
+            Edit::Remove { path } => take(root, path, span)?,
+            Edit::AddFault { entry } => append(root, ScenarioKeys::FAULT, entry),
+            Edit::AddStep { entry } => append(root, ScenarioKeys::STEP, entry),
+        }
+    }
+    remove_gaps(root);
+    Normalizer { plugins, out }.document(root);
+    Ok(())
 }
 
 /// Applies the `path=value` override number `n`, counted from 1.

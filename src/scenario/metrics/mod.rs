@@ -27,6 +27,7 @@ mod state;
 pub mod values;
 mod violation;
 
+pub use attribution::Interruptions;
 pub use availability::{
     ClientDowntime, ClientKind, ClientOutage, ClusteredService, OutagePhase, ServiceOutage,
 };

@@ -88,8 +88,8 @@ pub struct Readings {
     pub list_updates: Vec<super::ListUpdate>,
     /// See [`super::RunResult::metric_caveats`].
     pub metric_caveats: SortedMap<String, String>,
-    /// See [`super::RunResult::alternatives`].
-    pub alternatives: Vec<crate::ParameterAlternative>,
+    /// The assumptions that the run has consulted.
+    pub assumptions: Vec<crate::Assumption>,
     /// Display labels for metrics. See [`super::RunResult::labels`].
     pub labels: SortedMap<String, String>,
     /// The time series for the charts.

@@ -65,10 +65,10 @@ pub struct RunResult {
     /// The names of the metrics that the expectations test.
     pub expected_metrics: Vec<String>,
     /// The caveat of each metric that depends on a guess, by metric name: `estimated` for a
-    /// workload with that key, or the reason of an [`Assumption`](crate::Assumption).
+    /// workload with that key, or the reason of an [`Approximation`](crate::Approximation).
     pub metric_caveats: SortedMap<String, String>,
-    /// The alternatives to the guessed parameters that the run has used, until they have been simulated.
-    pub alternatives: Vec<crate::ParameterAlternative>,
+    /// The assumptions that the run has consulted.
+    pub assumptions: Vec<crate::Assumption>,
     /// Display labels for metrics whose names are not descriptive, such as event IDs.
     pub labels: SortedMap<String, String>,
     /// The time series for the charts.

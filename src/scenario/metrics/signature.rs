@@ -67,3 +67,29 @@ fn mask_numbers(text: &str) -> String {
     }
     masked
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_role_is_a_name_without_its_number_or_letter() {
+        let names = ["client-17", "hub-a", "pc07", "w95", "nt40-2", "file-server"];
+        assert_eq!(names.map(role_of), ["client", "hub", "pc", "w95", "nt40", "file-server"]);
+    }
+
+    #[test]
+    fn a_signature_depends_on_neither_numbers_nor_wording() {
+        let signature = |host: &str, object: &str, description: &str| {
+            let mut violation = Violation::at(Default::default(), description.into());
+            violation.condition = Some("server_knows");
+            violation.host_names.push(host.into());
+            violation.with_object(object).signature()
+        };
+        let expected = "server_knows at spoke about PC-#<20>";
+        assert_eq!(signature("spoke-1", "PC-7<20>", "no record"), expected);
+        assert_eq!(signature("spoke-2", "PC-12<20>", "hub is down"), expected);
+        assert_ne!(signature("hub", "PC-7<20>", "no record"), expected);
+        assert_ne!(signature("spoke-1", "PC-7<00>", "no record"), expected);
+    }
+}

@@ -1,5 +1,6 @@
 //! The plan: a resolved scenario, from which worlds are built and driven.
 
+pub(crate) mod assumption;
 pub(crate) mod entry;
 pub(crate) mod expectation;
 pub(crate) mod facts;
@@ -19,5 +20,6 @@ pub(crate) mod swarm;
 pub(crate) mod target;
 pub(crate) mod trigger;
 pub(crate) mod types;
+pub(crate) mod variation;
 pub(crate) mod workload;
 pub(crate) mod world_plan;

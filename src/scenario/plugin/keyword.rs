@@ -3,7 +3,7 @@
 //! Everything about a keyword is defined in one place. The language, its schema, the reference and
 //! the completeness tests are all driven by the lists of keywords.
 
-use super::assumption::Assumption;
+use super::approximation::Approximation;
 use super::resilience::Resilience;
 use super::setup::Setup;
 use crate::lower::PlanBuilder;
@@ -163,7 +163,7 @@ pub struct Reporting {
     /// Returns the roles and replication partners to show in the network diagrams.
     pub topology: fn(&Plan) -> Topology,
     /// Returns the guesses that the plugin makes about the hosts of a plan.
-    pub assumptions: fn(&Plan) -> Vec<Assumption>,
+    pub approximations: fn(&Plan) -> Vec<Approximation>,
     /// Returns what a survival table needs to know about the plugin's services in a plan.
     pub resilience: fn(&Plan) -> Resilience,
     /// Identifies the external programs that the plugin runs for a plan. Given the world after a run,
@@ -188,7 +188,7 @@ impl Reporting {
         name_reader: |_, _| None,
         lane: |_, _, _| (),
         topology: |_| Topology::default(),
-        assumptions: |_| Vec::new(),
+        approximations: |_| Vec::new(),
         resilience: |_| Resilience::default(),
         programs: |_, _| Vec::new(),
         exports: |_, _| Vec::new(),

@@ -1,6 +1,6 @@
 //! The interface through which a protocol extends the language and the simulation.
 
-pub(crate) mod assumption;
+pub(crate) mod approximation;
 pub(crate) mod conflicts;
 pub(crate) mod keyword;
 pub(crate) mod list;

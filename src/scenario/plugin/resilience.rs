@@ -1,17 +1,18 @@
 //! What a plugin knows about keeping its services available. A survival table is built from this.
 //!
-//! Steps and overrides are scenario text, so that a file or a command line can repeat every trial.
+//! Steps are scenario text, so that a file can repeat every trial.
 
 use crate::metrics::ClusteredService;
 use crate::plan::scenario_plan::Plan;
-use winstorm_base::SimDuration;
+use crate::plan::variation::{Edit, Variation};
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_sim::{HostId, World};
 
 /// A plugin's contribution to the survival table of one plan. The default value contributes nothing.
 #[derive(Default)]
 pub struct Resilience {
-    /// The changes without which the scenario could not be judged.
-    pub adjustments: Vec<Adjustment>,
+    /// The changes without which the scenario could not be judged. Each label is a sentence for the user.
+    pub adjustments: Vec<Variation>,
     /// The longest time for which a failure can go without an effect, because of this protocol's timers.
     /// The times of all plugins add up.
     pub reaction_time: SimDuration,
@@ -23,6 +24,15 @@ pub struct Resilience {
     /// The steps, as keys and values in TOML, that make clients behave as if they had been running for
     /// long. They are performed just before the first failure.
     pub client_steps: Vec<String>,
+    /// The steps that make the programs give up their connections and open new ones. They follow the
+    /// `client_steps` of all plugins once a failure has been dealt with.
+    pub reconnections: Vec<String>,
+    /// What is not in order at the start, apart from faults and from hosts that are off.
+    pub defects: Vec<Defect>,
+    /// The ways in which the application of a service can fail.
+    pub application_failures: Vec<ApplicationFailure>,
+    /// Finds who has which role in the given world.
+    pub placement: Option<fn(&Plan, &World) -> Placement>,
     /// How each host that is patched in turn with its peers is taken down.
     pub maintenance: Vec<Maintenance>,
     /// Finds what an operator could do about the services that are down.
@@ -38,12 +48,32 @@ pub struct Resilience {
 /// drastic first. None of them repairs anything.
 pub type FindRecoveries = fn(&Plan, &World, &[ClusteredService]) -> Vec<Procedure>;
 
-/// A change that a survival table makes to the scenario.
-pub struct Adjustment {
-    /// The override, as `path=value`.
-    pub assignment: String,
-    /// A sentence that tells the user.
-    pub note: &'static str,
+/// Something that is not in order when a scenario begins.
+pub struct Defect {
+    /// A clause such as `node-2 is paused`.
+    pub description: String,
+    /// The scenario without the defect. The label is in the imperative, such as `resume node-2`.
+    pub repair: Variation,
+}
+
+/// A failure of the application of a clustered service, on the node that runs it at the time.
+pub struct ApplicationFailure {
+    /// The name of the application in the scenario.
+    pub name: String,
+    /// A unique phrase, such as `application shop crashes`.
+    pub title: String,
+    /// Returns the faults and steps that cause the failure at the given time.
+    pub edits: Box<dyn Fn(SimTime) -> Vec<Edit> + Send + Sync>,
+}
+
+/// The roles of the hosts at one moment.
+#[derive(Default)]
+pub struct Placement {
+    /// The edits that make everything start where it is now, so that a remedy does not merely move it.
+    pub edits: Vec<Edit>,
+    /// The hosts that own nothing, each with a digest of all else that this protocol knows of it, apart from
+    /// its name and number. To the protocol, hosts with equal digests are interchangeable.
+    pub idle: Vec<(HostId, u64)>,
 }
 
 /// The way in which one host is taken down for patching.
@@ -75,10 +105,8 @@ pub struct TimedStep {
 /// A change to the configuration that is worth simulating.
 #[derive(Clone, Debug)]
 pub struct Remedy {
-    /// The change in the imperative, such as `add a witness in site east`.
-    pub description: String,
-    /// The `path=value` overrides that make the change.
-    pub overrides: Vec<String>,
+    /// The change. Its label is in the imperative, such as `add a witness in site east`.
+    pub variation: Variation,
     /// A sentence about a cost of the change that no simulated failure shows.
     pub drawback: Option<&'static str>,
     /// Whether only clients can notice the change, so that it is not tried if there are none.

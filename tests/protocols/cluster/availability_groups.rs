@@ -202,7 +202,7 @@ fn a_long_hang_is_explained_by_its_timeout() {
         "expect=[{ always = 'short', from = '2min', downtime = { group = 'g', at_most = '90s' } }]",
     ]);
     assert_eq!(case.cause().code, "cluster.hung-service");
-    assert!(case.result.alternatives.iter().any(|other| other.key == "clus_svc_hang_timeout"));
+    assert!(case.result.assumptions.iter().any(|other| other.subject == "`clus_svc_hang_timeout`"));
     assert!(lab::figure(&case.result, "cluster.detection_time") >= 135.0);
 }
 

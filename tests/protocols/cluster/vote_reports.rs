@@ -216,7 +216,7 @@ fn a_guess_that_is_unused_or_set_is_not_varied() {
         cluster(2, "odd_vote_loser = 'lowest-id'", N2_DIES, ONLINE),
         cluster(2, "lower_quorum_priority_node_id = 1", N2_DIES, ONLINE),
     ] {
-        assert_eq!(lab::run_default(&plan).alternatives, [], "{}", plan.text);
+        assert_eq!(lab::run_default(&plan).assumptions, [], "{}", plan.text);
     }
 }
 
@@ -306,7 +306,7 @@ fn a_guess_that_had_a_say_is_varied() {
         (cluster(3, "", &fails_twice("11min 30s"), ONLINE), &["restart_period"]),
         (lab::plan(&killed.text.replace("w2019", "w2022")), &["service_restart_delay"]),
     ] {
-        let alternatives = lab::run_default(&plan).alternatives;
+        let alternatives = lab::run_default(&plan).assumptions;
         assert_eq!(Vec::from_iter(alternatives.iter().map(|other| other.key)), keys);
     }
 }
@@ -364,7 +364,7 @@ fn a_member_with_a_stalled_disk_holds_up_a_failover_for_one_timeout() {
     // the witness.
     let downtime = lab::figure(&result, "cluster.g.downtime");
     assert!((88.0..95.0).contains(&downtime), "{downtime}");
-    assert!(result.alternatives.iter().any(|other| other.key == "request_reply_timeout"));
+    assert!(result.assumptions.iter().any(|other| other.subject == "`request_reply_timeout`"));
 }
 
 #[test]

@@ -318,8 +318,8 @@ fn a_service_that_is_not_modeled_is_refused_or_marked() {
         (with("w2k3", dhcp) + linux, "Linux DHCP client modeled as NT 4.0"),
     ] {
         let plan = try_load(&text, &[]).unwrap_or_else(|errors| panic!("{errors}"));
-        let all = plan.plugins.iter().flat_map(|plugin| (plugin.reporting.assumptions)(&plan));
-        let mut all = all.filter(|assumption| !assumption.hosts.is_empty());
-        assert!(all.any(|assumption| assumption.reason == caveat), "{caveat}");
+        let all = plan.plugins.iter().flat_map(|plugin| (plugin.reporting.approximations)(&plan));
+        let mut all = all.filter(|approximation| !approximation.hosts.is_empty());
+        assert!(all.any(|approximation| approximation.reason == caveat), "{caveat}");
     }
 }

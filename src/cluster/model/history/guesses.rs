@@ -16,7 +16,7 @@ use crate::{
     NodeSet, PruningRule, ResourceId, ResourceState, VoteRule, WitnessKind,
 };
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, keyword_of};
-use winstorm_scenario::{ParameterAlternative, Plan};
+use winstorm_scenario::{Assumption, AssumptionKind, Edit, Plan, Variation};
 
 /// The longest `vote_adjustment_delay` that is taken to be plausible.
 const SLOW_ADJUSTMENT: SimDuration = SimDuration::from_secs(10);
@@ -81,26 +81,28 @@ impl Guesses {
         Guesses { tie, ..Guesses::default() }
     }
 
-    /// Returns the alternatives to the guesses that were used, except for the keys that the scenario sets.
-    /// `metrics` names the metrics to compare.
-    pub(in crate::model) fn alternatives(
+    /// Returns the guesses that were used, except for the keys that the scenario sets.
+    pub(in crate::model) fn assumptions(
         &self,
         cluster: &ClusterPlan,
         plan: &Plan,
-        metrics: &[String],
-    ) -> Vec<ParameterAlternative> {
-        let mut alternatives = Vec::new();
+    ) -> Vec<Assumption> {
+        let mut assumptions = Vec::new();
         for guess in &self.used {
             if guess.is_known_for(cluster.config.profile.version) {
                 continue;
             }
-            let alternative = guess.alternative(cluster, plan);
-            if plan.source.get(&cluster.path_of(alternative.key)).is_none() {
-                alternatives
-                    .push(ParameterAlternative { metrics: metrics.to_vec(), ..alternative });
+            let (key, alternative) = guess.alternative(cluster, plan);
+            if plan.source.get(&cluster.path_of(key)).is_none() {
+                assumptions.push(Assumption {
+                    kind: AssumptionKind::Parameter,
+                    subject: format!("`{key}`"),
+                    settled_by: None,
+                    alternatives: vec![alternative.into()],
+                });
             }
         }
-        alternatives
+        assumptions
     }
 
     pub(super) fn record(
@@ -244,14 +246,11 @@ impl Guess {
         }
     }
 
-    /// Returns the alternative, without metrics.
-    fn alternative(self, cluster: &ClusterPlan, plan: &Plan) -> ParameterAlternative {
+    /// Returns the key of the guessed parameter, and its alternative.
+    fn alternative(self, cluster: &ClusterPlan, plan: &Plan) -> (&'static str, Variation) {
         let profile = &cluster.config.profile;
-        let set = |key, value: &str, condition: &str| ParameterAlternative {
-            key,
-            setting: format!("{}={value}", cluster.path_of(key)),
-            condition: condition.into(),
-            metrics: Vec::new(),
+        let set = |key, value: &str, condition: &str| {
+            (key, Variation::new(condition, [Edit::set(cluster.path_of(key), value)]))
         };
         match self {
             // `odd_vote_loser` cannot name a node, so the administrator's setting stands in where it is free.
@@ -260,12 +259,12 @@ impl Guess {
                     && profile.lower_quorum_priority_node_id == 0 =>
             {
                 let condition = format!("{} loses the odd vote", plan.name_of(cluster.host(node)));
-                let by_id = set(
+                let (_, by_id) = set(
                     ClusterProfile::LOWER_QUORUM_PRIORITY_NODE_ID,
                     &node.0.to_string(),
                     &condition,
                 );
-                ParameterAlternative { key: ClusterProfile::ODD_VOTE_LOSER, ..by_id }
+                (ClusterProfile::ODD_VOTE_LOSER, by_id)
             }
             Guess::OddVoteLoser(_) => set(
                 ClusterProfile::ODD_VOTE_LOSER,

@@ -9,7 +9,7 @@ use crate::membership::HeartbeatTiming;
 use crate::{ClusterVersion, HostRecord, ResourceKind};
 use winstorm_base::SimDuration;
 use winstorm_language::document::quoted;
-use winstorm_scenario::{Adjustment, Maintenance, Plan, Resilience, TimedStep};
+use winstorm_scenario::{Edit, Maintenance, Plan, Resilience, TimedStep, Variation};
 use winstorm_sim::HostId;
 
 /// The time that a node gets to hand over its groups before it is shut down.
@@ -103,7 +103,7 @@ pub(super) fn resilience(plan: &Plan) -> Resilience {
             let keys = r#"{ type = "generic-application", command = "assumed.exe" }"#;
             let note =
                 "A cluster without resources is given the group `assumed`, with one application.";
-            all.adjustments.push(Adjustment { assignment: format!("{resource}={keys}"), note });
+            all.adjustments.push(Variation::new(note, [Edit::set(resource, keys)]));
         }
         all.reaction_time = all.reaction_time.max(reaction_time(cluster));
         all.client_delay = all.client_delay.max(longest_ttl(cluster));

@@ -12,7 +12,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration, unique_in_order};
 use winstorm_language::document::{Item, quoted, quoted_key, quoted_list};
 use winstorm_language::expand;
-use winstorm_scenario::{Plan, Remedy};
+use winstorm_scenario::{Edit, Plan, Remedy, Variation};
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 
@@ -61,8 +61,8 @@ impl Advisor<'_> {
         let third = self.unused_name("third-site");
         let third_site = (self.sites.len() > 1).then_some(&third[..]);
         if let Some(network) = self.third_network(&third) {
-            let overrides = [network, self.new_witness(&third, third_site)].concat();
-            self.add(format!("{verb} a third site, with a link to each of the others"), overrides);
+            let edits = [network, self.new_witness(&third, third_site)].concat();
+            self.add(format!("{verb} a third site, with a link to each of the others"), edits);
         } else if third_site.is_some() {
             self.add(format!("{verb} a third site"), self.new_witness(first_subnet, third_site));
         } else {
@@ -99,9 +99,9 @@ impl Advisor<'_> {
         !(nodes.contains(&witness) || shares_domain || shares_subnet)
     }
 
-    /// Returns the overrides that add the subnet `name`, with a link to the router of each subnet of the
+    /// Returns the edits that add the subnet `name`, with a link to the router of each subnet of the
     /// nodes. Returns `None` if the nodes share one subnet, or no addresses are free.
-    fn third_network(&self, name: &str) -> Option<Vec<String>> {
+    fn third_network(&self, name: &str) -> Option<Vec<Edit>> {
         let subnets = self.node_subnets();
         if subnets.len() < 2 {
             return None;
@@ -121,36 +121,37 @@ impl Advisor<'_> {
             let subnet = &self.plan.subnets[subnet.index()];
             ends.push(if router.implied { &subnet.name } else { &router.name });
         }
-        let mut overrides = vec![format!("subnet.{name}={}/24", prefix.network())];
+        let mut edits = vec![Edit::set(format!("subnet.{name}"), prefix)];
         for end in unique_in_order(ends.into_iter()) {
             let link = quoted_key(&format!("{name}-to-{end}"));
-            overrides.push(format!("link.{link}={{ joins = {} }}", quoted_list([name, end])));
+            let keys = format!("{{ joins = {} }}", quoted_list([name, end]));
+            edits.push(Edit::set(format!("link.{link}"), keys));
         }
-        Some(overrides)
+        Some(edits)
     }
 
-    /// Returns the overrides that replace any witness by a share on a new server.
-    fn new_witness(&self, subnet: &str, site: Option<&str>) -> Vec<String> {
+    /// Returns the edits that replace any witness by a share on a new server.
+    fn new_witness(&self, subnet: &str, site: Option<&str>) -> Vec<Edit> {
         let host = self.unused_name("new-witness");
         let site = site.map(|site| format!(", site = {}", quoted(site))).unwrap_or_default();
         let keys = format!("on = {}, profile = \"w2022\"{site}", quoted(subnet));
-        let mut overrides = vec![format!("host.{host}={{ {keys} }}")];
+        let mut edits = vec![Edit::set(format!("host.{host}"), format!("{{ {keys} }}"))];
         // A selector such as `new-*` or `site east` would make the new server a node.
         let nodes = self.cluster.path_of(ClusterKeys::NODES);
         let selectors = self.plan.source.get(&nodes).map_or(&[][..], Item::items);
         let may_select = |text: &str| text.contains(' ') || expand::matches(text, &host);
         if selectors.iter().filter_map(Item::text).any(may_select) {
             let names = self.cluster.hosts.iter().map(|&node| self.plan.name_of(node));
-            overrides.push(format!("{nodes}={}", quoted_list(names)));
+            edits.push(Edit::set(nodes, quoted_list(names)));
         }
         for key in [VotingKeys::DISK_WITNESS, VotingKeys::CLOUD_WITNESS, ClusterKeys::QUORUM] {
             let path = self.cluster.path_of(key);
             if self.plan.source.get(&path).is_some() {
-                overrides.push(format!("{path}="));
+                edits.push(Edit::remove(path));
             }
         }
-        overrides.push(format!("{}={host}", self.cluster.path_of(VotingKeys::FILE_SHARE_WITNESS)));
-        overrides
+        edits.push(Edit::set(self.cluster.path_of(VotingKeys::FILE_SHARE_WITNESS), host));
+        edits
     }
 
     /// Proposes each site as the preferred one. A cluster that does not know its sites is told them.
@@ -165,16 +166,16 @@ impl Advisor<'_> {
                 let path =
                     self.cluster.path_of(&format!("{}.{}", VotingKeys::SITES, quoted_key(site)));
                 let nodes = self.nodes_in(site).into_iter().map(|host| self.plan.name_of(host));
-                assignments.push(format!("{path}={}", quoted_list(nodes)));
+                assignments.push(Edit::set(&path, quoted_list(nodes)));
             }
         }
         let path = self.cluster.path_of(VotingKeys::PREFERRED_SITE);
         let current = self.plan.source.get(&path).and_then(|item| item.text());
         for site in self.sites.clone() {
             if current != Some(site) {
-                let mut overrides = assignments.clone();
-                overrides.push(format!("{path}={}", quoted(site)));
-                self.add(format!("make {site} the preferred site"), overrides);
+                let mut edits = assignments.clone();
+                edits.push(Edit::set(&path, quoted(site)));
+                self.add(format!("make {site} the preferred site"), edits);
             }
         }
     }
@@ -182,7 +183,7 @@ impl Advisor<'_> {
     /// Proposes half the thresholds, with leases that still end before a silent node is removed.
     fn thresholds(&mut self) {
         let config = &self.cluster.config;
-        let mut overrides = Vec::new();
+        let mut edits = Vec::new();
         let mut detection = SimDuration::MAX;
         for timing in HeartbeatTiming::of_all_routes(config) {
             let key = match timing.scope {
@@ -193,10 +194,10 @@ impl Advisor<'_> {
             let threshold = THRESHOLD_MIN.max(timing.threshold / 2).min(timing.threshold);
             detection = detection.min(HeartbeatTiming { threshold, ..timing }.timeout());
             if threshold < timing.threshold {
-                overrides.push(format!("{}={threshold}", self.cluster.path_of(key)));
+                edits.push(Edit::set(self.cluster.path_of(key), threshold));
             }
         }
-        if overrides.is_empty() {
+        if edits.is_empty() {
             return;
         }
         let mut description = "lower the heartbeat thresholds";
@@ -208,11 +209,11 @@ impl Advisor<'_> {
                 let timeout =
                     if config.profile.lease_lasts_half { detection } else { detection / 2 };
                 let key = AvailabilityKeys::LEASE_TIMEOUT;
-                overrides.push(format!("{table}.{key}={}", timeout.to_exact_string()));
+                edits.push(Edit::set(format!("{table}.{key}"), timeout.to_exact_string()));
                 description = "lower the heartbeat thresholds and the lease timeout";
             }
         }
-        if let Some(remedy) = self.add(description.into(), unique_in_order(overrides.into_iter())) {
+        if let Some(remedy) = self.add(description.into(), unique_in_order(edits.into_iter())) {
             remedy.drawback =
                 Some("Shorter interruptions of the network or of a node then cause a failover.");
         }
@@ -235,12 +236,13 @@ impl Advisor<'_> {
             }
             let registers_all = format!("{table}.{}", PropertyKeys::REGISTER_ALL_PROVIDERS_IP);
             if record.registers_all {
-                short_lived.push(format!("{registers_all}=false"));
+                short_lived.push(Edit::set(registers_all, false));
             } else {
-                all_addresses.push(format!("{registers_all}=true"));
+                all_addresses.push(Edit::set(registers_all, true));
             }
             if record.ttl > SHORT_TTL {
-                short_lived.push(format!("{table}.{}={SHORT_TTL}s", PropertyKeys::HOST_RECORD_TTL));
+                let ttl = format!("{table}.{}", PropertyKeys::HOST_RECORD_TTL);
+                short_lived.push(Edit::set(ttl, format!("{SHORT_TTL}s")));
             }
         }
         let description = format!("register only the online address, with a TTL of {SHORT_TTL} s");
@@ -259,9 +261,9 @@ impl Advisor<'_> {
         }
     }
 
-    /// Adds a remedy, unless it has no `overrides`.
-    fn add(&mut self, description: String, overrides: Vec<String>) -> Option<&mut Remedy> {
-        if overrides.is_empty() {
+    /// Adds a remedy, unless it has no `edits`.
+    fn add(&mut self, description: String, edits: Vec<Edit>) -> Option<&mut Remedy> {
+        if edits.is_empty() {
             return None;
         }
         let description = match self.plan.clusters().len() {
@@ -269,8 +271,7 @@ impl Advisor<'_> {
             _ => format!("in cluster {}, {description}", self.cluster.name),
         };
         self.remedies.push(Remedy {
-            description,
-            overrides,
+            variation: Variation::new(description, edits),
             drawback: None,
             is_for_clients: false,
             is_partial: false,

@@ -3,7 +3,7 @@
 use winstorm_base::SortedMap;
 use winstorm_base::figures::pluralize;
 use winstorm_scenario::metrics::{ExpectationResult, Metric};
-use winstorm_scenario::{Assumption, ConditionEvaluation, ExpectPlan, Plan};
+use winstorm_scenario::{Approximation, ConditionEvaluation, ExpectPlan, Plan};
 
 /// The caveat of a metric that depends on a workload that is marked as a guess.
 const ESTIMATED: &str = "estimated";
@@ -25,24 +25,24 @@ pub(crate) fn mark_lookup_metrics(
 }
 
 /// Returns the assumptions that the plugins make about the hosts of `plan`.
-pub(crate) fn assumptions(plan: &Plan) -> Vec<Assumption> {
-    let all = plan.plugins.iter().flat_map(|plugin| (plugin.reporting.assumptions)(plan));
-    all.filter(|assumption| !assumption.hosts.is_empty()).collect()
+pub(crate) fn approximations(plan: &Plan) -> Vec<Approximation> {
+    let all = plan.plugins.iter().flat_map(|plugin| (plugin.reporting.approximations)(plan));
+    all.filter(|approximation| !approximation.hosts.is_empty()).collect()
 }
 
 /// Marks those of `metrics` that depend on one of `assumptions`.
 pub(crate) fn mark_assumed_metrics(
     caveats: &mut SortedMap<String, String>,
     metrics: &[Metric],
-    assumptions: &[Assumption],
+    approximations: &[Approximation],
     plan: &Plan,
 ) {
-    if assumptions.is_empty() {
+    if approximations.is_empty() {
         return;
     }
     for Metric { name, .. } in metrics {
         let definition = plan.plugins.catalogue().find(name).map(|definition| definition.name);
-        for Assumption { reason, metrics: patterns, .. } in assumptions {
+        for Approximation { reason, metrics: patterns, .. } in approximations {
             let applies = |pattern: &String| {
                 name.starts_with(pattern) || definition == Some(pattern.as_str())
             };
@@ -63,7 +63,7 @@ pub(crate) fn add_caveats(
     expect: &ExpectPlan,
     plan: &Plan,
     metric_caveats: &SortedMap<String, String>,
-    assumptions: &[Assumption],
+    approximations: &[Approximation],
 ) {
     let inherited = match &expect.condition.evaluation {
         ConditionEvaluation::Tally(_) | ConditionEvaluation::Lookup(..) => {
@@ -79,7 +79,7 @@ pub(crate) fn add_caveats(
     }
 
     let about = &expect.condition.about;
-    for Assumption { conditions, hosts, reason, .. } in assumptions {
+    for Approximation { conditions, hosts, reason, .. } in approximations {
         if conditions.contains(&expect.keyword)
             && (about.is_empty() || about.iter().any(|host| hosts.contains(host)))
         {

@@ -27,7 +27,7 @@ use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict};
 use winstorm_scenario::{
-    Assumption, CompletedLookup, ConditionEvaluation, Confirmation, ExpectKind, Moment, Plan,
+    Approximation, CompletedLookup, ConditionEvaluation, Confirmation, ExpectKind, Moment, Plan,
     StepRef, View,
 };
 use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
@@ -319,14 +319,14 @@ impl Evaluator {
         end: SimTime,
         metrics: &[Metric],
         metric_caveats: &SortedMap<String, String>,
-        assumptions: &[Assumption],
+        approximations: &[Approximation],
         view: &View<'_>,
     ) -> Vec<ExpectationResult> {
         let run = FinishedRun { end, metrics, view };
         let mut results = Vec::new();
         for expectation in self.of_plan() {
             let mut result = expectation.result(run);
-            add_caveats(&mut result, &expectation.plan, &self.plan, metric_caveats, assumptions);
+            add_caveats(&mut result, &expectation.plan, &self.plan, metric_caveats, approximations);
             results.push(result);
         }
         results

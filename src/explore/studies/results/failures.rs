@@ -2,7 +2,7 @@
 //! one finding. If the cause is unknown, the code, roles and objects of the violations are compared.
 
 use super::sweep::{INTERNAL_EXPECTATION, Row, Sweep};
-use winstorm_base::{SortedMap, sort_by_key};
+use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::FailureCause;
 use winstorm_scenario::metrics::signature::signature_of_abort;
 
@@ -118,27 +118,6 @@ mod tests {
     use super::super::sweep::tests::{empty, result};
     use super::*;
     use winstorm_scenario::metrics::Verdict;
-
-    #[test]
-    fn a_role_is_a_name_without_its_number_or_letter() {
-        let names = ["client-17", "hub-a", "pc07", "w95", "nt40-2", "file-server"];
-        assert_eq!(names.map(role_of), ["client", "hub", "pc", "w95", "nt40", "file-server"]);
-    }
-
-    #[test]
-    fn a_signature_depends_on_neither_numbers_nor_wording() {
-        let signature = |host: &str, object: &str, description: &str| {
-            let mut violation = Violation::at(Default::default(), description.into());
-            violation.condition = Some("server_knows");
-            violation.host_names.push(host.into());
-            violation.with_object(object).signature()
-        };
-        let expected = "server_knows at spoke about PC-#<20>";
-        assert_eq!(signature("spoke-1", "PC-7<20>", "no record"), expected);
-        assert_eq!(signature("spoke-2", "PC-12<20>", "hub is down"), expected);
-        assert_ne!(signature("hub", "PC-7<20>", "no record"), expected);
-        assert_ne!(signature("spoke-1", "PC-7<00>", "no record"), expected);
-    }
 
     #[test]
     fn failures_are_grouped_whatever_their_messages() {

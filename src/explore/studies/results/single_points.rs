@@ -6,8 +6,8 @@
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
+use winstorm_scenario::metrics::Interruptions;
 use winstorm_scenario::metrics::RunResult;
-use winstorm_scenario::metrics::attribution::Interruptions;
 use winstorm_scenario::metrics::impact::{Impact, ImpactKind, PairEffect};
 use winstorm_scenario::metrics::lookups::NOTICEABLE;
 

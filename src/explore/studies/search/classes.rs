@@ -39,7 +39,7 @@ pub(super) enum ClassKey {
 
 /// A host, or several that are treated alike.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum Actor {
+pub(crate) enum Actor {
     Server(HostId),
     /// Any of many hosts that can hold a role among the hosts of their own subnet.
     Peer,

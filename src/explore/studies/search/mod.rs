@@ -6,7 +6,7 @@
 
 pub(crate) mod baseline;
 mod branch_times;
-mod classes;
+pub(crate) mod classes;
 mod jobs;
 mod lineage;
 pub(crate) mod outages;

@@ -2,6 +2,7 @@
 
 use super::classes::{Actor, Circumstance, ClassKey, Classes};
 use super::point::{Part, Point, PointFault, equipment};
+pub(crate) use crate::studies::parts::parts;
 use crate::studies::servers::serving_hosts;
 use winstorm_base::{SimDuration, SimTime, unique_in_order};
 use winstorm_scenario::{FailureDomainKind, PerformsLookups, Plan, ServiceRole};
@@ -41,35 +42,6 @@ pub(crate) fn actors(plan: &Plan) -> Vec<Actor> {
 /// Returns `false` for a router that exists only as the end of a link, and has no name of its own.
 pub(crate) fn can_fail(carrier: Carrier, plan: &Plan) -> bool {
     !matches!(carrier, Carrier::Router(router) if plan.routers[router.index()].implied)
-}
-
-/// Returns the servers, routers, links, sites and other hardware of `plan`, each with the part that
-/// stands for its class. All the hosts that are an [`Actor::Peer`] share one class.
-pub(crate) fn parts(plan: &Plan) -> Vec<(Part, Part)> {
-    let mut all = Vec::new();
-    let mut first_peer = None;
-    for (host, actor) in plan.host_refs().zip(actors(plan)) {
-        if actor == Actor::Client {
-            continue;
-        }
-        let like = if actor == Actor::Peer { *first_peer.get_or_insert(host) } else { host };
-        all.push((Part::Server(host), Part::Server(like)));
-    }
-
-    let routers = (0..plan.routers.len() as u32).map(RouterId).map(Carrier::Router);
-    let links = (0..plan.links.len() as u32).map(LinkId).map(Carrier::Link);
-    let carriers =
-        routers.chain(links).filter(|&carrier| can_fail(carrier, plan)).map(Part::Carrier);
-    let mut domains = Vec::new();
-    for (index, domain) in plan.failure_domains.iter().enumerate() {
-        domains.push(Part::Domain(index));
-        if domain.kind == FailureDomainKind::Site && domain.hosts.len() < plan.host_count() {
-            domains.push(Part::SiteConnection(index));
-        }
-    }
-    let equipment = (0..equipment(plan).len()).map(Part::Equipment);
-    all.extend(carriers.chain(domains).chain(equipment).map(|part| (part, part)));
-    all
 }
 
 /// Adds the permanent failure of each part at the time `at`.

@@ -2,6 +2,7 @@
 
 use super::baseline::Document;
 use crate::run::execution::schedule::WaitingEntry;
+pub(crate) use crate::studies::parts::{Part, domain, equipment};
 use crate::studies::results::search::AddedFault;
 use crate::studies::shrink::exactly;
 use winstorm_base::{SimDuration, SimTime, unique_in_order};
@@ -56,26 +57,6 @@ pub(crate) struct Message {
     pub nth: u32,
     /// The number of those messages that precede this one at the same instant.
     pub preceding: u32,
-}
-
-/// A part of the network that can be taken out.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Part {
-    /// The power of a server.
-    Server(HostId),
-    /// The network connection of a server.
-    Cable(HostId),
-    /// The power and the disk of a server.
-    Disk(HostId),
-    Carrier(Carrier),
-    /// The switch, power supply or site at this position in the plan's failure domains.
-    Domain(usize),
-    /// The connection between the site at that position and all other hosts.
-    SiteConnection(usize),
-    /// The processor of a server, which is paused.
-    Processor(HostId),
-    /// The hardware at this position in [`equipment`].
-    Equipment(usize),
 }
 
 impl Point {
@@ -224,94 +205,4 @@ impl Message {
         let from = self.from.map(|host| format!(" from {}", plan.name_of(host)));
         format!("the {}{}", self.noun(), from.unwrap_or_default())
     }
-}
-
-impl Part {
-    /// Returns the kind of the part, such as `router`, and its name.
-    pub(crate) fn named(self, plan: &Plan) -> (&'static str, String) {
-        match self {
-            Part::Domain(index) => {
-                let domain = domain(plan, index);
-                (domain.kind.noun(), domain.name.into())
-            }
-            Part::SiteConnection(index) => ("connection of site", domain(plan, index).name.into()),
-            Part::Server(host) | Part::Cable(host) | Part::Disk(host) | Part::Processor(host) => {
-                ("server", plan.name_of(host).into())
-            }
-            Part::Carrier(Carrier::Link(link)) => {
-                ("link", plan.links[link.0 as usize].name.clone())
-            }
-            Part::Carrier(Carrier::Router(router)) => {
-                ("router", plan.routers[router.index()].name.clone())
-            }
-            Part::Equipment(index) => {
-                let Equipment { kind, name, .. } = equipment(plan).swap_remove(index);
-                (kind, name)
-            }
-        }
-    }
-
-    /// Returns the key of the fault that takes the part out, and a clause that describes it.
-    pub(crate) fn failure(self, plan: &Plan) -> (String, String) {
-        let (kind, name) = self.named(plan);
-        let value = quoted(&name);
-        match self {
-            Part::Processor(_) => (format!("pause = {value}"), format!("{name} is paused")),
-            Part::Equipment(index) => {
-                (equipment(plan).swap_remove(index).fault, format!("{kind} {name} fails"))
-            }
-            Part::Server(_) => (format!("power_cut = {value}"), format!("{name} loses power")),
-            Part::Cable(_) => (
-                format!("loss = {{ on = {value}, odds = \"100%\" }}"),
-                format!("{name} is cut off from the network"),
-            ),
-            Part::Domain(index) => {
-                (domain(plan, index).fault_text(), format!("{kind} {name} fails"))
-            }
-            Part::SiteConnection(index) => {
-                let site = quoted(&format!("site {name}"));
-                let others = quoted_list(hosts_outside(domain(plan, index), plan));
-                (format!("partition = [{site}, {others}]"), format!("site {name} is cut off"))
-            }
-            Part::Disk(_) => (format!("wipe = {value}"), format!("{name} loses its disk")),
-            Part::Carrier(_) => {
-                (format!("{kind}_down = {value}"), format!("{kind} {name} goes down"))
-            }
-        }
-    }
-}
-
-/// Returns the hardware that the plugins have added to `plan`, such as shared disks.
-pub(crate) fn equipment(plan: &Plan) -> Vec<Equipment> {
-    plan.plugins.iter().flat_map(|plugin| (plugin.reporting.topology)(plan).equipment).collect()
-}
-
-/// Returns the selectors of all that is not in `site`: the other sites, the hosts without one, and the
-/// empty subnets.
-fn hosts_outside(site: FailureDomain<'_>, plan: &Plan) -> Vec<String> {
-    let mut selectors = Vec::new();
-    for host in plan.host_refs().take(plan.host_count()) {
-        match plan.failure_domains.site_of(host) {
-            Some(name) if name == site.name => {}
-            Some(name) => selectors.push(format!("site {name}")),
-            None => selectors.push(plan.name_of(host).into()),
-        }
-    }
-    // A subnet without hosts may have an assumed client.
-    let mut has_host = vec![false; plan.subnets.len()];
-    for host in &plan.hosts {
-        for subnet in host.interfaces.iter().map(|adapter| adapter.subnet).chain([host.subnet]) {
-            has_host[subnet.index()] = true;
-        }
-    }
-    for (subnet, has_host) in plan.subnets.iter().zip(has_host) {
-        if !has_host {
-            selectors.push(format!("subnet {}", subnet.name));
-        }
-    }
-    unique_in_order(selectors.into_iter())
-}
-
-pub(crate) fn domain(plan: &Plan, index: usize) -> FailureDomain<'_> {
-    plan.failure_domains.iter().nth(index).expect("the index comes from the same scenario")
 }

@@ -119,6 +119,7 @@ impl From<TrialError> for Rejection {
         match error {
             TrialError::Stopped => Rejection::Stopped,
             TrialError::Run(error) => Rejection::Invalid(error.to_string()),
+            TrialError::Invalid(error) => Rejection::Invalid(error.to_string()),
             TrialError::Panicked(message) => Rejection::Another(format!("panic: {message}")),
         }
     }

@@ -17,7 +17,7 @@ use crate::studies::search::baseline::{Document, SearchError};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, unique_in_order};
 use winstorm_scenario::metrics::RunResult;
-use winstorm_scenario::{ParameterAlternative, Plan, Resilience, SweepPlan, TimedStep};
+use winstorm_scenario::{Assumption, Plan, Resilience, SweepPlan, TimedStep};
 
 /// The time that is added to the scenario's duration, so that no run reaches its end.
 const EXTRA_DURATION: SimDuration = SimDuration::from_days(4);
@@ -51,7 +51,7 @@ pub(super) struct Trial {
     /// See [`Observation::last_change`].
     pub last_change: SimTime,
     /// The alternatives of the guesses that have had a say.
-    pub alternatives: Vec<ParameterAlternative>,
+    pub alternatives: Vec<Assumption>,
 }
 
 /// Returns the contribution of each plugin to the survival table of `plan`.
@@ -70,9 +70,9 @@ impl Bench {
         let duration = loaded.plan.duration + EXTRA_DURATION;
         let mut document = Document::of(loaded, seed).without_events(&loaded.plan, duration);
         for adjustment in contributions(&loaded.plan).into_iter().flat_map(|all| all.adjustments) {
-            document = document.with_overrides(&[adjustment.assignment])?;
-            if !remarks.notes.iter().any(|note| note == adjustment.note) {
-                remarks.notes.push(adjustment.note.into());
+            document = document.with_overrides(&adjustment.overrides())?;
+            if !remarks.notes.iter().any(|note| note == &adjustment.label) {
+                remarks.notes.push(adjustment.label.into());
             }
         }
         let plan = Arc::new(document.load(&[])?);

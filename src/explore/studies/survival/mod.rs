@@ -13,7 +13,6 @@ mod failures;
 mod observation;
 mod rows;
 mod setting;
-mod variants;
 
 use crate::studies::results::survival::{
     Case, CaseResult, JudgedClients, JudgedService, Outage, Survival, SurvivalRow, SurvivalTable,
@@ -60,7 +59,6 @@ impl SurvivalStudy {
         remarks.add_omissions(&loaded.plan, &bench.plan);
 
         let mut trials = try_cases(&bench, tries_pairs, runner)?;
-        variants::weigh_guesses(&bench, &mut trials, runner)?;
         let services = judged_services(&bench);
         mark_incomplete_services(&services, &mut trials);
 
@@ -94,7 +92,6 @@ impl SurvivalStudy {
             warnings: remarks.warnings,
             notes: remarks.notes,
         };
-        variants::try_remedies(&bench, &mut table, runner)?;
         let files = loaded.plan.files.clone();
         Ok(SurvivalStudy { table, document: bench.document, trials: worst_trials, files })
     }

@@ -12,7 +12,7 @@ use winstorm_scenario::metrics::{
     Cause, ClientOutage, ClusteredService, Excuse, OutagePhase, RunResult, Violation,
 };
 use winstorm_scenario::observation::serving::endpoint;
-use winstorm_scenario::{ParameterAlternative, Plan, Procedure, UnavailableService};
+use winstorm_scenario::{Assumption, Plan, Procedure, UnavailableService};
 use winstorm_sim::{HostId, World};
 
 /// The state of a case at the end of a stage.
@@ -28,7 +28,7 @@ pub(super) struct Observation {
     pub has_cut_off_clients: bool,
     /// What an operator could do about the services that are down.
     pub procedures: Vec<Procedure>,
-    pub alternatives: Vec<ParameterAlternative>,
+    pub alternatives: Vec<Assumption>,
 }
 
 /// For each client host that is running, the nodes that faults separate it from.
@@ -131,7 +131,7 @@ pub(super) fn observe(
         awaits_clients: clients.iter().any(|state| state.is_awaited),
         has_cut_off_clients: clients.iter().any(|state| state.is_cut_off),
         procedures,
-        alternatives: result.alternatives,
+        alternatives: result.assumptions,
     })
 }
 

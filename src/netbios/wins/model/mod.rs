@@ -92,7 +92,7 @@ const WINS: Plugin = Plugin {
         name_reader: state::name_reader,
         lane: state::lane,
         topology: state::topology,
-        assumptions: plan::assumptions,
+        approximations: plan::approximations,
         ..Reporting::EMPTY
     },
     ..Plugin::named("wins")

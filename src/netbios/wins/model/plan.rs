@@ -11,7 +11,7 @@ use std::fmt;
 use std::net::Ipv4Addr;
 use winstorm_base::{EnumNames, SimDuration, keyword_of};
 use winstorm_scenario::{
-    Assumption, HostProfile, ParameterOverride, Plan, ServiceDescription, ServiceRole, WorldPlan,
+    Approximation, HostProfile, ParameterOverride, Plan, ServiceDescription, ServiceRole, WorldPlan,
 };
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
@@ -285,7 +285,7 @@ impl winstorm_language::ProfileDefaults for WinsProfile {
 
 /// Returns the results that depend on the servers for which Server 2003 stands in, in whole or in
 /// part, on `dns proxy`, or on nmbd's reaction to a clock jump.
-pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
+pub(super) fn approximations(plan: &Plan) -> Vec<Approximation> {
     let servers = |version, applies: fn(HostProfile) -> bool| {
         let has_version =
             |host| plan.wins_of(host).is_some_and(|wins| wins.profile.version == version);
@@ -294,7 +294,7 @@ pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
     };
     let later = servers(WinsVersion::W2k3, |profile| matches!(profile, HostProfile::Later(_)));
     let nmbd = servers(WinsVersion::Nmbd, |_| true);
-    let proxies = Assumption {
+    let proxies = Approximation {
         hosts: plan.parts.of::<UnsimulatedDnsProxy>().iter().map(|proxy| proxy.0).collect(),
         reason: "dns proxy not simulated",
         metrics: vec!["lookup.".into(), "impact.".into()],
@@ -303,18 +303,18 @@ pub(super) fn assumptions(plan: &Plan) -> Vec<Assumption> {
     let modeled =
         [(later, "WINS modeled as Server 2003"), (nmbd, "nmbd modeled in part as Server 2003")];
     let modeled = modeled.into_iter().filter(|(hosts, _)| !hosts.is_empty());
-    let modeled = modeled.map(|(hosts, reason)| server_assumption(plan, hosts, reason));
-    modeled.chain([proxies]).chain(super::samba::clock_assumption(plan)).collect()
+    let modeled = modeled.map(|(hosts, reason)| server_approximation(plan, hosts, reason));
+    modeled.chain([proxies]).chain(super::samba::clock_approximation(plan)).collect()
 }
 
 /// Returns an assumption that marks the results about the databases of the servers `hosts`.
-fn server_assumption(plan: &Plan, hosts: Vec<HostId>, reason: &'static str) -> Assumption {
+fn server_approximation(plan: &Plan, hosts: Vec<HostId>, reason: &'static str) -> Approximation {
     let shared = ["wins.", "replication.", "databases.", "fault.LABEL.convergence_time"];
     let own = hosts.iter().map(|&server| format!("server.{}.", plan.server_name(server)));
     let metrics = shared.map(String::from).into_iter().chain(own).collect();
     let conditions =
         &["databases_agree", "server_knows", "server_lacks", "record_count", "owner_known"];
-    Assumption { hosts, reason, metrics, conditions }
+    Approximation { hosts, reason, metrics, conditions }
 }
 
 fn wins_profile(profile: HostProfile) -> WinsProfile {

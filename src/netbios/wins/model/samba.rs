@@ -8,7 +8,7 @@ use winstorm_base::SimDuration;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::{Span, Table};
 use winstorm_language::tables::plugin_keys;
-use winstorm_scenario::{Assumption, HostProfile, Plan, PlanBuilder, SetsClocks};
+use winstorm_scenario::{Approximation, HostProfile, Plan, PlanBuilder, SetsClocks};
 use winstorm_sim::HostId;
 
 /// The keys of a partner entry that have an equivalent in Samba's `wins_config.ldb`.
@@ -135,14 +135,14 @@ fn has_dns_server(builder: &PlanBuilder<'_>) -> bool {
 
 /// Returns the results that are in doubt if a fault sets the clock of a simulated nmbd. The timers
 /// of the real program follow the time of day, and those of the model do not.
-pub(super) fn clock_assumption(plan: &Plan) -> Option<Assumption> {
+pub(super) fn clock_approximation(plan: &Plan) -> Option<Approximation> {
     let runs_nmbd = |host| match plan.wins_of(host) {
         Some(wins) => wins.profile.version == WinsVersion::Nmbd,
         None => plan.nbt_of(host).is_some_and(|nbt| nbt.profile.daemon.is_some()),
     };
     let jumps = plan.faults.iter().flat_map(|fault| fault.what.facts.of::<SetsClocks>());
     jumps.flat_map(|jump| &jump.0).find(|&&host| runs_nmbd(host) && !plan.runs_program(host))?;
-    Some(Assumption {
+    Some(Approximation {
         // A name that expires or is lost affects every host that looks it up.
         hosts: plan.host_refs().collect(),
         reason: "nmbd differs after a clock jump; use program = \"nmbd\"",
