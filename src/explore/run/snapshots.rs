@@ -24,6 +24,7 @@ const BUDGET_OF_TRIALS: u64 = 3;
 pub struct Snapshots {
     times: SortedSet<SimTime>,
     spare_faults: u32,
+    spare_steps: u32,
     /// The plan of the run that has filled the snapshots.
     plan: Option<Arc<Plan>>,
     /// A world has caches that reading fills, so only one thread at a time may clone it.
@@ -36,6 +37,13 @@ impl Snapshots {
     pub fn at(times: impl IntoIterator<Item = SimTime>, spare_faults: u32) -> Snapshots {
         let times = times.into_iter().filter(|&time| time > SimTime::ZERO).collect();
         Snapshots { times, spare_faults, ..Snapshots::default() }
+    }
+
+    /// Lets a run that resumes from a snapshot have up to `spare_steps` more steps too. The events that steps
+    /// cause then have other IDs, so the digests are not those of a run without snapshots. All else is.
+    #[must_use]
+    pub fn with_spare_steps(self, spare_steps: u32) -> Snapshots {
+        Snapshots { spare_steps, ..self }
     }
 
     /// Returns how many snapshots of `plan` may be kept, by its [estimate](Plan::memory).
@@ -74,7 +82,11 @@ impl Snapshots {
 
     /// Returns what a simulation needs in order to fill the snapshots, if any are wanted.
     pub(crate) fn provisions(&self) -> Option<Provisions> {
-        Some(Provisions { first_snapshot: *self.times.first()?, spare_faults: self.spare_faults })
+        Some(Provisions {
+            first_snapshot: *self.times.first()?,
+            spare_faults: self.spare_faults,
+            spare_steps: self.spare_steps,
+        })
     }
 
     /// Returns the first time after `time` at which a snapshot is wanted, or `SimTime::MAX`.
@@ -113,7 +125,7 @@ impl Snapshots {
         recorded: Recorded,
         end: SimTime,
     ) -> Option<Simulation> {
-        if !self.plan.as_ref()?.differs_only_in_faults(plan) {
+        if !self.plan.as_ref()?.is_continued_by(plan) {
             return None;
         }
         self.taken.range(..=end).rev().find_map(|(_, snapshot)| {

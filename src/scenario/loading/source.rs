@@ -55,15 +55,23 @@ pub struct ScenarioSource {
 }
 
 impl ScenarioSource {
-    /// Returns whether the two sources say the same, apart from their faults.
-    pub(crate) fn differs_only_in_faults(&self, other: &ScenarioSource) -> bool {
-        let [ours, theirs] = [self, other].map(|source| {
-            let entries = source.root.entries.iter();
-            Vec::from_iter(entries.filter(|entry| entry.key != ScenarioKeys::FAULT))
-        });
+    /// Returns the document, with includes merged and overrides and edits applied.
+    pub fn document(&self) -> &Table {
+        &self.root
+    }
+
+    /// Returns whether `other` says the same, apart from its faults and from further steps.
+    pub(crate) fn is_continued_by(&self, other: &ScenarioSource) -> bool {
+        let is_fixed =
+            |entry: &&Entry| ![ScenarioKeys::FAULT, ScenarioKeys::STEP].contains(&&*entry.key);
+        let [ours, theirs] =
+            [self, other].map(|source| Vec::from_iter(source.root.entries.iter().filter(is_fixed)));
+        let our_steps = self.root.items(ScenarioKeys::STEP);
+        let their_steps = other.root.items(ScenarioKeys::STEP).get(..our_steps.len());
         // A plan that was not loaded from a document has nothing to compare.
         !ours.is_empty()
             && are_pairwise(&ours, &theirs, |a, b| is_same_entry(a, b))
+            && their_steps.is_some_and(|steps| are_pairwise(our_steps, steps, is_same_value))
             && self.picks == other.picks
             && self.files == other.files
     }

@@ -109,18 +109,19 @@ impl Plan {
         }
     }
 
-    /// Returns whether the two plans are the same, apart from their faults.
-    pub fn differs_only_in_faults(&self, other: &Plan) -> bool {
+    /// Returns whether `other` is this plan, apart from its faults and from steps that follow this plan's.
+    pub fn is_continued_by(&self, other: &Plan) -> bool {
         // These values do not follow from the rest of the source: commands change them after
         // loading, and the families of a swarm are those of its faults.
         let derived = |plan: &Plan| {
-            let step_times = Vec::from_iter(plan.steps.iter().map(|step| step.at));
+            let common_steps = plan.steps.iter().take(self.steps.len());
+            let step_times = Vec::from_iter(common_steps.map(|step| step.at));
             let families = plan.swarm.iter().flat_map(|swarm| &swarm.families);
             let families = Vec::from_iter(families.map(|family| family.name.clone()));
             (plan.duration, plan.impact_since, plan.impact_includes_owners, step_times, families)
         };
         std::ptr::eq(self, other)
-            || derived(self) == derived(other) && self.source.differs_only_in_faults(&other.source)
+            || derived(self) == derived(other) && self.source.is_continued_by(&other.source)
     }
 
     /// Returns `true` if any workload, step or probe performs lookups.

@@ -9,8 +9,9 @@ use winstorm::plugin::{InstalledService, Keywords, Plugin};
 use winstorm::sim::{Cloner, CpuWork, Handle, HostContext, Received, Service, StopKind};
 use winstorm_base::{Fork, RngFactory, RngStream, SimDuration, SimTime};
 use winstorm_explore::{EarlyEnd, RunOptions, Snapshots};
-use winstorm_scenario::Plan;
+use winstorm_language::document::write_value;
 use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::{Edit, Plan};
 use winstorm_test_size::sized;
 use winstorm_test_support::digests::on_two_threads;
 use winstorm_test_support::lab;
@@ -116,6 +117,44 @@ fn branches_of_random_scenarios_equal_runs_from_zero_and_leave_their_parent_alon
         println!("way {way}: {count} of {} branches used a snapshot", cases.len());
         assert!(3 * count >= cases.len());
     }
+}
+
+#[test]
+fn steps_that_are_added_to_a_snapshot_change_only_the_digests() {
+    let cases =
+        Vec::from_iter((0..sized(30, 2)).flat_map(|seed| Family::ALL.map(|family| (family, seed))));
+    let resumed = on_two_threads(&cases, |&(family, seed)| {
+        let mut scenario = Scenario::draw(family, seed);
+        let whole = scenario.load();
+        let steps = whole.source.document().items("step");
+        let index = RngFactory::new(seed).stream("step").below(steps.len().max(1) as u64) as usize;
+        let Some(step) = steps.get(index) else { return false };
+        let Ok(parent) = whole.varied(&[Edit::remove(format!("step.{}", index + 1))]) else {
+            return false;
+        };
+        let Ok(child) = parent.varied(&[Edit::AddStep { entry: write_value(step) }]) else {
+            return false;
+        };
+        let (parent, child) = (Arc::new(parent), Arc::new(child));
+
+        let at = child.steps.last().expect("the added step").at;
+        let mut snapshots = Snapshots::at([at], 0).with_spare_steps(5);
+        run_plan(
+            &parent,
+            RunOptions { snapshots: Some(&mut snapshots), until: Some(at), ..recording_all() },
+        );
+        let [branch, from_zero] = [Some(&snapshots), None].map(|resumes_from| {
+            let result = run_plan(&child, RunOptions { resumes_from, ..recording_all() });
+            RunResult { digest: 0, host_digests: Vec::new(), ..result }
+        });
+        let has_resumed = branch.inherited_events > 0;
+        assert_same(branch, &from_zero);
+        has_resumed
+    });
+    assert!(
+        4 * resumed.iter().filter(|&&has_resumed| has_resumed).count() >= cases.len(),
+        "{resumed:?}"
+    );
 }
 
 #[test]

@@ -16,7 +16,7 @@ pub(crate) struct Agenda {
     pub(crate) released: usize,
     /// For each fault, the ID of the start of its next occurrence.
     next_begin: Vec<EventId>,
-    /// For each step, its ID until the step is queued.
+    /// For each step and spare step, its ID until the step is queued.
     steps: Vec<Option<EventId>>,
     later_starts: Vec<LaterStart>,
     /// The latest time at which a host first boots or joins a workload.
@@ -41,8 +41,14 @@ struct LaterStart {
 
 impl Agenda {
     /// Reserves the IDs of the steps, and queues the first event of each probe.
-    pub(crate) fn new(plan: &Plan, operator: ActorId, kernel: &mut Kernel) -> Agenda {
-        let steps = plan.steps.iter().map(|_| Some(reserve_id(operator, kernel))).collect();
+    pub(crate) fn new(
+        plan: &Plan,
+        operator: ActorId,
+        spare_steps: u32,
+        kernel: &mut Kernel,
+    ) -> Agenda {
+        let count = plan.steps.len() + spare_steps as usize;
+        let steps = (0..count).map(|_| Some(reserve_id(operator, kernel))).collect();
         kernel.set_lane(operator);
         for (index, probe) in plan.probes.iter().enumerate() {
             if let ProbeSource::Lookup(..) = probe.probe.source {
@@ -50,6 +56,11 @@ impl Agenda {
             }
         }
         Agenda { steps, ..Agenda::default() }
+    }
+
+    /// Returns the number of steps for which IDs have been reserved.
+    pub(crate) fn steps_max(&self) -> usize {
+        self.steps.len()
     }
 
     /// Draws the starts of the hosts, and queues those before `horizon`. Returns the random number

@@ -1,4 +1,5 @@
-//! Clones a paused simulation, and lets the clone continue with other faults or random numbers.
+//! Clones a paused simulation, and lets the clone continue with other faults, further steps or other
+//! random numbers.
 //!
 //! A *branch* must be indistinguishable from a run of its plan from time zero. It is therefore made
 //! only if that run would have been the same as the original up to the pause. In case of doubt, an
@@ -37,8 +38,7 @@ impl Simulation {
     }
 
     /// Returns the state that a run of `plan` on `course` has at this pause, or `None` if that may
-    /// differ from this simulation. The plans must [differ only in their
-    /// faults](Plan::differs_only_in_faults).
+    /// differ from this simulation. `plan` must [continue](Plan::is_continued_by) the simulation's own.
     pub(crate) fn branch(
         &self,
         plan: &Arc<Plan>,
@@ -49,6 +49,7 @@ impl Simulation {
         let added_faults = plan.faults.get(driver.plan.faults.len()..)?;
         if added_faults.len() > self.kernel.spare_actors().len()
             || !observers.recorded.includes(recorded)
+            || !self.accepts_steps(plan)
             || !self.has_followed(course)
             || !self.keeps_committed_faults(plan)
         {
@@ -83,15 +84,30 @@ impl Simulation {
         Some(branch)
     }
 
+    /// Returns whether the further steps of `plan` can have left no trace so far. Histories and services
+    /// prepare at time zero for the facts that a step declares.
+    fn accepts_steps(&self, plan: &Plan) -> bool {
+        let driver = &self.state.driver;
+        plan.steps.len() <= driver.agenda.steps_max()
+            && plan.steps[driver.plan.steps.len()..].iter().all(|step| {
+                step.at >= self.paused_at
+                    && step.trigger.is_none()
+                    && step.action.facts.iter().next().is_none()
+            })
+    }
+
     /// Returns whether `course` asks for nothing else than what has happened so far.
     fn has_followed(&self, course: &Course) -> bool {
         let RunState { driver, schedule, .. } = &self.state;
         let own = &driver.course;
         let is_still_to_come = |entry: EntryRef| match entry {
             EntryRef::Fault(fault) => self.past_of(schedule).iter().all(|past| past.fault != fault),
-            EntryRef::Step(step) => {
-                schedule.step_times[step.index()].is_none_or(|at| at >= self.paused_at)
-            }
+            EntryRef::Step(step) => schedule
+                .step_times
+                .get(step.index())
+                .copied()
+                .flatten()
+                .is_none_or(|at| at >= self.paused_at),
             EntryRef::Workload(_) | EntryRef::Bundle(_) => false,
         };
         let is_released = |index: &&usize| **index < driver.agenda.released;

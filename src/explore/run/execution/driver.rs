@@ -95,7 +95,7 @@ impl Driver {
         sched: &mut Kernel,
     ) -> Driver {
         let streams = &world.rng_factory().clone();
-        let mut agenda = Agenda::new(&plan, actors.operator, sched);
+        let mut agenda = Agenda::new(&plan, actors.operator, provisions.spare_steps, sched);
         let workload_rngs =
             agenda.add_starts(&plan, &actors, streams, provisions.first_snapshot, sched);
 
@@ -112,8 +112,10 @@ impl Driver {
         for setup in plan.plugins.setups() {
             setup.update_access(&plan, world, SimTime::ZERO);
         }
-        let can_change =
-            !plan.faults.is_empty() || !plan.steps.is_empty() || provisions.spare_faults > 0;
+        let can_change = !plan.faults.is_empty()
+            || !plan.steps.is_empty()
+            || provisions.spare_faults > 0
+            || provisions.spare_steps > 0;
         Driver {
             peers: Vec::new(),
             name_servers: Vec::new(),

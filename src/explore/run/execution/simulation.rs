@@ -44,6 +44,8 @@ pub(crate) struct Provisions {
     pub first_snapshot: SimTime,
     /// The number of faults that can be added.
     pub spare_faults: u32,
+    /// The number of steps that can be added.
+    pub spare_steps: u32,
 }
 
 impl Simulation {
@@ -61,8 +63,11 @@ impl Simulation {
             RngFactory::new(course.seed)
         };
         let _fork_guard = streams.activate_fork(SimTime::ZERO);
-        let provisions =
-            provisions.unwrap_or(Provisions { first_snapshot: SimTime::MAX, spare_faults: 0 });
+        let provisions = provisions.unwrap_or(Provisions {
+            first_snapshot: SimTime::MAX,
+            spare_faults: 0,
+            spare_steps: 0,
+        });
         let BuiltWorld { mut kernel, mut world, actors, actor_names } =
             build(plan, streams, provisions.spare_faults)?;
 
