@@ -14,6 +14,7 @@ mod reference;
 mod retire;
 mod signals;
 mod simulate;
+mod survive;
 mod traffic;
 mod trials;
 mod wildcards;
@@ -36,7 +37,7 @@ const ABOUT: &str = "winstorm simulates Windows name resolution (Windows Interne
 const ALLOW_PROGRAMS: &str = "allow-programs";
 /// The commands that can run a scenario, and therefore take that option.
 const RUNNING_COMMANDS: &[&str] =
-    &["check", "run", "view", "sweep", "search", "why", "show", "shrink", "retire"];
+    &["check", "run", "view", "sweep", "search", "why", "show", "shrink", "survive", "retire"];
 
 #[derive(Parser, Debug)]
 #[command(
@@ -81,6 +82,8 @@ enum Command {
     Shrink(diagnose::shrink::ShrinkArguments),
     /// Build a scenario from the exports and captures of a network or a cluster.
     Import(import::ImportArguments),
+    /// Show which failures a network or cluster survives, and what helps.
+    Survive(survive::SurviveArguments),
     /// Show what retiring WINS or NetBIOS breaks, and write a checklist that fixes it.
     Retire(retire::RetireArguments),
     /// Analyze packet captures to find which clients still depend on WINS, and for which names.
@@ -153,6 +156,7 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         }
         Command::Audit(arguments) => audit::main(&arguments),
         Command::Import(arguments) => import::main(plugins, &arguments),
+        Command::Survive(arguments) => survive::main(plugins, arguments),
         Command::Retire(arguments) => retire::main(plugins, &arguments),
         Command::Schema => reference::schema::main(plugins),
         Command::Completions(arguments) => {

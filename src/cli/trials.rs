@@ -17,12 +17,6 @@ pub(crate) struct JobsOption {
     jobs: Option<u16>,
 }
 
-impl From<Option<usize>> for JobsOption {
-    fn from(jobs: Option<usize>) -> JobsOption {
-        JobsOption { jobs: jobs.map(|jobs| jobs.try_into().unwrap_or(u16::MAX)) }
-    }
-}
-
 impl JobsOption {
     /// The value for one run at a time.
     pub(crate) const ONE: JobsOption = JobsOption { jobs: Some(1) };

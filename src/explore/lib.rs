@@ -40,5 +40,5 @@ pub use studies::search::{Search, SearchError, SearchOptions, is_documented};
 pub use studies::shrink::{
     ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, flattened, shrink,
 };
-pub use studies::survival::SurvivalStudy;
+pub use studies::survival::{FinishedCase, SurvivalError, SurvivalOptions, SurvivalStudy};
 pub use studies::sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep};

@@ -48,7 +48,7 @@ pub use sections::summary::{SummaryExtras, impact_text, text};
 pub use sections::timeline::timeline;
 pub use shell::unescape_arguments;
 pub use style::Style;
-pub use survival::SurvivalReport;
+pub use survival::{SurvivalComparison, SurvivalGate, SurvivalHeader, SurvivalReport};
 pub use sweep::{
     Comparison, LONG_TABLES, LongTable, ReadError, RowWriter, SweptScenario, Threshold, are_parts,
     compare_sweeps, is_measured, printed_name, read_sweep, read_unfinished_part, resume_rows,

@@ -12,11 +12,11 @@ use ts_rs::TS;
 use winstorm_base::SortedSet;
 use winstorm_base::figures::{grouped, pluralize};
 use winstorm_explore::{
-    Search, SearchError, SearchOptions, ShrinkError, ShrinkOptions, SweepOptions, TrialRunner,
-    TriedChange, begin_sweep,
+    Search, SearchError, SearchOptions, ShrinkError, ShrinkOptions, SurvivalOptions, SurvivalStudy,
+    SweepOptions, TrialRunner, TriedChange, begin_sweep,
 };
 use winstorm_report::data::{SweepChart, sweep_charts};
-use winstorm_report::{OutcomeKind, SearchReport};
+use winstorm_report::{OutcomeKind, SearchReport, SurvivalReport};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, SweepPlan};
 
@@ -101,10 +101,27 @@ pub(crate) fn sweep(
     })
 }
 
-/// Tries single faults, or only the permanent failure of each part.
+/// Makes the table of `winstorm survive`, with an item for each row.
+pub(crate) fn survive(
+    loaded: &SweepPlan,
+    runner: &TrialRunner<'_>,
+    client: &dyn Client,
+) -> Answer<Vec<String>> {
+    let study =
+        SurvivalStudy::run(loaded, &SurvivalOptions::default(), Vec::new(), &|_| {}, runner)?;
+    let table = study.table.clone();
+    let report = SurvivalReport { scenario: String::new(), options: Vec::new(), table, gate: None };
+    for index in 0..study.table.rows.len() {
+        let (title, details) = report.describe_row(index);
+        let text = study.scenario_text(index, &mut |path| relative(&loaded.plan, path));
+        send_item(client, &title, None, details, Variation::Text { text });
+    }
+    Ok(report.statements())
+}
+
+/// Tries single faults.
 pub(crate) fn search(
     loaded: &SweepPlan,
-    only_single_points: bool,
     runner: &TrialRunner<'_>,
     client: &dyn Client,
 ) -> Answer<Vec<String>> {
@@ -112,7 +129,7 @@ pub(crate) fn search(
         seed: None,
         tries_pairs: false,
         is_exhaustive: false,
-        only_single_points,
+        only_single_points: false,
         outage: SearchOptions::OUTAGE,
         runs_to_end: false,
     };

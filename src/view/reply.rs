@@ -40,6 +40,7 @@ pub(crate) enum Reply {
     Sweep(jobs::SweepSummary),
     // These jobs answer with the sentences of a summary.
     Search(Vec<String>),
+    Survive(Vec<String>),
     Shrink(Vec<String>),
 }
 

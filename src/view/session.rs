@@ -104,7 +104,8 @@ pub(crate) enum Request {
     Why { source: Source, expectation: usize },
     WhyLookup { source: Source, host: u32, at: u64, name: String },
     Sweep { source: Source, seeds: u64, vary: Option<String> },
-    Search { source: Source, only_single_points: bool },
+    Search { source: Source },
+    Survive { source: Source },
     Shrink { source: Source },
 }
 
@@ -248,10 +249,13 @@ impl Session {
                 jobs::sweep(&loaded.map_err(first_error)?, &varied, seeds, &threads, client)
                     .map(Reply::Sweep)
             }
-            Request::Search { source, only_single_points } => {
+            Request::Survive { source } => {
                 let loaded = self.load(&source, &[])?;
-                jobs::search(&loaded, only_single_points, &runner(&loaded.plan)?, client)
-                    .map(Reply::Search)
+                jobs::survive(&loaded, &runner(&loaded.plan)?, client).map(Reply::Survive)
+            }
+            Request::Search { source } => {
+                let loaded = self.load(&source, &[])?;
+                jobs::search(&loaded, &runner(&loaded.plan)?, client).map(Reply::Search)
             }
             Request::Shrink { source } => {
                 let Run { plan, result, .. } = &*run(source)?;

@@ -13,7 +13,7 @@ use winstorm_scenario::{KeyHelp, Plugins, key_index, nearest};
 const GROUPS: [(&str, &[&str]); 4] = [
     ("Simulate", &["new", "check", "run", "sweep", "search", "compare", "view"]),
     ("Diagnose", &["why", "show", "shrink"]),
-    ("Real networks", &["import", "retire", "audit"]),
+    ("Real networks", &["import", "survive", "retire", "audit"]),
     ("Reference", &["help"]),
 ];
 

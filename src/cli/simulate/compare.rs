@@ -3,7 +3,8 @@
 //!
 //! [`main`] takes the first of these that applies:
 //!
-//! 1. A folder holds a search, which is shown again, or a part of one, which is merged.
+//! 1. A folder holds a survival table, which is shown again or compared with another. Or it holds a search,
+//!    which is shown again, or a part of one, which is merged.
 //! 2. Two folders without `--merge` are BASE and NEW, unless they are parts of one sweep and there
 //!    is no `--fail-if`.
 //! 3. The folders are merged: parts of one sweep into the whole, and other sweeps side by side.
@@ -27,8 +28,8 @@ use std::path::{Path, PathBuf};
 use winstorm_explore::studies::results::merge::MergeError;
 use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_report::{
-    Comparison, Folder, Journal, ReadError, SavedSearch, SummaryExtras, Threshold, are_parts,
-    command_line, compare_sweeps, is_results_folder, path_argument, read_sweep,
+    Comparison, Folder, Journal, ReadError, SavedSearch, SummaryExtras, SurvivalReport, Threshold,
+    are_parts, command_line, compare_sweeps, is_results_folder, path_argument, read_sweep,
     read_unfinished_part, sweep_command,
 };
 use winstorm_scenario::Plugins;
@@ -36,13 +37,14 @@ use winstorm_scenario::Plugins;
 #[derive(Args, Debug)]
 #[command(after_help = "\
 Exit codes for BASE NEW: 1 if NEW has a failure that BASE lacks, or exceeds a --fail-if; 5 if that cannot be
-decided, as for a metric that only one side has; otherwise 0, also for cured and known failures.
+decided, as for a metric that only one side has; otherwise 0, also for cured and known failures. For survival
+tables, the code is 1 if any row got worse.
 
 When folders are merged, the exit code is that of their runs, or 5 instead of 0 if runs are missing.")]
 pub(crate) struct CompareArguments {
     /// Output folders. The parts of a sweep or search that `--shard` has made are merged. Otherwise
-    /// two folders of `sweep` or `run` are BASE and NEW, and more are shown side by side. One folder is
-    /// shown again.
+    /// two folders of `run`, `sweep` or `survive` are BASE and NEW, and more runs or sweeps are shown side by
+    /// side. One folder is shown again.
     #[arg(required = true, value_name = "DIR")]
     folders: Vec<PathBuf>,
     /// Fail if a metric changes by more than this from BASE to NEW, as in `'failover.time>+10%'`,
@@ -86,6 +88,9 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: CompareArguments) -> Result
         return Err(usage_error!("--fail-if needs exactly two folders, BASE and NEW"));
     }
     let arguments = &arguments;
+    if arguments.folders.iter().any(|dir| dir.join(SurvivalReport::FILE).exists()) {
+        return compare_tables(arguments, metrics);
+    }
     if let Some(dir) = arguments.folders.iter().find(|dir| SavedSearch::is_in(dir)) {
         return compare_searches(arguments, metrics, dir);
     }
@@ -120,6 +125,22 @@ fn skip_unstarted_parts(plugins: &Plugins, folders: &mut Vec<PathBuf>) {
         }
         *folders = used;
     }
+}
+
+fn compare_tables(arguments: &CompareArguments, metrics: &[String]) -> Result<Exit, Exit> {
+    let report = arguments.report;
+    for (option, is_given) in [
+        ("--out", arguments.out.is_some()),
+        ("--fail-if", !arguments.fail_if.is_empty()),
+        ("--merge", arguments.merge),
+        ("--metric", !metrics.is_empty()),
+        ("--all-files", report.all_files),
+    ] {
+        if is_given {
+            return Err(usage_error!("{option} does not apply to survival tables"));
+        }
+    }
+    crate::cli::survive::compare(&arguments.folders, &report.extras(), report.format)
 }
 
 fn is_search_part(folder: &Path) -> bool {

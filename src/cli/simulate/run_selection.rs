@@ -73,6 +73,13 @@ impl RunSelection {
         Ok(resolved)
     }
 
+    /// Returns the options that select this run of the file.
+    pub(crate) fn words(&self) -> Vec<String> {
+        let seed = self.seed.map(|seed| ["--seed".to_string(), seed.to_string()]);
+        let sets = self.overrides().into_iter().map(|set| ["--set".to_string(), set]);
+        seed.into_iter().chain(sets).flatten().collect()
+    }
+
     /// Selects the first failing run of the sweep in `folder` that fits the options, or else the first that
     /// fits them. Returns the seed.
     fn select_from_sweep(&mut self, plugins: &Plugins, folder: &Path) -> Option<u64> {

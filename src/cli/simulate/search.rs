@@ -8,7 +8,6 @@
 //! parts.
 
 mod merge;
-mod survival;
 
 pub(crate) use merge::SearchComparison;
 
@@ -116,10 +115,10 @@ struct SearchWorker<'a> {
 }
 
 /// A scenario that is written to the output folder.
-struct ScenarioFile {
+pub(crate) struct ScenarioFile {
     /// The path within the output folder, in the form `SUBFOLDER/FILE`.
-    name: String,
-    text: String,
+    pub name: String,
+    pub text: String,
 }
 
 pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<Exit, Exit> {
@@ -138,9 +137,6 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     print_warnings(&plan.plan.notes);
     ensure_fits(plan.plan.memory())?;
     ensure_output_apart_from(&dir, &plan.plan.files)?;
-    if arguments.single_points && !plan.plan.failover_sets().is_empty() {
-        return survival::main(arguments, &plan, &|| started.elapsed());
-    }
     if arguments.single_points && arguments.depth > 1 {
         return Err(usage_error!("--single-points tries pairs only in a scenario with a cluster"));
     }
@@ -218,16 +214,9 @@ impl SearchArguments {
         self.out.clone().unwrap_or_else(|| Path::new("out").join(name))
     }
 
-    /// Returns the options that select the run without added faults.
-    fn run_words(&self) -> Vec<String> {
-        let seed = self.run.seed.map(|seed| ["--seed".to_string(), seed.to_string()]);
-        let sets = self.run.overrides().into_iter().map(|set| ["--set".to_string(), set]);
-        seed.into_iter().chain(sets).flatten().collect()
-    }
-
     /// Returns the options that determine the jobs.
     fn words(&self) -> Vec<String> {
-        let mut words = self.run_words();
+        let mut words = self.run.words();
         if self.depth > 1 {
             words.push(format!("--depth={}", self.depth));
         }
@@ -470,7 +459,7 @@ fn fails_already(
         // The failure matters more than a folder that cannot be used.
         Err(error) => {
             noteln!("warning: the failing scenario was not saved: {error}");
-            (arguments.run.file.clone(), arguments.run_words())
+            (arguments.run.file.clone(), arguments.run.words())
         }
     };
     show_baseline_failure(failure, &file, &options, arguments.format)?;
@@ -510,7 +499,7 @@ fn show_baseline_failure(
 /// Returns the `scenarios` as (relative name, contents), together with a copy of each of `inputs`
 /// beside them, because a scenario can read only files in its own folder. `home` is the folder of the
 /// original scenario.
-fn with_inputs(
+pub(crate) fn with_inputs(
     scenarios: Vec<ScenarioFile>,
     home: &Path,
     inputs: &[PathBuf],
@@ -537,7 +526,7 @@ fn with_inputs(
 
 /// Returns the path of `file` relative to the scenario's folder `home`, with `/` as the separator and
 /// without any `..`.
-fn name_beside(home: &Path, file: &Path) -> String {
+pub(crate) fn name_beside(home: &Path, file: &Path) -> String {
     let written = file.strip_prefix(home).unwrap_or(file);
     let is_plain =
         written.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir));

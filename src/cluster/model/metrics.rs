@@ -20,8 +20,8 @@ use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics, slug};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{
-    ClusteredService, Counts, Excuse, Failover, Heading, Headline, LaneTone, Readings, Subject,
-    TimeLane, TrackedValue, ValueLoss,
+    ClusteredService, Counts, Excuse, Failover, Heading, Headline, Interruptions, LaneTone,
+    Readings, Subject, TimeLane, TrackedValue, ValueLoss,
 };
 use winstorm_scenario::{Plan, View, VirtualServerRef};
 use winstorm_sim::HostEventKind;
@@ -222,7 +222,10 @@ impl Measurement<'_> {
         let noun = if name == CLUSTER_GROUP_NAME { "Built-in group" } else { "Group" };
         let title = display_name(self.view.plan, self.plan, format!("{noun} \"{key}\""));
         let with_hosts = periods.iter().map(|&period| (period, self.plan.hosts.clone()));
-        out.interrupted(format!("{title} unavailable"), with_hosts.collect());
+        let mut interruptions =
+            Interruptions::new(format!("{title} unavailable"), with_hosts.collect());
+        interruptions.is_clustered = true;
+        out.interruptions.push(interruptions);
         let lengths = Distribution::of_periods(&periods, self.end);
         if let Some(metric) = GROUP_DOWNTIME.summarize(&[self.name, &slug(name)], &lengths) {
             let mut label = GROUP_DOWNTIME.title_for(&[self.name, key]);

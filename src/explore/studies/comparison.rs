@@ -101,3 +101,18 @@ impl Outage {
         own.nanos().saturating_sub(other.nanos()) >= least
     }
 }
+
+/// Writes the length as the report of a run gives it, or words such as `none` and `no end`.
+impl std::fmt::Display for Outage {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match *self {
+            Outage::NotMeasured => f.write_str("not measured"),
+            Outage::HostsLost => f.write_str("lost too"),
+            Outage::None => f.write_str("none"),
+            Outage::Ended { duration_ns } => f.write_str(&winstorm_base::figures::duration(
+                SimDuration(duration_ns).as_secs_f64(),
+            )),
+            Outage::Endless => f.write_str("no end"),
+        }
+    }
+}

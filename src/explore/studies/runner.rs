@@ -234,6 +234,21 @@ impl<'a> TrialRunner<'a> {
         self.take_until(count, work, |_| false, take)
     }
 
+    /// Like [`TrialRunner::try_each`], with a job for each of `items`. Returns the results in order.
+    pub(crate) fn map<Item: Sync, T: Send>(
+        &self,
+        items: &[Item],
+        work: impl Fn(&Item) -> Result<T, TrialError> + Sync,
+    ) -> Result<Vec<T>, TrialError> {
+        let mut results = Vec::new();
+        self.try_each(
+            items.len() as u64,
+            |job| work(&items[job as usize]),
+            |_, result| results.push(result),
+        )?;
+        Ok(results)
+    }
+
     /// Like [`TrialRunner::try_each`], but ends after the first outcome for which `is_last` holds.
     pub(crate) fn take_until<T: Send>(
         &self,
@@ -280,7 +295,7 @@ impl<'a> TrialRunner<'a> {
     }
 }
 
-fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+pub(crate) fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     // No run takes place under these locks, so a run that panics leaves no partial update.
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

@@ -18,6 +18,7 @@ use super::output::{
     Batch, OutputError, PendingFile, RealDisk, create_dir, ensure_not_in_use, failed, write_batch,
 };
 use crate::search::{SAVED_JOBS, unfinished_search_message};
+use crate::survival::unfinished_table_message;
 use crate::sweep::unfinished_sweep_message;
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
@@ -336,7 +337,9 @@ fn refused(dir: &Path, why: &str) -> OutputError {
 
 fn how_to_finish(journal: &str, dir: &Path) -> String {
     let header = journal.lines().next().unwrap_or_default();
-    unfinished_search_message(header, dir).unwrap_or_else(|| unfinished_sweep_message(header, dir))
+    unfinished_table_message(header, dir)
+        .or_else(|| unfinished_search_message(header, dir))
+        .unwrap_or_else(|| unfinished_sweep_message(header, dir))
 }
 
 /// Returns whether `dir` and its subfolders are empty, apart from temporary files, locks and desktop

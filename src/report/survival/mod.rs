@@ -1,62 +1,74 @@
 //! Reports on a survival table: the terminal summary, the page and JSON.
 
 mod advice;
+mod gate;
 mod matrix;
+mod saved;
 mod text;
 mod wording;
+
+pub use gate::{SurvivalComparison, SurvivalGate};
+pub use saved::SurvivalHeader;
+pub(crate) use saved::unfinished_table_message;
 
 use crate::command::{command_line, path_argument};
 use crate::files::json::{compact, indented};
 use crate::limits;
-use crate::search::SearchReport;
 use crate::sections::summary::{SummaryExtras, files};
 use crate::style::Style;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
-use winstorm_explore::studies::results::single_points::SinglePoint;
-use winstorm_explore::studies::results::survival::{Advice, SurvivalTable};
+use winstorm_explore::studies::results::survival::{Advice, CaseResult, SurvivalTable};
 
 /// A survival table, and how it was made.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SurvivalReport {
     /// The scenario file as it was named on the command line.
     pub scenario: String,
-    /// The options of `winstorm search` that determine the table.
+    /// The options of `winstorm survive` that determine the table.
     pub options: Vec<String>,
     /// The results.
+    #[serde(flatten)]
     pub table: SurvivalTable,
-    /// The single points of failure of the scenario's lookups, if it has any.
-    pub lookups: Option<SearchReport>,
-    /// The number of runs. A case takes several if it is followed in stages.
-    pub runs: u64,
-    /// The number of events in those runs, without those that snapshots have saved.
-    pub events: u64,
+    /// The verdict of `--fail-if`, if that was given.
+    pub gate: Option<SurvivalGate>,
 }
 
 #[derive(Serialize)]
 struct Summary<'a> {
-    scenario: &'a str,
-    options: &'a [String],
     statements: Vec<String>,
     #[serde(flatten)]
-    table: &'a SurvivalTable,
+    report: &'a SurvivalReport,
     /// The scenario file of each row. Empty if the files have not been written.
     row_files: Vec<String>,
-    single_points: Vec<&'a SinglePoint>,
-    runs: u64,
-    events: u64,
     wall_s: Option<f64>,
 }
 
 impl SurvivalReport {
+    /// The file in an output folder from which the report can be read again.
+    pub const FILE: &str = "survival.json";
+
     /// Returns the name in the output folder of the scenario that reproduces the row at `index`.
     pub fn row_file(index: usize) -> String {
         format!("rows/{}.toml", index + 1)
     }
 
-    /// Returns whether some case violates an invariant without an excuse.
-    pub fn has_bug(&self) -> bool {
-        self.table.rows.iter().any(|row| row.worst().outcome.has_bug)
+    /// Returns the answer in a few sentences, followed by the warnings.
+    pub fn statements(&self) -> Vec<String> {
+        [text::statements(&self.table), self.table.warnings.clone()].concat()
+    }
+
+    /// Returns a heading for the row at `index`, and all that the table says about it.
+    pub fn describe_row(&self, index: usize) -> (String, Vec<String>) {
+        let table = &self.table;
+        let CaseResult { case, outcome, .. } = table.rows[index].worst();
+        let outages = text::cells(table, outcome)
+            .into_iter()
+            .map(|(title, outage)| format!("{title}: {outage}"));
+        let mut lines = vec![Vec::from_iter(outages).join(", ")];
+        lines.extend(text::notes(table, &table.rows[index], limits::generous(false)));
+        lines.extend(outcome.caveats.iter().map(|caveat| caveat.text.clone()));
+        (format!("{}: {}", case.title(&table.failures), outcome.verdict.words()), lines)
     }
 
     /// Renders the terminal summary, with a trailing newline. `folder` is the output folder, if the rows'
@@ -85,7 +97,7 @@ impl SurvivalReport {
         page.gap();
         page.labelled("runs", self.facts());
         let json = indented(&self.summary(Some(Path::new("")), None));
-        vec![("report.html".into(), page.html().into()), ("survival.json".into(), json.into())]
+        vec![("report.html".into(), page.html().into()), (Self::FILE.into(), json.into())]
     }
 
     /// Returns the command that makes the whole table with `advice` applied, in a folder of its own.
@@ -96,28 +108,20 @@ impl SurvivalReport {
             words.extend(["--set".into(), assignment.clone()]);
         }
         words.extend(["--out".into(), format!("out/remedy-{number}")]);
-        command_line("search", &words)
+        command_line("survive", &words)
     }
 
     fn facts(&self) -> String {
-        use crate::format::pluralize;
-        let cases = self.table.rows.iter().map(|row| row.cases.len() as u64).sum();
-        let [cases, runs, events] = [(cases, "case"), (self.runs, "run"), (self.events, "event")]
-            .map(|(count, noun)| pluralize(count, noun));
-        format!("seed {} · {cases} · {runs} · {events}", self.table.seed)
+        let cases = crate::format::pluralize(self.table.cases().count() as u64, "case");
+        format!("seed {} · {cases}", self.table.seed)
     }
 
     fn summary(&self, folder: Option<&Path>, wall_s: Option<f64>) -> Summary<'_> {
         let rows = 0..self.table.rows.len();
         Summary {
-            scenario: &self.scenario,
-            options: &self.options,
             statements: text::statements(&self.table),
-            table: &self.table,
+            report: self,
             row_files: rows.filter_map(|index| Some(row_path(folder?, index))).collect(),
-            single_points: self.lookups.iter().flat_map(SearchReport::single_points).collect(),
-            runs: self.runs,
-            events: self.events,
             wall_s,
         }
     }

@@ -1,19 +1,22 @@
 //! The document of a survival table: the answer, the rows, the advice, and the caveats.
 
-use super::wording::{outage_words, reservation, verdict_paint, verdict_words};
+use super::wording::{SHOWN_ELSEWHERE, change_verb, effect_words, verdict_paint};
 use super::{SurvivalReport, advice, matrix};
 use crate::document::{Column, Document, Row, Text, TextKind, row};
 use crate::format::{clock, duration, grouped, pluralize};
 use crate::limits::Limits;
-use crate::search::lookups_section;
 use crate::sections::rows::seconds;
 use crate::style::Paint;
+use std::cmp::Reverse;
 use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{sorted_by_key, unique_in_order};
+use winstorm_explore::studies::comparison::Outage;
 use winstorm_explore::studies::results::survival::{
-    CaseResult, Change, Outage, Section, Survival, SurvivalRow, SurvivalTable,
+    CaseResult, Caveat, Change, ColumnKind, Outcome, Section, Survival, SurvivalRow, SurvivalTable,
 };
-use winstorm_scenario::metrics::Verdict;
 
+/// The number of caveats, and of the losses of one row, in the short summary.
+const DETAILS_MAX: usize = 3;
 /// The number of rows of pairs in the short summary. Single failures are never left out.
 const PAIR_ROWS_MAX: usize = 6;
 /// The number of further cases that a row of pairs names, except on a page.
@@ -22,15 +25,16 @@ const LIKE_CASES_MAX: usize = 2;
 pub(super) fn document(report: &SurvivalReport, limits: Limits) -> Document {
     let table = &report.table;
     let title = if table.title.is_empty() { &report.scenario } else { &table.title };
-    let mut out = Document::new(report.has_bug().then_some(Verdict::Fail), title, Vec::new());
-    for statement in statements(table) {
+    let mut out = Document::new(report.gate.as_ref().map(|gate| gate.verdict), title, Vec::new());
+    let gate = report.gate.iter().map(|gate| gate.statement.clone());
+    for statement in statements(table).into_iter().chain(gate) {
         out.headline(statement);
     }
     for warning in &table.warnings {
         out.paragraph(Paint::Open.text(format!("warning: {warning}")));
     }
 
-    let mut rows = RowWriter { table, limits, caveats: Vec::new() };
+    let rows = RowWriter { table, limits, caveats: ranked_caveats(table) };
     let at = clock(seconds(table.fails_at_ns));
     out.section_with("single failures", &format!("each part is lost at {at}, for good"));
     rows.append(&mut out, Section::Singles, usize::MAX);
@@ -52,14 +56,12 @@ pub(super) fn document(report: &SurvivalReport, limits: Limits) -> Document {
         out.fold(false);
     }
     out.section("caveats");
-    out.list(
-        (1..).zip(rows.caveats).map(|(number, text)| row![format!("[{number}]"), text]).collect(),
-    );
+    let shown = if limits.verbose { usize::MAX } else { DETAILS_MAX };
+    let numbered = (1..).zip(rows.caveats.iter().take(shown));
+    out.list(numbered.map(|(number, caveat)| row![format!("[{number}]"), &caveat.text]).collect());
+    out.more(rows.caveats.len(), shown, SHOWN_ELSEWHERE);
 
     advice::append(&mut out, report, limits);
-    if let Some(lookups) = &report.lookups {
-        lookups_section(&mut out, lookups, limits);
-    }
     out.section("notes");
     for note in legend(table).iter().chain(&table.notes) {
         out.paragraph(note);
@@ -73,17 +75,34 @@ pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
     let (patched, singles): (Vec<_>, Vec<_>) = cases_in(table, Section::Singles)
         .partition(|result| table.failures[result.case.first()].is_patching);
     let all = pluralize(singles.len() as u64, "single failure");
-    let fatal = singles.iter().copied().filter(is_fatal);
-    let titles = Vec::from_iter(fatal.map(|result| &table.failures[result.case.first()].title));
-    let doubtful = singles.iter().filter(|result| !result.outcome.caveats.is_empty()).count();
-    let has_fatal_single = !titles.is_empty();
-    let mut statements = vec![match titles.len() {
-        0 if doubtful > 0 && reservation(table).is_empty() => {
-            format!("all {all} are survived, {doubtful} of them with a caveat")
-        }
-        0 => format!("all {all} are survived{}", reservation(table)),
-        count => format!("not survived: {count} of {all} ({})", abbreviate_list(titles)),
-    }];
+    let title = |result: &CaseResult| &table.failures[result.case.first()].title;
+    let (lost, survived): (Vec<_>, Vec<_>) = singles.iter().copied().partition(is_fatal);
+    let has_fatal_single = !lost.is_empty();
+
+    let mut statements = Vec::new();
+    if !table.defects.is_empty() {
+        statements.push(format!("before any failure: {}", table.defects.join("; ")));
+    }
+    let doubtful = Vec::from_iter(
+        survived.into_iter().filter(|result| result.outcome.is_doubtful()).map(title),
+    );
+    statements.push(if has_fatal_single {
+        format!(
+            "not survived: {} of {all} ({})",
+            lost.len(),
+            abbreviate_list(lost.iter().copied().map(title))
+        )
+    } else if doubtful.is_empty() && table.warnings.is_empty() {
+        format!("all {all} are survived")
+    } else {
+        format!("the {all} that were tried are survived, with these reservations")
+    });
+    if !doubtful.is_empty() {
+        statements.push(format!(
+            "may not be survived, as the caveats explain: {}",
+            abbreviate_list(doubtful)
+        ));
+    }
     let fatal = patched.into_iter().filter(is_fatal);
     let nodes = abbreviate_list(fatal.map(|result| &table.failures[result.case.first()].name));
     if !nodes.is_empty() {
@@ -100,25 +119,42 @@ pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
             pluralize(pairs as u64, "pair"),
         ));
     }
-    if let Some(best) = table.advice.first().filter(|advice| advice.helps()) {
-        let mut cures = table.advice.iter().flat_map(|advice| advice.effects_that(Change::Cures));
-        let cures_a_single = cures
-            .any(|cure| cure.row.is_some_and(|row| table.rows[row].section == Section::Singles));
-        let mut text = if has_fatal_single && !cures_a_single {
-            format!(
-                "no remedy that was tried cures a single failure; the best is: {}",
-                best.description
-            )
+    if let Some(best) = table.advice.first() {
+        let mut effects = table.advice.iter().flat_map(|advice| &advice.effects);
+        let cures_a_single = effects.any(|effect| {
+            effect.change == Change::Cures
+                && effect.row.is_some_and(|row| table.rows[row].section == Section::Singles)
+        });
+        let opening = if has_fatal_single && !cures_a_single {
+            "no remedy cures a single failure; the best is"
         } else {
-            format!("the best remedy that was tried: {}", best.description)
+            "the best remedy that was tried"
         };
-        match best.effects_that(Change::Worsens).count() as u64 {
-            0 => {}
-            count => text += &format!(" (but it makes {} worse)", pluralize(count, "case")),
+        let mut text = format!("{opening}: {}", best.description);
+        let harm = &best.effects[..best.effects.partition_point(|effect| effect.change.is_harm())];
+        if let [worst, others @ ..] = harm {
+            text += &format!("; but it {} {}", change_verb(worst.change), effect_words(worst));
+            if !others.is_empty() {
+                text +=
+                    &format!(", and makes {} worse", pluralize(others.len() as u64, "other case"));
+            }
         }
         statements.push(text);
     }
     statements
+}
+
+/// Returns every caveat once, those that matter most first: of single failures, with the most at stake, and
+/// of the cases that seem safe.
+fn ranked_caveats(table: &SurvivalTable) -> Vec<&Caveat> {
+    let mut all = Vec::new();
+    for row in &table.rows {
+        let outcome = &row.worst().outcome;
+        for caveat in &outcome.caveats {
+            all.push(((row.section, Reverse(caveat.stake), outcome.verdict), caveat));
+        }
+    }
+    unique_in_order(sorted_by_key(all, |&(rank, _)| rank).into_iter().map(|(_, caveat)| caveat))
 }
 
 fn cases_in(table: &SurvivalTable, section: Section) -> impl Iterator<Item = &CaseResult> {
@@ -127,43 +163,131 @@ fn cases_in(table: &SurvivalTable, section: Section) -> impl Iterator<Item = &Ca
 
 /// Returns the sentences that explain the columns.
 fn legend(table: &SurvivalTable) -> Vec<String> {
-    let services = abbreviate_list(table.services.iter().map(|service| &service.name));
-    let patience = duration(seconds(table.patience_ns));
-    let mut sentences = vec![format!(
-        "\"downtime\" is the longest outage of {services}, and excludes the clients' reconnection. It has \
-         \"no end\" after {patience}, when an operator acts."
-    )];
-    if table.clients.is_empty() {
-        sentences
-            .push("To see for how long clients are out, add a workload of `connections`.".into());
-        return sentences;
-    }
-    for clients in &table.clients {
-        let caveat = clients.caveat.as_ref().map(|text| format!(" ({text})")).unwrap_or_default();
+    let of_kind = |kind| table.columns.iter().filter(move |column| column.kind == kind);
+    let mut sentences = Vec::new();
+    let services = abbreviate_list(of_kind(ColumnKind::Service).map(|service| &service.name));
+    if !services.is_empty() {
+        let patience = duration(seconds(table.patience_ns));
         sentences.push(format!(
-            "\"{}\" is the outage of {}{caveat}.",
-            clients.workload, clients.program
+            "\"downtime\" is the longest outage of {services}, and excludes the clients' reconnection. It \
+             has \"no end\" after {patience}, when an operator acts."
         ));
     }
-    let patience = duration(seconds(table.client_patience_ns));
-    sentences
-        .push(format!("Clients that can reach a running service get {patience} to come back."));
+    for column in &table.columns {
+        let meaning = match column.kind {
+            ColumnKind::Service | ColumnKind::NewConnections => continue,
+            ColumnKind::OpenConnections => "the outage of",
+            ColumnKind::Lookups => "the time from the first to the last added failure among",
+            ColumnKind::OtherServices => "the longest added interruption:",
+        };
+        sentences.push(format!("\"{}\" is {meaning} {}.", column.name, column.description));
+    }
+    if of_kind(ColumnKind::NewConnections).next().is_some() {
+        let new = "\"new\" is the longest unusual wait of a program that connects, with empty caches, once \
+                   the failure has been dealt with.";
+        sentences.push(new.into());
+    }
+    if of_kind(ColumnKind::OpenConnections).next().is_some() {
+        let patience = duration(seconds(table.client_patience_ns));
+        sentences
+            .push(format!("Clients that can reach a running service get {patience} to come back."));
+    } else if !services.is_empty() {
+        sentences
+            .push("To see for how long clients are out, add a workload of `connections`.".into());
+    }
     sentences
 }
 
-/// Appends tables of rows, and collects their caveats so that each is stated once.
+/// Returns the heading and the outage of each printed column. All services share one, as do all new
+/// connections.
+pub(super) fn cells<'a>(table: &'a SurvivalTable, outcome: &Outcome) -> Vec<(&'a str, Outage)> {
+    let mut cells: Vec<(&str, Outage)> = Vec::new();
+    let mut previous = None;
+    for (column, &outage) in table.columns.iter().zip(&outcome.outages) {
+        let shared = match column.kind {
+            ColumnKind::Service => Some("downtime"),
+            ColumnKind::NewConnections => Some("new"),
+            _ => None,
+        };
+        match cells.last_mut() {
+            Some((_, longest)) if shared.is_some() && shared == previous => {
+                *longest = outage.max(*longest)
+            }
+            _ => cells.push((shared.unwrap_or(&column.name), outage)),
+        }
+        previous = shared;
+    }
+    cells
+}
+
+/// Returns the lines below `row`.
+pub(super) fn notes(table: &SurvivalTable, row: &SurvivalRow, limits: Limits) -> Vec<String> {
+    let outcome = &row.worst().outcome;
+    let mut notes = Vec::from_iter(outcome.reason.iter().map(|reason| reason.brief.clone()));
+    let shown = if limits.verbose { usize::MAX } else { DETAILS_MAX };
+    notes.extend(outcome.losses.iter().take(shown).cloned());
+    if outcome.losses.len() > shown {
+        notes.push(format!("and {} more", outcome.losses.len() - shown));
+    }
+    if !outcome.operator.is_empty() {
+        notes.push(format!("operator: {}", outcome.operator.join(", then ")));
+    }
+
+    for kind in [ColumnKind::Service, ColumnKind::NewConnections] {
+        let all =
+            table.columns.iter().zip(&outcome.outages).filter(|(column, _)| column.kind == kind);
+        let longest = all.clone().map(|(_, &outage)| outage).max().unwrap_or(Outage::None);
+        let (hit, spared): (Vec<_>, Vec<_>) =
+            all.partition(|&(_, &outage)| outage > Outage::None && !longest.exceeds(outage));
+        let is_news =
+            kind == ColumnKind::Service || outcome.verdict <= Survival::NewConnectionsFail;
+        if is_news && !hit.is_empty() && !spared.is_empty() {
+            notes.push(format!(
+                "hits hardest: {}",
+                abbreviate_list(hit.iter().map(|(column, _)| column.title()))
+            ));
+        }
+    }
+
+    let worst = outcome.condition().map(|condition| format!("this is so {condition}"));
+    let best = outcome.at_best.as_ref().map(|result| format!("at best: {result}"));
+    let range = Vec::from_iter(worst.into_iter().chain(best));
+    notes.extend((!range.is_empty()).then(|| range.join("; ")));
+
+    let others = &row.cases[1..];
+    if !others.is_empty() {
+        let is_complete = limits.is_page || row.section == Section::Singles;
+        let named = if is_complete { others.len() } else { others.len().min(LIKE_CASES_MAX) };
+        let mut titles = Vec::new();
+        for CaseResult { case, outcome, .. } in &others[..named] {
+            let condition =
+                outcome.condition().or(outcome.at_best.as_ref().map(|_| "at worst".into()));
+            let condition = condition.map(|text| format!(", {text}")).unwrap_or_default();
+            titles.push(case.title(&table.failures) + &condition);
+        }
+        if named < others.len() {
+            titles.push(format!("{} more", grouped((others.len() - named) as u64)));
+        }
+        notes.push(format!("likewise: {}", titles.join("; ")));
+    }
+    notes
+}
+
+/// Appends tables of rows, which refer to their caveats by number.
 struct RowWriter<'a> {
     table: &'a SurvivalTable,
     limits: Limits,
-    caveats: Vec<&'a String>,
+    caveats: Vec<&'a Caveat>,
 }
 
-impl<'a> RowWriter<'a> {
+impl RowWriter<'_> {
     /// Appends the first `shown` rows of `section`.
-    fn append(&mut self, out: &mut Document, section: Section, shown: usize) {
+    fn append(&self, out: &mut Document, section: Section, shown: usize) {
         let table = self.table;
-        let mut columns = Column::all(&["row", "failure", "result"], &["downtime"]);
-        columns.extend(table.clients.iter().map(|clients| Column::number(&clients.workload)));
+        let headings = Vec::from_iter(
+            cells(table, &table.rows[0].worst().outcome).into_iter().map(|(title, _)| title),
+        );
+        let mut columns = Column::all(&["row", "failure", "result"], &headings);
         if self.limits.is_page {
             columns.push(Column::text("scenario"));
         }
@@ -171,70 +295,27 @@ impl<'a> RowWriter<'a> {
         all.retain(|(_, row)| row.section == section);
         let rows = all.iter().take(shown).map(|&(index, row)| self.row(index, row)).collect();
         out.table(columns, rows);
-        out.more(all.len(), shown, ", which --verbose and the report show");
+        out.more(all.len(), shown, SHOWN_ELSEWHERE);
     }
 
-    fn row(&mut self, index: usize, row: &'a SurvivalRow) -> Row {
-        let CaseResult { case, outcome } = row.worst();
-        let mut result = verdict_words(outcome.verdict).to_string();
-        for caveat in &outcome.caveats {
-            result += &format!(" [{}]", self.number_of(caveat));
+    fn row(&self, index: usize, row: &SurvivalRow) -> Row {
+        let CaseResult { case, outcome, .. } = row.worst();
+        let own = (1..).zip(&self.caveats).filter(|(_, caveat)| outcome.caveats.contains(caveat));
+        let numbers = Vec::from_iter(own.map(|(number, _): (u32, _)| number.to_string()));
+        let mut result = outcome.verdict.words().to_string();
+        if !numbers.is_empty() {
+            result += &format!(" [{}]", numbers.join(","));
         }
-        let downtime = outcome.services.iter().copied().max().expect("a table has a service");
-        let mut cells = row![
+        let mut line = row![
             (index + 1).to_string(),
             case.title(&self.table.failures),
-            verdict_paint(outcome.verdict).text(result),
-            outage_words(downtime),
+            verdict_paint(outcome.verdict).text(result)
         ];
-        cells = cells.and(outcome.clients.iter().copied().map(outage_words));
+        line =
+            line.and(cells(self.table, outcome).into_iter().map(|(_, outage)| outage.to_string()));
         if self.limits.is_page {
-            cells = cells.and([Text::of_kind(TextKind::File, SurvivalReport::row_file(index))]);
+            line = line.and([Text::of_kind(TextKind::File, SurvivalReport::row_file(index))]);
         }
-        cells.with_notes(self.notes(row, downtime))
-    }
-
-    /// Returns the lines below `row`, whose longest outage of a service is `downtime`.
-    fn notes(&self, row: &SurvivalRow, downtime: Outage) -> Vec<String> {
-        let table = self.table;
-        let outcome = &row.worst().outcome;
-        let mut notes = Vec::new();
-        if let Some(reason) = &outcome.reason {
-            notes.push(reason.brief.clone());
-        }
-        if !outcome.operator.is_empty() {
-            notes.push(format!("operator: {}", outcome.operator.join(", then ")));
-        }
-
-        let mut hit = Vec::new();
-        for (service, &outage) in table.services.iter().zip(&outcome.services) {
-            if outage != Outage::None && !downtime.exceeds(outage) {
-                hit.push(&service.name);
-            }
-        }
-        if (1..table.services.len()).contains(&hit.len()) {
-            notes.push(format!("hits hardest: {}", abbreviate_list(hit)));
-        }
-
-        let others = &row.cases[1..];
-        if !others.is_empty() {
-            let is_complete = self.limits.is_page || row.section == Section::Singles;
-            let named = if is_complete { others.len() } else { others.len().min(LIKE_CASES_MAX) };
-            let mut titles = Vec::from_iter(
-                others[..named].iter().map(|other| other.case.title(&table.failures)),
-            );
-            if named < others.len() {
-                titles.push(format!("{} more", grouped((others.len() - named) as u64)));
-            }
-            notes.push(format!("likewise: {}", titles.join("; ")));
-        }
-        notes
-    }
-
-    fn number_of(&mut self, caveat: &'a String) -> usize {
-        if !self.caveats.contains(&caveat) {
-            self.caveats.push(caveat);
-        }
-        1 + self.caveats.iter().take_while(|&&known| known != caveat).count()
+        line.with_notes(notes(self.table, row, self.limits))
     }
 }

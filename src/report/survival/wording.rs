@@ -1,39 +1,32 @@
-//! The words for verdicts and outages, which the tables, the matrices and the advice share.
+//! The words and colors that the tables, the matrices and the advice share.
 
-use crate::format::duration;
-use crate::sections::rows::seconds;
 use crate::style::Paint;
-use winstorm_explore::studies::results::survival::{Outage, Survival, SurvivalTable};
+use winstorm_explore::studies::results::survival::{Change, Effect, Survival};
 
-pub(super) fn verdict_words(verdict: Survival) -> &'static str {
-    match verdict {
-        Survival::Survives => "survives",
-        Survival::ClientsStayOut => "clients stay out",
-        Survival::NeedsOperator => "needs an operator",
-        Survival::StaysDown => "stays down",
-    }
-}
+/// The end of a line that counts what the short summary leaves out.
+pub(super) const SHOWN_ELSEWHERE: &str = ", which --verbose and the report show";
 
 pub(super) fn verdict_paint(verdict: Survival) -> Paint {
     match verdict {
         Survival::Survives => Paint::Good,
-        Survival::NeedsOperator => Paint::Open,
-        Survival::ClientsStayOut | Survival::StaysDown => Paint::Bad,
+        Survival::NewConnectionsFail | Survival::NeedsOperator => Paint::Open,
+        Survival::NamesAreLost | Survival::ClientsStayOut | Survival::StaysDown => Paint::Bad,
     }
 }
 
-/// Returns the length of an outage for a cell, as the report of its run gives it.
-pub(super) fn outage_words(outage: Outage) -> String {
-    match outage {
-        Outage::HostsLost => "lost too".into(),
-        Outage::None => "none".into(),
-        Outage::Ended { duration_ns } => duration(seconds(duration_ns)),
-        Outage::Endless => "no end".into(),
+pub(super) fn change_verb(change: Change) -> &'static str {
+    match change {
+        Change::Breaks => "breaks",
+        Change::Lengthens => "lengthens",
+        Change::Cures => "cures",
+        Change::Eases => "eases",
+        Change::Shortens => "shortens",
     }
 }
 
-/// Returns the qualification of any claim that a service survives, which is usually empty.
-pub(super) fn reservation(table: &SurvivalTable) -> &'static str {
-    let is_complete = table.services.iter().all(|service| service.not_simulated.is_empty());
-    if is_complete { "" } else { ", as far as the service is simulated" }
+/// Returns a phrase such as `node-1 (row 2, app: 21 min → 40 s)`.
+pub(super) fn effect_words(Effect { row, case, of, before, after, .. }: &Effect) -> String {
+    let place = row.map_or("new part".into(), |index| format!("row {}", index + 1));
+    let column = of.as_ref().map(|title| format!(", {title}")).unwrap_or_default();
+    format!("{case} ({place}{column}: {before} → {after})")
 }

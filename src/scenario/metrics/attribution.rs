@@ -24,6 +24,8 @@ pub struct Interruptions {
     /// The periods in order of their start, each with the hosts on which it depends. The first host
     /// is the one that lost the service or role.
     pub periods: Vec<(Period, Vec<HostId>)>,
+    /// Whether the service is also reported as a [`ClusteredService`](super::ClusteredService).
+    pub is_clustered: bool,
     /// The parts of the periods that are charged to each fault, by the fault's index.
     charges: SortedMap<usize, Vec<Period>>,
 }
@@ -32,7 +34,7 @@ impl Interruptions {
     /// Creates interruptions that are not yet charged to any fault; see [`charge_interruptions`].
     pub fn new(title: String, mut periods: Vec<(Period, Vec<HostId>)>) -> Interruptions {
         winstorm_base::sort_by_key(&mut periods, |&((from, _), _)| from);
-        Interruptions { title, periods, charges: SortedMap::new() }
+        Interruptions { title, periods, is_clustered: false, charges: SortedMap::new() }
     }
 
     /// Returns the periods, or parts of them, that are charged to `fault`. `all` holds the faults

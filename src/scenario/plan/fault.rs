@@ -37,6 +37,13 @@ pub struct FaultPlan {
 }
 
 impl FaultPlan {
+    /// Returns `false` for a fault that lasts for the whole run, and so describes the network.
+    pub fn is_event(&self) -> bool {
+        !matches!(self.schedule, FaultSchedule::At(SimTime::ZERO))
+            || self.trigger.is_some()
+            || self.lasts.is_some()
+    }
+
     /// Returns whether the fault is marked as `manual`, and so is independent of a swarm and of the
     /// moment `heal`.
     pub fn is_manual(&self) -> bool {

@@ -9,7 +9,7 @@ import { show } from "./state";
 import { Disclosure, Link, List, Notes, store, useAnswer, VerdictWord } from "./widgets";
 
 interface Job {
-  kind: "sweep" | "search" | "shrink";
+  kind: "sweep" | "search" | "survive" | "shrink";
   /** The run whose scenario the job explores. */
   origin: ShownRun;
   items: Item[];
@@ -60,21 +60,20 @@ async function start(kind: Job["kind"], origin: ShownRun, request: (options: Opt
 
 export function ExplorePanel({ run }: { run: ShownRun }) {
   const { source } = run;
-  const search = (only_single_points: boolean) =>
-    start("search", run, (options) => ask("search", { source, only_single_points }, options));
+  const study = (kind: "search" | "survive") => start(kind, run, (options) => ask(kind, { source }, options));
   return (
     <>
       <fieldset disabled={job.value && !job.value.status}>
         <legend>Run many variations of this scenario</legend>
         <SweepForm run={run} />
         <p class="tools">
-          <button type="button" onClick={() => search(true)}>
+          <button type="button" onClick={() => study("survive")}>
             Find single points of failure
           </button>{" "}
-          switches off each part in turn
+          switches off each part in turn, as <code>winstorm survive</code> does
         </p>
         <p class="tools">
-          <button type="button" onClick={() => search(false)}>
+          <button type="button" onClick={() => study("search")}>
             Search
           </button>{" "}
           adds one fault at a time to find bugs

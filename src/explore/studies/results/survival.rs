@@ -1,49 +1,49 @@
-//! The survival table of a scenario with clusters: what each failure, and each pair of failures, does to
-//! the clustered services and their clients, and which remedies change that.
+//! A survival table: what each failure, and each pair of failures, does to the services of a scenario and to
+//! their clients, and which remedies change that.
 
-use serde::Serialize;
-use winstorm_base::SimDuration;
-
-/// The least difference between two durations that matters.
-pub const MATERIAL_DIFFERENCE: SimDuration = SimDuration::from_secs(5);
-/// A difference must also reach the longer duration divided by this.
-pub const MATERIAL_DIVISOR: u64 = 4;
+use crate::studies::comparison::{Difference, Figure, Figures, MATERIAL_DIVISOR, Outage, compare};
+use serde::{Deserialize, Serialize};
+use std::cmp::Reverse;
+use winstorm_base::{SortedMap, sort_by_key, sorted_by_key};
+use winstorm_scenario::Variation;
 
 /// The results of all cases that were tried. Times are in nanoseconds.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SurvivalTable {
     /// The scenario's title.
     pub title: String,
-    /// The seed of every run.
+    /// The seed of every run, except where other seeds are tried.
     pub seed: u64,
     /// The time of the first failure of every case.
     pub fails_at_ns: u64,
-    /// How long a service gets to come back by itself before an operator acts.
+    /// How long a service gets at least to come back by itself before an operator acts.
     pub patience_ns: u64,
     /// How long clients get to come back to a service that runs.
     pub client_patience_ns: u64,
+    /// Clauses about what is not in order before any failure, such as `node-2 is paused`.
+    pub defects: Vec<String>,
     /// The things that can happen, to which a [`Case`] refers by index.
     pub failures: Vec<Failure>,
-    /// The services that are judged, in the order of [`Outcome::services`].
-    pub services: Vec<JudgedService>,
-    /// The workloads of connections to those services, in the order of [`Outcome::clients`].
-    pub clients: Vec<JudgedClients>,
+    /// What is judged, in the order of [`Outcome::outages`].
+    pub columns: Vec<Column>,
     /// The rows of single failures, then those of pairs that are worse than either failure alone, and
     /// then the other pairs. Within each of these, the worst row is first.
     pub rows: Vec<SurvivalRow>,
-    /// The remedies that were tried, the best first.
+    /// The remedies with a net gain, the best first.
     pub advice: Vec<Advice>,
-    /// Sentences about services and clients that do not work even without a failure.
+    /// The other remedies that were tried.
+    pub rejected: Vec<Advice>,
+    /// Sentences about the parts, services, clients and assumptions for which the table does not speak.
     pub warnings: Vec<String>,
-    /// Sentences about what was left out or assumed.
+    /// Sentences about the method.
     pub notes: Vec<String>,
 }
 
-/// The loss of one part for good, or a node that is taken down for patching.
-#[derive(Clone, Debug, Serialize)]
+/// The loss of one part for good, a failure of an application, or a node that is taken down for patching.
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Failure {
     /// The kind of part, such as `node`, `witness`, `link` or `site`.
-    pub kind: &'static str,
+    pub kind: String,
     /// The name of the part in the scenario.
     pub name: String,
     /// A unique phrase for the failure, such as `node-1`, `link wan` or `site east cut off`.
@@ -52,30 +52,39 @@ pub struct Failure {
     pub role: Option<String>,
     /// Whether the part is a node that is drained and shut down.
     pub is_patching: bool,
+    /// Whether the failure is also tried together with others, if pairs are tried.
+    pub is_paired: bool,
 }
 
-/// A clustered service whose survival is judged.
-#[derive(Clone, Debug, Serialize)]
-pub struct JudgedService {
-    /// The name of the service, followed by ` of CLUSTER` if there are several clusters.
+/// Something whose outages are measured.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Column {
+    /// What is measured.
+    pub kind: ColumnKind,
+    /// The name of the service or workload, or a word for the other kinds.
     pub name: String,
-    /// What the real service depends on, but the simulation lacks.
-    pub not_simulated: Vec<String>,
+    /// A phrase that says more, such as the name of a client program.
+    pub description: String,
 }
 
-/// A kind of client whose outages are measured; see [`winstorm_scenario::metrics::ClientKind`].
-#[derive(Clone, Debug, Serialize)]
-pub struct JudgedClients {
-    /// The name of the workload.
-    pub workload: String,
-    /// The program as users know it.
-    pub program: String,
-    /// Why the outages are uncertain.
-    pub caveat: Option<String>,
+/// The kinds of [`Column`].
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum ColumnKind {
+    /// The downtime of a clustered service.
+    Service,
+    /// The outage of the programs that are running when the failure occurs.
+    OpenConnections,
+    /// The wait of a program that connects, with empty caches, once the failure has been dealt with.
+    NewConnections,
+    /// The time from the first to the last lookup that fails only because of the failure.
+    Lookups,
+    /// The interruption of anything else, such as leases or master browsers.
+    OtherServices,
 }
 
 /// One or two failures, as indices into [`SurvivalTable::failures`].
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", tag = "timing")]
 pub enum Case {
     /// One failure.
@@ -87,7 +96,7 @@ pub enum Case {
 }
 
 /// Cases with the same verdict, reason and caveats, and with similar outages.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SurvivalRow {
     /// The part of the table in which the row belongs.
     pub section: Section,
@@ -96,7 +105,7 @@ pub struct SurvivalRow {
 }
 
 /// A part of a [`SurvivalTable`].
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Section {
     /// Single failures.
@@ -108,7 +117,7 @@ pub enum Section {
 }
 
 /// A case and what came of it.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct CaseResult {
     /// The failures.
     #[serde(flatten)]
@@ -116,60 +125,82 @@ pub struct CaseResult {
     /// The effect of the case, from its last failure on.
     #[serde(flatten)]
     pub outcome: Outcome,
+    /// The pair that was run in place of this one, because its nodes have the same roles.
+    pub stand_in: Option<Case>,
 }
 
-/// The effect of a case.
-#[derive(Clone, Debug, Serialize)]
+/// The effect of a case, with the worst owners and the worst luck.
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub struct Outcome {
-    /// The verdict on the service that fares worst.
+    /// The verdict on what fares worst.
     pub verdict: Survival,
-    /// The longest outage of each service, without the help of an operator.
-    pub services: Vec<Outage>,
-    /// The same for each kind of client.
-    pub clients: Vec<Outage>,
+    /// The longest outage in each column, without the help of an operator.
+    pub outages: Vec<Outage>,
+    /// The number of hosts that lose a name for good.
+    pub hosts_without_names: u64,
+    /// Clauses about the harm to lookups and to other services, the worst first.
+    pub losses: Vec<String>,
     /// The cause of the worst outage, if there is an outage and its cause was found.
     pub reason: Option<Reason>,
     /// What the operator did to bring the services back, in order. Empty for other verdicts.
-    pub operator: Vec<&'static str>,
-    /// Sentences about guesses that change the outcome, split brains and violated invariants.
-    pub caveats: Vec<String>,
+    pub operator: Vec<String>,
+    /// The owners and the luck that lead to this outcome. Empty if the scenario has them as it stands.
+    pub worst_if: Vec<Variation>,
+    /// The result with the best owner or luck, such as `no outage if b runs sales`, if that is better.
+    pub at_best: Option<String>,
+    /// The reservations about this outcome.
+    pub caveats: Vec<Caveat>,
     /// Whether an invariant was violated for which the real product is not known to be to blame.
     pub has_bug: bool,
 }
 
+/// A reservation about an [`Outcome`].
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+pub struct Caveat {
+    /// What is at stake.
+    pub stake: Stake,
+    /// A sentence.
+    pub text: String,
+}
+
+/// What a [`Caveat`] can mean for the reader, from the least to the most.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Stake {
+    /// The outcome may be better.
+    Better,
+    /// An outage may be longer.
+    LongerOutage,
+    /// A split brain or a violated invariant may damage data.
+    Integrity,
+    /// The verdict may be worse.
+    WorseVerdict,
+}
+
 /// The verdicts on a case, from the best to the worst.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Survival {
-    /// All services and their clients come back by themselves.
+    /// Everything comes back by itself.
+    #[default]
     Survives,
-    /// All services come back by themselves, but some running clients do not.
+    /// Open connections go on or come back, but some programs cannot make a new one.
+    NewConnectionsFail,
+    /// Some hosts lose a name for good.
+    NamesAreLost,
+    /// All clustered services come back by themselves, but some running clients are no longer served.
     ClientsStayOut,
-    /// All services come back after an operator has acted.
+    /// All clustered services come back after an operator has acted.
     NeedsOperator,
-    /// Some service does not come back without a repair.
+    /// Some clustered service does not come back without a repair.
     StaysDown,
 }
 
-/// The longest outage of a service or of a kind of client, from the best to the worst.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
-#[serde(rename_all = "kebab-case", tag = "outage")]
-pub enum Outage {
-    /// All hosts of the clients have failed too, so there is nothing to measure.
-    HostsLost,
-    /// There was no outage.
-    None,
-    /// The outage ended by itself.
-    Ended { duration_ns: u64 },
-    /// The outage did not end.
-    Endless,
-}
-
 /// The cause of an outage.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Reason {
     /// The code of the cause, such as `cluster.odd-vote`.
-    pub code: &'static str,
+    pub code: String,
     /// The cause in brief, which normally holds for every case with this code.
     pub brief: String,
     /// All causes in this case, as `why` states them.
@@ -177,53 +208,162 @@ pub struct Reason {
 }
 
 /// A remedy that was tried, and its effects.
-#[derive(Clone, Debug, Serialize)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Advice {
     /// The change, in the imperative.
     pub description: String,
     /// The `path=value` overrides that make the change.
     pub overrides: Vec<String>,
     /// A sentence about a cost that no simulated failure shows.
-    pub drawback: Option<&'static str>,
-    /// Sentences about split brains, violated invariants and slow clients that occur only with the change.
+    pub drawback: Option<String>,
+    /// Sentences about the guesses, split brains and slow clients that matter only with the change, the most
+    /// important first.
     pub caveats: Vec<String>,
-    /// The cases that the remedy changes, in the order of the rows.
+    /// The cases that the remedy changes, the worst side effect first.
     pub effects: Vec<Effect>,
 }
 
-/// The change that a remedy makes to one case.
-#[derive(Clone, Debug, Serialize)]
+/// The change of one case, by a remedy or between two tables.
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Effect {
     /// The direction of the change.
     pub change: Change,
-    /// The index in [`SurvivalTable::rows`], or `None` for the failure of a part that the remedy adds.
+    /// The index in [`SurvivalTable::rows`], or `None` for the failure of a part that a remedy adds.
     pub row: Option<usize>,
     /// The case; see [`Case::title`].
     pub case: String,
-    /// The name of the service or workload whose outage is given.
-    pub of: String,
-    /// The outage without the remedy.
-    pub before: Outage,
-    /// The outage with the remedy.
-    pub after: Outage,
+    /// The title of the column that changes most, or `None` if the change is in no column.
+    pub of: Option<String>,
+    /// The result before, such as `31 s` or `needs an operator`.
+    pub before: String,
+    /// The result after.
+    pub after: String,
+    /// The difference in that column in nanoseconds, or `None` unless both outages end.
+    pub difference_ns: Option<u64>,
 }
 
-/// The kinds of [`Effect`].
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
+/// The kinds of [`Effect`], in the order in which they are shown.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Change {
+    /// The verdict is worse, or more is lost for good.
+    Breaks,
+    /// An outage is materially longer.
+    Lengthens,
     /// The case is now survived.
     Cures,
+    /// The case is still not survived, but less is lost for good.
+    Eases,
     /// An outage is materially shorter.
     Shortens,
-    /// An outage is materially longer.
-    Worsens,
 }
 
-/// Returns whether two durations differ by at least 5 seconds, and by a quarter of the longer one.
-pub fn differ_materially(first: SimDuration, second: SimDuration) -> bool {
-    let share = first.max(second).nanos() / MATERIAL_DIVISOR;
-    first.nanos().abs_diff(second.nanos()) >= share.max(MATERIAL_DIFFERENCE.nanos())
+/// The differences between two tables.
+#[derive(Clone, Default, Debug, Serialize)]
+pub struct TableChanges {
+    /// The cases that have changed, the worst first. Their rows are those of the newer table, and the failure
+    /// of a new part counts as harmless before.
+    pub effects: Vec<Effect>,
+    /// The number of cases that both tables have.
+    pub compared: u64,
+    /// The titles of the cases that were survived for certain, and are now in doubt.
+    pub doubtful_cases: Vec<String>,
+    /// The titles of the columns that only the older table has.
+    pub missing_columns: Vec<String>,
+    /// The titles of the cases that could not be compared, because only one table has them.
+    pub missing_cases: Vec<String>,
+}
+
+impl SurvivalTable {
+    /// Returns every case, with the index of its row.
+    pub fn cases(&self) -> impl Iterator<Item = (usize, &CaseResult)> {
+        let rows = self.rows.iter().enumerate();
+        rows.flat_map(|(index, row)| row.cases.iter().map(move |result| (index, result)))
+    }
+
+    /// Returns whether every index is in range, which a table from a file need not be.
+    pub fn is_consistent(&self) -> bool {
+        let mut effects = self.advice.iter().flat_map(|advice| &advice.effects);
+        !self.rows.is_empty()
+            && self.rows.iter().all(|row| !row.cases.is_empty())
+            && effects.all(|effect| effect.row < Some(self.rows.len()))
+            && self.cases().all(|(_, CaseResult { case, outcome, .. })| {
+                case.first().max(case.second().unwrap_or(0)) < self.failures.len()
+                    && outcome.outages.len() == self.columns.len()
+            })
+    }
+
+    /// Compares this table with `base`. Cases and columns are matched by their titles.
+    pub fn changes_since(&self, base: &SurvivalTable) -> TableChanges {
+        let position = |wanted: &Column, table: &SurvivalTable| {
+            table.columns.iter().position(|own| own.kind == wanted.kind && own.name == wanted.name)
+        };
+        let mut changes = TableChanges::default();
+        let missing = base.columns.iter().filter(|column| position(column, self).is_none());
+        changes.missing_columns = missing.map(Column::title).collect();
+
+        let mut known =
+            SortedMap::from_iter(base.cases().map(|(_, old)| (base.key_of(old.case), old)));
+        for (row, new) in self.cases() {
+            let title = new.case.title(&self.failures);
+            let before = match known.remove(&self.key_of(new.case)) {
+                Some(CaseResult { outcome, .. }) => {
+                    changes.compared += 1;
+                    let outage = |column| {
+                        position(column, base)
+                            .map_or(Outage::NotMeasured, |index| outcome.outages[index])
+                    };
+                    Outcome {
+                        outages: self.columns.iter().map(outage).collect(),
+                        ..outcome.clone()
+                    }
+                }
+                None if new.case.second().is_none()
+                    && !self.failures[new.case.first()].is_patching =>
+                {
+                    Outcome::harmless(&self.columns)
+                }
+                None => {
+                    changes.missing_cases.push(title);
+                    continue;
+                }
+            };
+            if new.outcome.is_doubtful()
+                && !before.is_doubtful()
+                && before.verdict == Survival::Survives
+            {
+                changes.doubtful_cases.push(title.clone());
+            }
+            changes.effects.extend(new.outcome.effects_since(
+                &before,
+                &title,
+                Some(row),
+                &self.columns,
+            ));
+        }
+        changes.missing_cases.extend(known.values().map(|old| old.case.title(&base.failures)));
+        sort_by_key(&mut changes.effects, Effect::rank);
+        changes
+    }
+
+    /// Returns what identifies `case` in any table: whether its failures come in turn, and their titles.
+    fn key_of(&self, case: Case) -> (bool, Vec<&str>) {
+        let is_in_turn = matches!(case, Case::InTurn { .. });
+        let failures = [case.first()].into_iter().chain(case.second());
+        let mut titles = Vec::from_iter(failures.map(|index| &*self.failures[index].title));
+        if !is_in_turn {
+            titles.sort_unstable();
+        }
+        (is_in_turn, titles)
+    }
+}
+
+impl Column {
+    /// Returns the heading, such as `office` or `office, new`.
+    pub fn title(&self) -> String {
+        let suffix = if self.kind == ColumnKind::NewConnections { ", new" } else { "" };
+        format!("{}{suffix}", self.name)
+    }
 }
 
 impl Case {
@@ -261,55 +401,147 @@ impl SurvivalRow {
     }
 }
 
+impl Survival {
+    /// Returns the verdict on these `outages`, before an operator has acted.
+    pub(crate) fn of(outages: &[Outage], columns: &[Column]) -> Survival {
+        assert_eq!(outages.len(), columns.len());
+        let endless = columns.iter().zip(outages).filter(|&(_, &outage)| outage == Outage::Endless);
+        let verdicts = endless.map(|(column, _)| match column.kind {
+            ColumnKind::Service => Survival::StaysDown,
+            ColumnKind::OpenConnections | ColumnKind::OtherServices => Survival::ClientsStayOut,
+            ColumnKind::Lookups => Survival::NamesAreLost,
+            ColumnKind::NewConnections => Survival::NewConnectionsFail,
+        });
+        verdicts.max().unwrap_or_default()
+    }
+
+    /// Returns the verdict as reports state it.
+    pub fn words(self) -> &'static str {
+        match self {
+            Survival::Survives => "survives",
+            Survival::NewConnectionsFail => "new connections fail",
+            Survival::NamesAreLost => "names are lost",
+            Survival::ClientsStayOut => "clients stay out",
+            Survival::NeedsOperator => "needs an operator",
+            Survival::StaysDown => "stays down",
+        }
+    }
+}
+
 impl Outcome {
-    /// Returns the outages of the services, and then those of the clients.
-    pub fn outages(&self) -> impl Iterator<Item = Outage> + '_ {
-        self.services.iter().chain(&self.clients).copied()
+    /// Returns the outcome in which nothing happens.
+    pub(crate) fn harmless(columns: &[Column]) -> Outcome {
+        Outcome { outages: vec![Outage::None; columns.len()], ..Outcome::default() }
     }
 
     /// Returns the longest of all outages.
     pub fn longest_outage(&self) -> Outage {
-        self.outages().max().unwrap_or(Outage::None)
+        self.outages.iter().copied().max().unwrap_or(Outage::None)
     }
 
-    /// Returns the position among [`Outcome::outages`] of the longest outage that is materially longer
-    /// than its counterpart in `other`.
-    pub fn longer_outage(&self, other: &Outcome) -> Option<usize> {
-        let pairs = self.outages().zip(other.outages()).enumerate();
-        let longer = pairs.filter(|(_, (own, theirs))| own.exceeds(*theirs));
+    /// Returns whether a caveat says that the verdict may be worse.
+    pub fn is_doubtful(&self) -> bool {
+        self.caveats.iter().any(|caveat| caveat.stake == Stake::WorseVerdict)
+    }
+
+    /// Returns [`Outcome::worst_if`] as a clause such as `if b runs sales`.
+    pub fn condition(&self) -> Option<String> {
+        let labels = Vec::from_iter(self.worst_if.iter().map(|variation| &*variation.label));
+        (!labels.is_empty()).then(|| format!("if {}", labels.join(" and ")))
+    }
+
+    /// Returns a key by which a worse outcome is greater.
+    pub(crate) fn severity(&self) -> (Survival, u64, Vec<Outage>) {
+        let worst_first = sorted_by_key(self.outages.iter().copied(), |&outage| Reverse(outage));
+        (self.verdict, self.hosts_without_names, worst_first)
+    }
+
+    /// Returns whether anything is materially worse than in `other`. Each of two outcomes can be.
+    pub(crate) fn is_worse_than(&self, other: &Outcome) -> bool {
+        self.verdict > other.verdict
+            || self.loses_more_names_than(other)
+            || self.longer_outage(other).is_some()
+    }
+
+    /// Returns the column of the longest outage that is materially longer than in `other`.
+    pub(crate) fn longer_outage(&self, other: &Outcome) -> Option<usize> {
+        let longer =
+            compare(&other.figures(), &self.figures()).into_iter().filter(Difference::is_worse);
         // Of several endless outages, the one with the longest counterpart tells what is left of it.
-        longer.max_by_key(|&(_, outages)| outages).map(|(index, _)| index)
+        longer.rev().max_by_key(|longer| (longer.after, longer.before)).map(|longer| longer.subject)
     }
 
-    /// Returns whether no outage differs materially from its counterpart in `other`.
-    pub fn has_outages_like(&self, other: &Outcome) -> bool {
-        self.longer_outage(other).is_none() && other.longer_outage(self).is_none()
+    /// Returns how this outcome of the case `title` is worse than `before`, and then how it is better. A
+    /// change can help one client and harm another.
+    pub(crate) fn effects_since(
+        &self,
+        before: &Outcome,
+        title: &str,
+        row: Option<usize>,
+        columns: &[Column],
+    ) -> Vec<Effect> {
+        let mut effects = Vec::new();
+        for (is_harm, worse, better) in [(true, self, before), (false, before, self)] {
+            if !worse.is_worse_than(better) {
+                continue;
+            }
+            let column = worse.longer_outage(better);
+            let is_lasting = worse.verdict > better.verdict
+                || worse.loses_more_names_than(better)
+                || column.is_some_and(|column| worse.outages[column] == Outage::Endless);
+            let change = match (is_harm, is_lasting) {
+                (true, true) => Change::Breaks,
+                (true, false) => Change::Lengthens,
+                (false, true) if self.verdict == Survival::Survives => Change::Cures,
+                (false, true) => Change::Eases,
+                (false, false) => Change::Shortens,
+            };
+            let words = |outcome: &Outcome| match column {
+                _ if worse.verdict > better.verdict && outcome.verdict != Survival::Survives => {
+                    outcome.verdict.words().into()
+                }
+                Some(column) => outcome.outages[column].to_string(),
+                None if worse.verdict > better.verdict => outcome.verdict.words().into(),
+                None => format!("{} hosts lose names", outcome.hosts_without_names),
+            };
+            let length =
+                |outcome: &Outcome| outcome.outages[column?].length().filter(|_| !is_lasting);
+            effects.push(Effect {
+                change,
+                row,
+                case: title.into(),
+                of: column.map(|column| columns[column].title()),
+                before: words(before),
+                after: words(self),
+                difference_ns: length(worse)
+                    .zip(length(better))
+                    .map(|(long, short)| (long - short).nanos()),
+            });
+        }
+        effects
+    }
+
+    /// Chance decides who happens to ask, so a few more hosts are no difference.
+    fn loses_more_names_than(&self, other: &Outcome) -> bool {
+        self.hosts_without_names
+            > other.hosts_without_names + other.hosts_without_names / MATERIAL_DIVISOR
+    }
+
+    fn figures(&self) -> Figures<usize> {
+        self.outages.iter().copied().map(Figure::Outage).enumerate().collect()
     }
 }
 
-impl Outage {
-    /// Returns whether this outage is materially longer than `other`.
-    pub fn exceeds(self, other: Outage) -> bool {
-        let length = |outage| match outage {
-            Outage::HostsLost => None,
-            Outage::None => Some(SimDuration::ZERO),
-            Outage::Ended { duration_ns } => Some(SimDuration(duration_ns)),
-            Outage::Endless => Some(SimDuration::MAX),
-        };
-        length(self)
-            .zip(length(other))
-            .is_some_and(|(own, other)| own > other && differ_materially(own, other))
+impl Effect {
+    /// Returns a key by which the worst side effect is first, and the least gain last.
+    pub(crate) fn rank(&self) -> (Change, Reverse<Option<u64>>, Option<usize>) {
+        (self.change, Reverse(self.difference_ns), self.row)
     }
 }
 
-impl Advice {
-    /// Returns the effects of one kind.
-    pub fn effects_that(&self, change: Change) -> impl Iterator<Item = &Effect> {
-        self.effects.iter().filter(move |effect| effect.change == change)
-    }
-
-    /// Returns whether the remedy cures or shortens anything.
-    pub fn helps(&self) -> bool {
-        self.effects.iter().any(|effect| effect.change != Change::Worsens)
+impl Change {
+    /// Returns whether the change is for the worse.
+    pub fn is_harm(self) -> bool {
+        self <= Change::Lengthens
     }
 }

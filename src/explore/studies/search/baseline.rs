@@ -38,12 +38,6 @@ pub enum SearchError {
     /// Nothing in the scenario can fail.
     #[error("there is nothing to search: the scenario has no server, link or router{0}")]
     NoPoints(&'static str),
-    /// A survival table has no service to judge. The sentences say why the applications are down.
-    #[error("the cluster serves nothing. {}", .0.join(" "))]
-    NothingServes(Vec<String>),
-    /// The overrides of a plugin cause this error in the scenario.
-    #[error("{0}")]
-    InvalidOverrides(String),
     /// The seed cannot be written into the scenario files of the findings.
     #[error("a search needs a seed of at most {}", i64::MAX)]
     SeedTooLarge,
@@ -180,7 +174,7 @@ impl Document {
     /// that lasts for the whole run describes the network, and is kept. `plan` is the plan of this
     /// scenario.
     pub(crate) fn without_faults(&self, plan: &Plan) -> Option<Document> {
-        let events = plan.faults.iter().enumerate().filter(|(_, fault)| is_event(fault));
+        let events = plan.faults.iter().enumerate().filter(|(_, fault)| fault.is_event());
         let list = self.scenario.index_of(ScenarioKeys::FAULT)?;
         let paths = Vec::from_iter(events.map(|(index, _)| [list, index]));
         if paths.is_empty() {
@@ -190,61 +184,6 @@ impl Document {
             scenario.cut(&paths);
         });
         Some(quiet.without_invalid_expectations(&mut Vec::new()))
-    }
-
-    /// Returns only the network, hosts and workloads of this scenario, with a new `duration` and no other
-    /// expectation than the invariants. As in [`Document::without_faults`], a fault that lasts for the whole
-    /// run is kept. `plan` is the plan of this scenario.
-    pub(crate) fn without_events(&self, plan: &Plan, duration: SimDuration) -> Document {
-        use ScenarioKeys as Keys;
-        self.changed("", |scenario| {
-            if let Some(faults) = scenario.get_mut(Keys::FAULT) {
-                let mut is_kept =
-                    plan.faults.iter().map(|fault| plan.swarm.is_none() && !is_event(fault));
-                faults.children.retain(|_| is_kept.next() == Some(true));
-            }
-            scenario.unset(&[Keys::STEP, Keys::EXPECT, Keys::PROBE, Keys::SWARM, Keys::IMPACT]);
-            scenario.set(Keys::DURATION, time_form(duration.0));
-            append(scenario, Keys::EXPECT, ALL_INVARIANTS);
-        })
-    }
-
-    /// Returns this scenario with the faults and steps `added` as its own.
-    pub(crate) fn with_entries(&self, added: &[AddedFault]) -> Document {
-        Document::new(&self.description, self.with_faults(added), self.loader.clone())
-    }
-
-    /// Returns this scenario with another title.
-    pub(crate) fn with_title(&self, title: &str) -> Document {
-        self.changed(&self.description, |scenario| {
-            scenario.set(ScenarioKeys::TITLE, NodeForm::Text(title.into()));
-        })
-    }
-
-    /// Returns this scenario with the `path=value` `overrides`.
-    pub(crate) fn with_overrides(&self, overrides: &[String]) -> Result<Document, SearchError> {
-        let loaded = self.loader.load(&self.text(&[]), overrides, &[]).map_err(|errors| {
-            let first = errors.sorted().first().map(|error| error.message.clone());
-            SearchError::InvalidOverrides(first.unwrap_or_default())
-        })?;
-        let scenario =
-            ScenarioNode::from_document(self.loader.plugins.vocabulary(), &loaded.document());
-        Ok(Document::new(&self.description, scenario, self.loader.clone()))
-    }
-
-    /// Returns this scenario with a duration that ends at `end`, or later if it would otherwise be invalid
-    /// with the faults `added`. A workload may name a later time.
-    pub(crate) fn ending_at(&self, end: SimTime, added: &[AddedFault]) -> Document {
-        let lasting = |duration: SimDuration| {
-            self.changed(&self.description, |scenario| {
-                scenario.set(ScenarioKeys::DURATION, time_form(duration.0));
-            })
-        };
-        let mut duration = end.since(SimTime::ZERO);
-        while lasting(duration).load(added).is_err() && duration < SimDuration::MAX / 2 {
-            duration = duration * 2;
-        }
-        lasting(duration)
     }
 
     /// Returns this scenario with the assumed lookups `workload`, given as an inline table.
@@ -361,13 +300,6 @@ impl Document {
         }
         with(valid)
     }
-}
-
-/// Returns `false` for a fault that lasts for the whole run.
-fn is_event(fault: &FaultPlan) -> bool {
-    !matches!(fault.schedule, FaultSchedule::At(SimTime::ZERO))
-        || fault.trigger.is_some()
-        || fault.lasts.is_some()
 }
 
 /// Returns an entry for each fault that occurred in a run of the swarm `scenario`.

@@ -1,97 +1,148 @@
-//! The scenario on which the cases of a survival table are tried, and the running of one case.
+//! One variation of the scenario, ready for the cases of a survival table, and the running of one case.
 //!
 //! A case branches off a snapshot, and runs in stages. After each stage its outages tell whether it has
-//! settled, and the next stage resumes from a snapshot of that moment. Most cases need one stage.
+//! settled, and the next stage resumes from a snapshot of that moment. So do new connections and the operator.
 
-use super::failures::{PlannedFailure, failures, step_entries};
+use super::failures::{PlannedFailure, failures, length_of, step_edits};
+use super::harm::{Reference, with_lookups};
 use super::observation::{Observation, observe};
-use super::setting::{STAGE_MIN, Setting, slow_clients, wait_for_clients};
-use super::{Remarks, next_minute};
+use super::setting::{STAGE_MIN, START_MAX, Setting, next_minute, slow_clients};
+use super::start::contributions;
 use crate::run::RunOptions;
 use crate::run::results::investigation::Investigation;
 use crate::run::snapshots::Snapshots;
-use crate::studies::results::search::AddedFault;
-use crate::studies::results::survival::{Case, Outage, Outcome, Survival};
-use crate::studies::runner::TrialRunner;
-use crate::studies::search::baseline::{Document, SearchError};
-use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime, unique_in_order};
+use crate::studies::comparison::{MATERIAL_DIFFERENCE, Outage};
+use crate::studies::results::survival::{Case, Caveat, ColumnKind, Outcome, Stake, Survival};
+use crate::studies::runner::{TrialError, TrialRunner, lock};
+use serde::{Deserialize, Serialize};
+use std::sync::{Arc, Mutex};
+use winstorm_base::{SimDuration, SimTime, SortedMap, hash_bytes, unique_in_order};
+use winstorm_language::document::write_value;
+use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::RunResult;
-use winstorm_scenario::{Assumption, Plan, Resilience, SweepPlan, TimedStep};
+use winstorm_scenario::{Assumption, Edit, InvalidEdit, Plan, Procedure, ServiceRole, path_of};
+use winstorm_sim::{HostId, World};
 
-/// The time that is added to the scenario's duration, so that no run reaches its end.
-const EXTRA_DURATION: SimDuration = SimDuration::from_days(4);
-/// The time from the [`Resilience::client_steps`] to the first failure.
+/// The time from the plugins' `client_steps` to the first failure.
 const CLIENT_STEPS_AHEAD: SimDuration = SimDuration::from_secs(1);
-/// The number of faults that a case adds at most.
+/// The numbers of faults and steps that a case can add to a snapshot. One with more starts at time zero.
 const FAULTS_MAX: u32 = 2;
+const STEPS_MAX: u32 = 256;
 
 /// A scenario without events of its own.
 pub(super) struct Bench {
-    /// The scenario without the [`Resilience::client_steps`], whose time differs between variants.
-    quiet: Document,
-    pub document: Document,
-    pub plan: Arc<Plan>,
+    /// The edits that lead from the quiet plan to `plan`.
+    edits: Vec<Edit>,
+    plan: Arc<Plan>,
     pub setting: Setting,
     pub failures: Vec<PlannedFailure>,
-    /// The snapshot of the run without failures at [`Setting::fails_at`].
-    pub healthy: Snapshots,
+    /// The run without failures at [`Setting::fails_at`].
+    pub healthy: Arc<Trunk>,
     /// Sentences about the judged clients that have to wait even in that run.
     pub slow_clients: Vec<String>,
+    reference: Option<Reference>,
+    /// The keys of the steps by which the programs make new connections.
+    reconnections: Vec<String>,
+    /// For each kind of client, the wait for a new connection without a failure.
+    usual_waits: Vec<Outage>,
+    /// The latest runs with a first failure, by that failure and the time of the second.
+    trunks: Mutex<Vec<((usize, SimTime), Arc<Trunk>)>>,
+}
+
+/// A run at the moment of a failure.
+pub(super) struct Trunk {
+    snapshot: Snapshots,
+    /// The edits that make every group start where it is now.
+    pub pins: Vec<Edit>,
+    /// A digest for each idle node. Nodes with equal digests are interchangeable.
+    pub roles: SortedMap<HostId, u64>,
 }
 
 /// A case that has been run.
+#[derive(Clone, Serialize, Deserialize)]
 pub(super) struct Trial {
-    pub case: Case,
     pub outcome: Outcome,
-    /// The faults and steps of the case, and then the steps of a successful operator.
-    pub entries: Vec<AddedFault>,
-    /// The end of the run with those entries.
-    pub ended: SimTime,
-    /// See [`Observation::last_change`].
-    pub last_change: SimTime,
-    /// The alternatives of the guesses that have had a say.
-    pub alternatives: Vec<Assumption>,
+    /// The edits of the quiet plan that show the outcome, including the steps of a successful operator.
+    pub edits: Vec<Edit>,
+    /// The end of the run with those edits.
+    pub ended_ns: u64,
+    /// The time from the first failure to [`Observation::last_change`].
+    pub settles_in_ns: u64,
+    /// The assumptions that the run has consulted.
+    #[serde(skip)]
+    pub assumptions: Vec<Assumption>,
 }
 
-/// Returns the contribution of each plugin to the survival table of `plan`.
-pub(super) fn contributions(plan: &Plan) -> Vec<Resilience> {
-    plan.plugins.iter().map(|plugin| (plugin.reporting.resilience)(plan)).collect()
+/// A run that is to be followed until it has settled.
+struct Leg<'a> {
+    edits: &'a [Edit],
+    /// The time from which outages count.
+    since: SimTime,
+    /// The time of the last fault or step.
+    last_entry: SimTime,
+    wait: Wait,
+}
+
+/// What has to be back before a run ends early.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Wait {
+    Services,
+    NewConnections,
+    Everything,
 }
 
 impl Bench {
-    /// Removes the events of `loaded`, and runs the rest to learn what there is to judge.
-    pub(super) fn prepare(
-        loaded: &SweepPlan,
-        seed: u64,
-        remarks: &mut Remarks,
+    /// Runs `quiet` with `edits` until the first failure, which is put off while something is not up yet.
+    pub(super) fn new(
+        quiet: &Plan,
+        edits: &[Edit],
+        mut setting: Setting,
         runner: &TrialRunner<'_>,
-    ) -> Result<Bench, SearchError> {
-        let duration = loaded.plan.duration + EXTRA_DURATION;
-        let mut document = Document::of(loaded, seed).without_events(&loaded.plan, duration);
-        for adjustment in contributions(&loaded.plan).into_iter().flat_map(|all| all.adjustments) {
-            document = document.with_overrides(&adjustment.overrides())?;
-            if !remarks.notes.iter().any(|note| note == &adjustment.label) {
-                remarks.notes.push(adjustment.label.into());
-            }
+    ) -> Result<Bench, TrialError> {
+        let varied = quiet.varied(edits)?;
+        let mut client_steps = Vec::new();
+        let mut reconnections = Vec::new();
+        for plugin in contributions(&varied).into_iter().filter(|_| !setting.clients.is_empty()) {
+            client_steps.extend(plugin.client_steps);
+            reconnections.extend(plugin.reconnections);
         }
-        let plan = Arc::new(document.load(&[])?);
-        let (setting, healthy) = Setting::find(&plan, remarks, runner)?;
-        let bench = Bench::new(document, setting, &healthy, runner)?;
-        remarks.warnings.extend_from_slice(&bench.slow_clients);
-        Ok(bench)
-    }
 
-    /// Returns the bench of this scenario with `overrides`.
-    pub(super) fn variant(
-        &self,
-        overrides: &[String],
-        runner: &TrialRunner<'_>,
-    ) -> Result<Bench, SearchError> {
-        let document = self.quiet.with_overrides(overrides)?;
-        let plan = Arc::new(document.load(&[])?);
-        let (fails_at, healthy) = wait_for_clients(&plan, self.setting.fails_at, runner)?;
-        Bench::new(document, Setting { fails_at, ..self.setting.clone() }, &healthy, runner)
+        let latest = setting.fails_at + START_MAX;
+        let (steps, plan, healthy, result) = loop {
+            let steps_at = SimTime(setting.fails_at.nanos() - CLIENT_STEPS_AHEAD.nanos());
+            let steps = Vec::from_iter(client_steps.iter().map(|keys| Edit::step(steps_at, keys)));
+            let plan = Arc::new(varied.varied(&steps)?);
+            let (trunk, result) =
+                Trunk::of(&plan, setting.fails_at, &Snapshots::default(), &setting, runner)?;
+            let Some(name) = setting.not_up_in(&result) else { break (steps, plan, trunk, result) };
+            if setting.fails_at >= latest {
+                return Err(
+                    InvalidEdit(format!("`{name}` is then out even without a failure")).into()
+                );
+            }
+            setting.fails_at += setting.patience;
+        };
+
+        let reference =
+            setting.watch.map(|watch| Reference::run(&plan, setting.fails_at + watch, runner));
+        let mut bench = Bench {
+            edits: [edits, &steps].concat(),
+            failures: failures(&plan, &setting.services),
+            healthy: Arc::new(healthy),
+            slow_clients: slow_clients(&result, &setting),
+            reference: reference.transpose()?,
+            reconnections: [client_steps, reconnections].concat(),
+            usual_waits: Vec::new(),
+            trunks: Mutex::default(),
+            plan,
+            setting,
+        };
+        if bench.reconnects() {
+            let (_, seen) =
+                bench.reconnect(&[], bench.setting.fails_at, &bench.healthy.snapshot, runner)?;
+            bench.usual_waits = bench.client_outages(&seen.outcome);
+        }
+        Ok(bench)
     }
 
     /// Returns the case of this bench that has the same failures as `case` of `original`, or `None` if
@@ -117,146 +168,212 @@ impl Bench {
     /// Returns the time by which the failure of the trial `alone` has been dealt with. A failure that has
     /// no visible effect needs the most time: it must first be noticed, and only then is it reacted to.
     pub(super) fn time_of_second_failure(&self, alone: &Trial) -> SimTime {
-        next_minute(alone.last_change + self.setting.reaction_time * 2)
+        let last_change = self.setting.fails_at + SimDuration(alone.settles_in_ns);
+        next_minute(last_change + self.setting.reaction_time * 2)
     }
 
-    /// Returns the snapshot at the time `at` of the run with the failure `first`.
+    /// Returns the run with the failure `first` at the time `at`. The latest one of each thread is kept.
     pub(super) fn trunk(
         &self,
         first: usize,
         at: SimTime,
         runner: &TrialRunner<'_>,
-    ) -> Result<Snapshots, SearchError> {
-        let plan = Arc::new(self.document.load(&self.entries(Case::Alone { first }))?);
-        take_snapshot(&plan, at, &self.healthy, runner)
-    }
-
-    /// Runs `case` without an operator, and returns its outcome.
-    pub(super) fn try_unattended(
-        &self,
-        case: Case,
-        runner: &TrialRunner<'_>,
-    ) -> Result<Outcome, SearchError> {
-        let since = self.start_of_last_failure(case);
-        Ok(self.follow(&self.entries(case), since, Wait::Clients, &self.healthy, runner)?.outcome)
-    }
-
-    /// Runs `case` from `trunk`. If a service stays down, tries the procedures of an operator in turn.
-    pub(super) fn try_with_operator(
-        &self,
-        case: Case,
-        trunk: &Snapshots,
-        runner: &TrialRunner<'_>,
-    ) -> Result<Trial, SearchError> {
-        let entries = self.entries(case);
-        let since = self.start_of_last_failure(case);
-        let Observation { outcome, ended, last_change, alternatives, procedures, .. } =
-            self.follow(&entries, since, Wait::Clients, trunk, runner)?;
-        let mut trial = Trial { case, outcome, entries, ended, last_change, alternatives };
-
-        for procedure in procedures {
-            let entries = [trial.entries.clone(), step_entries(&procedure.steps, ended)].concat();
-            let helped = self.follow(&entries, since, Wait::Services, trunk, runner)?;
-            if helped.outcome.services.contains(&Outage::Endless) {
-                continue;
-            }
-            let outcome = &mut trial.outcome;
-            outcome.verdict = Survival::NeedsOperator;
-            outcome.operator = unique_in_order(procedure.actions.into_iter());
-            outcome.has_bug |= helped.outcome.has_bug;
-            let mut caveats = helped.outcome.caveats;
-            if helped.has_cut_off_clients {
-                caveats.push("Some clients are still cut off from the service.".into());
-            }
-            for caveat in caveats {
-                if !outcome.caveats.contains(&caveat) {
-                    outcome.caveats.push(format!("After the operator has acted: {caveat}"));
-                }
-            }
-            // The run has not waited for the clients, but the row's scenario must show them come back.
-            let setting = &self.setting;
-            let rest = if setting.clients.is_empty() {
-                SimDuration::ZERO
-            } else {
-                setting.client_patience
-            };
-            return Ok(Trial { entries, ended: helped.ended + rest, ..trial });
+    ) -> Result<Arc<Trunk>, TrialError> {
+        if let Some((_, trunk)) = lock(&self.trunks).iter().find(|(key, _)| *key == (first, at)) {
+            return Ok(trunk.clone());
         }
+        let plan =
+            Arc::new(self.plan.varied(&(self.failures[first].edits)(self.setting.fails_at))?);
+        let (trunk, _) = Trunk::of(&plan, at, &self.healthy.snapshot, &self.setting, runner)?;
+        let trunk = Arc::new(trunk);
+        let mut trunks = lock(&self.trunks);
+        trunks.insert(0, ((first, at), trunk.clone()));
+        trunks.truncate(runner.threads());
+        Ok(trunk)
+    }
+
+    /// Runs `case` until it has settled. Then the programs make new connections, and an operator acts if a
+    /// service stays down.
+    pub(super) fn try_case(
+        &self,
+        case: Case,
+        runner: &TrialRunner<'_>,
+    ) -> Result<Trial, TrialError> {
+        let fails_at = self.setting.fails_at;
+        let (since, trunk) = match case {
+            Case::Alone { .. } | Case::AtOnce { .. } => (fails_at, self.healthy.clone()),
+            Case::InTurn { first, second_at_ns, .. } => {
+                (SimTime(second_at_ns), self.trunk(first, SimTime(second_at_ns), runner)?)
+            }
+        };
+        let first = &self.failures[case.first()];
+        let mut edits = (first.edits)(fails_at);
+        edits.extend(
+            case.second().into_iter().flat_map(|second| (self.failures[second].edits)(since)),
+        );
+        let last_entry = since.max(fails_at + first.takes);
+        let leg = Leg { edits: &edits, since, last_entry, wait: Wait::Everything };
+        let (seen, settled) = self.follow(&leg, &trunk.snapshot, runner)?;
+
+        let mut trial = Trial {
+            outcome: seen.outcome,
+            edits,
+            ended_ns: seen.ended.nanos(),
+            settles_in_ns: seen.last_change.since(fails_at).nanos(),
+            assumptions: seen.assumptions,
+        };
+        if self.reconnects() {
+            self.try_new_connections(&mut trial, seen.can_connect, &settled, runner)?;
+        }
+        for procedure in seen.procedures {
+            if trial.outcome.verdict == Survival::StaysDown {
+                self.try_procedure(&mut trial, procedure, since, &settled, runner)?;
+            }
+        }
+        trial.edits = [&self.edits[..], &trial.edits].concat();
         Ok(trial)
     }
 
-    /// Creates the bench of the scenario `quiet`, whose run until the first failure has the result `start`.
-    fn new(
-        quiet: Document,
-        setting: Setting,
-        start: &RunResult,
-        runner: &TrialRunner<'_>,
-    ) -> Result<Bench, SearchError> {
-        let mut client_steps = Vec::new();
-        let mut maintenance = Vec::new();
-        for plugin in contributions(&quiet.load(&[])?) {
-            maintenance.extend(plugin.maintenance);
-            for keys in plugin.client_steps.into_iter().filter(|_| !setting.clients.is_empty()) {
-                client_steps.push(TimedStep { after: SimDuration::ZERO, keys });
-            }
-        }
-        let steps_at = SimTime(setting.fails_at.nanos() - CLIENT_STEPS_AHEAD.nanos());
-        let document = quiet.with_entries(&step_entries(&client_steps, steps_at));
-        let plan = Arc::new(document.load(&[])?);
-        let failures = failures(&plan, &setting.services, maintenance);
-        let healthy = take_snapshot(&plan, setting.fails_at, &Snapshots::default(), runner)?;
-        let slow_clients = slow_clients(start, &setting);
-        Ok(Bench { quiet, document, plan, setting, failures, healthy, slow_clients })
+    fn reconnects(&self) -> bool {
+        self.setting.columns_of(ColumnKind::NewConnections).next().is_some()
     }
 
-    fn start_of_last_failure(&self, case: Case) -> SimTime {
-        match case {
-            Case::Alone { .. } | Case::AtOnce { .. } => self.setting.fails_at,
-            Case::InTurn { second_at_ns, .. } => SimTime(second_at_ns),
-        }
+    fn client_outages(&self, outcome: &Outcome) -> Vec<Outage> {
+        self.setting
+            .columns_of(ColumnKind::OpenConnections)
+            .map(|column| outcome.outages[column])
+            .collect()
     }
 
-    fn entries(&self, case: Case) -> Vec<AddedFault> {
-        let entries =
-            |index: usize, at| self.failures[index].entries(at, &self.document, &self.plan);
-        let mut all = entries(case.first(), self.setting.fails_at);
-        if let Some(second) = case.second() {
-            all.extend(entries(second, self.start_of_last_failure(case)));
-        }
-        all
-    }
-
-    /// Runs the scenario with `entries` until it has settled. Only the outages from `since` on count.
-    fn follow(
+    /// Lets the programs connect anew at the time `at` of the run with `edits`. Also returns all its edits.
+    fn reconnect(
         &self,
-        entries: &[AddedFault],
-        since: SimTime,
-        wait: Wait,
+        edits: &[Edit],
+        at: SimTime,
         trunk: &Snapshots,
         runner: &TrialRunner<'_>,
-    ) -> Result<Observation, SearchError> {
+    ) -> Result<(Vec<Edit>, Observation), TrialError> {
+        let mut edits = edits.to_vec();
+        edits.extend(self.reconnections.iter().map(|keys| Edit::step(at, keys)));
+        let leg = Leg { edits: &edits, since: at, last_entry: at, wait: Wait::NewConnections };
+        let (seen, _) = self.follow(&leg, trunk, runner)?;
+        Ok((edits, seen))
+    }
+
+    /// Fills the columns of new connections. Unless a client `can_connect`, they fare as the open ones.
+    fn try_new_connections(
+        &self,
+        trial: &mut Trial,
+        can_connect: bool,
+        settled: &Snapshots,
+        runner: &TrialRunner<'_>,
+    ) -> Result<(), TrialError> {
+        let attempt = can_connect
+            .then(|| self.reconnect(&trial.edits, SimTime(trial.ended_ns), settled, runner));
+        let attempt = attempt.transpose()?;
+        let outcome = &mut trial.outcome;
+        let waits =
+            self.client_outages(attempt.as_ref().map_or(outcome, |(_, seen)| &seen.outcome));
+        for (index, column) in self.setting.columns_of(ColumnKind::NewConnections).enumerate() {
+            let wait = waits[index];
+            let is_usual = wait.length().is_some() && !wait.exceeds(self.usual_waits[index]);
+            outcome.outages[column] = if is_usual { Outage::None } else { wait };
+        }
+        outcome.verdict = Survival::of(&outcome.outages, &self.setting.columns);
+        if let Some((edits, seen)) =
+            attempt.filter(|_| outcome.verdict == Survival::NewConnectionsFail)
+        {
+            outcome.reason = seen.outcome.reason;
+            trial.edits = edits;
+            trial.ended_ns = seen.ended.nanos();
+        }
+        Ok(())
+    }
+
+    /// Lets an operator follow `procedure` at the end of `trial`, which is changed only if that helps.
+    fn try_procedure(
+        &self,
+        trial: &mut Trial,
+        procedure: Procedure,
+        since: SimTime,
+        settled: &Snapshots,
+        runner: &TrialRunner<'_>,
+    ) -> Result<(), TrialError> {
+        let start = SimTime(trial.ended_ns);
+        let edits = [trial.edits.clone(), step_edits(&procedure.steps, start)].concat();
+        let last_entry = start + length_of(&procedure.steps);
+        let leg = Leg { edits: &edits, since, last_entry, wait: Wait::Services };
+        let (helped, _) = self.follow(&leg, settled, runner)?;
+        if helped.outcome.verdict == Survival::StaysDown {
+            return Ok(());
+        }
+
+        let outcome = &mut trial.outcome;
+        outcome.verdict = Survival::NeedsOperator;
+        outcome.operator = unique_in_order(procedure.actions.into_iter().map(String::from));
+        outcome.has_bug |= helped.outcome.has_bug;
+        let mut caveats = helped.outcome.caveats;
+        if helped.has_cut_off_clients {
+            let text = "Some clients are still cut off from the service.".into();
+            caveats.push(Caveat { stake: Stake::LongerOutage, text });
+        }
+        caveats.retain(|caveat| !outcome.caveats.contains(caveat));
+        for Caveat { stake, text } in caveats {
+            outcome
+                .caveats
+                .push(Caveat { stake, text: format!("After the operator has acted: {text}") });
+        }
+        // The run has not waited for the clients, but the row's scenario must show them come back.
+        let rest = if self.setting.clients.is_empty() {
+            SimDuration::ZERO
+        } else {
+            self.setting.client_patience
+        };
+        trial.ended_ns = (helped.ended + rest).nanos();
+        trial.edits = edits;
+        Ok(())
+    }
+
+    /// Runs `leg` from `trunk` until it has settled. Also returns the snapshot of its end.
+    fn follow(
+        &self,
+        &Leg { edits, since, last_entry, wait }: &Leg<'_>,
+        trunk: &Snapshots,
+        runner: &TrialRunner<'_>,
+    ) -> Result<(Observation, Snapshots), TrialError> {
         let setting = &self.setting;
-        let plan = Arc::new(self.document.load(entries)?);
-        let last_entry = SimTime(entries.iter().map(|entry| entry.at_ns).max().unwrap_or(0));
-        let mut until = last_entry + setting.reaction_time;
+        let plan = Arc::new(self.plan.varied(edits)?);
+        let reference = self.reference.as_ref().filter(|_| wait == Wait::Everything);
+        let reacted = last_entry + setting.reaction_time;
+        let mut until = match wait {
+            Wait::Services => reacted,
+            Wait::NewConnections => last_entry + MATERIAL_DIFFERENCE,
+            Wait::Everything => reacted.max(setting.fails_at + setting.watch.unwrap_or_default()),
+        };
         let mut previous = None;
         loop {
             let mut next = wanted_snapshot(&plan, until, runner);
-            let options = stage(until, previous.as_ref().unwrap_or(trunk), &mut next);
-            let mut seen = observe(&plan, setting, since, options, runner)?;
+            let options = stage(until, previous.as_ref().unwrap_or(trunk), &mut next, setting);
+            let mut seen = observe(&plan, setting, reference, since, options, runner)?;
             seen.last_change = seen.last_change.max(last_entry);
 
+            let is_unsettled = match wait {
+                Wait::NewConnections => seen.awaits_clients,
+                _ => {
+                    seen.outcome.verdict == Survival::StaysDown
+                        || until < seen.last_change + STAGE_MIN
+                }
+            };
             let mut deadline = until;
-            if seen.outcome.verdict == Survival::StaysDown || until < seen.last_change + STAGE_MIN {
+            if is_unsettled {
                 deadline = deadline.max(last_entry + setting.patience);
             }
-            let is_up = seen.outcome.services.iter().any(|&outage| outage != Outage::Endless);
-            if wait == Wait::Clients && (seen.awaits_clients || setting.clients_fail_late && is_up)
-            {
+            let may_fail_late = setting.clients_fail_late && seen.can_connect;
+            if wait == Wait::Everything && (seen.awaits_clients || may_fail_late) {
                 deadline = deadline.max(last_entry + setting.client_patience);
             }
             if deadline == until {
-                return Ok(seen);
+                return Ok((seen, next));
             }
             // The stages grow, which bounds the work for a world that cannot be cloned.
             until = deadline.min(next_minute(until + STAGE_MIN.max(until.since(last_entry) / 4)));
@@ -265,40 +382,77 @@ impl Bench {
     }
 }
 
-/// What has to be back before a run ends early.
-#[derive(Copy, Clone, PartialEq, Eq)]
-enum Wait {
-    Services,
-    /// The services and their clients.
-    Clients,
+impl Trunk {
+    /// Runs `plan` from `earlier` until `at`. Also returns the result of that run.
+    fn of(
+        plan: &Arc<Plan>,
+        at: SimTime,
+        earlier: &Snapshots,
+        setting: &Setting,
+        runner: &TrialRunner<'_>,
+    ) -> Result<(Trunk, RunResult), TrialError> {
+        let mut snapshot = wanted_snapshot(plan, at, runner);
+        let mut pins = Vec::new();
+        let mut roles = SortedMap::new();
+        let mut at_end = |world: &World| {
+            for find in contributions(plan).into_iter().filter_map(|plugin| plugin.placement) {
+                let placement = find(plan, world);
+                pins.extend(placement.edits);
+                for (host, digest) in placement.idle {
+                    roles.extend(role_of(host, digest, plan, setting).map(|role| (host, role)));
+                }
+            }
+        };
+        // A branch must record what its trunk did, and every case is investigated.
+        let investigation = Some(&mut Investigation::default());
+        let options = RunOptions {
+            investigation,
+            at_end: Some(&mut at_end),
+            ..stage(at, earlier, &mut snapshot, setting)
+        };
+        let result = runner.run("", plan, options)?;
+        Ok((Trunk { snapshot, pins, roles }, result))
+    }
 }
 
-/// Runs `plan` from `trunk` until `at`, and returns the snapshot of that time.
-fn take_snapshot(
-    plan: &Arc<Plan>,
-    at: SimTime,
-    trunk: &Snapshots,
-    runner: &TrialRunner<'_>,
-) -> Result<Snapshots, SearchError> {
-    let mut snapshots = wanted_snapshot(plan, at, runner);
-    // A branch must record what its trunk did, and every case is investigated.
-    let investigation = Some(&mut Investigation::default());
-    runner.run("", plan, RunOptions { investigation, ..stage(at, trunk, &mut snapshots) })?;
-    Ok(snapshots)
+/// Completes a plugin's `digest` of an idle node with its keys and its place. Returns `None` if anything
+/// outside the cluster could tell it from its peers.
+fn role_of(host: HostId, digest: u64, plan: &Plan, setting: &Setting) -> Option<u64> {
+    let is_special = setting.watch.is_some()
+        || setting.clients.iter().any(|judged| judged.service.is_none())
+        || plan.faults.iter().any(|fault| !fault.is_event())
+        || plan.hosts[host.index()].has_server
+        || plan.has_role(host, ServiceRole::Resolver)
+        || plan.workloads.iter().any(|entry| entry.workload.hosts.contains(&host));
+    if is_special {
+        return None;
+    }
+    let entry = path_of(&[ScenarioKeys::HOST, plan.name_of(host)].map(String::from));
+    let keys = write_value(plan.source.get(&entry)?);
+    let domains =
+        Vec::from_iter(plan.failure_domains.iter().map(|domain| domain.hosts.contains(&host)));
+    let subnet = plan.hosts[host.index()].subnet;
+    Some(hash_bytes(format!("{digest} {keys} {domains:?} {subnet:?}").as_bytes()))
 }
 
 /// Asks for a snapshot at the time `at`, if the memory allows that.
 fn wanted_snapshot(plan: &Plan, at: SimTime, runner: &TrialRunner<'_>) -> Snapshots {
     Snapshots::at((runner.snapshots_max(plan) > 0).then_some(at), FAULTS_MAX)
+        .with_spare_steps(STEPS_MAX)
 }
 
 /// Returns the options of a run that resumes from `trunk`, ends at `until` and fills `snapshots`.
-fn stage<'a>(until: SimTime, trunk: &'a Snapshots, snapshots: &'a mut Snapshots) -> RunOptions<'a> {
+fn stage<'a>(
+    until: SimTime,
+    trunk: &'a Snapshots,
+    snapshots: &'a mut Snapshots,
+    setting: &Setting,
+) -> RunOptions<'a> {
     let mut options = RunOptions {
         until: Some(until),
         resumes_from: Some(trunk),
         snapshots: Some(snapshots),
-        ..RunOptions::default()
+        ..with_lookups(setting.watch.is_some())
     };
     // The questions are asked at the end, of histories that the snapshot includes.
     options.internal.has_traced_past = true;

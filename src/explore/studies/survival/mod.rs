@@ -1,104 +1,205 @@
-//! Builds the survival table of a scenario with clusters. The user guide is `docs/survival.md`.
+//! Builds the survival table of a scenario. The user guide is `docs/survival.md`.
 //!
 //! | step | module |
 //! | --- | --- |
-//! | remove the scenario's own events, and find when the services are up | [`bench`], [`setting`] |
+//! | remove the scenario's own events, and find what there is to judge | [`start`], [`setting`] |
 //! | list the failures | [`failures`] |
-//! | run each case until it has settled, and let an operator act if it must | [`bench`], [`observation`] |
-//! | fold like cases into rows | [`rows`] |
-//! | repeat cases with the alternatives of guesses, and with remedies | [`variants`] |
+//! | run a case until it has settled, and read its outcome | [`bench`], [`observation`], [`harm`] |
+//! | repeat it with other owners, luck and guesses | [`judge`] |
+//! | do so for pairs, and fold like cases into rows | [`pairs`], [`rows`] |
+//! | try the remedies | [`advice`] |
 
+mod advice;
 mod bench;
 mod failures;
+mod harm;
+mod judge;
 mod observation;
+mod pairs;
 mod rows;
 mod setting;
+mod start;
 
-use crate::studies::results::survival::{
-    Case, CaseResult, JudgedClients, JudgedService, Outage, Survival, SurvivalRow, SurvivalTable,
-};
-use crate::studies::runner::TrialRunner;
-use crate::studies::search::baseline::{Document, SearchError};
-use crate::studies::shrink::{comment, pretty_toml_of};
+pub use judge::FinishedCase;
+
+use super::parts::inventory;
+use super::plan_digest::plan_digest;
+use super::results::survival::{Case, SurvivalTable};
+use super::results::sweep::VERSION;
+use super::runner::{TrialError, TrialRunner};
+use super::shrink::{ScenarioNode, comment, pretty_toml_of};
 use bench::{Bench, Trial};
+use judge::{Context, Judge, OTHER_SEEDS};
+use setting::Setting;
+use start::Remarks;
 use std::path::{Path, PathBuf};
-use winstorm_base::figures::abbreviate_list;
-use winstorm_base::{SimTime, escape_controls, unique_in_order};
-use winstorm_scenario::{FailureDomainKind, Plan, SweepPlan};
+use std::sync::Arc;
+use winstorm_base::{SimDuration, escape_controls, hash_bytes, unique_in_order};
+use winstorm_language::document::quoted;
+use winstorm_language::tables::ScenarioKeys;
+use winstorm_scenario::{AssumptionKind, Edit, Plan, SweepPlan};
+
+/// The choices that determine a survival table.
+#[derive(Clone, Debug)]
+pub struct SurvivalOptions {
+    /// The seed, or `None` for the scenario's own.
+    pub seed: Option<u64>,
+    /// Whether to try pairs of failures, and failures during patching.
+    pub tries_pairs: bool,
+    /// Whether to run the cases for which a like one could stand.
+    pub is_exhaustive: bool,
+    /// The kinds of assumption to weigh.
+    pub kinds: Vec<AssumptionKind>,
+}
+
+/// The reason why there is no survival table.
+#[derive(Debug, thiserror::Error)]
+pub enum SurvivalError {
+    /// The scenario has nothing that a failure could harm.
+    #[error(
+        "there is nothing to judge: the scenario has no cluster, and no workload of lookups or connections"
+    )]
+    NoService,
+    /// All of that is out from the start, as the sentences explain.
+    #[error("nothing works even without a failure. {} `winstorm run` shows more.", .0.join(" "))]
+    AlreadyDown(Vec<String>),
+    /// The scenario has nothing but clients.
+    #[error("there is nothing to try: the scenario has no server, router or link")]
+    NoParts,
+    /// A run has no result.
+    #[error(transparent)]
+    Trial(#[from] TrialError),
+}
 
 /// A survival table, and the scenarios that reproduce its rows.
 pub struct SurvivalStudy {
     /// The results.
     pub table: SurvivalTable,
-    document: Document,
+    quiet: Arc<Plan>,
     /// The trial of the worst case of each row.
     trials: Vec<Trial>,
-    /// The original scenario, and then the files that it reads.
-    files: Vec<PathBuf>,
+}
+
+/// The default options try the single failures, and weigh all assumptions.
+impl Default for SurvivalOptions {
+    fn default() -> Self {
+        use AssumptionKind::{Chance, Input, Owner, Parameter};
+        let kinds = vec![Parameter, Input, Owner, Chance];
+        SurvivalOptions { seed: None, tries_pairs: false, is_exhaustive: false, kinds }
+    }
+}
+
+impl SurvivalOptions {
+    /// Returns a digest that two studies share only if one can use the other's [`FinishedCase`]s.
+    pub fn digest(&self, plan: &Plan) -> u64 {
+        hash_bytes(format!("{VERSION} {self:?} {:?}", plan_digest(plan)).as_bytes())
+    }
+
+    /// Says what these options leave out.
+    fn describe(&self, remarks: &mut Remarks) {
+        let mut unweighed = SurvivalOptions::default().kinds;
+        unweighed.retain(|kind| !self.kinds.contains(kind));
+        let unweighed = Vec::from_iter(unweighed.into_iter().map(|kind| match kind {
+            AssumptionKind::Parameter => "guessed parameters",
+            AssumptionKind::Input => "the scenario's guesses",
+            AssumptionKind::Owner => "other owners",
+            AssumptionKind::Chance => "chance",
+        }));
+        if unweighed.is_empty() {
+            remarks.notes.push(format!(
+                "A row shows the worst owner and the worst luck that were found. Guesses, owners and, for \
+                 single failures, {OTHER_SEEDS} other seeds were tried one at a time."
+            ));
+        } else {
+            remarks.warnings.push(format!("Not weighed: {}.", unweighed.join(", ")));
+        }
+        if self.tries_pairs {
+            remarks.notes.push("Applications and the cables of nodes fail only alone.".into());
+        }
+        if self.tries_pairs && !self.is_exhaustive {
+            let note = "In pairs, idle nodes with the same role stand for each other, and so do like pairs \
+                        when guesses are weighed. --exhaustive runs them all.";
+            remarks.notes.push(note.into());
+        }
+    }
 }
 
 impl SurvivalStudy {
-    /// Tries every single failure of `loaded`, and with `tries_pairs` every pair, and then the remedies.
-    /// `seed` replaces the scenario's own.
+    /// Tries the failures of `loaded`, and then the remedies. Each case is passed to `save` when it is
+    /// finished, unless it is among the `finished` cases of an earlier study with the same
+    /// [digest](SurvivalOptions::digest).
     ///
     /// # Errors
     ///
-    /// Fails if no clustered service comes online, if the runner is stopped, or if a run panics or stalls.
+    /// Fails if there is nothing to judge or to try, if the runner is stopped, or if a run panics or stalls.
     pub fn run(
         loaded: &SweepPlan,
-        seed: Option<u64>,
-        tries_pairs: bool,
+        options: &SurvivalOptions,
+        finished: Vec<FinishedCase>,
+        save: &(dyn Fn(&FinishedCase) + Sync),
         runner: &TrialRunner<'_>,
-    ) -> Result<SurvivalStudy, SearchError> {
-        let seed = seed.unwrap_or(loaded.plan.seed);
-        if i64::try_from(seed).is_err() {
-            return Err(SearchError::SeedTooLarge);
-        }
+    ) -> Result<SurvivalStudy, SurvivalError> {
+        let original = &loaded.plan;
+        let seed = options.seed.unwrap_or(original.seed);
         let mut remarks = Remarks::default();
-        let bench = Bench::prepare(loaded, seed, &mut remarks, runner)?;
-        remarks.add_omissions(&loaded.plan, &bench.plan);
-
-        let mut trials = try_cases(&bench, tries_pairs, runner)?;
-        let services = judged_services(&bench);
-        mark_incomplete_services(&services, &mut trials);
-
-        let mut rows = Vec::new();
-        let mut worst_trials = Vec::new();
-        for fold in rows::fold(trials) {
-            let result =
-                |trial: &Trial| CaseResult { case: trial.case, outcome: trial.outcome.clone() };
-            let cases = fold.trials.iter().map(result).collect();
-            rows.push(SurvivalRow { section: fold.section, cases });
-            worst_trials.extend(fold.trials.into_iter().next());
+        let quiet =
+            Arc::new(start::quiet_plan(loaded, seed, &mut remarks).map_err(TrialError::from)?);
+        let setting = Setting::find(&quiet, original.duration, &mut remarks, runner)?;
+        if setting.columns.is_empty() {
+            return Err(match &remarks.warnings[..] {
+                [] => SurvivalError::NoService,
+                _ => SurvivalError::AlreadyDown(remarks.warnings),
+            });
         }
+        let bench = Arc::new(Bench::new(&quiet, &[], setting, runner)?);
+        if bench.failures.is_empty() {
+            return Err(SurvivalError::NoParts);
+        }
+        remarks.warnings.extend(inventory(&quiet).omissions);
+        remarks.warnings.extend_from_slice(&bench.slow_clients);
+        remarks.warnings.extend(
+            original.impact_unread.iter().map(|unread| format!("Not checked: {}.", unread.what)),
+        );
+        options.describe(&mut remarks);
 
+        let context = Context::new(&quiet, options.is_exhaustive, runner, finished, save);
+        let judge = Judge::new(&context, bench.clone(), Vec::new(), original.guesses());
+        let mut failures =
+            Vec::from_iter(bench.failures.iter().map(|failure| failure.label.clone()));
+        // Patching comes last, so the others keep their indices.
+        failures.retain(|failure| options.tries_pairs || !failure.is_patching);
+        let singles = Vec::from_iter((0..failures.len()).map(|first| Case::Alone { first }));
+        let mut cases = runner.map(&singles, |&case| judge.judge(case, &[], &options.kinds))?;
+        if options.tries_pairs {
+            cases.extend(pairs::judge_pairs(&judge, &cases, &options.kinds)?);
+        }
+        remarks.warnings.extend(cases.iter().flat_map(|judged| judged.left_out.clone()));
+
+        let folds = rows::fold(cases);
         let setting = &bench.setting;
-        let clients = setting.clients.iter().map(|judged| JudgedClients {
-            workload: judged.kind.workload.clone(),
-            program: judged.kind.program.clone(),
-            caveat: judged.kind.caveat.clone(),
-        });
         let mut table = SurvivalTable {
-            title: loaded.plan.title.clone(),
+            title: original.title.clone(),
             seed,
             fails_at_ns: setting.fails_at.nanos(),
             patience_ns: setting.patience.nanos(),
             client_patience_ns: setting.client_patience.nanos(),
-            failures: bench.failures.iter().map(|failure| failure.label.clone()).collect(),
-            services,
-            clients: clients.collect(),
-            rows,
+            defects: start::defects(&quiet).into_iter().map(|defect| defect.description).collect(),
+            failures,
+            columns: setting.columns.clone(),
+            rows: folds.iter().map(rows::Fold::to_row).collect(),
             advice: Vec::new(),
-            warnings: remarks.warnings,
-            notes: remarks.notes,
+            rejected: Vec::new(),
+            warnings: unique_in_order(remarks.warnings.into_iter()),
+            notes: unique_in_order(remarks.notes.into_iter()),
         };
-        let files = loaded.plan.files.clone();
-        Ok(SurvivalStudy { table, document: bench.document, trials: worst_trials, files })
+        advice::try_remedies(&judge, original, &options.kinds, &folds, &mut table)?;
+        let trials = folds.iter().map(|fold| fold.cases[0].worst.clone()).collect();
+        Ok(SurvivalStudy { table, quiet: quiet.clone(), trials })
     }
 
     /// Returns the other files that the scenario reads.
     pub fn files(&self) -> &[PathBuf] {
-        &self.files[1..]
+        &self.quiet.files[1..]
     }
 
     /// Returns the text of a scenario that repeats the worst case of the row at `index`, including the
@@ -109,9 +210,11 @@ impl SurvivalStudy {
     ///
     /// Panics if the table has no such row.
     pub fn scenario_text(&self, index: usize, rename: &mut dyn FnMut(&Path) -> String) -> String {
-        let Trial { case, outcome, entries, ended, .. } = &self.trials[index];
-        let name = self.files[0].file_name().unwrap_or_default().display();
-        let title = case.title(&self.table.failures);
+        let Trial { outcome, edits, ended_ns, .. } = &self.trials[index];
+        let path = &self.quiet.files[0];
+        let name = path.file_name().unwrap_or_default().display();
+        let mut title = self.table.rows[index].worst().case.title(&self.table.failures);
+        title.extend(outcome.condition().map(|condition| format!(", {condition}")));
         let mut lines =
             vec![format!("Row {} of the survival table of {name}: {title}.", index + 1)];
         lines.extend(outcome.reason.iter().flat_map(|reason| reason.details.clone()));
@@ -121,153 +224,27 @@ impl SurvivalStudy {
                 outcome.operator.join("; ")
             ));
         }
-        lines.extend(outcome.caveats.iter().cloned());
+        lines.extend(outcome.caveats.iter().map(|caveat| caveat.text.clone()));
         let head =
             String::from_iter(lines.iter().map(|line| comment(&escape_controls(line)) + "\n"));
 
-        let title = format!("{}: {title}", self.table.title);
-        let document = self.document.with_title(&title).ending_at(*ended, entries);
-        head + &pretty_toml_of(&document.relocated(entries, self.files(), rename))
+        let mut edits = edits.clone();
+        edits.push(Edit::set(
+            ScenarioKeys::TITLE,
+            quoted(&format!("{}: {title}", self.table.title)),
+        ));
+        let mut plan = self.quiet.varied(&edits).expect("the case has been run");
+        // A workload may name a time after the end of the case.
+        let mut duration = SimDuration(*ended_ns);
+        while duration < plan.duration {
+            plan = plan
+                .varied(&[Edit::set(ScenarioKeys::DURATION, duration.to_exact_string())])
+                .unwrap_or(plan);
+            duration = duration * 2;
+        }
+        let mut scenario =
+            ScenarioNode::from_document(plan.plugins.vocabulary(), plan.source.document());
+        scenario.rename_files(path, self.files(), rename);
+        head + &pretty_toml_of(&scenario)
     }
-}
-
-/// The sentences that accompany a table; see [`SurvivalTable::warnings`] and [`SurvivalTable::notes`].
-#[derive(Default)]
-struct Remarks {
-    warnings: Vec<String>,
-    notes: Vec<String>,
-}
-
-impl Remarks {
-    /// Notes what the table leaves out of the `original` scenario, of which `plan` is the rest.
-    fn add_omissions(&mut self, original: &Plan, plan: &Plan) {
-        if original.faults.len() > plan.faults.len() || !original.steps.is_empty() {
-            self.notes.push("The scenario's own faults and steps are left out.".into());
-        }
-        if !plan.faults.is_empty() {
-            let faults = abbreviate_list(plan.faults.iter().map(|fault| &fault.what.description));
-            self.notes.push(format!("Faults that last for the whole run are kept: {faults}."));
-        }
-        if !original.impact_guesses.is_empty() {
-            let note =
-                "The scenario's guesses are taken as written; their alternatives are not tried.";
-            self.notes.push(note.into());
-        }
-
-        let domains = &plan.failure_domains;
-        if domains.iter().any(|domain| domain.kind == FailureDomainKind::Site) {
-            let mut servers = Vec::from_iter(crate::studies::servers::serving_hosts(plan));
-            servers.retain(|&host| {
-                host.index() < plan.host_count() && domains.site_of(host).is_none()
-            });
-            if !servers.is_empty() {
-                let names = abbreviate_list(servers.iter().map(|&host| plan.name_of(host)));
-                self.notes.push(format!(
-                    "These servers have no `site`, so no site takes them down: {names}."
-                ));
-            }
-        }
-    }
-}
-
-/// Returns the trials of all cases. Those of single failures come first, in the order of the failures.
-fn try_cases(
-    bench: &Bench,
-    tries_pairs: bool,
-    runner: &TrialRunner<'_>,
-) -> Result<Vec<Trial>, SearchError> {
-    let mut firsts = Vec::from_iter(0..bench.failures.len());
-    firsts.retain(|&first| tries_pairs || !bench.failures[first].label.is_patching);
-    let mut trials = in_parallel(&firsts, runner, |&first| {
-        bench.try_with_operator(Case::Alone { first }, &bench.healthy, runner)
-    })?;
-    if tries_pairs {
-        let pairs = in_parallel(&trials, runner, |alone| try_pairs(bench, alone, runner))?;
-        trials.extend(pairs.into_iter().flatten());
-    }
-    Ok(trials)
-}
-
-/// Tries the pairs that begin with the failure of the trial `alone`.
-fn try_pairs(
-    bench: &Bench,
-    alone: &Trial,
-    runner: &TrialRunner<'_>,
-) -> Result<Vec<Trial>, SearchError> {
-    let first = alone.case.first();
-    let failure = &bench.failures[first];
-    let mut seconds = Vec::from_iter(0..bench.failures.len());
-    seconds.retain(|&second| {
-        let other = &bench.failures[second];
-        second != first && !other.label.is_patching && !failure.includes(other)
-    });
-
-    let mut trials = Vec::new();
-    for &second in &seconds {
-        if first < second && !failure.label.is_patching && !bench.failures[second].includes(failure)
-        {
-            let case = Case::AtOnce { first, second };
-            trials.push(bench.try_with_operator(case, &bench.healthy, runner)?);
-        }
-    }
-
-    // A second failure says nothing new about services that are all down already.
-    if alone.outcome.services.iter().any(|&outage| outage != Outage::Endless) {
-        let second_at = bench.time_of_second_failure(alone);
-        let trunk = bench.trunk(first, second_at, runner)?;
-        for &second in &seconds {
-            let case = Case::InTurn { first, second, second_at_ns: second_at.nanos() };
-            trials.push(bench.try_with_operator(case, &trunk, runner)?);
-        }
-    }
-    Ok(trials)
-}
-
-fn judged_services(bench: &Bench) -> Vec<JudgedService> {
-    let has_several_clusters = bench.plan.failover_sets().len() > 1;
-    let mut services = Vec::new();
-    for service in &bench.setting.services {
-        let mut name = service.name.clone();
-        if has_several_clusters {
-            name += &format!(" of {}", service.cluster);
-        }
-        services.push(JudgedService { name, not_simulated: service.not_simulated.clone() });
-    }
-    services
-}
-
-/// Gives a caveat to every outcome in which a service comes back whose simulation is incomplete.
-fn mark_incomplete_services(services: &[JudgedService], trials: &mut [Trial]) {
-    for Trial { outcome, .. } in trials {
-        let mut missing = Vec::new();
-        for (service, &outage) in services.iter().zip(&outcome.services) {
-            if outage != Outage::Endless || outcome.verdict == Survival::NeedsOperator {
-                missing.extend(service.not_simulated.iter().map(String::as_str));
-            }
-        }
-        if !missing.is_empty() {
-            let missing = unique_in_order(missing.into_iter()).join(", ");
-            let caveat = format!(
-                "The real service may still fail, because this is not simulated: {missing}."
-            );
-            outcome.caveats.push(caveat);
-        }
-    }
-}
-
-/// Calls `work` for each of `items` on the runner's threads, and returns the results in order.
-fn in_parallel<Item: Sync, Output: Send>(
-    items: &[Item],
-    runner: &TrialRunner<'_>,
-    work: impl Fn(&Item) -> Result<Output, SearchError> + Sync,
-) -> Result<Vec<Output>, SearchError> {
-    let mut results = Vec::new();
-    let job = |index: u64| Ok(work(&items[index as usize]));
-    runner.try_each(items.len() as u64, job, |_, result| results.push(result))?;
-    results.into_iter().collect()
-}
-
-/// Rounds `time` up to a whole minute, so that the times in a row's scenario are easy to read.
-fn next_minute(time: SimTime) -> SimTime {
-    SimTime(time.nanos().next_multiple_of(winstorm_base::SimDuration::from_mins(1).nanos()))
 }

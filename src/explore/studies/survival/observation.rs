@@ -1,15 +1,17 @@
 //! Runs one stage of a case, and reads its outcome from the result, the final world and the investigators.
 
-use super::setting::{JudgedKind, Setting};
+use super::harm::Reference;
+use super::setting::{JudgedKind, Setting, invariant_violations, same_clients, same_service};
 use crate::run::RunOptions;
 use crate::run::results::investigation::Investigation;
-use crate::studies::results::survival::{Outage, Outcome, Reason, Survival};
+use crate::studies::comparison::Outage;
+use crate::studies::results::survival::{Caveat, ColumnKind, Outcome, Reason, Stake, Survival};
 use crate::studies::runner::{TrialError, TrialRunner};
 use std::sync::Arc;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet, unique_in_order};
 use winstorm_scenario::metrics::{
-    Cause, ClientOutage, ClusteredService, Excuse, OutagePhase, RunResult, Violation,
+    Cause, ClientKind, ClientOutage, ClusteredService, Excuse, OutagePhase, RunResult, Violation,
 };
 use winstorm_scenario::observation::serving::endpoint;
 use winstorm_scenario::{Assumption, Plan, Procedure, UnavailableService};
@@ -17,7 +19,7 @@ use winstorm_sim::{HostId, World};
 
 /// The state of a case at the end of a stage.
 pub(super) struct Observation {
-    /// The outcome if the run ended now. No operator has been considered.
+    /// The outcome if the run ended now. No operator has acted, and no new connection has been made.
     pub outcome: Outcome,
     pub ended: SimTime,
     /// The last time at which a service or client came back, or a fault or step occurred.
@@ -26,13 +28,26 @@ pub(super) struct Observation {
     pub awaits_clients: bool,
     /// Whether some client is out because faults separate it from its service, which runs.
     pub has_cut_off_clients: bool,
+    /// Whether some client is running, and can reach a service that runs.
+    pub can_connect: bool,
     /// What an operator could do about the services that are down.
     pub procedures: Vec<Procedure>,
-    pub alternatives: Vec<Assumption>,
+    pub assumptions: Vec<Assumption>,
 }
 
 /// For each client host that is running, the nodes that faults separate it from.
 type RunningClients = SortedMap<HostId, Vec<HostId>>;
+
+/// What a kind of client connects to.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Server {
+    /// A clustered service that runs on this node.
+    Node(HostId),
+    /// A clustered service that is down.
+    Down,
+    /// A plain host.
+    Host,
+}
 
 /// The longest outage of one kind of client.
 struct ClientState {
@@ -44,9 +59,11 @@ struct ClientState {
 }
 
 /// Runs `plan` with `options`, which must have an end. Only the outages that last beyond `since` count.
+/// Without a `reference`, lookups and other services are not measured.
 pub(super) fn observe(
     plan: &Arc<Plan>,
     setting: &Setting,
+    reference: Option<&Reference>,
     since: SimTime,
     options: RunOptions<'_>,
     runner: &TrialRunner<'_>,
@@ -74,40 +91,52 @@ pub(super) fn observe(
 
     let mut services = Vec::new();
     for judged in &setting.services {
-        let is_same =
-            |own: &&ClusteredService| own.cluster == judged.cluster && own.name == judged.name;
-        services.push(result.services.iter().find(is_same).expect("no override removes a service"));
+        services.push(same_service(judged, &result).expect("the bench has checked its services"));
     }
-    let outages = Vec::from_iter(services.iter().map(|service| service_outage(service, since)));
+    let mut outages = Vec::from_iter(services.iter().map(|service| service_outage(service, since)));
     let mut clients = Vec::new();
+    let mut can_connect = false;
     for judged in &setting.clients {
-        let node = services[judged.service].served_by;
-        let kind = result.clients.iter().find(|kind| kind.workload == judged.kind.workload);
-        let own = &kind.expect("no override removes a workload").outages;
-        let mut state = client_state(own, node, since, &running, setting);
+        let server = match judged.service {
+            Some(index) => services[index].served_by.map_or(Server::Down, Server::Node),
+            None => Server::Host,
+        };
+        let kind = same_clients(&judged.kind, &result).expect("the bench has checked its clients");
+        let mut state = client_state(kind, server, since, &running, setting);
         if !hosts_of(judged, plan).iter().any(|host| running.contains_key(host)) {
             state.outage = Outage::HostsLost;
         }
+        can_connect |=
+            server != Server::Down && !state.is_cut_off && state.outage != Outage::HostsLost;
         clients.push(state);
     }
 
-    let verdict = if outages.contains(&Outage::Endless) {
-        Survival::StaysDown
-    } else if clients.iter().any(|state| state.outage == Outage::Endless) {
-        Survival::ClientsStayOut
-    } else {
-        Survival::Survives
-    };
     // The clients are the reason only where they make the longest outage materially longer.
-    let worst =
-        (0..outages.len()).rev().max_by_key(|&index| outages[index]).expect("there is a service");
-    let mut reason = service_reason(&investigation.answers[worst].causes, setting, plan);
+    let worst = (0..outages.len()).rev().max_by_key(|&index| outages[index]);
+    let mut reason =
+        worst.and_then(|worst| service_reason(&investigation.answers[worst].causes, setting, plan));
     if let Some(state) = clients.iter().rev().max_by_key(|state| state.outage)
-        && state.outage.exceeds(outages[worst])
+        && state.outage.exceeds(worst.map_or(Outage::None, |worst| outages[worst]))
     {
         let details = reason.map(|reason| reason.details).unwrap_or_default();
         reason = state.reason.clone().map(|reason| Reason { details, ..reason });
     }
+
+    let mut outcome = Outcome { reason, ..Outcome::default() };
+    outages.extend(clients.iter().map(|state| state.outage));
+    for column in &setting.columns[outages.len()..] {
+        outages.push(match (column.kind, reference) {
+            (ColumnKind::Lookups, Some(reference)) => {
+                reference.lookups(&result, since, &mut outcome)
+            }
+            (ColumnKind::OtherServices, Some(reference)) => {
+                reference.other_services(&result, since, &mut outcome)
+            }
+            _ => Outage::NotMeasured,
+        });
+    }
+    outcome.verdict = Survival::of(&outages, &setting.columns);
+    outcome.outages = outages;
 
     let mut violations = Vec::from_iter(invariant_violations(&result));
     violations.retain(|violation| !setting.known_violations.contains(&violation.code()));
@@ -115,15 +144,11 @@ pub(super) fn observe(
     if result.services.iter().any(|service| service.ran_twice) {
         caveats.insert(0, "A group runs on two nodes at once for a while (split brain).".into());
     }
-    let outcome = Outcome {
-        verdict,
-        services: outages,
-        clients: clients.iter().map(|state| state.outage).collect(),
-        reason,
-        operator: Vec::new(),
-        caveats,
-        has_bug: violations.iter().any(|violation| violation.excuse.is_none()),
-    };
+    outcome
+        .caveats
+        .extend(caveats.into_iter().map(|text| Caveat { stake: Stake::Integrity, text }));
+    outcome.caveats.extend(not_simulated(&services));
+    outcome.has_bug = violations.iter().any(|violation| violation.excuse.is_none());
     Ok(Observation {
         outcome,
         ended,
@@ -131,14 +156,19 @@ pub(super) fn observe(
         awaits_clients: clients.iter().any(|state| state.is_awaited),
         has_cut_off_clients: clients.iter().any(|state| state.is_cut_off),
         procedures,
-        alternatives: result.assumptions,
+        can_connect,
+        assumptions: result.assumptions,
     })
 }
 
-/// Returns the violations of invariants in `result`.
-pub(super) fn invariant_violations(result: &RunResult) -> impl Iterator<Item = &Violation> {
-    let all = result.expectations.iter().filter_map(|result| result.violation.as_ref());
-    all.filter(|violation| violation.invariant.is_some())
+/// Returns a caveat if one of `services` runs although its simulation is incomplete.
+fn not_simulated(services: &[&ClusteredService]) -> Option<Caveat> {
+    let running = services.iter().filter(|service| service.served_by.is_some());
+    let missing = running.flat_map(|service| &service.not_simulated).map(String::as_str);
+    let missing = unique_in_order(missing).join(", ");
+    let text =
+        format!("The real service may still fail, because this is not simulated: {missing}.");
+    (!missing.is_empty()).then_some(Caveat { stake: Stake::WorseVerdict, text })
 }
 
 fn running_clients(plan: &Plan, setting: &Setting, world: &World, now: SimTime) -> RunningClients {
@@ -178,21 +208,20 @@ fn service_outage(service: &ClusteredService, since: SimTime) -> Outage {
     longest
 }
 
-/// Returns the state of the clients with these `outages`, whose service runs on `node` if it runs at all.
 fn client_state(
-    outages: &[ClientOutage],
-    node: Option<HostId>,
+    kind: &ClientKind,
+    server: Server,
     since: SimTime,
     running: &RunningClients,
     setting: &Setting,
 ) -> ClientState {
     let mut state =
         ClientState { outage: Outage::None, reason: None, is_awaited: false, is_cut_off: false };
-    for outage in outages.iter().filter(|outage| outage.from + outage.length() > since) {
+    for outage in kind.counted().filter(|outage| outage.from + outage.length() > since) {
         // A client that has failed itself misses nothing.
         let Some(out_of_reach) = running.get(&outage.host) else { continue };
-        let is_cut_off = node.is_some_and(|node| out_of_reach.contains(&node));
-        let can_recover = node.is_some() && !is_cut_off;
+        let is_cut_off = matches!(server, Server::Node(node) if out_of_reach.contains(&node));
+        let can_recover = server != Server::Down && !is_cut_off;
         state.is_awaited |= outage.is_open && can_recover;
         state.is_cut_off |= outage.is_open && is_cut_off;
         // A client that is slow at every connect call is in a short outage whenever the run ends.
@@ -204,17 +233,24 @@ fn client_state(
         };
         if length > state.outage {
             state.outage = length;
-            state.reason = Some(client_reason(outage, length, is_cut_off));
+            state.reason = Some(client_reason(outage, length, server, is_cut_off));
         }
     }
     state
 }
 
-fn client_reason(outage: &ClientOutage, length: Outage, is_cut_off: bool) -> Reason {
+fn client_reason(
+    outage: &ClientOutage,
+    length: Outage,
+    server: Server,
+    is_cut_off: bool,
+) -> Reason {
     let is_endless = length == Outage::Endless;
     let time_of = |phase: OutagePhase| outage.phases[phase as usize];
     let is_name = time_of(OutagePhase::NameResolution) > time_of(OutagePhase::Reconnection);
-    let (code, brief) = if is_cut_off {
+    let (code, brief) = if server == Server::Host {
+        ("clients.no-answer", "Clients cannot find their server, or get no answer from it.")
+    } else if is_cut_off {
         ("clients.cut-off", "The service runs, but some clients are cut off from its node.")
     } else if is_name && is_endless {
         (
@@ -237,7 +273,7 @@ fn client_reason(outage: &ClientOutage, length: Outage, is_cut_off: bool) -> Rea
             "After the service is back, clients need more time to notice the failure and to reconnect.",
         )
     };
-    Reason { code, brief: brief.into(), details: Vec::new() }
+    Reason { code: code.into(), brief: brief.into(), details: Vec::new() }
 }
 
 /// Returns the one of `causes` that the plugins list first among their reasons, or else the first cause.
@@ -248,17 +284,17 @@ fn service_reason(causes: &[Cause], setting: &Setting, plan: &Plan) -> Option<Re
     }
     for &(code, brief) in &setting.reasons {
         if causes.iter().any(|cause| cause.code == code) {
-            return Some(Reason { code, brief: brief.into(), details });
+            return Some(Reason { code: code.into(), brief: brief.into(), details });
         }
     }
     // That a host is off is the failure itself, and the reason only if there is no other.
     let Some(cause) = causes.iter().find(|cause| !cause.code.starts_with("host.")) else {
         let brief = "The nodes that could run the service are down.".into();
-        return (!causes.is_empty()).then_some(Reason { code: "host.down", brief, details });
+        return (!causes.is_empty()).then_some(Reason { code: "host.down".into(), brief, details });
     };
     let mut brief = cause.summary.clone();
     plan.code_page.decode_escapes(&mut brief);
-    Some(Reason { code: cause.code, brief, details })
+    Some(Reason { code: cause.code.into(), brief, details })
 }
 
 /// Returns a sentence about the violated invariants for each excuse. It is the same for like violations.

@@ -1,33 +1,47 @@
-//! Folds the trials of a survival table into rows, and puts the worst first.
+//! Folds the cases of a survival table into rows, and puts the worst first.
 
-use super::bench::Trial;
-use crate::studies::results::survival::{Outage, Outcome, Section};
+use super::judge::Judged;
+use crate::studies::comparison::Outage;
+use crate::studies::results::survival::{CaseResult, Outcome, Section, SurvivalRow};
 use std::cmp::Reverse;
-use winstorm_base::{sort_by_key, sorted_by_key};
+use winstorm_base::sort_by_key;
 
-/// The trials of one row, the worst first.
+/// The cases of one row, the worst first.
 pub(super) struct Fold {
     pub section: Section,
-    pub trials: Vec<Trial>,
+    pub cases: Vec<Judged>,
 }
 
-/// Returns the rows in the order of the table. `trials` must begin with the single failures, in order.
-pub(super) fn fold(trials: Vec<Trial>) -> Vec<Fold> {
-    let sections = Vec::from_iter(trials.iter().map(|trial| section_of(trial, &trials)));
-    let mut sorted = Vec::from_iter(sections.into_iter().zip(trials));
-    sort_by_key(&mut sorted, |(section, Trial { outcome, .. })| {
-        let worst_first = sorted_by_key(outcome.outages(), |&outage| Reverse(outage));
-        (*section, Reverse((outcome.verdict, worst_first, outcome.caveats.len())))
+impl Fold {
+    pub(super) fn to_row(&self) -> SurvivalRow {
+        let result = |judged: &Judged| CaseResult {
+            case: judged.case,
+            outcome: judged.worst.outcome.clone(),
+            stand_in: judged.stand_in,
+        };
+        SurvivalRow { section: self.section, cases: self.cases.iter().map(result).collect() }
+    }
+}
+
+/// Returns the rows in the order of the table. `cases` must begin with the single failures, in order.
+pub(super) fn fold(cases: Vec<Judged>) -> Vec<Fold> {
+    let sections = Vec::from_iter(cases.iter().map(|judged| section_of(judged, &cases)));
+    let mut sorted = Vec::from_iter(sections.into_iter().zip(cases));
+    sort_by_key(&mut sorted, |(section, judged)| {
+        let outcome = &judged.worst.outcome;
+        let badness = (outcome.severity(), outcome.losses.len(), outcome.caveats.len());
+        (*section, Reverse(badness), judged.stand_in.is_some(), outcome.worst_if.len(), judged.case)
     });
 
     let mut folds: Vec<Fold> = Vec::new();
-    for (section, trial) in sorted {
+    for (section, judged) in sorted {
         let is_home = |fold: &&mut Fold| {
-            fold.section == section && are_alike(&fold.trials[0].outcome, &trial.outcome)
+            fold.section == section
+                && are_alike(&fold.cases[0].worst.outcome, &judged.worst.outcome)
         };
         match folds.iter_mut().find(is_home) {
-            Some(fold) => fold.trials.push(trial),
-            None => folds.push(Fold { section, trials: vec![trial] }),
+            Some(fold) => fold.cases.push(judged),
+            None => folds.push(Fold { section, cases: vec![judged] }),
         }
     }
     folds
@@ -35,28 +49,28 @@ pub(super) fn fold(trials: Vec<Trial>) -> Vec<Fold> {
 
 /// Returns whether one row can describe both outcomes.
 pub(super) fn are_alike(first: &Outcome, second: &Outcome) -> bool {
-    let code = |outcome: &Outcome| outcome.reason.as_ref().map(|reason| reason.code);
+    let [first_code, second_code] =
+        [first, second].map(|outcome| Some(&outcome.reason.as_ref()?.code));
     // A short outage is not materially longer than none, but a row must not hide it.
-    let is_measured = |outage| matches!(outage, Outage::Ended { .. });
-    let mut outages = first.outages().zip(second.outages());
-    first.verdict == second.verdict
-        && code(first) == code(second)
+    let is_measured = |outage: &Outage| matches!(outage, Outage::Ended { .. });
+    let mut outages = first.outages.iter().zip(&second.outages);
+    first_code == second_code
         && first.operator == second.operator
         && first.caveats == second.caveats
-        && first.has_outages_like(second)
+        && first.losses == second.losses
         && outages.all(|(own, other)| own == other || is_measured(own) && is_measured(other))
+        && !first.is_worse_than(second)
+        && !second.is_worse_than(first)
 }
 
-fn section_of(trial: &Trial, all: &[Trial]) -> Section {
-    let Some(second) = trial.case.second() else { return Section::Singles };
-    let pair = &trial.outcome;
+fn section_of(judged: &Judged, all: &[Judged]) -> Section {
+    let Some(second) = judged.case.second() else { return Section::Singles };
+    let pair = &judged.worst.outcome;
     let is_worse_than = |failure: usize| {
-        let alone = &all[failure].outcome;
-        pair.verdict > alone.verdict
-            || pair.verdict == alone.verdict && pair.longer_outage(alone).is_some()
-            || pair.has_bug && !alone.has_bug
+        let alone = &all[failure].worst.outcome;
+        pair.verdict >= alone.verdict && pair.is_worse_than(alone) || pair.has_bug && !alone.has_bug
     };
-    if is_worse_than(trial.case.first()) && is_worse_than(second) {
+    if is_worse_than(judged.case.first()) && is_worse_than(second) {
         Section::WorsePairs
     } else {
         Section::OtherPairs

@@ -1,25 +1,26 @@
 //! Runs a scenario without failures, to learn which services and clients a survival table judges, and by
 //! when they are up.
 
-use super::bench::contributions;
-use super::observation::invariant_violations;
-use super::{Remarks, next_minute};
+use super::harm::{Reference, with_lookups};
+use super::start::{Remarks, contributions};
 use crate::run::RunOptions;
 use crate::run::execution::agenda::last_start;
 use crate::run::results::investigation::Investigation;
-use crate::studies::results::survival::differ_materially;
+use crate::studies::comparison::Outage;
+use crate::studies::results::survival::{Column, ColumnKind};
 use crate::studies::runner::{TrialError, TrialRunner};
-use crate::studies::search::baseline::SearchError;
 use std::sync::Arc;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, unique_in_order};
 use winstorm_scenario::metrics::{ClientKind, ClusteredService, RunResult, Violation};
 use winstorm_scenario::{FindRecoveries, Plan, Resilience, UnavailableService};
 
+/// The least time for which lookups are watched after a failure. It outlasts the usual caches.
+const WATCH_MIN: SimDuration = SimDuration::from_mins(30);
 /// The longest time for which a run waits for a reaction, or for clients, whatever the timeouts are.
 const WAIT_MAX: SimDuration = SimDuration::from_hours(6);
 /// The longest time that a service may take for its first start, and a client for its first answer.
-const START_MAX: SimDuration = SimDuration::from_mins(30);
+pub(super) const START_MAX: SimDuration = SimDuration::from_mins(30);
 /// The shortest stage, and the time for which a service must have been back before a run ends.
 pub(super) const STAGE_MIN: SimDuration = SimDuration::from_mins(1);
 
@@ -37,6 +38,10 @@ pub(super) struct Setting {
     pub client_patience: SimDuration,
     /// See [`Resilience::clients_fail_late`].
     pub clients_fail_late: bool,
+    /// The time for which lookups and other services are watched after the first failure, if they are.
+    pub watch: Option<SimDuration>,
+    /// The services, the clients, their new connections, and then the rest. Empty if nothing can be judged.
+    pub columns: Vec<Column>,
     /// The judged services, as they are before any failure.
     pub services: Vec<ClusteredService>,
     pub clients: Vec<JudgedKind>,
@@ -47,22 +52,23 @@ pub(super) struct Setting {
     pub reasons: Vec<(&'static str, &'static str)>,
 }
 
-/// A kind of client of a judged service.
+/// A kind of client whose outages are measured.
 #[derive(Clone)]
 pub(super) struct JudgedKind {
     pub kind: ClientKind,
-    /// The index in [`Setting::services`].
-    pub service: usize,
+    /// The index in [`Setting::services`], or `None` if the server is a plain host.
+    pub service: Option<usize>,
 }
 
 impl Setting {
-    /// Runs `plan`, which has no failures, until its services and clients are up. Also returns the result
-    /// of that run.
+    /// Runs `plan`, which has no failures, until its services and clients are up. The scenario has the
+    /// length `planned`.
     pub(super) fn find(
         plan: &Arc<Plan>,
+        planned: SimDuration,
         remarks: &mut Remarks,
         runner: &TrialRunner<'_>,
-    ) -> Result<(Setting, RunResult), SearchError> {
+    ) -> Result<Setting, TrialError> {
         let plugins = contributions(plan);
         let sum = |time: fn(&Resilience) -> SimDuration| {
             plugins.iter().map(time).fold(SimDuration::ZERO, |sum, time| sum + time).min(WAIT_MAX)
@@ -72,7 +78,14 @@ impl Setting {
 
         let boots = plan.groups.iter().map(|group| group.boot_takes.high);
         let booted = SimTime::ZERO + boots.fold(SimDuration::ZERO, SimDuration::max);
-        let started = last_start(plan).max(booted);
+        let mut started = last_start(plan).max(booted);
+        let has_services = plugins.iter().any(|plugin| !plugin.reaction_time.is_zero());
+        let is_watched = plan.has_lookups() || !has_services;
+        if is_watched {
+            // Some host may begin to look up names very late, and servers need time to replicate.
+            let settled = quarter_of_lookups(plan, planned, runner)?;
+            started = started.min(SimTime::ZERO + planned / 2).max(settled).max(booted);
+        }
         let mut result = run_until(plan, started + reaction_time, runner)?;
         if result.services.iter().any(is_missing) {
             result = run_until(plan, started + START_MAX, runner)?;
@@ -83,12 +96,7 @@ impl Setting {
         let (fails_at, healthy) = wait_for_clients(plan, earliest, runner)?;
 
         let services = services_to_judge(&healthy);
-        let mut missing = describe_missing(plan, &healthy, started + START_MAX, runner)?;
-        if services.is_empty() {
-            missing.push("`winstorm run` shows more.".into());
-            return Err(SearchError::NothingServes(missing));
-        }
-        remarks.warnings.extend(missing.into_iter().map(|text| text + " The table leaves it out."));
+        remarks.warnings.extend(describe_missing(plan, &healthy, started + START_MAX, runner)?);
         let clients = clients_to_judge(&healthy, &services, remarks);
         let known_violations = unique_in_order(invariant_violations(&healthy).map(Violation::code));
         for name in &known_violations {
@@ -100,7 +108,16 @@ impl Setting {
         let start_time = all_served.since(SimTime::ZERO).min(START_MAX);
         let patience =
             next_minute(SimTime::ZERO + reaction_time * 2 + start_time).since(SimTime::ZERO);
-        let setting = Setting {
+        let reconnects = plugins.iter().any(|plugin| !plugin.reconnections.is_empty());
+        let mut columns = columns(plan, &services, &clients, reconnects);
+        let watch = is_watched.then(|| (SimTime::ZERO + planned).since(fails_at).max(WATCH_MIN));
+        if let Some(watch) = watch {
+            let reference = Reference::run(plan, fails_at + watch, runner)?;
+            columns.extend(reference.columns(fails_at, remarks));
+        }
+        Ok(Setting {
+            watch,
+            columns,
             fails_at,
             reaction_time,
             patience,
@@ -111,14 +128,98 @@ impl Setting {
             known_violations,
             recoveries: plugins.iter().filter_map(|plugin| plugin.recoveries).collect(),
             reasons: plugins.iter().flat_map(|plugin| plugin.reasons).copied().collect(),
-        };
-        Ok((setting, healthy))
+        })
     }
+
+    /// Returns the positions of the columns of one `kind`.
+    pub(super) fn columns_of(&self, kind: ColumnKind) -> impl Iterator<Item = usize> {
+        (0..self.columns.len()).filter(move |&index| self.columns[index].kind == kind)
+    }
+
+    /// Returns the name of a judged service or kind of client that is not up at the end of `result`.
+    pub(super) fn not_up_in(&self, result: &RunResult) -> Option<&str> {
+        for judged in &self.services {
+            if same_service(judged, result).is_none_or(|service| service.served_by.is_none()) {
+                return Some(&judged.name);
+            }
+        }
+        let mut kinds = self.clients.iter().map(|judged| &judged.kind);
+        kinds
+            .find(|kind| same_clients(kind, result).is_none_or(gets_no_answer))
+            .map(|kind| &*kind.workload)
+    }
+}
+
+/// Returns the counterpart in `result` of the service of another run.
+pub(super) fn same_service<'a>(
+    judged: &ClusteredService,
+    result: &'a RunResult,
+) -> Option<&'a ClusteredService> {
+    result.services.iter().find(|own| own.cluster == judged.cluster && own.name == judged.name)
+}
+
+/// Returns the counterpart in `result` of the clients of another run.
+pub(super) fn same_clients<'a>(
+    judged: &ClientKind,
+    result: &'a RunResult,
+) -> Option<&'a ClientKind> {
+    result.clients.iter().find(|own| own.workload == judged.workload)
+}
+
+/// Returns the violations of invariants in `result`.
+pub(super) fn invariant_violations(result: &RunResult) -> impl Iterator<Item = &Violation> {
+    let all = result.expectations.iter().filter_map(|result| result.violation.as_ref());
+    all.filter(|violation| violation.invariant.is_some())
+}
+
+/// Rounds `time` up to a whole minute, so that the times in a row's scenario are easy to read.
+pub(super) fn next_minute(time: SimTime) -> SimTime {
+    SimTime(time.nanos().next_multiple_of(SimDuration::from_mins(1).nanos()))
+}
+
+fn columns(
+    plan: &Plan,
+    services: &[ClusteredService],
+    clients: &[JudgedKind],
+    reconnects: bool,
+) -> Vec<Column> {
+    let mut columns = Vec::new();
+    for service in services {
+        let description = format!("{} of {}", service.name, service.cluster);
+        let name = if plan.failover_sets().len() > 1 { &description } else { &service.name };
+        columns.push(Column { kind: ColumnKind::Service, name: name.clone(), description });
+    }
+    for kind in [ColumnKind::OpenConnections]
+        .into_iter()
+        .chain(reconnects.then_some(ColumnKind::NewConnections))
+    {
+        for JudgedKind { kind: ClientKind { workload, program, caveat, .. }, .. } in clients {
+            let caveat = caveat.as_ref().map(|text| format!(" ({text})")).unwrap_or_default();
+            columns.push(Column {
+                kind,
+                name: workload.clone(),
+                description: format!("{program}{caveat}"),
+            });
+        }
+    }
+    columns
+}
+
+/// Returns the time by which a run of the length `planned` has begun a quarter of its lookups, or else a
+/// quarter of that length.
+fn quarter_of_lookups(
+    plan: &Arc<Plan>,
+    planned: SimDuration,
+    runner: &TrialRunner<'_>,
+) -> Result<SimTime, TrialError> {
+    let options = RunOptions { until: Some(SimTime::ZERO + planned), ..with_lookups(true) };
+    let log = runner.run("", plan, options)?.activity.lookup_log.unwrap_or_default();
+    Ok(log.get(log.len() / 4).map_or(SimTime::ZERO + planned / 4, |(_, lookup)| lookup.started))
 }
 
 /// Returns the first minute from `earliest` on by which every client that ever connects has done so, and
 /// the result of a run of `plan` until then. A driver that tries a dead address first can take minutes.
-pub(super) fn wait_for_clients(
+fn wait_for_clients(
     plan: &Arc<Plan>,
     earliest: SimTime,
     runner: &TrialRunner<'_>,
@@ -147,9 +248,11 @@ pub(super) fn slow_clients(healthy: &RunResult, setting: &Setting) -> Vec<String
             continue;
         };
         // A program that starts before its service has to wait for it.
-        let since = setting.services[judged.service].first_served.expect("it has served");
+        let service =
+            judged.service.and_then(|index| same_service(&setting.services[index], healthy));
+        let Some(since) = service.and_then(|service| service.first_served) else { continue };
         if let Some(outage) = kind.longest_outage(since)
-            && differ_materially(outage.length(), SimDuration::ZERO)
+            && Outage::of(outage.length()).exceeds(Outage::None)
         {
             let length = duration(outage.length().as_secs_f64());
             sentences
@@ -206,7 +309,8 @@ fn describe_missing(
 
     let mut sentences = Vec::new();
     for (service, findings) in missing.iter().zip(&investigation.answers) {
-        let mut text = format!("`{}` is not online even without a failure.", service.name);
+        let mut text =
+            format!("`{}` is not online even without a failure, and is left out.", service.name);
         if let Some(cause) = findings.causes.first() {
             text += &format!(" {}", cause.summary);
             plan.code_page.decode_escapes(&mut text);
@@ -216,7 +320,7 @@ fn describe_missing(
     Ok(sentences)
 }
 
-/// Returns the kinds of client that get answers from one of `services` in the run `healthy`.
+/// Returns the kinds of client that get answers from a host or from one of `services` in the run `healthy`.
 fn clients_to_judge(
     healthy: &RunResult,
     services: &[ClusteredService],
@@ -226,17 +330,17 @@ fn clients_to_judge(
     for kind in &healthy.clients {
         let name = &kind.workload;
         match services.iter().position(|service| is_client_of(kind, service)) {
-            None => {
+            None if kind.virtual_server.is_some() => {
                 remarks
-                    .notes
+                    .warnings
                     .push(format!("`{name}` uses none of these services, and is left out."));
             }
-            Some(_) if gets_no_answer(kind) => {
+            _ if gets_no_answer(kind) => {
                 let warning =
                     format!("`{name}` gets no answer even without a failure, and is left out.");
                 remarks.warnings.push(warning);
             }
-            Some(service) => judged.push(JudgedKind { kind: kind.clone(), service }),
+            service => judged.push(JudgedKind { kind: kind.clone(), service }),
         }
     }
     judged

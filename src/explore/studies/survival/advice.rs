@@ -1,0 +1,271 @@
+//! Tries the remedies, with every group where it is, and offers those that have a net gain.
+//!
+//! A remedy is first tried with the owners and the luck that each row shows. If it gains anything there, its
+//! single failures are judged as thoroughly as those of the table.
+
+use super::bench::Bench;
+use super::judge::{Judge, Judged};
+use super::rows::Fold;
+use super::start::{contributions, defects, overrides_in};
+use crate::studies::results::survival::{
+    Advice, Case, Change, Effect, Outcome, Section, Stake, SurvivalTable,
+};
+use crate::studies::runner::TrialError;
+use std::cmp::Reverse;
+use std::sync::Arc;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SortedMap, sort_by_key};
+use winstorm_scenario::{AssumptionKind, Plan, Remedy, Variation};
+
+/// A change that is worth trying.
+struct Candidate {
+    variation: Variation,
+    drawback: Option<&'static str>,
+    /// Whether the change ends a defect.
+    is_repair: bool,
+}
+
+/// A case of the scenario with a remedy.
+struct Comparison<'a> {
+    case: Case,
+    title: String,
+    /// The row and the result without the remedy, or `None` for a part that the remedy adds.
+    before: Option<(usize, &'a Judged)>,
+}
+
+/// Simulates the remedies, and enters them in `table`, whose rows are `folds`.
+pub(super) fn try_remedies(
+    judge: &Judge<'_>,
+    original: &Plan,
+    kinds: &[AssumptionKind],
+    folds: &[Fold],
+    table: &mut SurvivalTable,
+) -> Result<(), TrialError> {
+    let Judge { context, bench, .. } = judge;
+    // A run with pinned groups has no doubt about their owners, so this one supplies those assumptions.
+    let mut common = bench.try_case(Case::Alone { first: 0 }, context.runner)?.assumptions;
+    common.retain(|assumption| assumption.kind == AssumptionKind::Owner);
+    common.extend_from_slice(&judge.common);
+
+    let mut offered = Vec::new();
+    for Candidate { variation, drawback, is_repair } in candidates(context.quiet, bench) {
+        let mut advice = Advice {
+            overrides: overrides_in(original, &variation),
+            description: variation.label,
+            drawback: drawback.map(String::from),
+            caveats: Vec::new(),
+            effects: Vec::new(),
+        };
+        let edits = [&bench.healthy.pins[..], &variation.edits].concat();
+        let tried = Bench::new(context.quiet, &edits, bench.setting.clone(), context.runner)
+            .and_then(|changed| {
+                let comparisons = comparisons(bench, &changed, folds, table);
+                advice.caveats.extend(
+                    changed
+                        .slow_clients
+                        .iter()
+                        .filter(|text| !bench.slow_clients.contains(text))
+                        .cloned(),
+                );
+                let judge = Judge::new(context, Arc::new(changed), edits, common.clone());
+                try_remedy(&judge, &comparisons, kinds, table, &mut advice)
+            });
+        match tried {
+            Err(TrialError::Invalid(why)) => {
+                table
+                    .notes
+                    .push(format!("The remedy \"{}\" does not fit: {why}.", advice.description));
+                continue;
+            }
+            tried => tried?,
+        }
+        match Merit::of(&advice.effects, table) {
+            Some(merit) => offered.push((Merit { is_repair, ..merit }, advice)),
+            None => table.rejected.push(advice),
+        }
+    }
+    sort_by_key(&mut offered, |&(merit, _)| Reverse(merit));
+    table.advice = offered.into_iter().map(|(_, advice)| advice).collect();
+    Ok(())
+}
+
+/// Returns the repairs of defects, the remedies of all plugins, and the combination of the partial ones.
+fn candidates(quiet: &Plan, bench: &Bench) -> Vec<Candidate> {
+    let mut all = Vec::new();
+    for defect in defects(quiet) {
+        all.push(Candidate { variation: defect.repair, drawback: None, is_repair: true });
+    }
+    let mut remedies =
+        Vec::from_iter(contributions(quiet).into_iter().flat_map(|all| all.remedies));
+    remedies.retain(|remedy| !remedy.is_for_clients || !bench.setting.clients.is_empty());
+    for Remedy { variation, drawback, .. } in remedies.iter().cloned() {
+        all.push(Candidate { variation, drawback, is_repair: false });
+    }
+
+    remedies.retain(|remedy| remedy.is_partial);
+    if remedies.len() > 1 {
+        let labels = Vec::from_iter(remedies.iter().map(|remedy| &*remedy.variation.label));
+        let edits = remedies.iter().flat_map(|remedy| remedy.variation.edits.clone());
+        let drawback = remedies.iter().find_map(|remedy| remedy.drawback);
+        all.push(Candidate {
+            variation: Variation::new(labels.join(", and "), edits),
+            drawback,
+            is_repair: false,
+        });
+    }
+    all
+}
+
+/// Returns the cases to try on the bench `changed`: every single failure, the worst pair of each row of
+/// pairs, and the failure of each part that only that bench has.
+fn comparisons<'a>(
+    bench: &Bench,
+    changed: &Bench,
+    folds: &'a [Fold],
+    table: &SurvivalTable,
+) -> Vec<Comparison<'a>> {
+    let mut all = Vec::new();
+    for (row, fold) in folds.iter().enumerate() {
+        let count = if fold.section == Section::Singles { fold.cases.len() } else { 1 };
+        for judged in &fold.cases[..count] {
+            if let Some(case) = changed.counterpart(judged.case, bench) {
+                all.push(Comparison {
+                    case,
+                    title: judged.case.title(&table.failures),
+                    before: Some((row, judged)),
+                });
+            }
+        }
+    }
+    for (first, failure) in changed.failures.iter().enumerate() {
+        let case = Case::Alone { first };
+        if !failure.label.is_patching && bench.counterpart(case, changed).is_none() {
+            all.push(Comparison { case, title: failure.label.title.clone(), before: None });
+        }
+    }
+    // Pairs with the same first failure share a snapshot.
+    sort_by_key(&mut all, |comparison| comparison.case);
+    all
+}
+
+/// Enters in `advice` what the remedy of `judge` does to each of `comparisons`.
+fn try_remedy(
+    judge: &Judge<'_>,
+    comparisons: &[Comparison<'_>],
+    kinds: &[AssumptionKind],
+    table: &SurvivalTable,
+    advice: &mut Advice,
+) -> Result<(), TrialError> {
+    let runner = judge.context.runner;
+    let mut results = runner.map(comparisons, |comparison| {
+        let given = comparison.before.map_or(&[][..], |(_, before)| &before.worst.outcome.worst_if);
+        judge.judge(comparison.case, given, &[])
+    })?;
+    advice.effects = effects(comparisons, &results, table);
+    if Merit::of(&advice.effects, table).is_none() {
+        return Ok(());
+    }
+
+    results = runner.map(&results, |brief| match brief.case {
+        Case::Alone { .. } if !kinds.is_empty() => judge.judge(brief.case, &[], kinds),
+        _ => Ok(brief.clone()),
+    })?;
+    advice.effects = effects(comparisons, &results, table);
+    advice.caveats.splice(0..0, new_caveats(comparisons, &results));
+    Ok(())
+}
+
+/// Returns how the `results` of `comparisons` differ from those of `table`, the worst side effect first.
+fn effects(
+    comparisons: &[Comparison<'_>],
+    results: &[Judged],
+    table: &SurvivalTable,
+) -> Vec<Effect> {
+    let harmless = Outcome::harmless(&table.columns);
+    let mut all = Vec::new();
+    for (Comparison { title, before, .. }, after) in comparisons.iter().zip(results) {
+        let row = before.map(|(row, _)| row);
+        let worst_before = before.map_or(&harmless, |(_, before)| &before.worst.outcome);
+        let mut effects =
+            after.worst.outcome.effects_since(worst_before, title, row, &table.columns);
+        // Harm to the cluster as it stands counts even if another owner was as badly off before.
+        if let Some((_, before)) = before
+            && after.plain.worst_if.is_empty()
+        {
+            let mut harm = after.plain.effects_since(&before.plain, title, row, &table.columns);
+            harm.retain(|new| {
+                new.change.is_harm() && effects.iter().all(|known| known.change > new.change)
+            });
+            effects.extend(harm);
+        }
+        all.extend(effects);
+    }
+    sort_by_key(&mut all, Effect::rank);
+    all
+}
+
+/// Returns each caveat that `results` have only with a remedy, after the cases that have it.
+fn new_caveats(comparisons: &[Comparison<'_>], results: &[Judged]) -> Vec<String> {
+    let mut cases: SortedMap<_, Vec<&str>> = SortedMap::new();
+    for (Comparison { title, before, .. }, after) in comparisons.iter().zip(results) {
+        for caveat in &after.worst.outcome.caveats {
+            let is_known =
+                before.is_some_and(|(_, before)| before.worst.outcome.caveats.contains(caveat));
+            if !is_known && caveat.stake > Stake::Better {
+                cases.entry(Reverse(caveat)).or_default().push(title);
+            }
+        }
+    }
+    cases
+        .into_iter()
+        .map(|(Reverse(caveat), cases)| format!("{}: {}", abbreviate_list(cases), caveat.text))
+        .collect()
+}
+
+/// The worth of a remedy. Each number counts gains less losses, and outweighs the fields after it. Single
+/// failures come first, because they are far more likely than pairs.
+#[derive(Copy, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Merit {
+    /// A defect is repaired before anything is redesigned.
+    is_repair: bool,
+    singles_cured: i64,
+    singles_eased: i64,
+    pairs_cured: i64,
+    singles_saved_ns: i128,
+    pairs_saved_ns: i128,
+}
+
+impl Merit {
+    /// Returns the worth of `effects`, or `None` if they have no net gain. A single failure that becomes
+    /// fatal is outweighed only by more that are cured, and no fatal case is by any number of seconds.
+    fn of(effects: &[Effect], table: &SurvivalTable) -> Option<Merit> {
+        let mut merit = Merit::default();
+        let (mut breaks_single, mut breaks_pair) = (false, false);
+        for effect in effects {
+            let pairs = effect
+                .row
+                .map(|row| &table.rows[row])
+                .filter(|row| row.section != Section::Singles);
+            let sign = if effect.change.is_harm() { -1 } else { 1 };
+            let saved_ns = effect.difference_ns.map(|nanos| i128::from(nanos) * i128::from(sign));
+            match (pairs, saved_ns) {
+                (None, None) if effect.change == Change::Eases => merit.singles_eased += 1,
+                (None, None) => merit.singles_cured += sign,
+                (None, Some(saved_ns)) => merit.singles_saved_ns += saved_ns,
+                (Some(_), None) if effect.change == Change::Eases => {}
+                (Some(_), None) => merit.pairs_cured += sign,
+                (Some(_), Some(saved_ns)) => merit.pairs_saved_ns += saved_ns,
+            }
+            breaks_single |= effect.change == Change::Breaks && pairs.is_none();
+            breaks_pair |= effect.change == Change::Breaks && pairs.is_some();
+        }
+        let has_net_gain = if breaks_single {
+            merit.singles_cured > 0
+        } else if breaks_pair {
+            merit.singles_cured > 0 || merit.pairs_cured > 0
+        } else {
+            merit > Merit::default()
+        };
+        has_net_gain.then_some(merit)
+    }
+}

@@ -1,0 +1,182 @@
+//! The harm to lookups, and to services outside clusters. Only what a run without the failure lacks counts.
+
+use super::start::{ASSUMED_LOOKUPS, Remarks};
+use crate::run::RunOptions;
+use crate::run::results::lookups::{Lookups, effect_of};
+use crate::studies::comparison::Outage;
+use crate::studies::results::survival::{Column, ColumnKind, Outcome};
+use crate::studies::runner::{TrialError, TrialRunner};
+use std::cmp::Reverse;
+use std::sync::Arc;
+use winstorm_base::figures::{abbreviate_list, grouped, pluralize};
+use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
+use winstorm_scenario::metrics::lookups::{Harm, NOTICEABLE};
+use winstorm_scenario::metrics::{Interruptions, RunResult};
+use winstorm_scenario::{Plan, describe_hosts};
+
+/// The run without a failure.
+pub(super) struct Reference {
+    plan: Arc<Plan>,
+    result: RunResult,
+}
+
+/// Returns the options of a run that records every lookup, if that `is_wanted`.
+pub(super) fn with_lookups<'a>(is_wanted: bool) -> RunOptions<'a> {
+    RunOptions { lanes: is_wanted, details: is_wanted, ..RunOptions::default() }
+}
+
+impl Reference {
+    pub(super) fn run(
+        plan: &Arc<Plan>,
+        end: SimTime,
+        runner: &TrialRunner<'_>,
+    ) -> Result<Reference, TrialError> {
+        let result = runner.run("", plan, RunOptions { until: Some(end), ..with_lookups(true) })?;
+        Ok(Reference { plan: plan.clone(), result })
+    }
+
+    /// Returns the columns for what can be measured after the time `since`, and warns of the rest.
+    pub(super) fn columns(&self, since: SimTime, remarks: &mut Remarks) -> Vec<Column> {
+        let log = self.result.activity.lookup_log.as_deref();
+        let later = Vec::from_iter(
+            log.unwrap_or_default().iter().filter(|(_, lookup)| lookup.started >= since),
+        );
+        let failed =
+            later.iter().filter(|entry| effect_of(entry).is_some_and(Harm::is_failure)).count();
+        let all = pluralize(later.len() as u64, "lookup");
+        if log.is_none() {
+            remarks
+                .warnings
+                .push("There are too many lookups to compare, so they are left out.".into());
+        } else if later.is_empty() && self.plan.has_lookups() {
+            remarks
+                .warnings
+                .push(format!("No name is looked up after {since}, so lookups are left out."));
+        } else if failed > 0 {
+            let failed = grouped(failed as u64);
+            remarks
+                .warnings
+                .push(format!("{failed} of {all} fail even without a failure, and are left out."));
+        }
+
+        let mut columns = Vec::new();
+        let end = SimTime::ZERO + self.result.sim_time;
+        if later.iter().any(|entry| matches!(effect_of(entry), None | Some(Harm::Slow))) {
+            let is_estimated = self.plan.workloads.iter().any(|workload| workload.is_estimated);
+            let estimated = if is_estimated { ", which are an estimate" } else { "" };
+            let description = format!("{all} until {end}{estimated}");
+            columns.push(Column { kind: ColumnKind::Lookups, name: "lookups".into(), description });
+        }
+        let titles = abbreviate_list(other_services(&self.result).map(|service| &service.title));
+        if !titles.is_empty() {
+            let description = format!("{titles}, until {end}");
+            columns.push(Column {
+                kind: ColumnKind::OtherServices,
+                name: "other".into(),
+                description,
+            });
+        }
+        columns
+    }
+
+    /// Returns the outage of the lookups in the run `failed` from `since` on, and enters the details in
+    /// `outcome`.
+    pub(super) fn lookups(
+        &self,
+        failed: &RunResult,
+        since: SimTime,
+        outcome: &mut Outcome,
+    ) -> Outage {
+        let plan = &*self.plan;
+        let Some((before, after)) = Lookups::of(plan, &self.result).zip(Lookups::of(plan, failed))
+        else {
+            return Outage::NotMeasured;
+        };
+        // Assumed lookups ask for every host, so the loss of a server's own name says nothing.
+        let are_assumed = plan.workloads.iter().any(|workload| workload.name == ASSUMED_LOOKUPS);
+        let mut losses = Vec::new();
+        let mut hosts_without_names = SortedSet::new();
+        for harmed in after.lost_since(&before).into_iter().filter(|harmed| harmed.until > since) {
+            let what = match harmed.effect {
+                Harm::Failed => "cannot find",
+                Harm::WrongAddress => "wrong address for",
+                Harm::Slow => "slow to find",
+                Harm::OwnerDown if !are_assumed => "no running owner of",
+                Harm::OwnerDown | Harm::ClientDown => continue,
+            };
+            let (outage, extent) = if harmed.effect == Harm::Slow {
+                (Outage::None, "")
+            } else if harmed.unrecovered > 0 {
+                hosts_without_names.extend(harmed.hosts.iter().copied());
+                (Outage::Endless, "")
+            } else {
+                (Outage::of(harmed.until.since(harmed.from.max(since))), " for a while")
+            };
+            let (who, names) =
+                (describe_hosts(plan, &harmed.hosts), abbreviate_list(&harmed.names));
+            losses.push((outage, format!("{who}: {what} {names}{extent}")));
+        }
+        outcome.hosts_without_names = hosts_without_names.len() as u64;
+        enter(losses, outcome)
+    }
+
+    /// Like [`Reference::lookups`], for the other services.
+    pub(super) fn other_services(
+        &self,
+        failed: &RunResult,
+        since: SimTime,
+        outcome: &mut Outcome,
+    ) -> Outage {
+        let end = SimTime::ZERO + self.result.sim_time;
+        let mut losses = Vec::new();
+        for service in other_services(failed) {
+            let own = Downtime::of(service, since, end);
+            let usual = other_services(&self.result).find(|usual| usual.title == service.title);
+            let usual = usual.map(|usual| Downtime::of(usual, since, end)).unwrap_or_default();
+            let added = own.total.saturating_sub(usual.total).min(own.longest);
+            if added >= NOTICEABLE {
+                let outage = if own.unfinished > usual.unfinished {
+                    Outage::Endless
+                } else {
+                    Outage::of(added)
+                };
+                losses.push((outage, service.title.clone()));
+            }
+        }
+        enter(losses, outcome)
+    }
+}
+
+fn other_services(result: &RunResult) -> impl Iterator<Item = &Interruptions> {
+    result.interruptions.iter().filter(|service| !service.is_clustered)
+}
+
+/// Enters the clauses of `losses` in `outcome`, and returns the longest outage.
+fn enter(mut losses: Vec<(Outage, String)>, outcome: &mut Outcome) -> Outage {
+    sort_by_key(&mut losses, |&(outage, _)| Reverse(outage));
+    let longest = losses.first().map_or(Outage::None, |&(outage, _)| outage);
+    outcome.losses.extend(losses.into_iter().map(|(_, clause)| clause));
+    longest
+}
+
+/// The downtime of a service within some period.
+#[derive(Default)]
+struct Downtime {
+    total: SimDuration,
+    longest: SimDuration,
+    /// The number of interruptions that have not ended.
+    unfinished: u64,
+}
+
+impl Downtime {
+    fn of(service: &Interruptions, since: SimTime, end: SimTime) -> Downtime {
+        let mut downtime = Downtime::default();
+        for &((from, until), _) in &service.periods {
+            let length = until.unwrap_or(end).min(end).since(from.max(since));
+            downtime.total += length;
+            downtime.longest = downtime.longest.max(length);
+            downtime.unfinished += u64::from(until.is_none());
+        }
+        downtime
+    }
+}

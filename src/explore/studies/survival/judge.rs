@@ -1,0 +1,342 @@
+//! Judges a case: runs it, and weighs the assumptions that it has consulted.
+//!
+//! Owners and luck vary in the real system, so the worst of them is the result. A guess is either right or
+//! wrong, so one that changes the result becomes a caveat.
+
+use super::bench::{Bench, Trial};
+use crate::studies::comparison::Outage;
+use crate::studies::results::survival::{Case, Caveat, Outcome, Stake, Survival};
+use crate::studies::runner::{TrialError, TrialRunner, lock};
+use crate::studies::weighing::{Weighed, weigh};
+use serde::{Deserialize, Serialize};
+use std::sync::{Arc, Mutex};
+use winstorm_base::{SortedMap, SortedSet};
+use winstorm_language::tables::ScenarioKeys;
+use winstorm_scenario::{
+    Alternative, Assumption, AssumptionKind, Edit, InvalidEdit, Plan, Variation,
+};
+
+/// The number of further seeds with which each single failure is tried.
+pub(super) const OTHER_SEEDS: usize = 3;
+/// The estimated memory, in bytes, of the benches that are kept for later cases.
+const BENCHES_BYTES_MAX: u64 = 1 << 30;
+
+/// A finished piece of the work on a table. A study that is given it again does not repeat that work.
+#[derive(Clone, Serialize, Deserialize)]
+pub struct FinishedCase {
+    task: Task,
+    judged: Judged,
+}
+
+/// All that determines a [`Judged`] within one study.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+struct Task {
+    edits: Vec<Edit>,
+    case: Case,
+    kinds: Vec<AssumptionKind>,
+}
+
+/// A case whose assumptions have been weighed.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Judged {
+    pub case: Case,
+    /// The trial with the worst owners and luck, and with the caveats of all trials.
+    pub worst: Trial,
+    /// The outcome of the scenario as it stands.
+    pub plain: Outcome,
+    /// The labels of the alternatives of the guesses that were consulted.
+    pub guesses: Vec<String>,
+    /// Clauses about the alternatives that could not be tried.
+    pub left_out: Vec<String>,
+    /// The case that was run in place of this one.
+    pub stand_in: Option<Case>,
+}
+
+/// What the judges of one study share.
+pub(super) struct Context<'a> {
+    pub quiet: &'a Plan,
+    pub is_exhaustive: bool,
+    pub runner: &'a TrialRunner<'a>,
+    finished: SortedMap<Task, Judged>,
+    save: &'a (dyn Fn(&FinishedCase) + Sync),
+}
+
+/// Judges the cases of the scenario, or those of the scenario with a remedy.
+pub(super) struct Judge<'a> {
+    pub context: &'a Context<'a>,
+    /// The bench without any alternative, to whose failures the cases refer.
+    pub bench: Arc<Bench>,
+    /// The edits of the remedy.
+    edits: Vec<Edit>,
+    /// The assumptions of every case, which its run does not list.
+    pub common: Vec<Assumption>,
+    /// The benches of the alternatives, by their edits.
+    variants: Mutex<SortedMap<Vec<Edit>, Result<Arc<Bench>, TrialError>>>,
+}
+
+/// Returns whether assumptions of this `kind` are guesses, rather than owners or luck.
+pub(super) fn is_guess(kind: AssumptionKind) -> bool {
+    matches!(kind, AssumptionKind::Parameter | AssumptionKind::Input)
+}
+
+impl<'a> Context<'a> {
+    pub(super) fn new(
+        quiet: &'a Plan,
+        is_exhaustive: bool,
+        runner: &'a TrialRunner<'a>,
+        finished: Vec<FinishedCase>,
+        save: &'a (dyn Fn(&FinishedCase) + Sync),
+    ) -> Context<'a> {
+        let finished = finished.into_iter().map(|done| (done.task, done.judged)).collect();
+        Context { quiet, is_exhaustive, runner, finished, save }
+    }
+}
+
+impl<'a> Judge<'a> {
+    /// Creates the judge of `bench`, which is the quiet plan with `edits`.
+    pub(super) fn new(
+        context: &'a Context<'a>,
+        bench: Arc<Bench>,
+        edits: Vec<Edit>,
+        common: Vec<Assumption>,
+    ) -> Judge<'a> {
+        Judge { context, bench, edits, common, variants: Mutex::default() }
+    }
+
+    /// Judges `case` under the alternatives `given`, and weighs its assumptions of the listed `kinds`.
+    pub(super) fn judge(
+        &self,
+        case: Case,
+        given: &[Variation],
+        kinds: &[AssumptionKind],
+    ) -> Result<Judged, TrialError> {
+        let task = Task { edits: self.edits_with(given), case, kinds: kinds.to_vec() };
+        if let Some(judged) = self.context.finished.get(&task) {
+            return Ok(judged.clone());
+        }
+        let plain = self.try_case(case, given)?;
+        let guesses = plain.assumptions.iter().filter(|assumption| is_guess(assumption.kind));
+        let guesses = guesses
+            .flat_map(|guess| &guess.alternatives)
+            .map(|other| other.variation.label.clone());
+        let mut judged = Judged {
+            case,
+            plain: plain.outcome.clone(),
+            guesses: guesses.collect(),
+            worst: plain,
+            left_out: Vec::new(),
+            stand_in: None,
+        };
+        self.weigh_assumptions(&mut judged, kinds)?;
+
+        let finished = FinishedCase { task, judged };
+        (self.context.save)(&finished);
+        Ok(finished.judged)
+    }
+
+    /// Varies one assumption at a time. If an owner or luck makes a single failure worse, the others are
+    /// varied once more on top of that: a node that now runs a group has a successor, for example.
+    fn weigh_assumptions(
+        &self,
+        judged: &mut Judged,
+        kinds: &[AssumptionKind],
+    ) -> Result<(), TrialError> {
+        let Judged { case, ref mut worst, ref plain, ref mut left_out, .. } = *judged;
+        let mut vary = |assumptions, from: &Trial| {
+            let simulate = |other: &Variation| {
+                self.try_case(
+                    case,
+                    &[&from.outcome.worst_if[..], std::slice::from_ref(other)].concat(),
+                )
+            };
+            let weighing = weigh(assumptions, self.context.runner, simulate)?;
+            left_out.extend(weighing.left_out.iter().map(ToString::to_string));
+            Ok::<_, TrialError>(weighing.tried)
+        };
+        let first_round = self.assumptions_of(worst, case, kinds);
+        let mut second_round;
+        let mut tried = vary(&first_round, worst)?;
+        let adopted = adopt_worst(worst, &tried);
+        tried.retain(|other| matters(other, plain));
+        if let Some(adopted) = adopted.filter(|_| case.second().is_none()) {
+            second_round = self.assumptions_of(worst, case, kinds);
+            second_round.retain(|assumption| assumption.subject != adopted.subject);
+            let mut further = vary(&second_round, worst)?;
+            further.retain(|other| matters(other, &worst.outcome));
+            adopt_worst(worst, &further);
+            tried.extend(further);
+        }
+
+        for other in tried.iter().filter(|other| other.alternative.is_routine) {
+            worst.settles_in_ns = worst.settles_in_ns.max(other.outcome.settles_in_ns);
+        }
+        self.add_reservations(&mut worst.outcome, plain, &tried);
+        Ok(())
+    }
+
+    /// Enters in the outcome that is `shown` how the `plain` outcome and those `tried` differ from it.
+    fn add_reservations(&self, shown: &mut Outcome, plain: &Outcome, tried: &[Weighed<'_, Trial>]) {
+        let others = tried.iter().filter(|other| other.alternative.is_routine);
+        let routine =
+            Vec::from_iter([plain].into_iter().chain(others.map(|other| &other.outcome.outcome)));
+        let better = routine.iter().filter(|other| shown.is_worse_than(other));
+        if let Some(best) = better.min_by_key(|other| other.severity()) {
+            let condition = best.condition().unwrap_or_else(|| "as the scenario stands".into());
+            let result = self.describe(best, shown, shown.longer_outage(best));
+            shown.at_best = Some(format!("{result} {condition}"));
+        }
+
+        // An assumption gets one caveat, for its worst alternative.
+        let mut by_subject = SortedMap::new();
+        for weighed in tried {
+            let other = &weighed.outcome.outcome;
+            let stake = if other.verdict > shown.verdict {
+                Stake::WorseVerdict
+            } else if other.is_worse_than(shown) {
+                Stake::LongerOutage
+            } else if shown.is_worse_than(other) && is_guess(weighed.assumption.kind) {
+                Stake::Better
+            } else {
+                continue;
+            };
+            let column = other.longer_outage(shown).or(shown.longer_outage(other));
+            let mut text = weighed.caveat(&self.describe(other, shown, column)) + ".";
+            text[..1].make_ascii_uppercase();
+            let found = (stake, other.severity(), text);
+            let known = by_subject.entry(&weighed.assumption.subject).or_insert(found.clone());
+            *known = found.max(known.clone());
+        }
+        shown
+            .caveats
+            .extend(by_subject.into_values().map(|(stake, _, text)| Caveat { stake, text }));
+        // A split brain counts whichever owner has it.
+        for other in routine {
+            shown.has_bug |= other.has_bug;
+            shown.caveats.extend_from_slice(&other.caveats);
+        }
+        shown.caveats = SortedSet::from_iter(shown.caveats.drain(..)).into_iter().rev().collect();
+    }
+
+    /// Returns a phrase for the way in which `other` differs from the outcome that is `shown`, most of all in
+    /// `column`.
+    fn describe(&self, other: &Outcome, shown: &Outcome, column: Option<usize>) -> String {
+        if other.verdict == Survival::NeedsOperator && shown.verdict != other.verdict {
+            return format!("{} ({})", other.verdict.words(), other.operator.join(", then "));
+        }
+        if other.verdict != shown.verdict {
+            return other.verdict.words().into();
+        }
+        let Some(column) = column else {
+            return format!("{} hosts lose names", other.hosts_without_names);
+        };
+        let title = self.bench.setting.columns[column].title();
+        match other.outages[column] {
+            _ if other.longest_outage() == Outage::None => "no outage".into(),
+            Outage::None => format!("no outage for {title}"),
+            outage => format!("{outage} for {title}"),
+        }
+    }
+
+    /// Returns the assumptions of `trial` that are to be weighed.
+    fn assumptions_of(
+        &self,
+        trial: &Trial,
+        case: Case,
+        kinds: &[AssumptionKind],
+    ) -> Vec<Assumption> {
+        let mut all = [&trial.assumptions[..], &self.common].concat();
+        if case.second().is_none() {
+            all.push(timing(self.context.quiet.seed));
+        }
+        all.retain(|assumption| kinds.contains(&assumption.kind));
+        if self.context.is_exhaustive {
+            return all;
+        }
+        // One of several like nodes stands for the others, unless the case tells them apart.
+        let failures =
+            [Some(case.first()), case.second()].map(|index| Some(&self.bench.failures[index?]));
+        for assumption in &mut all {
+            let mut seen = SortedSet::new();
+            assumption.alternatives.retain(|alternative| {
+                let Some(host) = alternative.host else { return true };
+                let Some(role) = self.bench.healthy.roles.get(&host) else { return true };
+                seen.insert((
+                    role,
+                    failures.map(|failure| failure.map(|own| own.hosts.contains(&host))),
+                ))
+            });
+        }
+        all
+    }
+
+    fn edits_with(&self, given: &[Variation]) -> Vec<Edit> {
+        self.edits
+            .iter()
+            .chain(given.iter().flat_map(|variation| &variation.edits))
+            .cloned()
+            .collect()
+    }
+
+    fn try_case(&self, case: Case, given: &[Variation]) -> Result<Trial, TrialError> {
+        let bench = if given.is_empty() {
+            self.bench.clone()
+        } else {
+            self.variant(self.edits_with(given))?
+        };
+        let case = bench.counterpart(case, &self.bench);
+        let case = case.ok_or_else(|| InvalidEdit("a part that fails is then missing".into()))?;
+        let mut trial = bench.try_case(case, self.context.runner)?;
+        trial.outcome.worst_if = given.to_vec();
+        Ok(trial)
+    }
+
+    fn variant(&self, edits: Vec<Edit>) -> Result<Arc<Bench>, TrialError> {
+        if let Some(known) = lock(&self.variants).get(&edits) {
+            return known.clone();
+        }
+        let Context { quiet, runner, .. } = self.context;
+        let bench = Bench::new(quiet, &edits, self.bench.setting.clone(), runner).map(Arc::new);
+        let mut variants = lock(&self.variants);
+        if variants.len() as u64 * quiet.memory().bytes_per_snapshot() < BENCHES_BYTES_MAX {
+            variants.insert(edits, bench.clone());
+        }
+        bench
+    }
+}
+
+/// Returns whether an alternative says anything that the outcome from which it `departs` does not.
+fn matters(weighed: &Weighed<'_, Trial>, departs: &Outcome) -> bool {
+    let other = &weighed.outcome.outcome;
+    weighed.alternative.is_routine || other.is_worse_than(departs) || departs.is_worse_than(other)
+}
+
+/// Replaces `worst` by the worst routine alternative that was `tried`, if that is materially worse, and
+/// returns its assumption.
+fn adopt_worst<'a>(worst: &mut Trial, tried: &[Weighed<'a, Trial>]) -> Option<&'a Assumption> {
+    let mut adopted = None;
+    for Weighed { assumption, alternative, outcome: trial } in tried {
+        if alternative.is_routine
+            && trial.outcome.is_worse_than(&worst.outcome)
+            && trial.outcome.severity() > worst.outcome.severity()
+        {
+            *worst = trial.clone();
+            adopted = Some(*assumption);
+        }
+    }
+    adopted
+}
+
+/// Returns the assumption of all the small choices that `seed` makes, such as the phases of timers.
+fn timing(seed: u64) -> Assumption {
+    let alternatives = (1..).filter(|&other| other != seed).take(OTHER_SEEDS).map(|other| {
+        let variation =
+            Variation::new(format!("the seed is {other}"), [Edit::set(ScenarioKeys::SEED, other)]);
+        Alternative { variation, host: None, is_routine: true }
+    });
+    Assumption {
+        kind: AssumptionKind::Chance,
+        subject: "the timing".into(),
+        settled_by: None,
+        alternatives: alternatives.collect(),
+    }
+}

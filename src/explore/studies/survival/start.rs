@@ -1,0 +1,132 @@
+//! The state from which every case starts: the scenario without its own events, but with its defects.
+
+use crate::studies::shrink::flattened;
+use winstorm_base::SimDuration;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_language::tables::{HostKeys, ScenarioKeys};
+use winstorm_scenario::{
+    Boot, Defect, Edit, FaultPlan, InvalidEdit, Plan, Resilience, SweepPlan, Variation, path_of,
+};
+
+/// The time that is added to the scenario's duration, so that no run reaches its end.
+const EXTRA_DURATION: SimDuration = SimDuration::from_days(4);
+const ALL_INVARIANTS: &str = r#"[{ always = "all invariants hold", invariants_hold = true }]"#;
+/// The name of the workload that a scenario gets if it has nothing else to judge.
+pub(super) const ASSUMED_LOOKUPS: &str = "assumed-lookups";
+
+/// The sentences that accompany a table; see its fields of the same names.
+#[derive(Clone, Default)]
+pub(super) struct Remarks {
+    pub warnings: Vec<String>,
+    pub notes: Vec<String>,
+}
+
+/// Returns the contribution of each plugin to the survival table of `plan`.
+pub(super) fn contributions(plan: &Plan) -> Vec<Resilience> {
+    plan.plugins.iter().map(|plugin| (plugin.reporting.resilience)(plan)).collect()
+}
+
+/// Returns the network, hosts and workloads of `loaded`, with `seed`, and with no other expectation than the
+/// invariants. A fault that lasts for the whole run describes the network, and is kept.
+pub(super) fn quiet_plan(
+    loaded: &SweepPlan,
+    seed: u64,
+    remarks: &mut Remarks,
+) -> Result<Plan, InvalidEdit> {
+    use ScenarioKeys as Keys;
+    // In this form each fault has an entry of its own, and a row's scenario needs no included file.
+    let flat =
+        loaded.plan.loader().load(&flattened(loaded), &[format!("{}={seed}", Keys::SEED)], &[]);
+    let flat = flat.map_err(|errors| InvalidEdit(errors.to_string()))?.plan;
+
+    let mut edits =
+        vec![Edit::set(Keys::DURATION, (flat.duration + EXTRA_DURATION).to_exact_string())];
+    for key in [Keys::STEP, Keys::EXPECT, Keys::PROBE, Keys::SWARM, Keys::IMPACT] {
+        edits.extend(flat.source.get(key).map(|_| Edit::remove(key)));
+    }
+    for (index, fault) in flat.faults.iter().enumerate() {
+        if flat.swarm.is_some() || fault.is_event() {
+            edits.push(removal_of_fault(index));
+        }
+    }
+    let plugins = contributions(&flat);
+    let has_services = plugins.iter().any(|plugin| !plugin.reaction_time.is_zero());
+    for adjustment in plugins.into_iter().flat_map(|plugin| plugin.adjustments) {
+        edits.extend(adjustment.edits);
+        remarks.notes.push(adjustment.label);
+    }
+    let mut quiet = flat.varied(&edits)?;
+    if flat.faults.len() > quiet.faults.len() || !flat.steps.is_empty() {
+        let note = "The scenario's own faults and steps are left out. To start from a failed part, give its \
+                    fault `at = \"0s\"` and no `lasts`.";
+        remarks.notes.push(note.into());
+    }
+
+    if !has_services
+        && !quiet.has_lookups()
+        && let Some(workload) = flat.plugins.setups().find_map(|setup| setup.assumed_lookups(&flat))
+    {
+        quiet = quiet
+            .varied(&[Edit::set(format!("{}.{ASSUMED_LOOKUPS}", Keys::WORKLOAD), workload)])?;
+        let warning = "No workload looks up names, so the hosts are assumed to look up each other.";
+        remarks.warnings.push(warning.into());
+    }
+    // The expectation is an error in a scenario to which no invariant applies.
+    Ok(quiet.varied(&[Edit::set(Keys::EXPECT, ALL_INVARIANTS)]).unwrap_or(quiet))
+}
+
+/// Returns what is not in order in the `quiet` plan.
+pub(super) fn defects(quiet: &Plan) -> Vec<Defect> {
+    let mut defects = Vec::new();
+    for (index, fault) in quiet.faults.iter().enumerate() {
+        let (description, repair) = if fault.has_own_label {
+            (fault.label.clone(), format!("repair {}", fault.label))
+        } else {
+            (
+                fault.what.description.clone(),
+                format!("end the fault \"{}\"", fault.what.description),
+            )
+        };
+        defects.push(Defect {
+            description,
+            repair: Variation::new(repair, [removal_of_fault(index)]),
+        });
+    }
+
+    let off = Vec::from_iter(
+        quiet.hosts.iter().filter(|host| host.boot == Boot::Off).map(|host| &*host.name),
+    );
+    if !off.is_empty() {
+        let names = abbreviate_list(&off);
+        let boot = |name| {
+            Edit::set(path_of(&[ScenarioKeys::HOST, name, HostKeys::BOOT].map(String::from)), "0s")
+        };
+        defects.push(Defect {
+            description: format!("{names} {} off", if off.len() == 1 { "is" } else { "are" }),
+            repair: Variation::new(format!("start {names}"), off.into_iter().map(boot)),
+        });
+    }
+    defects.extend(contributions(quiet).into_iter().flat_map(|plugin| plugin.defects));
+    defects
+}
+
+/// Returns the overrides that make the change `variation` of the quiet plan in the `original` scenario, whose
+/// faults have other numbers.
+pub(super) fn overrides_in(original: &Plan, variation: &Variation) -> Vec<String> {
+    let mut renumbered = variation.clone();
+    let mut kept = 0;
+    let in_one_entry = |a: &FaultPlan, b: &FaultPlan| a.bundle.is_some() && a.bundle == b.bundle;
+    for (entry, faults) in original.faults.chunk_by(in_one_entry).enumerate() {
+        for _ in faults.iter().filter(|fault| !fault.is_event()) {
+            if variation.edits == [removal_of_fault(kept)] {
+                renumbered.edits = vec![removal_of_fault(entry)];
+            }
+            kept += 1;
+        }
+    }
+    renumbered.overrides()
+}
+
+fn removal_of_fault(index: usize) -> Edit {
+    Edit::remove(format!("{}.{}", ScenarioKeys::FAULT, index + 1))
+}

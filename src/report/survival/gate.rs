@@ -1,0 +1,151 @@
+//! The two uses of survival tables in CI: a limit on one table, and the comparison of two.
+
+use crate::document::{Column, Document, row};
+use crate::files::json::compact;
+use crate::format::{grouped, pluralize};
+use crate::sections::summary::SummaryExtras;
+use crate::style::{Paint, Style};
+use serde::{Deserialize, Serialize};
+use winstorm_base::SimDuration;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_explore::studies::comparison::Outage;
+use winstorm_explore::studies::results::survival::{
+    Effect, Stake, Survival, SurvivalTable, TableChanges,
+};
+use winstorm_scenario::metrics::Verdict;
+
+/// The number of worse cases, and of better ones, in the short summary of a comparison.
+const CASES_MAX: usize = 12;
+
+/// The verdict of `--fail-if` on a table.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct SurvivalGate {
+    /// Inconclusive if only a caveat says that a case may break the limit.
+    pub verdict: Verdict,
+    /// A clause that names those cases.
+    pub statement: String,
+}
+
+impl SurvivalGate {
+    /// Checks that every case of `table` is survived, without a bug, and with no outage above `outage_max`.
+    pub fn new(table: &SurvivalTable, outage_max: Option<SimDuration>) -> SurvivalGate {
+        let (mut failed, mut doubtful) = (Vec::new(), Vec::new());
+        for (_, result) in table.cases() {
+            let outcome = &result.outcome;
+            let is_long =
+                outage_max.is_some_and(|limit| outcome.longest_outage() > Outage::of(limit));
+            let may_be_longer =
+                outcome.caveats.iter().any(|caveat| caveat.stake == Stake::LongerOutage);
+            if outcome.verdict != Survival::Survives || outcome.has_bug || is_long {
+                failed.push(result.case.title(&table.failures));
+            } else if outcome.is_doubtful() || outage_max.is_some() && may_be_longer {
+                doubtful.push(result.case.title(&table.failures));
+            }
+        }
+        let (verdict, statement) = if !failed.is_empty() {
+            (Verdict::Fail, format!("--fail-if applies to {}", abbreviate_list(failed)))
+        } else if !doubtful.is_empty() {
+            (Verdict::Inconclusive, format!("--fail-if may apply to {}", abbreviate_list(doubtful)))
+        } else {
+            (Verdict::Pass, "--fail-if applies to no case".into())
+        };
+        SurvivalGate { verdict, statement }
+    }
+}
+
+/// The differences between two survival tables.
+#[derive(Debug, Serialize)]
+pub struct SurvivalComparison {
+    /// A failure if some case is worse. Inconclusive if one may be, or if a column could not be compared.
+    pub verdict: Verdict,
+    /// The folders of the older and of the newer table.
+    folders: [String; 2],
+    #[serde(flatten)]
+    changes: TableChanges,
+    /// The defects and warnings that only the newer table has.
+    warnings: Vec<String>,
+}
+
+impl SurvivalComparison {
+    /// Compares the tables `base` and `new`, which are in the two `folders`.
+    pub fn new(
+        folders: [String; 2],
+        base: &SurvivalTable,
+        new: &SurvivalTable,
+    ) -> SurvivalComparison {
+        let changes = new.changes_since(base);
+        let defects = new.defects.iter().filter(|defect| !base.defects.contains(defect));
+        let mut warnings =
+            Vec::from_iter(defects.map(|defect| format!("before any failure: {defect}")));
+        warnings.extend(
+            new.warnings.iter().filter(|warning| !base.warnings.contains(warning)).cloned(),
+        );
+        let verdict = if changes.effects.iter().any(|effect| effect.change.is_harm()) {
+            Verdict::Fail
+        } else if changes.compared == 0
+            || !changes.missing_columns.is_empty()
+            || !changes.doubtful_cases.is_empty()
+        {
+            Verdict::Inconclusive
+        } else {
+            Verdict::Pass
+        };
+        SurvivalComparison { verdict, folders, changes, warnings }
+    }
+
+    /// Returns everything as one line of JSON, without a trailing newline.
+    pub fn json(&self) -> String {
+        compact(self)
+    }
+
+    /// Renders the summary, with a trailing newline.
+    pub fn text(&self, extras: &SummaryExtras, style: Style) -> String {
+        let [base, new] = &self.folders;
+        let changes = &self.changes;
+        let mut out =
+            Document::new(Some(self.verdict), &format!("{new} against {base}"), Vec::new());
+        let (worse, better): (Vec<_>, Vec<_>) =
+            changes.effects.iter().partition(|effect| effect.change.is_harm());
+        out.headline(format!(
+            "{} worse and {} better; the tables share {}",
+            grouped(worse.len() as u64),
+            grouped(better.len() as u64),
+            pluralize(changes.compared, "case"),
+        ));
+        for warning in &self.warnings {
+            out.paragraph(Paint::Open.text(format!("warning: {warning}")));
+        }
+        for (label, titles) in [
+            ("now in doubt", &changes.doubtful_cases),
+            ("no longer measured", &changes.missing_columns),
+            ("in only one table", &changes.missing_cases),
+        ] {
+            if !titles.is_empty() {
+                out.labelled(label, abbreviate_list(titles));
+            }
+        }
+
+        let shown = if extras.verbose { usize::MAX } else { CASES_MAX };
+        for (heading, effects) in [("worse", worse), ("better", better)] {
+            out.section(heading);
+            let lines = effects.iter().take(shown).map(
+                |Effect { row, case, of, before, after, .. }| {
+                    let number = row.map(|index| (index + 1).to_string());
+                    row![
+                        number.unwrap_or_default(),
+                        case,
+                        of.clone().unwrap_or_default(),
+                        before,
+                        after
+                    ]
+                },
+            );
+            out.table(
+                Column::all(&["row", "failure", "for", "before", "now"], &[]),
+                lines.collect(),
+            );
+            out.more(effects.len(), shown, ", which --verbose shows");
+        }
+        extras.render(&out, style)
+    }
+}
