@@ -1,6 +1,7 @@
 //! The main jobs: each has its figure after the verdict, and its chart at the top of the report.
 
 use crate::support::assert_contains;
+use crate::support::files::read_file;
 use crate::support::workspace::Workspace;
 
 const INTERVALS: &str = "--vary host.wins-*.wins.pull_interval=5min..60min~step~5min";
@@ -10,6 +11,15 @@ fn lead_chart(folder: &Workspace) -> String {
     let page = folder.read("out/report.html");
     let (opening, _) = page.split_once("<nav>").unwrap();
     opening.split_once("<figure").expect("a chart opens the report").1.into()
+}
+
+/// Its links have jitter, so its failovers are no whole numbers of microseconds as the templates' are.
+#[test]
+fn the_readmes_scenario_opens_with_its_failover_time() {
+    let folder = Workspace::with(&[]);
+    folder.write("main.toml", &read_file("scenarios/wins/primary-failover.toml"));
+    let text = folder.run(0, "run main.toml").stdout;
+    assert!(text.lines().nth(1).unwrap().trim().starts_with("Failover time: 4.56 s"), "{text}");
 }
 
 #[test]

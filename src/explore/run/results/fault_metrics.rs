@@ -4,7 +4,7 @@ use crate::run::recording::lookup_history::LookupHistory;
 use crate::run::recording::suspects::{FaultView, end_of};
 use crate::run::verdicts::caveats::mark_lookup_metrics;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::cost::{Interruptions, charge_interruptions};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::{Distribution, Period};
@@ -101,9 +101,8 @@ impl EndedRun<'_> {
         let of_clients = failovers.iter().filter(|failover| !failover.is_downtime);
         let mut longest_wait = of_clients.rev().map(|failover| failover.period).max_by_key(length);
         // The headline is the first metric whose largest value is that wait.
-        let mut propose = |metric: &Metric, out: &mut Readings| {
-            let period =
-                longest_wait.take_if(|wait| (length(wait).as_secs_f64() - metric.max).abs() < 1e-9);
+        let mut propose = |metric: &Metric, longest: Option<SimDuration>, out: &mut Readings| {
+            let period = longest_wait.take_if(|wait| Some(length(wait)) == longest);
             if period.is_some() {
                 let metric = metric.name.clone();
                 out.headlines.push(Headline { subject: Subject::Failover, metric, period });
@@ -121,9 +120,9 @@ impl EndedRun<'_> {
         let [failovers] = failovers;
         let all = failovers.periods.iter().map(|(period, _)| period);
         let failover_time =
-            faults::FAILOVER.summarize(&[], &Distribution::of_periods(all, self.end));
+            faults::FAILOVER.summarize(&[], &Distribution::of_periods(all.clone(), self.end));
         if let Some(metric) = &failover_time {
-            propose(metric, out);
+            propose(metric, all.map(length).max(), out);
         }
         out.under(Heading::NAMES).splice(..0, failover_time);
         // If clients lost their service and nothing took over, a failover time of zero would flatter.
@@ -142,7 +141,7 @@ impl EndedRun<'_> {
             let lengths = Distribution::of_periods(&caused, self.end);
             let mut metrics = Vec::from_iter(faults::FAILOVER_TIME.summarize(&[label], &lengths));
             if let Some(metric) = metrics.first() {
-                propose(metric, out);
+                propose(metric, caused.iter().map(length).max(), out);
             }
             let span = &spans[fault.index];
             if fault.took_effect() && span.harmed_lookups == 0 {
