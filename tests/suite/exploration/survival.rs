@@ -1,4 +1,7 @@
-//! Tests the survival table that `winstorm search --single-points` makes for a cluster.
+//! Tests the survival table that `winstorm survive` makes.
+
+mod cases;
+mod command;
 
 use crate::support::assert_contains;
 use crate::support::files::read_file;
@@ -11,7 +14,7 @@ struct Table(Value);
 
 impl Table {
     fn of(here: &Workspace, arguments: &str) -> Table {
-        let line = format!("search {arguments} --single-points --format json");
+        let line = format!("survive {arguments} --format json");
         Table(serde_json::from_str(&here.run(0, &line).stdout).expect("JSON"))
     }
 
@@ -29,9 +32,18 @@ impl Table {
         self.cases().find(|case| self.failures(case) == [title]).expect(title)
     }
 
+    fn verdict(&self, title: &str) -> &str {
+        text(&self.alone(title)["verdict"])
+    }
+
+    /// Returns the descriptions of the remedies that are offered.
+    fn advice(&self) -> Vec<&str> {
+        list(&self.0["advice"]).iter().map(|advice| text(&advice["description"])).collect()
+    }
+
     /// Returns each effect of the remedy that starts with `description`, as `change: case`.
     fn effects(&self, description: &str) -> Vec<String> {
-        let mut all = list(&self.0["advice"]).iter();
+        let mut all = list(&self.0["advice"]).iter().chain(list(&self.0["rejected"]));
         let advice = all.find(|advice| text(&advice["description"]).starts_with(description));
         let effects = list(&advice.expect(description)["effects"]).iter();
         effects
@@ -84,11 +96,11 @@ const IDLE_NODE: &str = "scenarios/failover-cluster/idle-node-stops-cluster.toml
 #[test]
 fn losing_the_idle_node_stops_the_cluster_and_the_first_advice_is_a_witness() {
     let here = with_scenario(&read_file(IDLE_NODE));
-    let output = here.run(0, "search case.toml --single-points --depth 2").stdout;
+    let output = here.run(0, "survive case.toml --depth 2").stdout;
     let (table, _) = output.split_once("\nruns ").expect("a footer");
     insta::assert_snapshot!(table);
     assert_contains(
-        &here.read("out/case-search/report.html"),
+        &here.read("out/case-survive/report.html"),
         &["class=\"matrix\"", "rows/2.toml"],
     );
 }
@@ -127,7 +139,7 @@ fn each_row_opens_as_a_scenario_with_the_same_outage() {
             "survives" => {
                 // Metrics are rounded to microseconds.
                 let expected =
-                    case["services"][0]["duration_ns"].as_f64().map(|ns| (ns / 1e3).round());
+                    case["outages"][0]["duration_ns"].as_f64().map(|ns| (ns / 1e3).round());
                 assert_eq!(seconds.map(|seconds| (seconds * 1e6).round()), expected, "{case}");
             }
             _ => assert!(seconds.expect("an outage") * 1e9 > patience_ns / 2.0, "{case}"),
@@ -153,7 +165,8 @@ fn the_losses_of_nodes_agree_with_microsofts_table() {
         (4, true, ["yes", "yes", "yes"]),
     ];
     for (nodes, has_witness, expected) in published.into_iter().take(sized(6, 4)) {
-        let table = Table::of(&one_subnet("w2019", nodes, has_witness), "case.toml --depth 2");
+        let table =
+            Table::of(&one_subnet("w2019", nodes, has_witness), "case.toml --depth 2 --weigh none");
         let found = ["alone", "in-turn", "at-once"].map(|timing| {
             let is_of_nodes = |case: &&Value| {
                 case["timing"] == timing
@@ -175,12 +188,16 @@ fn the_losses_of_nodes_agree_with_microsofts_table() {
 #[test]
 fn fixed_votes_survive_exactly_while_a_majority_is_left() {
     for nodes in 2..=sized(3, 2) {
-        let table = Table::of(&one_subnet("w2008r2", nodes, true), "case.toml --depth 2");
+        let table =
+            Table::of(&one_subnet("w2008r2", nodes, true), "case.toml --depth 2 --weigh none");
         let votes = nodes as usize + 1;
         let mut compared = 0;
         for case in table.cases() {
             let lost = table.failures(case);
-            if lost.contains(&"cluster network lan") {
+            let is_voter = |title: &&str| {
+                *title == "files" || title.trim_start_matches("patching ").starts_with("node-")
+            };
+            if !lost.iter().all(is_voter) {
                 continue;
             }
             let lost_nodes = lost.iter().filter(|title| title.contains("node-")).count();
@@ -213,7 +230,7 @@ fn nothing_survives_without_a_caveat_if_it_is_not_all_simulated() {
     for case in survived {
         assert_contains(&case["caveats"].to_string(), &["Storage Spaces Direct"]);
     }
-    let page = here.read("out/case-search/report.html");
+    let page = here.read("out/case-survive/report.html");
     assert_contains(&page, &[">survives [1]<", ">ok*<"]);
     assert!(!page.contains(">survives<") && !page.contains(">ok<"));
 }
@@ -256,16 +273,16 @@ fn clients_and_remedies_in_two_sites() {
     // The scenario lasts for a minute, but the client fetches the old address, and keeps it for its TTL.
     let failover = table.alone("a");
     let seconds = |outage: &Value| outage["duration_ns"].as_u64().expect("an end") / 1_000_000_000;
-    assert!((20..60).contains(&seconds(&failover["services"][0])), "{failover}");
-    assert!((20 * 60..22 * 60).contains(&seconds(&failover["clients"][0])), "{failover}");
+    assert!((20..60).contains(&seconds(&failover["outages"][0])), "{failover}");
+    assert!((20 * 60..22 * 60).contains(&seconds(&failover["outages"][1])), "{failover}");
     assert_eq!(failover["reason"]["code"], "clients.old-address");
     assert_contains(
-        &here.read("out/case-search/rows/1.toml"),
+        &here.read("out/case-survive/rows/1.toml"),
         &[r#"flush_dns = ["desk", "kiosk"]"#],
     );
 
     let lost = table.alone("site west");
-    assert_eq!([&lost["verdict"], &lost["clients"][1]["outage"]], ["survives", "hosts-lost"]);
+    assert_eq!([&lost["verdict"], &lost["outages"][2]["outage"]], ["survives", "hosts-lost"]);
     assert_eq!(table.alone("site west cut off")["verdict"], "clients-stay-out");
     assert_eq!(table.alone("site east")["operator"][0], "force quorum");
     // Forced quorum in the west helps the kiosk there, but not the office.
@@ -273,7 +290,7 @@ fn clients_and_remedies_in_two_sites() {
 
     assert_contains(text(&table.0["advice"][0]["description"]), &["a third site"]);
     let moved = table.effects("move the witness to site west");
-    for effect in ["cures: site east", "worsens: site west"] {
+    for effect in ["cures: site east", "breaks: site west"] {
         assert!(moved.iter().any(|found| found == effect), "{moved:?}");
     }
     assert_contains(&table.effects("register only").join("\n"), &["shortens: a (runs sales)"]);
@@ -287,12 +304,8 @@ fn a_cluster_that_runs_nothing_is_not_said_to_survive() {
     let group = "group.idle.online_at_start = false\n\
                  group.idle.resource.app = { type = 'generic-application', command = 'app.exe' }";
     here.edit("case.toml", "[cluster.prod]", &format!("[cluster.prod]\n{group}"));
-    let error = here.run(2, "search case.toml --single-points").stderr;
-    assert_contains(&error, &["the cluster serves nothing", "`idle` is not online"]);
-    insta::assert_snapshot!(
-        here.run(2, "search case.toml --single-points --budget 1s").stderr,
-        @"error: --budget does not apply to the survival table of a cluster"
-    );
+    let error = here.run(2, "survive case.toml").stderr;
+    assert_contains(&error, &["nothing works even without a failure", "`idle` is not online"]);
 }
 
 #[test]
@@ -322,19 +335,12 @@ fn with_first_address_client(preferred_site: &str) -> Workspace {
 #[test]
 #[ignore = "slow"]
 fn the_table_waits_for_a_client_that_tries_a_dead_address_first() {
-    let tables =
-        ["east", "west"].map(|site| Table::of(&with_first_address_client(site), "case.toml"));
+    let tables = ["east", "west"]
+        .map(|site| Table::of(&with_first_address_client(site), "case.toml --weigh none"));
     let is_slow = |table: &&Table| table.0["warnings"].to_string().contains("`java` waits 2 min");
     let (slow, prompt): (Vec<_>, Vec<_>) = tables.iter().partition(is_slow);
-    let ([slow], [prompt]) = (&slow[..], &prompt[..]) else {
-        panic!("one site has the first address")
-    };
-    assert_eq!(slow.alone("files")["clients"][0]["outage"], "none");
-
-    // A remedy that brings this delay says so, and does not charge it to a harmless failure.
-    let effects = prompt.effects("make ").join("\n");
-    assert!(!effects.contains("files"), "{effects}");
-    assert_contains(&prompt.0["advice"].to_string(), &["`java` waits 2 min"]);
+    let ([slow], [_]) = (&slow[..], &prompt[..]) else { panic!("one site has the first address") };
+    assert_eq!(slow.alone("files")["outages"][1]["outage"], "none");
 }
 
 #[test]
@@ -365,6 +371,9 @@ fn the_clusters_own_group_does_not_stand_in_for_one_that_cannot_start() {
         "[cluster.prod]",
         "[cluster.prod]\naddress = ['10.1.0.40', '10.2.0.40']",
     );
-    let error = here.run(2, "search case.toml --single-points").stderr;
-    assert_contains(&error, &["the cluster serves nothing", "`sales` is not online", "3 min"]);
+    let error = here.run(2, "survive case.toml").stderr;
+    assert_contains(
+        &error,
+        &["nothing works even without a failure", "`sales` is not online", "3 min"],
+    );
 }

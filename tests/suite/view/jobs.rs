@@ -68,17 +68,19 @@ fn a_run_of_a_sweep_opens_with_its_digest() {
 
 #[test]
 #[ignore = "needs many runs"]
-fn the_results_of_a_search_and_of_shrinking_open_as_runs() {
+fn the_results_of_a_survival_table_and_of_shrinking_open_as_runs() {
     let (page, sites) = (Page::new(None), source(SITES));
-    let found =
-        page.messages("search", json!({ "source": sites, "only_single_points": true }), usize::MAX);
+    let found = page.messages("survive", json!({ "source": sites }), usize::MAX);
     let link = items(&found)
         .into_iter()
-        .find(|item| item["title"] == "Permanent failure of link wan")
+        .find(|item| item["title"].as_str().unwrap().ends_with("names are lost"))
         .unwrap();
     let cut = with_text(&sites, &link["open"]["text"]);
     assert_eq!(page.run(&cut)["lookup_problems"][0]["hosts"], 6);
 
+    let expectation = "\n[[expect]]\nalways = 'found'\nlookup_success.at_least = '99%'\n";
+    let cut =
+        with_text(&sites, &json!(link["open"]["text"].as_str().unwrap().to_string() + expectation));
     let shrunk = page.messages("shrink", json!({ "source": cut }), usize::MAX);
     let run = page.run(&with_text(&sites, &items(&shrunk)[0]["open"]["text"]));
     assert!(run["outcome"]["verdict"] == "fail" && run["lookup_problems"][0]["hosts"] == 1);

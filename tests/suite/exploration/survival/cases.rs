@@ -1,0 +1,225 @@
+//! Networks for which a table once claimed more than it had simulated.
+
+use super::{Table, list, one_subnet, text, with_scenario};
+use crate::support::assert_contains;
+use crate::support::files::read_file;
+use crate::support::workspace::Workspace;
+use std::collections::BTreeSet;
+
+/// The only line to the cloud witness ends in the first hall.
+const HALLS: &str = r#"title = "two halls"
+duration = "10min"
+subnet = { first = "10.1.0.0/24", second = "10.2.0.0/24", desks = "10.3.0.0/24", net = "192.0.2.0/24" }
+link.between.joins = ["first", "second"]
+link.to-first.joins = ["desks", "first"]
+link.to-second.joins = ["desks", "second"]
+link.uplink.joins = ["first", "net"]
+[host]
+a = { on = "first", profile = "w2019", dns = { servers = ["dc"], domain = "corp.example" } }
+b = { on = "second", profile = "w2019", dns = { servers = ["dc"], domain = "corp.example" } }
+dc = { on = "desks", profile = "w2019", dns_server.zones = [{ name = "corp.example" }] }
+pc = { on = "desks", profile = "w11", dns = { servers = ["dc"], domain = "corp.example" } }
+cloud = { on = "net", profile = "w2022" }
+[cluster.prod]
+nodes = ["a", "b"]
+sites = { first = "a", second = "b" }
+networks = { first = "all", second = "all" }
+cloud_witness = "cloud"
+[cluster.prod.group.shop.resource]
+ip-1 = { type = "ip-address", address = "10.1.0.50" }
+ip-2 = { type = "ip-address", address = "10.2.0.50" }
+name = { type = "network-name", name = "SHOP", depends_on = ["ip-1 or ip-2"] }
+ag = { type = "availability-group", depends_on = ["name"] }
+[workload]
+tills.connections = { hosts = "pc", to = "SHOP", client = "windows-odbc", multi_subnet_failover = true }
+"#;
+
+/// Two rooms on one subnet, with a disk that has no site, and a client in the east.
+const ROOMS: &str = r#"title = "two rooms"
+duration = "10min"
+subnet.lan = "10.1.0.0/24"
+host.a = { on = "lan", profile = "w2019", site = "east" }
+host.b = { on = "lan", profile = "w2019", site = "west" }
+host.pc = { on = "lan", profile = "w11", site = "east" }
+[cluster.prod]
+nodes = ["a", "b"]
+networks.lan = "all"
+disk.votes.letter = "Q"
+disk_witness = "votes"
+group.shop = { starts_on = "a", clients = "pc" }
+"#;
+const APPLICATION: &str = "resource.app = { type = 'generic-application', command = 'shop.exe' }";
+
+pub(super) const BRANCH: &str = r#"title = "a branch"
+duration = "40min"
+subnet = { head = "10.1.0.0/24", branch = "10.2.0.0/24" }
+link.line.joins = ["head", "branch"]
+host.wins = { on = "head", wins = true }
+host.mail = { on = "head", boot = "1min", nbt.servers = ["wins"] }
+host."pc-{1..4}" = { on = "branch", boot = "2min", nbt.servers = ["wins"] }
+workload.day.lookups = { hosts = "pc-*", names = ["mail"], every = "1min", from = "4min" }
+"#;
+
+fn rooms() -> Workspace {
+    with_scenario(&ROOMS.replace("clients =", &format!("{APPLICATION}, clients =")))
+}
+
+#[test]
+fn implied_routers_and_the_only_dns_server_are_single_points_and_a_dark_site_forwards_nothing() {
+    let table = Table::of(&with_scenario(HALLS), "case.toml --weigh none");
+    for title in ["router first-router", "site first", "site first cut off"] {
+        assert_ne!(table.verdict(title), "survives", "{title}");
+    }
+    assert_eq!(table.verdict("site second"), "survives");
+
+    assert_eq!(table.verdict("dc"), "new-connections-fail");
+    let outages = list(&table.alone("dc")["outages"]).iter().map(|outage| text(&outage["outage"]));
+    assert_eq!(Vec::from_iter(outages), ["none", "none", "endless"]);
+}
+
+#[test]
+fn a_disk_fails_with_its_site_or_is_named_in_the_first_lines() {
+    let here = rooms();
+    let summary = here.run(0, "survive case.toml --weigh none").stdout;
+    assert_contains(summary.split_once("\nsingle failures").unwrap().0, &["warning", "votes"]);
+    let placed = Table::of(&here, "case.toml --weigh none --set cluster.prod.disk.votes.site=west");
+    assert_eq!(placed.verdict("site west"), "needs-operator");
+}
+
+#[test]
+fn a_row_shows_the_worst_owner_of_the_witness_unless_the_scenario_names_it() {
+    let here = rooms();
+    let table = Table::of(&here, "case.toml --weigh owners");
+    let cut = table.alone("site west cut off");
+    assert_ne!(cut["verdict"], "survives");
+    assert_eq!(cut["worst_if"][0]["label"], "b owns the witness");
+    assert_eq!(cut["at_best"], "survives as the scenario stands");
+
+    let given = Table::of(
+        &here,
+        "case.toml --weigh owners --set cluster.prod.group.cluster-group.starts_on=a",
+    );
+    assert_eq!(given.verdict("site west cut off"), "survives");
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_row_shows_the_worst_next_owner_whatever_the_seed() {
+    let third = "c = { on = 'first', profile = 'w2019', dns = { servers = ['dc'], domain = 'corp.example' } }";
+    let scenario = HALLS
+        .replace("[host]", &format!("[host]\n{third}"))
+        .replace(r#"["a", "b"]"#, "['a', 'b', 'c']")
+        .replace("sites =", "# sites =")
+        .replace("\nag =", "\n# ag =");
+    let here = with_scenario(&scenario);
+    for seed in [1, 2] {
+        let table = Table::of(&here, &format!("case.toml --weigh chance --seed {seed}"));
+        // In the other subnet, the name gets an address that the client learns only after the TTL.
+        let owner = table.alone("a");
+        assert!(owner["outages"][1]["duration_ns"].as_u64() > Some(600_000_000_000), "{owner}");
+        assert!(owner["at_best"].is_string());
+    }
+}
+
+#[test]
+fn starting_the_group_in_the_other_site_is_no_remedy() {
+    let manual = HALLS.replace(
+        "\"availability-group\",",
+        "'availability-group', replica.b.failover_mode = 'manual',",
+    );
+    let table = Table::of(&with_scenario(&manual), "case.toml --weigh none");
+    assert_eq!(table.verdict("a"), "needs-operator");
+    assert!(table.effects("make second the").iter().all(|effect| !effect.starts_with("cures")));
+    assert!(table.advice().iter().all(|advice| !advice.contains("preferred")));
+
+    // This only swaps the fatal site, so it is not offered, and its harm is listed first.
+    let table = Table::of(&with_scenario(HALLS), "case.toml --weigh none");
+    assert!(table.effects("move the witness to site second")[0].starts_with("breaks"));
+    assert!(!table.advice().contains(&"move the witness to site second"));
+}
+
+#[test]
+fn lookups_and_groups_share_one_table_and_one_count() {
+    let cluster = "host.'node-{1..3}' = { on = 'head', profile = 'w2019' }\n\
+                   cluster.prod = { nodes = 'node-*', networks.head = 'all', same_subnet_threshold = 5 }";
+    for scenario in [BRANCH.into(), format!("{BRANCH}{cluster}")] {
+        let table = Table::of(&with_scenario(&scenario), "case.toml --weigh none");
+        for title in ["wins", "link line"] {
+            assert_ne!(table.verdict(title), "survives");
+            assert_eq!(table.alone(title)["hosts_without_names"], 4);
+        }
+    }
+}
+
+#[test]
+fn a_lookup_that_fails_anyway_is_charged_to_no_part() {
+    let more = "host.spare = { on = 'head', wins = true }\nhost.hidden = { on = 'head' }";
+    let scenario = BRANCH.replace(r#"["mail"]"#, "['mail', 'hidden']") + more;
+    let table = Table::of(&with_scenario(&scenario), "case.toml");
+    assert_eq!(table.verdict("spare"), "survives");
+    assert_contains(&table.0["warnings"].to_string(), &["fail even without a failure"]);
+}
+
+#[test]
+fn an_application_that_cannot_start_needs_another_node() {
+    for (nodes, verdict) in [(1, "stays-down"), (2, "survives")] {
+        let table = Table::of(&one_subnet("w2019", nodes, true), "case.toml --weigh none");
+        let of = |end: &str| {
+            &table.cases().find(|case| table.failures(case)[0].contains(end)).expect(end)["verdict"]
+        };
+        assert_eq!([of("crashes"), of("cannot start")], ["survives", verdict]);
+    }
+}
+
+#[test]
+fn a_failed_witness_is_stated_first_and_its_repair_is_the_first_advice() {
+    let here = one_subnet("w2019", 2, true);
+    let faults = "fault = [{ at = '30s', pause = 'node-1' }, \
+                  { at = '0s', power_cut = 'files', label = 'the failed witness' }]";
+    here.edit("case.toml", "[cluster.prod]", &format!("{faults}\n[cluster.prod]"));
+    let table = Table::of(&here, "case.toml --weigh none");
+    assert_eq!(table.0["statements"][0], "before any failure: the failed witness");
+    assert_eq!([table.verdict("node-1"), table.verdict("node-2")], ["needs-operator"; 2]);
+    assert_eq!(table.advice()[0], "repair the failed witness");
+    assert_eq!(table.0["advice"][0]["overrides"][0], "fault.2=");
+}
+
+#[test]
+#[ignore = "slow"]
+fn the_guessed_modes_of_an_imports_replicas_are_a_caveat() {
+    let here = Workspace::with(&[]);
+    here.write("cluster.json", &read_file("docs/your-cluster/cluster.json"));
+    here.run(0, "import cluster.json --out case.toml");
+    let table = Table::of(&here, "case.toml --weigh guesses");
+    assert_contains(
+        &table.alone("sql-east")["caveats"].to_string(),
+        &["Needs an operator", "is a guess"],
+    );
+    assert_contains(&table.0["statements"].to_string(), &["may not be survived"]);
+
+    let summary = here.run(0, "compare out/case-survive").stdout;
+    assert!(summary.contains("\n  [3]  ") && !summary.contains("\n  [4]  "), "{summary}");
+}
+
+#[test]
+#[ignore = "slow"]
+fn folding_like_nodes_changes_no_row() {
+    let here = one_subnet("w2019", 5, false);
+    let sites = "sites = { east = ['node-1', 'node-2'], west = ['node-3', 'node-4', 'node-5'] }";
+    here.edit("case.toml", "networks", &format!("cross_site_threshold = 5\n{sites}\nnetworks"));
+    let [folded, whole] = ["", " --exhaustive"]
+        .map(|option| Table::of(&here, &format!("case.toml --depth 2 --weigh none{option}")));
+    let stand_ins =
+        |table: &Table| table.cases().filter(|case| !case["stand_in"].is_null()).count();
+    assert!(stand_ins(&folded) * 4 > folded.cases().count() && stand_ins(&whole) == 0);
+
+    let rows = |table: &Table| {
+        let describe = |case: &serde_json::Value| {
+            format!("{:?} {} {}", table.failures(case), case["timing"], case["verdict"])
+        };
+        let cases =
+            |row: &serde_json::Value| BTreeSet::from_iter(list(&row["cases"]).iter().map(describe));
+        BTreeSet::from_iter(list(&table.0["rows"]).iter().map(cases))
+    };
+    assert_eq!(rows(&folded), rows(&whole));
+}

@@ -1,0 +1,98 @@
+//! A table as a result: its exit codes, comparing, resuming, and bad input.
+
+use super::cases::BRANCH;
+use super::{Table, one_subnet, with_scenario};
+use crate::support::assert_contains;
+use std::sync::Mutex;
+use winstorm_explore::{FinishedCase, SurvivalOptions, SurvivalStudy, TrialRunner};
+use winstorm_report::{Folder, SurvivalHeader};
+
+#[test]
+fn compare_shows_the_rows_that_got_worse() {
+    let here = one_subnet("w2019", 2, true);
+    let first = here.run(0, "survive case.toml --weigh none --out base").stdout;
+    here.run(0, "survive case.toml --weigh none --out new --set cluster.prod.file_share_witness=");
+    assert_contains(
+        &here.run(1, "compare base new").stdout,
+        &["FAIL", "node-2 (idle node)", "needs an operator"],
+    );
+    assert_contains(&here.run(0, "compare base base").stdout, &["0 worse and 0 better"]);
+    assert!(here.run(0, "compare base").stdout.starts_with(first.split_once("\nruns ").unwrap().0));
+
+    here.edit("new/survival.json", "\"first\": 1", "\"first\": 991");
+    assert_contains(&here.run(2, "compare base new").stderr, &["damaged"]);
+}
+
+#[test]
+fn the_exit_code_is_zero_unless_a_limit_is_given() {
+    let here = with_scenario(BRANCH);
+    here.run(0, "survive case.toml");
+    assert_contains(
+        &here.run(1, "survive case.toml --fail-if not-survived").stdout,
+        &["FAIL", "wins"],
+    );
+    here.run(1, "survive case.toml --fail-if outage>1h");
+    here.run(2, "survive case.toml --fail-if always");
+}
+
+#[test]
+fn an_interrupted_table_resumes_and_keeps_other_work_out() {
+    let here = one_subnet("w2019", 2, false);
+    let loaded =
+        winstorm_scenario::load_sweep(&winstorm::plugins(), &here.path("case.toml"), &[], &[])
+            .ok()
+            .unwrap();
+    let options = SurvivalOptions::default();
+    let saved = Mutex::new(Vec::new());
+    let save = |case: &FinishedCase| saved.lock().unwrap().push(case.clone());
+    let stopped = || saved.lock().unwrap().len() == 4;
+    assert!(
+        SurvivalStudy::run(&loaded, &options, Vec::new(), &save, &TrialRunner::new(1, &stopped))
+            .is_err()
+    );
+    let saved = saved.into_inner().unwrap();
+    let [whole, rest] = [Vec::new(), saved.clone()].map(|finished| {
+        let runner = TrialRunner::default();
+        SurvivalStudy::run(&loaded, &options, finished, &|_| {}, &runner).unwrap();
+        runner.counts().runs
+    });
+    assert!(rest + 4 <= whole);
+
+    let header = SurvivalHeader {
+        survival_digest: options.digest(&loaded.plan),
+        arguments: vec!["case.toml".into()],
+    };
+    let (mut journal, _) = header.resume(&Folder::open(&here.path("cut")).unwrap()).unwrap();
+    for case in &saved {
+        journal.append(&(serde_json::to_string(case).unwrap() + "\n")).unwrap();
+    }
+    for other in ["survive case.toml --seed 2 --out cut", "run case.toml --out cut"] {
+        assert_contains(&here.run(2, other).stderr, &["interrupted survival table"]);
+    }
+    assert_contains(
+        &here.run(0, "survive case.toml --out cut").stderr,
+        &["resuming after 4 cases"],
+    );
+    here.run(0, "survive case.toml --out whole --jobs 1");
+    assert_eq!(here.read("cut/survival.json"), here.read("whole/survival.json"));
+}
+
+#[test]
+fn a_scenario_without_a_service_is_refused() {
+    let here = with_scenario(
+        "title = 'one'\nduration = '1h'\nsubnet.lan = '10.1.0.0/24'\nhost.pc.on = 'lan'",
+    );
+    assert_contains(&here.run(2, "survive case.toml").stderr, &["nothing to judge"]);
+}
+
+#[test]
+fn the_values_of_an_assumption_that_were_left_out_are_named() {
+    let mut scenario =
+        format!("{BRANCH}[[impact.guess]]\nunknown = 'the delay'\nsettled_by = 'ping'\n");
+    for delay in 1..=18 {
+        scenario +=
+            &format!("alternatives.'it is {delay} ms' = {{ 'link.line.delay' = '{delay}ms' }}\n");
+    }
+    let table = Table::of(&with_scenario(&scenario), "case.toml");
+    assert_contains(&table.0["warnings"].to_string(), &["not tried", "it is 17 ms", "it is 18 ms"]);
+}
