@@ -49,6 +49,10 @@ pub(crate) struct SurviveArguments {
     /// outage is longer.
     #[arg(long, value_name = "CONDITION", value_parser = parse_limit)]
     fail_if: Option<Limit>,
+    /// Exempt a known risk from --fail-if, by its title in the table, such as `'router core'`.
+    /// Can be repeated.
+    #[arg(long, value_name = "FAILURE", requires = "fail_if")]
+    accept: Vec<String>,
     #[command(flatten)]
     jobs: JobsOption,
     /// The folder for the report and for the scenario of each row. If the work is interrupted, the same
@@ -184,11 +188,18 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SurviveArguments) -> Result
         }
     };
 
+    for title in &arguments.accept {
+        if study.table.failures.iter().all(|failure| failure.title != *title) {
+            noteln!("warning: --accept has no effect, because the table has no failure `{title}`");
+        }
+    }
     let report = SurvivalReport {
         scenario: run.name(),
         options: arguments.words(),
         table: study.table.clone(),
-        gate: arguments.fail_if.map(|limit| SurvivalGate::new(&study.table, limit.outage_max)),
+        gate: arguments
+            .fail_if
+            .map(|limit| SurvivalGate::new(&study.table, &arguments.accept, limit.outage_max)),
     };
     let written = signals.finishing(|| write_files(&study, &report, folder_of(&run.file), &folder));
     let extras = SummaryExtras {

@@ -14,6 +14,9 @@ const EFFECTS_MAX: usize = 2;
 
 pub(super) fn append(out: &mut Document, report: &SurvivalReport, limits: Limits) {
     let table = &report.table;
+    if table.advice.is_empty() && table.rejected.is_empty() {
+        return;
+    }
     let has_pairs = table.rows.iter().any(|row| row.section != Section::Singles);
     let pairs = if has_pairs { " and one pair of each row" } else { "" };
     out.section_with("advice", &format!("each was tried on every single failure{pairs}"));

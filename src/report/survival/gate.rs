@@ -28,9 +28,18 @@ pub struct SurvivalGate {
 
 impl SurvivalGate {
     /// Checks that every case of `table` is survived, without a bug, and with no outage above `outage_max`.
-    pub fn new(table: &SurvivalTable, outage_max: Option<SimDuration>) -> SurvivalGate {
+    /// The cases that have one of the failures with the titles `accepted` are passed over.
+    pub fn new(
+        table: &SurvivalTable,
+        accepted: &[String],
+        outage_max: Option<SimDuration>,
+    ) -> SurvivalGate {
         let (mut failed, mut doubtful) = (Vec::new(), Vec::new());
         for (_, result) in table.cases() {
+            let mut failures = [result.case.first()].into_iter().chain(result.case.second());
+            if failures.any(|index| accepted.contains(&table.failures[index].title)) {
+                continue;
+            }
             let outcome = &result.outcome;
             let is_long =
                 outage_max.is_some_and(|limit| outcome.longest_outage() > Outage::of(limit));
@@ -42,12 +51,13 @@ impl SurvivalGate {
                 doubtful.push(result.case.title(&table.failures));
             }
         }
+        let exceptions = if accepted.is_empty() { "" } else { " that is not accepted" };
         let (verdict, statement) = if !failed.is_empty() {
             (Verdict::Fail, format!("--fail-if applies to {}", abbreviate_list(failed)))
         } else if !doubtful.is_empty() {
             (Verdict::Inconclusive, format!("--fail-if may apply to {}", abbreviate_list(doubtful)))
         } else {
-            (Verdict::Pass, "--fail-if applies to no case".into())
+            (Verdict::Pass, format!("--fail-if applies to no case{exceptions}"))
         };
         SurvivalGate { verdict, statement }
     }

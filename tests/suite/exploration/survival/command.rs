@@ -25,13 +25,14 @@ fn compare_shows_the_rows_that_got_worse() {
 
 #[test]
 fn the_exit_code_is_zero_unless_a_limit_is_given() {
-    let here = with_scenario(BRANCH);
-    here.run(0, "survive case.toml");
-    assert_contains(
-        &here.run(1, "survive case.toml --fail-if not-survived").stdout,
-        &["FAIL", "wins"],
-    );
-    here.run(1, "survive case.toml --fail-if outage>1h");
+    let here = one_subnet("w2019", 2, false);
+    let known = "--accept node-2 --accept cluster~network~lan --accept network~cable~node-2";
+    here.run(0, "survive case.toml --weigh none");
+    here.run(1, "survive case.toml --weigh none --fail-if not-survived");
+    here.run(0, &format!("survive case.toml --weigh none --fail-if outage>5min {known}"));
+    here.run(1, &format!("survive case.toml --weigh none --fail-if outage>5s {known}"));
+    // The other node may be the one with the vote.
+    here.run(5, &format!("survive case.toml --weigh parameters --fail-if not-survived {known}"));
     here.run(2, "survive case.toml --fail-if always");
 }
 
