@@ -6,6 +6,7 @@
 //! each has its own ports and directories. Tests that count allocations are in
 //! `tests/memory`.
 
+mod claims;
 mod clients;
 mod commands;
 mod explanations;
