@@ -13,7 +13,7 @@ use clap::Args;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_explore::{
-    Investigation, RunOptions, TrialError, TrialRunner, explain_impact, weigh_guesses_with,
+    Investigation, RunOptions, TrialError, TrialRunner, explain_impact, weigh_assumptions_with,
 };
 use winstorm_import::retire::{Alternative, Fix, Simulator, scenario_text};
 use winstorm_report::{Folder, command_line, impact_text, path_argument, shell_line};
@@ -95,10 +95,10 @@ pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
         let options = RunOptions { investigation: investigation.as_mut(), ..RunOptions::default() };
         let mut result = runner.run(&name, &plan, options)?;
         explain_impact(&plan, &mut result, investigation, runner)?;
-        let mut alternatives = Vec::new();
-        weigh_guesses_with(&plan, &mut result, runner, &mut |chosen, impact| {
-            alternatives.push(Alternative::new(&plan, &chosen, &impact));
-        })?;
+        let alternatives =
+            weigh_assumptions_with(&plan, &mut result, runner, &|chosen, impact| {
+                Alternative::new(&plan, chosen, impact)
+            })?;
         let impact = result.impact.as_ref().expect("the plan has `impact.since`");
         let fix = Fix::search(&base, &plan, impact, &alternatives, runs, &Trials(runner));
         Ok::<_, TrialError>((result, fix))

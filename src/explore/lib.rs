@@ -30,11 +30,14 @@ pub use run::results::state::state;
 pub use run::snapshots::Snapshots;
 pub use run::{InternalOptions, RunOptions, first_difference, run, run_keeping_world};
 pub use studies::ablation::{AblationResult, EntryDependents, without_each_entry};
+pub use studies::assumptions::{
+    weigh_assumptions, weigh_assumptions_with, weigh_assumptions_within,
+};
 pub use studies::diagnosis::{
     Diagnosis, ExcerptRecorder, OnsetOptions, RowFilter, excerpt_around, explain_impact,
 };
+pub use studies::fault_costs::confirm_fault_costs;
 pub use studies::fingerprint::{FaultPhase, Fingerprint};
-pub use studies::guesses::{weigh_guesses, weigh_guesses_with, weigh_parameters};
 pub use studies::runner::{TrialCounts, TrialError, TrialRunner};
 pub use studies::search::{Search, SearchError, SearchOptions, is_documented};
 pub use studies::shrink::{

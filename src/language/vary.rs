@@ -290,12 +290,14 @@ impl Variant {
         self.removed.is_empty() && self.set.is_empty()
     }
 
-    /// Returns the changes of this variant as `path=value` overrides.
-    pub fn overrides(&self) -> Vec<String> {
-        let removed = self.removed.iter().map(|removed| format!("{}=", removed.path));
-        let set =
-            self.set.iter().map(|entry| format!("{}={}", entry.key, write_value(&entry.node)));
-        removed.chain(set).collect()
+    /// Returns the paths that this variant removes before it sets any.
+    pub fn removals(&self) -> impl Iterator<Item = &str> {
+        self.removed.iter().map(|removed| &*removed.path)
+    }
+
+    /// Returns the paths that this variant sets, each with its value as TOML.
+    pub fn assignments(&self) -> impl Iterator<Item = (&str, String)> {
+        self.set.iter().map(|entry| (&*entry.key, write_value(&entry.node)))
     }
 
     /// Adjusts a diagnostic so that it shows that this variant caused the problem.

@@ -56,7 +56,11 @@ pub(super) fn replay_command(result: &RunResult) -> String {
 
 /// Returns the command `verb` (such as `why` or `shrink`) for one failure of a run.
 pub fn failure_command(verb: &str, result: &RunResult, failure: &ExpectationResult) -> String {
-    let title = (result.first_failure() != Some(failure)).then(|| failure.title());
+    // A diagnosis may have added caveats to `failure`.
+    let is_same = |first: &ExpectationResult| {
+        (&first.name, &first.violation) == (&failure.name, &failure.violation)
+    };
+    let title = (!result.first_failure().is_some_and(is_same)).then(|| failure.title());
     let seed = ["--seed", &result.seed.to_string()];
     command(verb, &result.scenario, seed, &result.overrides, title.as_deref())
 }

@@ -108,13 +108,13 @@ pub use winstorm_language::schema::{SCHEMA_TITLE, schema};
 
 pub use investigation::suspect::Suspect;
 pub use observation::observations::{Annotation, CompletedLookup, host_at, host_name_at};
-pub use plan::assumption::{Alternative, Assumption, AssumptionKind};
+pub use plan::assumption::{Alternative, Assumption, AssumptionKind, ImpactGuess};
 pub use plan::swarm::{FaultBudget, FaultFamily, SwarmPlan};
 pub use plan::target::{DynamicTarget, HostTarget, Selection};
 pub use plan::trigger::{AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, WriteKind, ordinal};
 pub use plan::types::{
-    BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, ImpactGuess, KbPlan,
-    ParameterOverride, Port, StepRef, VaryPlan, VaryValue, WorkloadRef,
+    BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, KbPlan, ParameterOverride, Port,
+    StepRef, VaryPlan, VaryValue, WorkloadRef,
 };
 pub use plan::variation::{Edit, InvalidEdit, Variation};
 pub use plan::workload::{NextWork, Probe, ProbePlan, ProbeSource, Workload, WorkloadPlan};

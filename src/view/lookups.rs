@@ -120,7 +120,8 @@ pub(crate) fn caveats(plan: &Plan, result: &RunResult) -> Vec<String> {
         caveats.push("The scenario estimates which hosts look up which names.");
     }
     if !plan.impact_guesses.is_empty() {
-        caveats.push("Some settings are guesses, and other values for them were not tried.");
+        caveats
+            .push("Some settings are guesses, and this list does not cover other values for them.");
     }
 
     let warnings = plan.impact_caveats.iter().map(|caveat| format!("Warning: {caveat}."));

@@ -16,7 +16,10 @@ use std::sync::{Arc, Mutex};
 use ts_rs::TS;
 use winstorm_base::{ActorId, SimTime, unique_in_order};
 use winstorm_explore::lookups::Lookups;
-use winstorm_explore::{RunOptions, Snapshots, TrialRunner, catch_panic, flattened};
+use winstorm_explore::{
+    RunOptions, Snapshots, TrialRunner, catch_panic, confirm_fault_costs, flattened,
+    weigh_assumptions_within,
+};
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_report::data;
 use winstorm_scenario::metrics::{Note, RunResult};
@@ -31,6 +34,10 @@ const SPARE_FAULTS: u32 = 8;
 const SNAPSHOTS_MAX: usize = 20;
 /// The maximum number of state changes in the lanes of the timeline, and again in all other lanes.
 const SPANS_MAX: usize = 400_000;
+/// The number of events that the alternatives of assumptions may take while the user waits for a run.
+const WEIGHING_EVENTS: u64 = 500_000;
+/// The number of events of the largest run in which the costs of faults are confirmed.
+const CONFIRMED_EVENTS_MAX: u64 = 50_000;
 /// The real time between two progress reports of a run.
 const PROGRESS_INTERVAL_MS: u128 = 200;
 
@@ -372,9 +379,15 @@ impl Session {
             progress: Some(&mut progress),
             ..RunOptions::default()
         };
-        let result = winstorm_explore::run(&source.name, &plan, options)?;
+        let mut result = winstorm_explore::run(&source.name, &plan, options)?;
         // A cancelled run returns a partial result, which must not be cached.
         ensure_wanted(client)?;
+        let stopped = || client.is_gone();
+        let runner = TrialRunner::new(1, &stopped);
+        if result.events <= CONFIRMED_EVENTS_MAX {
+            confirm_fault_costs(&plan, &mut result, &runner)?;
+        }
+        weigh_assumptions_within(WEIGHING_EVENTS, &plan, &mut result, &runner)?;
         *self.snapshots.lock().expect("the value is only replaced") = Arc::new(snapshots);
         Ok(Run { source, plan, result })
     }

@@ -7,10 +7,11 @@ use crate::cli::output::SummaryFormat;
 use crate::cli::reference::metrics::recorded_metric;
 use crate::cli::signals::Signals;
 use crate::cli::simulate::memory::available;
+use crate::cli::trials::with_runner;
 use clap::Args;
 use std::sync::Arc;
 use winstorm_base::figures::metric_value;
-use winstorm_explore::Diagnosis;
+use winstorm_explore::{Diagnosis, weigh_assumptions};
 use winstorm_language::document::quoted;
 use winstorm_report::{why_json, why_metric_text, why_text};
 use winstorm_scenario::Plugins;
@@ -82,8 +83,11 @@ fn explain_metric(plugins: &Plugins, arguments: &WhyArguments, name: &str) -> Re
     let signals = Signals::listen();
     let plan = chosen.load(plugins)?;
     chosen.note_unused_options();
-    let result = run_to_end(&chosen, &plan, &signals, None)?;
+    let mut result = run_to_end(&chosen, &plan, &signals, None)?;
     chosen.check_digest(&plan, Some(&result))?;
+    with_runner(&signals, &plan, arguments.chosen.jobs, |runner| {
+        weigh_assumptions(&plan, &mut result, runner)
+    })?;
     let metric = recorded_metric(plugins, &result, name)?;
     let definition = result.catalogue.find(&metric.name).expect("a recorded metric is defined");
     let mut explanation = None;
@@ -130,6 +134,7 @@ fn explain_metric(plugins: &Plugins, arguments: &WhyArguments, name: &str) -> Re
         SummaryFormat::Json => {
             let mut json = why.map(|why| why_json(&result, why, verbose)).unwrap_or_default();
             json["metrics"] = serde_json::json!({ &metric.name: metric });
+            json["caveats"] = serde_json::json!(result.caveats);
             print_json(&json)?;
         }
     }

@@ -17,8 +17,8 @@ use std::sync::{Arc, Mutex};
 use winstorm_base::SimTime;
 use winstorm_explore::{
     Diagnosis, ExcerptRecorder, Investigation, RunOptions, Tracer, TrialError, TrialRunner,
-    explain_impact, exports, first_difference, read_tracked_values, run, run_keeping_world,
-    weigh_guesses, weigh_parameters,
+    confirm_fault_costs, explain_impact, exports, first_difference, read_tracked_values, run,
+    run_keeping_world, weigh_assumptions,
 };
 use winstorm_report::{SummaryExtras, render_all};
 use winstorm_scenario::metrics::{ExpectationKind, ExpectationResult, RunResult, Verdict};
@@ -189,31 +189,20 @@ pub(crate) fn execute(
     let keeps_world = is_alone && !plan.has_programs();
     let mut world = ManuallyDrop::new(keeps_world.then_some(world));
     let stopped = || signals.received().is_some();
-    if result.impact.is_some() {
-        let jobs =
-            if plan.impact_guesses.is_empty() { JobsOption::ONE } else { JobsOption::default() };
+    let has_assumptions = !plan.impact_guesses.is_empty() || !result.assumptions.is_empty();
+    let has_doubtful_cost = result.faults.iter().any(|fault| fault.needs_confirmation);
+    if result.impact.is_some() || has_assumptions || has_doubtful_cost {
+        let jobs = if has_assumptions { JobsOption::default() } else { JobsOption::ONE };
+        // After an interruption, the result is still printed, and says what was not tried.
+        let unless_stopped = |outcome| match outcome {
+            Err(TrialError::Stopped) => Ok(()),
+            outcome => outcome,
+        };
         with_runner(signals, &plan, jobs, |runner| {
             *world = None;
-            let explained = explain_impact(&plan, &mut result, investigation, runner);
-            match explained.and_then(|()| weigh_guesses(&plan, &mut result, runner)) {
-                // The result is still printed, and says that its guesses were not weighed.
-                Err(TrialError::Stopped) => Ok(()),
-                outcome => outcome,
-            }
-        })?;
-    }
-    if !result.assumptions.is_empty() {
-        with_runner(signals, &plan, JobsOption::ONE, |runner| {
-            *world = None;
-            match weigh_parameters(&plan, &mut result, runner) {
-                Err(TrialError::Stopped) => {
-                    result
-                        .warnings
-                        .push("interrupted before the guessed parameters were varied".into());
-                    Ok(())
-                }
-                outcome => outcome,
-            }
+            unless_stopped(explain_impact(&plan, &mut result, investigation, runner))?;
+            unless_stopped(confirm_fault_costs(&plan, &mut result, runner))?;
+            unless_stopped(weigh_assumptions(&plan, &mut result, runner))
         })?;
     }
     if !result.activity.tracked_values.is_empty() && !stopped() {

@@ -104,6 +104,7 @@ fn client_kind(
         program: plan.program(),
         virtual_server,
         caveat: (!caveat.is_empty()).then_some(caveat),
+        outage_metric: OUTAGE.named(&[&plan.metric_part()]),
         outages,
         is_all_apart: hosts_apart.len() == entry.workload.hosts.len(),
     }

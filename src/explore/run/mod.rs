@@ -16,6 +16,7 @@ use crate::run::execution::event_loop::{Ending, EventLoop, Inspectors};
 use crate::run::execution::schedule::{Course, Schedule, WaitingEntry};
 use crate::run::execution::simulation::{RunState, Simulation};
 use crate::run::execution::world_builder::RunError;
+use crate::run::recording::episodes::ConfirmedCauses;
 use crate::run::recording::name_history::NameHistory;
 use crate::run::recording::observers::{EventMonitor, Recorded, RunObservers};
 use crate::run::recording::tracer::Tracer;
@@ -112,6 +113,8 @@ pub struct InternalOptions<'a> {
     /// Whether the tracers or the investigation have seen the events before the snapshot, or do not need
     /// them, so that the run may resume.
     pub(crate) has_traced_past: bool,
+    /// The faults that may be charged with each lookup, if other runs have shown that.
+    pub(crate) confirmed: Option<Arc<ConfirmedCauses>>,
     /// Inspects the run after each event.
     pub(crate) monitor: Option<&'a mut dyn EventMonitor>,
 }
@@ -147,6 +150,7 @@ pub fn run_keeping_world(
     let mut simulation = start(plan, end, &inspectors, &mut options)?;
     let inherited_events = simulation.kernel.events_dispatched();
     simulation.state.world.net.set_capture(options.capture);
+    simulation.state.observers.histories.lookups.episodes.confirmed = options.internal.confirmed;
     simulation.state.observers.timeline.is_long = options.long_timeline;
     simulation.state.observers.investigation =
         options.investigation.as_deref_mut().map(std::mem::take).map(Box::new);

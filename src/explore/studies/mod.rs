@@ -1,10 +1,11 @@
 //! Questions that take many runs. A study varies a plan, runs the variations, and compares their results.
 
 pub(crate) mod ablation;
+pub(crate) mod assumptions;
 pub mod comparison;
 pub(crate) mod diagnosis;
+pub(crate) mod fault_costs;
 pub(crate) mod fingerprint;
-pub(crate) mod guesses;
 pub(crate) mod parts;
 pub(crate) mod plan_digest;
 pub mod results;

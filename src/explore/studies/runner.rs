@@ -13,6 +13,10 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::RunResult;
 
+/// The approximate costs, in ordinary events, of starting external programs and of one event in their run.
+const PROGRAM_START_EVENTS: u64 = 100_000;
+const PROGRAM_EVENT_COST: u64 = 100;
+
 /// Executes the trials of one command. Several threads can share a runner.
 pub struct TrialRunner<'a> {
     threads: usize,
@@ -278,6 +282,18 @@ impl<'a> TrialRunner<'a> {
         update(&mut lock(&self.counts));
         (self.progress)(self.counts());
     }
+}
+
+/// Returns how many runs like `result`, a run of `plan`, fit in a budget of `events` simulation events.
+///
+/// The budget is not an amount of real time, so that a study gives the same result on every computer.
+pub(crate) fn runs_within(events: u64, plan: &Plan, result: &RunResult) -> usize {
+    let cost = if plan.has_programs() {
+        PROGRAM_START_EVENTS + result.events * PROGRAM_EVENT_COST
+    } else {
+        result.events.max(1)
+    };
+    usize::try_from(events / cost).unwrap_or(usize::MAX)
 }
 
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {

@@ -5,8 +5,9 @@
 //! order of the jobs. A result must depend only on its combination and seed, because a sweep can be
 //! resumed, or divided into shards. Budgets therefore count seeds and events, not time.
 
+use super::assumptions::{assumptions_of, weigh_selected};
 use super::diagnosis::{Diagnosis, explain_impact};
-use super::guesses::weigh_guesses;
+use super::fault_costs::{confirm_fault_costs, expects_fault_cost};
 use super::plan_digest::plan_digest;
 use super::results::sampled::sampled_series;
 use super::runner::{TrialError, TrialRunner};
@@ -22,11 +23,15 @@ use std::sync::{Arc, Mutex, PoisonError};
 use winstorm_base::{SortedMap, SortedSet, unique_in_order};
 use winstorm_scenario::metrics::signature::role_of;
 use winstorm_scenario::metrics::{Cause, FailureCause, FaultSpan, RunResult};
-use winstorm_scenario::{Diagnostics, Plan, SweepPlan};
+use winstorm_scenario::{AssumptionKind, Diagnostics, Plan, SweepPlan};
 
 /// The number of seeds of each combination whose impact is investigated.
 /// They are the first seeds, so that the causes do not depend on how the sweep is divided.
 const IMPACT_SEEDS_EXPLAINED: u64 = 3;
+
+/// The number of first seeds of each combination whose assumptions are weighed. The scenario's guesses, of
+/// which there can be many, are weighed only with the very first.
+const SEEDS_WEIGHED: u64 = 3;
 
 /// The number of events that a run may spend on investigating its failures beyond the first. Each
 /// failure takes one replay.
@@ -302,8 +307,19 @@ fn run_and_explain(
     };
     let mut result = runner.run(options.scenario, plan, run_options)?;
     explain_impact(plan, &mut result, investigation, runner)?;
-    if seed == *options.seeds.start() {
-        weigh_guesses(plan, &mut result, runner)?;
+    // The verdict must be the one that `run` gives for this seed.
+    if expects_fault_cost(&result) {
+        confirm_fault_costs(plan, &mut result, runner)?;
+    }
+    let nth_seed = seed - options.seeds.start();
+    if nth_seed < SEEDS_WEIGHED {
+        let mut assumptions =
+            if nth_seed == 0 { assumptions_of(plan, &result) } else { result.assumptions.clone() };
+        // The seeds themselves vary what is left to chance.
+        assumptions.retain(|assumption| assumption.kind != AssumptionKind::Chance);
+        if nth_seed == 0 || !assumptions.is_empty() {
+            weigh_selected(&assumptions, plan, &mut result, runner, &|_, _| ())?;
+        }
     }
     result.causes = causes_of(plan, &result, runner)?;
     let lines = if keeps_series { sampled_series(&result, plan.duration) } else { Vec::new() };

@@ -61,7 +61,8 @@ impl TrialKey {
             snapshots: None,
             // These save time, and do not change the result.
             resumes_from: _,
-            internal: InternalOptions { counted: _, has_traced_past: _, monitor: None },
+            internal:
+                InternalOptions { counted: _, has_traced_past: _, confirmed: None, monitor: None },
         } = *options
         else {
             return None;

@@ -9,13 +9,15 @@ use winstorm_base::{SortedMap, SortedSet, unique_in_order};
 use winstorm_dhcp::model::keys::{ScopeKeys, ServerKeys, server_key};
 use winstorm_language::document::{Entry, Item, Toml, override_value, write_value};
 use winstorm_language::tables::GuessKeys;
-use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::impact::Impact;
+use winstorm_scenario::{Assumption, Edit, ImpactGuess, Plan, Variation};
 
 /// An alternative of a guess, or a combination of alternatives.
 pub struct Alternative {
-    /// The indices of the guesses, each with the index of its alternative.
-    chosen: Vec<(usize, usize)>,
+    /// The guesses that are replaced.
+    guesses: Vec<Assumption>,
+    /// The labels of their alternatives.
+    labels: Vec<String>,
     pub(super) overrides: Vec<String>,
     /// The guess and what would settle it.
     pub(super) description: String,
@@ -25,31 +27,32 @@ pub struct Alternative {
 }
 
 impl Alternative {
-    /// Describes the alternatives `chosen`, under which `plan` had `impact`. `chosen` has the form
-    /// that [`Plan::with_alternatives`] takes.
-    pub fn new(plan: &Plan, chosen: &[(usize, usize)], impact: &Impact) -> Alternative {
-        let guesses = || chosen.iter().map(|&(guess, index)| (&plan.impact_guesses[guess], index));
+    /// Describes the guesses and alternatives `chosen`, under which `plan` had `impact`.
+    pub fn new(plan: &Plan, chosen: &[(&ImpactGuess, &Variation)], impact: &Impact) -> Alternative {
         let hosts = SortedMap::from_iter(plan.host_refs().map(|host| (plan.name_of(host), host)));
         let mut baseline = baseline(&impact.pairs);
         baseline.retain(|(id, name): &Pair, _| {
             hosts
                 .get(&**id)
-                .is_some_and(|&host| guesses().any(|(guess, _)| guess.concerns(host, *name)))
+                .is_some_and(|&host| chosen.iter().any(|(guess, _)| guess.concerns(host, *name)))
         });
-        let sources = unique_in_order(guesses().map(|(guess, _)| &*guess.settled_by)).join("; ");
+        let guesses = Vec::from_iter(chosen.iter().map(|(guess, _)| guess.assumption.clone()));
+        let sources =
+            unique_in_order(guesses.iter().filter_map(|guess| guess.settled_by.as_deref()))
+                .join("; ");
         let unknown =
-            unique_in_order(guesses().map(|(guess, _)| &*guess.unknown)).join(", together with ");
-        // If two guesses set the same key, the later one wins, as in `Plan::with_alternatives`.
-        let path = |text: &str| text.split_once('=').map(|(path, _)| path.to_string());
-        let mut overrides: Vec<String> = Vec::new();
-        for later in guesses().map(|(guess, index)| &guess.alternatives[index]) {
-            let paths = SortedSet::from_iter(later.iter().map(|setting| path(setting)));
-            overrides.retain(|setting| !paths.contains(&path(setting)));
-            overrides.extend(later.iter().cloned());
+            unique_in_order(guesses.iter().map(|guess| &*guess.subject)).join(", together with ");
+        // If two guesses set the same key, the later one wins, as in `Plan::varied`.
+        let mut all = Variation::default();
+        for (_, later) in chosen {
+            let paths = SortedSet::from_iter(later.edits.iter().map(Edit::path));
+            all.edits.retain(|edit| !paths.contains(&edit.path()));
+            all.edits.extend_from_slice(&later.edits);
         }
         Alternative {
-            chosen: chosen.to_vec(),
-            overrides,
+            guesses,
+            labels: chosen.iter().map(|(_, variation)| variation.label.clone()).collect(),
+            overrides: all.overrides(),
             description: format!("{unknown} (to settle it: {sources})"),
             baseline,
         }
@@ -66,11 +69,15 @@ impl Alternative {
 
     /// Returns `true` if one of the guesses, which are those of `base`, concerns a pair of `site`.
     pub(super) fn concerns(&self, base: &Plan, site: &Site, (id, name): &Pair) -> bool {
-        let mut guesses =
-            self.chosen.iter().filter_map(|&(guess, _)| base.impact_guesses.get(guess));
-        site.hosts
-            .get(id)
-            .is_some_and(|host| guesses.any(|guess| guess.concerns(host.index, *name)))
+        // This is asked for every pair, so the edits are not compared.
+        let is_replaced = |guess: &ImpactGuess| {
+            self.guesses.iter().any(|own| own.subject == guess.assumption.subject)
+        };
+        site.hosts.get(id).is_some_and(|host| {
+            base.impact_guesses
+                .iter()
+                .any(|guess| is_replaced(guess) && guess.concerns(host.index, *name))
+        })
     }
 }
 
@@ -87,8 +94,9 @@ pub(super) fn guesses_override(
     let mut guesses = base.source.get(&guesses_path())?.clone();
     let common = SortedSet::from_iter(client_settings(likeliest, changes));
     for (alternative, site) in others {
-        let &[(guess, index)] = &alternative.chosen[..] else { continue };
-        let entries = entries_of(&mut guesses, guess, index)?;
+        let [guess] = &alternative.guesses[..] else { continue };
+        let place = base.impact_guesses.iter().position(|own| own.assumption == *guess)?;
+        let entries = entries_of(&mut guesses, place, &alternative.labels[0])?;
         let mentioned = alternative.overrides.join("\n");
         let mut settings = SortedMap::new();
         for setting in client_settings(site, changes) {
@@ -107,12 +115,13 @@ pub(super) fn guesses_override(
 }
 
 /// Returns the paths and values of one alternative in the list `guesses`.
-fn entries_of(guesses: &mut Item, guess: usize, index: usize) -> Option<&mut Vec<Entry>> {
+fn entries_of<'a>(guesses: &'a mut Item, guess: usize, label: &str) -> Option<&'a mut Vec<Entry>> {
     fn entries(item: &mut Item) -> Option<&mut Vec<Entry>> {
         if let Toml::Table(table) = &mut item.value { Some(&mut table.entries) } else { None }
     }
     let Toml::List(all) = &mut guesses.value else { return None };
     let alternatives =
         entries(all.get_mut(guess)?)?.iter_mut().find(|entry| entry.key == GuessKeys::ALTERNATIVES);
-    entries(&mut entries(&mut alternatives?.node)?.get_mut(index)?.node)
+    let alternative = entries(&mut alternatives?.node)?.iter_mut().find(|entry| entry.key == label);
+    entries(&mut alternative?.node)
 }

@@ -13,7 +13,7 @@ use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 use winstorm_scenario::metrics::faults::MEASURED_MAX;
 use winstorm_scenario::metrics::{
-    ClientDowntime, ExpectationResult, FaultSpan, Findings, Metric, Note, PacketsHit,
+    Caveat, ClientDowntime, ExpectationResult, FaultSpan, Findings, Metric, Note, PacketsHit,
     ProgramIdentity, Reason, RunResult, SwarmResult,
 };
 
@@ -35,6 +35,8 @@ struct RunSummary<'a> {
     /// The names of the metrics with which the summary opens.
     headline: Vec<&'a str>,
     expectations: &'a [ExpectationResult],
+    #[serde(skip_serializing_if = "<[Caveat]>::is_empty")]
+    caveats: &'a [Caveat],
     metrics: OrderedObject<&'a Metric>,
     #[serde(skip_serializing_if = "Option::is_none")]
     metric_caveats: Option<OrderedObject<String>>,
@@ -151,6 +153,7 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         missing_ns: Some(result.missing.nanos()).filter(|&missing| missing > 0),
         wall_s,
         expectations: &result.expectations,
+        caveats: &result.caveats,
         metrics: OrderedObject(result.metrics.iter().map(|m| (m.name.clone(), m)).collect()),
         metric_caveats: (!result.metric_caveats.is_empty())
             .then(|| OrderedObject(result.metric_caveats.clone().into_iter().collect())),

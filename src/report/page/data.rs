@@ -12,6 +12,7 @@ use super::lanes::{self, Lane, Lanes, LeadChart, MARKS_MAX, Mark, State, micros_
 use super::opening::opening;
 use crate::format::{grouped, metric_label_in, title_of, value};
 use crate::map::{Map, MapLayout, Node, SUBNETS_MAX};
+use crate::sections::caveats;
 use crate::sections::headline::{self, Figure};
 use crate::sections::summary::{is_key_metric, is_single, maximum};
 use crate::sections::{causes, state};
@@ -160,7 +161,7 @@ pub fn outcome(result: &RunResult) -> Outcome {
         expectations.push(Expectation {
             title: expectation.title(),
             verdict: expectation.verdict,
-            detail: expectation.describe(),
+            detail: caveats::describe(expectation, &result.caveats),
             at: expectation.violation.as_ref().map(|violation| micros(violation.at)),
         });
     }
@@ -169,6 +170,7 @@ pub fn outcome(result: &RunResult) -> Outcome {
         events.push(TimedEvent { at: micros_of(entry.at), who: entry.who, what: entry.what });
     }
     let warnings = result.swarm.iter().map(|swarm| swarm.describe()).chain(result.warnings.clone());
+    let warnings = caveats::lines(&result.caveats, true).into_iter().chain(warnings);
     Outcome {
         title: title_of(result).into(),
         seed: result.seed.to_string(),
@@ -213,6 +215,11 @@ pub fn explanation(result: &RunResult, why: &metrics::Explanation) -> Explanatio
         });
     }
     let no_cause = causes::missing_mechanism(why).map(String::from);
+    let of_fix = why
+        .findings
+        .fix_caveats
+        .iter()
+        .map(|caveat| format!("With the tested change, {}.", caveat.text));
     Explanation {
         title: why.failure.title(),
         detail: why.failure.describe(),
@@ -221,7 +228,7 @@ pub fn explanation(result: &RunResult, why: &metrics::Explanation) -> Explanatio
         details: causes::details(why, usize::MAX),
         fix: causes::fix_lines(result, why),
         events,
-        warnings: no_cause.iter().chain(&why.warnings).cloned().collect(),
+        warnings: no_cause.iter().chain(&why.warnings).cloned().chain(of_fix).collect(),
     }
 }
 

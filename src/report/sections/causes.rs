@@ -93,11 +93,12 @@ pub(crate) fn details(why: &Explanation, hops_max: usize) -> Vec<(&'static str, 
     unique_in_order(lines.into_iter())
 }
 
-/// Appends the confirmed fix, if there is one. The options are the last line.
-pub(crate) fn fix(out: &mut Document, result: &RunResult, why: &Explanation) {
+/// Appends the confirmed fix, if there is one, and the caveats of its run.
+pub(crate) fn fix(out: &mut Document, result: &RunResult, why: &Explanation, verbose: bool) {
     if let Some((effect, options)) = fix_lines(result, why) {
         out.paragraph(Paint::Dim.text(effect));
         out.paragraph(Text::code(options));
+        super::caveats::paragraphs(out, &why.findings.fix_caveats, verbose);
     }
 }
 

@@ -48,7 +48,7 @@ pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style)
     out.gap();
     further_commands(&mut out, result, &why.failure);
     out.section("fix");
-    causes::fix(&mut out, result, why);
+    causes::fix(&mut out, result, why, full);
     out.terminal(style)
 }
 
@@ -62,6 +62,7 @@ pub fn why_metric_text(
 ) -> String {
     let mut out = Document::new(None, title_of(result), vec![format!("seed {}", result.seed)]);
     out.headline(format!("{}: {}", metric_label_in(result, &metric.name), brief(metric)));
+    super::caveats::paragraphs(&mut out, &result.caveats, full);
     if let Some(why) = why {
         // The events are ranked for the moment of a failure, and say less about a figure than its mechanism.
         let shows_events = full || !why.findings.has_mechanism();
@@ -75,7 +76,7 @@ pub fn why_metric_text(
             causes::describe(&mut out, why, true);
         }
         out.section("improvement");
-        causes::fix(&mut out, result, why);
+        causes::fix(&mut out, result, why, full);
     } else {
         out.paragraph("This figure shows no harm, so it has no cause to look for.");
     }
@@ -133,6 +134,7 @@ pub fn why_json(result: &RunResult, why: &Explanation, full: bool) -> Value {
         "ruled_out": why.findings.ruled_out,
         "fix": why.findings.fix,
         "fix_effect": why.findings.fix_effect,
+        "fix_caveats": why.findings.fix_caveats,
         "notes": why.notes,
         "brief": list(&why.brief),
         "chain": list(if full { &why.all } else { &why.chain }),

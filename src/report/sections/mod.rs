@@ -1,6 +1,7 @@
 //! The reports for people on a run and on its diagnosis.
 
 pub(crate) mod causes;
+pub(crate) mod caveats;
 pub(crate) mod certainty;
 pub(crate) mod clients;
 pub(crate) mod diagnosis;

@@ -1,7 +1,7 @@
 //! The summary of several scenarios that were run by one command.
 
-use super::headline;
 use super::summary::{SummaryExtras, count_verdicts, mark};
+use super::{caveats, headline};
 use crate::command::replay_command;
 use crate::document::{Document, Text, row};
 use crate::format::pluralize;
@@ -46,9 +46,14 @@ pub fn suite_text(cases: &[SuiteCase], extras: &SummaryExtras, style: Style) -> 
             out.item(row![
                 "",
                 mark(expectation.verdict),
-                format!("{}: {}", expectation.title(), expectation.describe())
+                format!(
+                    "{}: {}",
+                    expectation.title(),
+                    caveats::describe(expectation, &result.caveats)
+                )
             ]);
         }
+        caveats::items(&mut out, &result.caveats, extras.verbose);
         for cause in result.why.iter().flat_map(|why| &why.findings.causes) {
             out.item(row!["", Paint::Dim.text("cause"), &cause.summary]);
         }

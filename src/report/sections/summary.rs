@@ -7,7 +7,7 @@
 //! many items it omits.
 
 use super::timeline::{self, describe_cost, fault_figures};
-use super::{causes, clients, headline, impact};
+use super::{causes, caveats, clients, headline, impact};
 use crate::charts::chart::{Placement, RenderedChart};
 use crate::command::{failure_command, replay_command};
 use crate::document::{Column, Document, Row, Text, TextKind, row};
@@ -99,6 +99,7 @@ pub(crate) fn document(
     if let Some(explanation) = headline::explanation(result) {
         out.paragraph(explanation);
     }
+    caveats::paragraphs(&mut out, &result.caveats, limits.verbose);
     impact::health(&mut out, &impacts);
     interruption_warning(&mut out, result);
     out.charts(charts, Placement::Lead);
@@ -147,7 +148,7 @@ fn failure_causes(out: &mut Document, result: &RunResult, limits: Limits) {
     let Some(why) = &result.why else { return };
     out.section_with("why", &why.failure.title());
     causes::describe(out, why, limits.is_page);
-    causes::fix(out, result, why);
+    causes::fix(out, result, why, limits.verbose);
     if limits.is_page {
         causes::relevant_events(out, why);
     }
@@ -203,18 +204,21 @@ fn expectations(out: &mut Document, result: &RunResult, limits: Limits) {
             shown.truncate(problems.min(limits.failures));
         }
     }
-    out.list(shown.iter().map(|expectation| expectation_row(expectation, limits)).collect());
+    out.list(
+        shown.iter().map(|expectation| expectation_row(result, expectation, limits)).collect(),
+    );
     out.more(problems, shown.len(), " that did not pass");
 }
 
-fn expectation_row(expectation: &ExpectationResult, limits: Limits) -> Row {
+fn expectation_row(result: &RunResult, expectation: &ExpectationResult, limits: Limits) -> Row {
     let mut title = Text::from(expectation.title());
     if let Some(violation) = &expectation.violation {
         title.kind = TextKind::Time(violation.at.as_secs_f64());
     }
     let is_detailed =
         limits.verbose || expectation.verdict != Verdict::Pass || expectation.has_caveat();
-    let detail = Some(expectation.describe()).filter(|detail| is_detailed && !detail.is_empty());
+    let detail = Some(caveats::describe(expectation, &result.caveats))
+        .filter(|detail| is_detailed && !detail.is_empty());
     row![mark(expectation.verdict), title].and(detail)
 }
 

@@ -9,7 +9,9 @@ use winstorm_base::keyword_of;
 use winstorm_base::text::one_line;
 use winstorm_scenario::metrics::cost::Interruptions;
 use winstorm_scenario::metrics::distribution::Period;
-use winstorm_scenario::metrics::faults::{CONVERGENCE_TIME, NOT_RECOVERED, RECOVERY_TIME};
+use winstorm_scenario::metrics::faults::{
+    CONVERGENCE_TIME, NOT_RECOVERED, RECOVERY_TIME, UNCONFIRMED,
+};
 use winstorm_scenario::metrics::{EventOrigin, FaultSpan, Metric, PacketsHit, RunResult};
 
 /// The maximum number of interrupted services that are named for one fault.
@@ -65,7 +67,14 @@ pub(crate) fn describe_cost(
             _ => brief(metric),
         };
         let title = definition.map_or(&*metric.name, |known| known.title);
-        let caveat = crate::format::caveat_mark(result, &metric.name);
+        // That the cause is inferred is said once, below.
+        let is_inferred =
+            result.metric_caveats.get(&metric.name).is_some_and(|caveat| caveat == UNCONFIRMED);
+        let caveat = if is_inferred {
+            String::new()
+        } else {
+            crate::format::caveat_mark(result, &metric.name)
+        };
         figures.push(format!("{title}{caveat}: {figure}"));
     }
     let affected =

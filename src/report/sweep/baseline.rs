@@ -13,6 +13,7 @@ use super::charts::is_selected;
 use super::compare::side_by_side;
 use super::intervals::{Bounds, NoInterval};
 use super::key_metrics::key_metrics;
+use super::notes::caveats_of;
 use super::some_run::some_run_lines;
 use super::stats::{ComparedMetric, Spread, Statistic, compared_metrics};
 use super::text::describe_median;
@@ -22,13 +23,14 @@ use crate::charts::chart::Placement;
 use crate::document::{Column, Document, Row, Text, row};
 use crate::format::{grouped, pluralize};
 use crate::limits::{Limits, PAGE, fit};
+use crate::sections::caveats;
 use crate::sections::summary::{SummaryExtras, files, mark};
 use crate::style::{Paint, Style};
 use serde::Serialize;
 use std::cmp::Reverse;
 use winstorm_base::figures::number;
 use winstorm_explore::studies::results::sweep::{Row as Run, Sweep};
-use winstorm_scenario::metrics::Verdict;
+use winstorm_scenario::metrics::{Caveat, Verdict};
 
 /// The differences between a baseline and new results. Its JSON form is a stable interface.
 #[derive(Serialize)]
@@ -43,6 +45,9 @@ pub struct Comparison {
     has_medians: bool,
     /// The changed verdicts and the judged thresholds, the worst first.
     findings: Vec<Finding>,
+    /// The caveats of both sides, the most important first.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    caveats: Vec<Caveat>,
     /// The metrics whose medians differ.
     metrics: Vec<MetricChange>,
 }
@@ -120,6 +125,7 @@ impl Comparison {
             rests_on_one_seed: false,
             has_medians: false,
             findings: Vec::new(),
+            caveats: Vec::new(),
             metrics: Vec::new(),
         };
         let mut unused = Vec::from_iter(thresholds);
@@ -139,6 +145,7 @@ impl Comparison {
             );
         }
         comparison.findings.sort_by_key(|finding| Reverse(finding.verdict));
+        winstorm_base::sort_by_key(&mut comparison.caveats, |caveat| caveat.kind);
         comparison
     }
 
@@ -198,6 +205,7 @@ impl Comparison {
         unused: &mut Vec<&Threshold>,
     ) {
         self.compare_some_run(name, base.as_ref(), &new);
+        self.add_caveats(name, base.as_ref(), &new);
         let first_new = base.as_ref().map_or(0, |base| base.combinations.len());
         let sweep = &side_by_side(
             base.into_iter().chain([new]).map(|side| (String::new(), side)).collect(),
@@ -232,6 +240,23 @@ impl Comparison {
                     self.apply(threshold, &pair, metric);
                 }
             }
+        }
+    }
+
+    /// Adds the caveats of the scenario `name`, and says to which side each applies.
+    fn add_caveats(&mut self, name: &str, base: Option<&Sweep>, new: &Sweep) {
+        let scenario = if name.is_empty() { String::new() } else { format!(" ({name})") };
+        let mut add = |side: &str, caveat: Caveat| {
+            self.caveats
+                .push(Caveat { text: format!("in {side}{scenario}, {}", caveat.text), ..caveat });
+        };
+        let mut of_base = base.map(caveats_of).unwrap_or_default();
+        for caveat in caveats_of(new) {
+            let is_common = of_base.extract_if(.., |old| *old == caveat).count() > 0;
+            add(if is_common { "both" } else { &self.new }, caveat);
+        }
+        for caveat in of_base {
+            add(&self.base, caveat);
         }
     }
 
@@ -324,6 +349,7 @@ impl Comparison {
                  with several seeds for both sides.",
             );
         }
+        caveats::paragraphs(&mut out, &self.caveats, limits.verbose);
         self.list_findings(&mut out, limits);
         self.list_metrics(&mut out, limits);
         out.gap();

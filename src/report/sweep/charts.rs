@@ -47,6 +47,7 @@ const CORRECT_LOOKUPS_CHART: &str = catalogue::FIRST_CHARTS[0].id;
 /// What does not vary has no chart, unless it was chosen with `--metric` and all files are written.
 pub(super) fn charts(report: &SweepReport<'_>, files: FileSet) -> Vec<Chart> {
     let SweepReport { sweep, metrics, .. } = report;
+    let metrics = &Vec::from_iter(metrics.iter().filter(|metric| !metric.is_unconfirmed).cloned());
     let is_compared = sweep.combinations.len() > 1;
     let varies = |metric: &&ComparedMetric| {
         if is_compared { differs_visibly(sweep, metric) } else { !metric.is_constant() }

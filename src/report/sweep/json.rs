@@ -10,7 +10,7 @@
 use super::advice::replay_command;
 use super::intervals::{Bounds, Interval, NoInterval, Rate};
 use super::key_metrics::key_metrics;
-use super::notes::notes;
+use super::notes::{caveats_of, notes};
 use super::reach::{CoverageItem, reached};
 use super::some_run::{SomeRunLine, some_run_lines};
 use super::stats::{
@@ -25,7 +25,7 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_explore::studies::results::failures::FailureGroup;
 use winstorm_explore::studies::results::sweep::{Combination, CommonFaults, Sweep};
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::{Catalogue, FaultSpan, ProgramIdentity};
+use winstorm_scenario::metrics::{Catalogue, Caveat, FaultSpan, ProgramIdentity};
 
 /// The keywords of [`FaultsJson::Word`].
 const NO_RUN: &str = "no run";
@@ -41,6 +41,8 @@ struct SweepSummary<'a> {
     events: u64,
     /// Notes on seeds or settings that made no difference, and on missing confidence intervals.
     notes: Vec<String>,
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    caveats: Vec<Caveat>,
     results: Vec<TallyJson>,
     failures: Vec<FailureJson>,
     /// The expectations that were inconclusive in every run of a setting.
@@ -342,6 +344,7 @@ fn summary<'a>(
         runs: sweep.rows.len() as u64,
         planned: sweep.planned(),
         events: sweep.rows.iter().map(|row| row.events).sum(),
+        caveats: caveats_of(sweep),
         notes: notes(sweep, metrics, &key_metrics(sweep, metrics, &[])),
         results: results.collect(),
         failures: failures.collect(),

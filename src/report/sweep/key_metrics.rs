@@ -47,6 +47,7 @@ pub(super) fn key_metrics(
     let mut all = metrics.to_vec();
     all.retain(|metric| {
         metric.statistic != Statistic::Median
+            && !metric.is_unconfirmed
             && match sweep.catalogue.prominence(&metric.key) {
                 Prominence::Headline if !metric.of_incidents || is_nonzero(metric) => true,
                 Prominence::Cost if is_nonzero(metric) => true,

@@ -3,9 +3,11 @@
 
 use super::intervals::{MEDIAN_VALUES_MIN, NoInterval};
 use super::stats::{ComparedMetric, Spread, has_identical_runs, informative_metrics, label, tally};
+use crate::sections::caveats::include;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_explore::studies::results::sweep::Sweep;
+use winstorm_scenario::metrics::Caveat;
 
 const HOW_TO_VARY: &str = "give a server's `boot` a range such as \"00:00..01:00\", or replace a \
                            fault's `at` with `between`";
@@ -26,14 +28,42 @@ pub(super) fn notes(
     }
 
     let mut caveats: SortedMap<&str, SortedSet<u32>> = SortedMap::new();
-    for (id, caveat) in sweep.rows.iter().flat_map(|row| &row.caveats) {
-        caveats.entry(caveat).or_default().insert(*id);
+    for row in &sweep.rows {
+        for (id, caveat) in &row.caveats {
+            if !include(&row.assumptions.caveats, caveat) {
+                caveats.entry(caveat).or_default().insert(*id);
+            }
+        }
     }
     for (caveat, ids) in caveats {
         let names = ids.iter().map(|&id| format!("\"{}\"", sweep.expectations[id as usize]));
         notes.push(format!("Caveat for {}: {caveat}.", abbreviate_list(names)));
     }
     notes
+}
+
+/// Returns the caveats of all settings, the most important first. One that only some settings have names them.
+pub(super) fn caveats_of(sweep: &Sweep) -> Vec<Caveat> {
+    let mut places = SortedMap::new();
+    let mut all: Vec<(Caveat, Vec<usize>)> = Vec::new();
+    for setting in 0..sweep.combinations.len() {
+        for caveat in sweep.caveats_of(setting) {
+            let place = *places.entry(caveat.text.clone()).or_insert(all.len());
+            if let Some((known, settings)) = all.get_mut(place) {
+                known.also.retain(|effect| caveat.also.contains(effect));
+                settings.push(setting);
+            } else {
+                all.push((caveat, vec![setting]));
+            }
+        }
+    }
+    for (caveat, settings) in &mut all {
+        if settings.len() < sweep.combinations.len() {
+            let labels = settings.iter().map(|&setting| format!("`{}`", label(sweep, setting)));
+            caveat.text = format!("with {}, {}", abbreviate_list(labels), caveat.text);
+        }
+    }
+    winstorm_base::sorted_by_key(all.into_iter().map(|(caveat, _)| caveat), |caveat| caveat.kind)
 }
 
 /// Returns the notes on seeds that made no difference, or that are too few.

@@ -17,6 +17,7 @@ use crate::files::json::compact;
 use serde::{Deserialize, Serialize};
 use std::fmt::{Display, Write};
 use std::path::Path;
+use winstorm_explore::studies::results::assumptions::RowAssumptions;
 use winstorm_explore::studies::results::failures::RowFailure;
 use winstorm_explore::studies::results::sampled::{CELLS, SampledSeries};
 use winstorm_explore::studies::results::sweep::{MetricValues, Row, Sweep, VERSION};
@@ -63,6 +64,8 @@ struct RowJson {
     inconclusive: Vec<(u32, String)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     caveats: Vec<(u32, String)>,
+    #[serde(default, skip_serializing_if = "RowAssumptions::is_empty")]
+    assumptions: RowAssumptions,
     /// Scalar metrics as `(metric index, value)`.
     numbers: Vec<(u32, f64)>,
     distributions: Vec<StoredDistribution>,
@@ -263,6 +266,7 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         causes: row.causes.clone(),
         inconclusive: row.inconclusive.clone(),
         caveats: row.caveats.clone(),
+        assumptions: row.assumptions.clone(),
         impact: row.impact.clone(),
         for_some_run: row.for_some_run.clone(),
         headlines: row.headlines.clone(),
@@ -322,6 +326,7 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         causes: line.causes,
         inconclusive: line.inconclusive,
         caveats: line.caveats,
+        assumptions: line.assumptions,
         impact: line.impact,
         for_some_run: line.for_some_run,
         headlines: line.headlines,

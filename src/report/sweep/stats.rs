@@ -15,6 +15,7 @@ use std::rc::Rc;
 use winstorm_base::{SortedMap, sort_by_key};
 use winstorm_explore::studies::results::sweep::{MetricValues, Sweep};
 use winstorm_scenario::metrics::definition::Better;
+use winstorm_scenario::metrics::faults::UNCONFIRMED;
 use winstorm_scenario::metrics::{Catalogue, Rank, Verdict, faults};
 
 /// The label of a row or line that stands for all settings, because their values are equal.
@@ -43,6 +44,8 @@ pub(super) struct ComparedMetric {
     pub better: Better,
     /// Whether the metric measures incidents, so that zero stands for a run without any.
     pub of_incidents: bool,
+    /// Whether some run charges this cost to a fault only because of its timing.
+    pub is_unconfirmed: bool,
     /// The values under each combination of the sweep. Clones share what has been computed.
     settings: Rc<[SettingValues]>,
 }
@@ -142,6 +145,8 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
         let title = metric_label(&sweep.catalogue, &group.key);
         let better = group.better;
         let of_incidents = sweep.catalogue.find(&group.key).is_some_and(|own| own.of_incidents);
+        let is_unconfirmed =
+            figures.iter().any(|(_, values)| values.caveat.as_deref() == Some(UNCONFIRMED));
         for &statistic in group.statistics(&figures) {
             compared.push(ComparedMetric {
                 metrics: group.ids.clone(),
@@ -152,6 +157,7 @@ pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
                 unit: group.unit.to_string(),
                 better,
                 of_incidents,
+                is_unconfirmed,
                 settings: values_by_setting(sweep, &figures, statistic.quantile(better), &caveats),
             });
         }

@@ -2,10 +2,12 @@
 
 use super::advice::{missing, replay_command};
 use super::key_metrics::headlines;
+use super::notes::caveats_of;
 use super::some_run::some_run_lines;
 use super::text::SweepReport;
 use crate::document::{Document, Text, row};
 use crate::format::{pluralize, sorted_by_key};
+use crate::sections::caveats;
 use crate::sections::suite::{count_stated, stated_mark, suite_document};
 use crate::sections::summary::{SummaryExtras, mark};
 use crate::style::{Paint, Style};
@@ -57,6 +59,7 @@ fn add_sweep(out: &mut Document, name: &str, sweep: &Sweep, extras: &SummaryExtr
         notes.push(headline.text);
     }
     out.item(row![stated_mark(sweep.stated_verdict()), Text::code(name)].with_notes(notes));
+    caveats::items(out, &caveats_of(sweep), extras.verbose);
 
     for (id, _, reason) in sweep.always_inconclusive() {
         let title = sweep.expectation_name(Some(id));

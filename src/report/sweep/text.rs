@@ -14,7 +14,7 @@ use super::curve::{Reversal, first_reversal};
 use super::intervals::Rate;
 use super::key_metrics::{headlines, key_metrics};
 use super::metric_tables::{all_metrics, intervals, metric_table, same_everywhere, setting_label};
-use super::notes::{are_settings_alike, differs_visibly, notes};
+use super::notes::{are_settings_alike, caveats_of, differs_visibly, notes};
 use super::some_run::some_run_lines;
 use super::stats::{
     ComparedMetric, VerdictCounts, compared_metrics, failure_rate, failure_rate_difference, label,
@@ -25,15 +25,15 @@ use crate::charts::chart::{Placement, RenderedChart};
 use crate::document::{Column, Document, Row, Text, row};
 use crate::format::{grouped, pluralize, sorted_by_key, unique_in_order, value};
 use crate::limits::{Limits, PAGE, fit, select};
-use crate::sections::impact;
 use crate::sections::summary::{SummaryExtras, files, mark};
+use crate::sections::{caveats, impact};
 use crate::style::{Paint, Style};
 use winstorm_base::SortedMap;
 use winstorm_base::text::one_line;
 use winstorm_explore::studies::results::failures::FailureGroup;
 use winstorm_explore::studies::results::sweep::{INTERNAL_EXPECTATION, Sweep};
-use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::definition::Better;
+use winstorm_scenario::metrics::{Caveat, Verdict};
 
 /// Maximum number of failure kinds printed. The output files list all of them.
 const FAILURES_MAX: usize = 12;
@@ -53,6 +53,7 @@ pub(super) struct SweepReport<'a> {
     /// The metrics that the report is about, most important first.
     pub key: Vec<ComparedMetric>,
     notes: Vec<String>,
+    caveats: Vec<Caveat>,
     /// The settings at which the first key metric goes against its trend.
     reversal: Option<Reversal>,
     failures: Vec<FailureGroup>,
@@ -81,7 +82,16 @@ impl<'a> SweepReport<'a> {
         let reversal = key.first().and_then(|metric| first_reversal(sweep, metric));
         // Internal errors come first, so that they are never omitted.
         let failures = sorted_by_key(sweep.failure_groups(), |group| !is_internal_error(group));
-        SweepReport { sweep, extras, metrics, key, notes, reversal, failures }
+        SweepReport {
+            sweep,
+            extras,
+            metrics,
+            key,
+            notes,
+            caveats: caveats_of(sweep),
+            reversal,
+            failures,
+        }
     }
 
     /// Renders the page, with `charts` embedded.
@@ -110,6 +120,7 @@ impl<'a> SweepReport<'a> {
                 verdict_counts(&mut out, sweep);
             }
         }
+        caveats::paragraphs(&mut out, &self.caveats, limits.verbose);
         failures(&mut out, sweep, &self.failures, &ranks, limits);
         always_inconclusive(&mut out, sweep, limits);
         some_run(&mut out, sweep, limits);

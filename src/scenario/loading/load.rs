@@ -31,9 +31,7 @@ use winstorm_language::check::check_scenario;
 use winstorm_language::diagnose::{Basis, Diagnostic, Diagnostics};
 use winstorm_language::document::{Span, Table, span_of, with_unix_lines};
 use winstorm_language::paths::is_replaced;
-use winstorm_language::vary::{
-    Axis, apply, axes, base, combinations, combined, guess_axes, without_guesses,
-};
+use winstorm_language::vary::{Axis, axes, base, combinations, combined, without_guesses};
 
 /// The maximum size of a scenario file in bytes. Scenarios are written by hand, so a real one is
 /// far smaller.
@@ -235,52 +233,7 @@ impl Plan {
 
     /// Returns the values that the scenario marks as guessed.
     pub fn guesses(&self) -> Vec<crate::Assumption> {
-        // TEMPORARY: `ImpactGuess` is to hold an `Assumption`.
-        let edit = |text: &String| match text.split_once('=').unwrap() {
-            (path, "") => Edit::remove(path),
-            (path, value) => Edit::set(path, value),
-        };
-        self.impact_guesses
-            .iter()
-            .map(|guess| crate::Assumption {
-                kind: crate::AssumptionKind::Input,
-                subject: guess.unknown.clone(),
-                settled_by: Some(guess.settled_by.clone()),
-                alternatives: guess
-                    .conditions
-                    .iter()
-                    .zip(&guess.alternatives)
-                    .map(|(label, all)| crate::Variation::new(label, all.iter().map(edit)).into())
-                    .collect(),
-            })
-            .collect()
-    }
-
-    /// Builds the plan in which some guesses are replaced by alternatives. Each item of `chosen`
-    /// holds an index into [`Plan::impact_guesses`] and the index of one of that guess's
-    /// alternatives. The new plan has no guesses and no source.
-    ///
-    /// # Errors
-    ///
-    /// Returns the errors that the alternatives cause together with this plan's overrides.
-    ///
-    /// # Panics
-    ///
-    /// Panics if an index is out of range.
-    pub fn with_alternatives(&self, chosen: &[(usize, usize)]) -> Result<Plan, Diagnostics> {
-        let ScenarioSource { root, texts, .. } = &*self.source;
-        let plugins = &self.plugins;
-        let mut errors = texts.clone();
-        let axes = guess_axes(plugins.vocabulary(), root, &mut errors);
-        let changed = chosen.iter().try_fold(without_guesses(root), |root, &(guess, index)| {
-            apply(plugins.vocabulary(), &root, &axes[guess].variants[index])
-        });
-        let root = within_limits(plugins, changed, &errors)?;
-
-        check_scenario(plugins.vocabulary(), &root, Span::default(), &mut errors);
-        let read_file = |file: &str| self.stored_file(file);
-        let plan = plan_of(plugins, &root, Vec::new(), &mut errors, &read_file);
-        if errors.is_empty() { Ok(plan) } else { Err(errors) }
+        self.impact_guesses.iter().map(|guess| guess.assumption.clone()).collect()
     }
 
     /// Returns the override that undoes `old`, one of the overrides of this plan, by restoring the

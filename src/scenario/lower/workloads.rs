@@ -3,13 +3,14 @@
 use super::PlanBuilder;
 use super::plan_builder::tables_in;
 use crate::metrics::impact::Unread;
-use crate::plan::types::ImpactGuess;
+use crate::plan::assumption::{Assumption, AssumptionKind, ImpactGuess};
+use crate::plan::variation::{Edit, Variation};
 use crate::plan::workload::{ProbePlan, WorkloadPlan};
 use winstorm_base::{SimDuration, SortedSet};
 use winstorm_language::Keys;
 use winstorm_language::document::{Item, Span};
 use winstorm_language::tables::{ProbeKeys, WorkloadKeys};
-use winstorm_language::vary::{Variant, guess_axes};
+use winstorm_language::vary::guess_axes;
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The maximum number of samples that a probe may take in a run. No chart shows more points than
@@ -37,14 +38,20 @@ impl PlanBuilder<'_> {
                     names.insert(name.with_suffix(Suffix::WORKSTATION));
                 }
             }
-            self.plan.impact_guesses.push(ImpactGuess {
-                unknown: guess.unknown.unwrap_or_default().into(),
-                settled_by: guess.settled_by.unwrap_or_default().into(),
-                hosts,
-                names,
-                alternatives: axis.variants.iter().map(Variant::overrides).collect(),
-                conditions: axis.variants.into_iter().map(|variant| variant.name).collect(),
-            });
+            let mut alternatives = Vec::new();
+            for variant in &axis.variants {
+                let removals = variant.removals().map(Edit::remove);
+                let assignments = variant.assignments().map(|(path, value)| Edit::set(path, value));
+                alternatives
+                    .push(Variation::new(&variant.name, removals.chain(assignments)).into());
+            }
+            let assumption = Assumption {
+                kind: AssumptionKind::Input,
+                subject: axis.name,
+                settled_by: guess.settled_by.map(String::from),
+                alternatives,
+            };
+            self.plan.impact_guesses.push(ImpactGuess { assumption, hosts, names });
         }
     }
 

@@ -118,6 +118,8 @@ pub struct ClientKind {
     pub virtual_server: Option<crate::VirtualServerRef>,
     /// A few words on why the outages are uncertain, such as `from documents, not measured`.
     pub caveat: Option<String>,
+    /// The name of the metric that has the lengths of the counted outages.
+    pub outage_metric: String,
     /// The outages of all hosts of the workload, in order of their start.
     pub outages: Vec<ClientOutage>,
     /// Whether every host has had an outage that is [apart](ClientOutage::is_apart).

@@ -171,6 +171,9 @@ pub struct Findings {
     pub fix: Vec<String>,
     /// The effect of `fix`, such as `the run passes`. Empty if there is no fix.
     pub fix_effect: String,
+    /// The [caveats](super::RunResult::caveats) of the run with `fix`.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub fix_caveats: Vec<super::Caveat>,
 }
 
 impl Findings {

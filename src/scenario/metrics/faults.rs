@@ -10,6 +10,10 @@ use super::definition::metrics;
 /// second would produce too many to read.
 pub const MEASURED_MAX: usize = 200;
 
+/// The caveat of the harm to lookups that is charged to an [inferred](super::FaultSpan::is_inferred) cause.
+/// It replaces any other caveat of those metrics.
+pub const UNCONFIRMED: &str = "cause inferred from timing";
+
 metrics! {
     FAILOVER = each incident "failover.time", "Failover time", "s", Less, can_fail_over, Headline,
         "The time for which a client waited until another server took over from one that had \

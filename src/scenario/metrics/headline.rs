@@ -158,7 +158,7 @@ impl RunResult {
         let has_failures =
             |metric: &&Metric| FAILED_LOOKUPS.parts(&metric.name).is_some() && metric.max > 0.0;
         let outages = self.faults.iter().zip(self.fault_metrics()).filter(|(fault, metrics)| {
-            !fault.separates_servers && metrics.iter().any(has_failures)
+            !fault.separates_servers && !fault.is_inferred && metrics.iter().any(has_failures)
         });
         let (_, metrics) = outages.min_by_key(|(fault, _)| Reverse(fault.harmed_lookups))?;
         metrics.into_iter().find(|metric| RECOVERY_TIME.parts(&metric.name).is_some())

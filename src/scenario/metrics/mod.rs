@@ -5,6 +5,7 @@ mod attribution;
 mod availability;
 pub mod catalogue;
 mod cause;
+mod caveat;
 pub mod cost;
 pub mod definition;
 mod diagnosis;
@@ -33,6 +34,7 @@ pub use availability::{
 };
 pub use catalogue::Catalogue;
 pub use cause::{BlamedSetting, Cause, CauseKind, FailureCause, Findings, Hop, Origin};
+pub use caveat::{Caveat, CaveatKind};
 pub use definition::Counts;
 pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
 pub use headline::{Headline, STORM_HOSTS_MIN, Storm, Subject};

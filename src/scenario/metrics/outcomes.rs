@@ -197,10 +197,13 @@ pub struct FaultSpan {
     /// Whether another fault may have caused some of the damage that is charged to this one.
     #[serde(skip)]
     pub is_shared: bool,
-    /// Whether the fault is charged with lookups only because of its timing, although it hit
-    /// neither the client, the name's owner, a server nor the path between them.
+    /// Whether the fault is charged with lookups only because of its timing: it hit neither the client,
+    /// the name's owner, a server nor the path between them, or a step or another fault is as likely a cause.
     #[serde(skip)]
     pub is_inferred: bool,
+    /// Whether some of the lookups that are charged to the fault may go wrong without it too.
+    #[serde(skip)]
+    pub needs_confirmation: bool,
     /// The effect on packets; `None` for faults that do not act on packets.
     pub packets: Option<PacketsHit>,
     /// The number of failed, wrong or slow lookups that are attributed to this fault. Faults are

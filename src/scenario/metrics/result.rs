@@ -65,10 +65,15 @@ pub struct RunResult {
     /// The names of the metrics that the expectations test.
     pub expected_metrics: Vec<String>,
     /// The caveat of each metric that depends on a guess, by metric name: `estimated` for a
-    /// workload with that key, or the reason of an [`Approximation`](crate::Approximation).
+    /// workload with that key, the reason of an [`Approximation`](crate::Approximation),
+    /// [`UNCONFIRMED`](super::faults::UNCONFIRMED), or the assumption on which the value depends.
     pub metric_caveats: SortedMap<String, String>,
     /// The assumptions that the run has consulted.
     pub assumptions: Vec<crate::Assumption>,
+    /// The subjects of the assumptions whose alternatives a command has simulated.
+    pub weighed: Vec<String>,
+    /// The alternatives that change the result or were left out, the most important first.
+    pub caveats: Vec<super::Caveat>,
     /// Display labels for metrics whose names are not descriptive, such as event IDs.
     pub labels: SortedMap<String, String>,
     /// The time series for the charts.

@@ -5,7 +5,9 @@
 
 use super::variation::Variation;
 use serde::{Deserialize, Serialize};
+use winstorm_base::SortedSet;
 use winstorm_sim::HostId;
+use winstorm_wire::{NetbiosName, Suffix};
 
 /// One value that could be otherwise.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -44,6 +46,27 @@ pub struct Alternative {
     /// Whether the real system has this value from time to time. That is not so for a guess, which is
     /// either right or wrong, nor for an owner that the configuration avoids.
     pub is_routine: bool,
+}
+
+/// A value of the scenario that no source confirms, and the lookups that it concerns.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct ImpactGuess {
+    /// The guess, which has the kind [`AssumptionKind::Input`].
+    pub assumption: Assumption,
+    /// The hosts whose lookups the guess concerns, in ascending order.
+    pub hosts: Vec<HostId>,
+    /// The names whose lookups the guess concerns, with the suffix `<00>`.
+    pub names: SortedSet<NetbiosName>,
+}
+
+impl ImpactGuess {
+    /// Returns whether the guess concerns the lookups of `name` by `host`. A guess that lists
+    /// neither hosts nor names concerns all lookups.
+    pub fn concerns(&self, host: HostId, name: NetbiosName) -> bool {
+        self.hosts.is_empty() && self.names.is_empty()
+            || host.index_in(&self.hosts).is_some()
+            || self.names.contains(&name.with_suffix(Suffix::WORKSTATION))
+    }
 }
 
 impl Assumption {

@@ -4,13 +4,14 @@
 //! filled in. An index always refers to a list of the same plan. Every list is in file order, so
 //! the same file always produces the same plan.
 
+use super::assumption::ImpactGuess;
 use super::expectation::ExpectPlan;
 use super::facts::PerformsLookups;
 use super::fault::FaultPlan;
 use super::installed::InstalledPlan;
 use super::step::StepPlan;
 use super::swarm::SwarmPlan;
-use super::types::{BundlePlan, ImpactGuess, KbPlan, VaryPlan};
+use super::types::{BundlePlan, KbPlan, VaryPlan};
 use super::workload::{ProbePlan, WorkloadPlan};
 use super::world_plan::WorldPlan;
 use crate::loading::source::ScenarioSource;

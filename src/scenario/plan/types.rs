@@ -3,12 +3,10 @@
 //! This module depends on no other part of the scenario language, so that every part can use it.
 
 pub use winstorm_base::DurationRange;
-use winstorm_base::{SortedSet, index_type};
+use winstorm_base::index_type;
 pub(crate) use winstorm_language::document::Span;
 pub use winstorm_language::parameters::ParameterOverride;
 pub use winstorm_language::vary::{VaryPlan, VaryValue};
-use winstorm_sim::HostId;
-use winstorm_wire::{NetbiosName, Suffix};
 
 index_type!(
     /// An index into [`crate::WorldPlan::groups`].
@@ -71,32 +69,4 @@ pub enum Port {
     Udp(u16),
     /// A TCP port.
     Tcp(u16),
-}
-
-/// A value of the scenario that no source confirms, with the other values that it may have.
-#[derive(Clone, PartialEq, Eq, Default, Debug)]
-pub struct ImpactGuess {
-    /// The value that was guessed, such as "the operating system of PRESS".
-    pub unknown: String,
-    /// The file or command that would settle the guess.
-    pub settled_by: String,
-    /// The hosts whose lookups the guess concerns, in ascending order.
-    pub hosts: Vec<HostId>,
-    /// The names whose lookups the guess concerns, with the suffix `<00>`.
-    pub names: SortedSet<NetbiosName>,
-    /// The other possibilities. Each is a list of `path=value` overrides.
-    /// [`Plan::with_alternatives`](crate::Plan::with_alternatives) applies them more quickly.
-    pub alternatives: Vec<Vec<String>>,
-    /// The name of each alternative, which completes the phrase "the result differs if".
-    pub conditions: Vec<String>,
-}
-
-impl ImpactGuess {
-    /// Returns whether the guess concerns the lookups of `name` by `host`. A guess that lists
-    /// neither hosts nor names concerns all lookups.
-    pub fn concerns(&self, host: HostId, name: NetbiosName) -> bool {
-        self.hosts.is_empty() && self.names.is_empty()
-            || host.index_in(&self.hosts).is_some()
-            || self.names.contains(&name.with_suffix(Suffix::WORKSTATION))
-    }
 }

@@ -66,6 +66,14 @@ impl Edit {
         Edit::Remove { path: path.into() }
     }
 
+    /// Returns the path that this edit sets or removes, unless it adds an entry.
+    pub fn path(&self) -> Option<&str> {
+        match self {
+            Edit::Set { path, .. } | Edit::Remove { path } => Some(path),
+            Edit::AddFault { .. } | Edit::AddStep { .. } => None,
+        }
+    }
+
     /// Adds a fault that begins at the time `at`, with `keys` such as `power_cut = "node-1"`.
     pub fn fault(at: SimTime, keys: &str) -> Edit {
         Edit::AddFault { entry: entry(at, keys) }

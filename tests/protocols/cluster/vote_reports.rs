@@ -6,7 +6,7 @@ use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_cluster::model::plugin;
 use winstorm_explore::{
-    Diagnosis, RunOptions, TrialRunner, run_keeping_world, state, weigh_parameters,
+    Diagnosis, RunOptions, TrialRunner, run_keeping_world, state, weigh_assumptions,
 };
 use winstorm_scenario::metrics::{LaneTone, Verdict};
 use winstorm_scenario::{ExplainSections, Plan};
@@ -194,12 +194,12 @@ fn a_result_names_the_guess_that_would_change_it() {
     let mut text = String::new();
     for (name, plan) in cases {
         let mut result = lab::run_default(&plan);
-        result.warnings.clear();
         let runner = TrialRunner::default();
-        weigh_parameters(&plan, &mut result, &runner).unwrap();
+        weigh_assumptions(&plan, &mut result, &runner).unwrap();
         writeln!(text, "{name}: {:?}, reruns: {}", result.verdict(), runner.counts().runs).unwrap();
-        let of_verdict = result.expectations[0].caveats.iter();
-        for caveat in of_verdict.chain(result.metric_caveats.values()).chain(&result.warnings) {
+        for caveat in
+            result.caveats.iter().flat_map(|caveat| [&caveat.text].into_iter().chain(&caveat.also))
+        {
             writeln!(text, "  {caveat}").unwrap();
         }
     }

@@ -1,5 +1,6 @@
 //! Tests of the summaries, charts and tables of real runs.
 
+mod assumptions;
 mod caveats;
 pub(crate) mod cluster_reports;
 mod diagrams;

@@ -5,7 +5,7 @@ use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
 use crate::support::program::{CommandExt, output_of, winstorm};
 use crate::support::summary_of;
-use winstorm_explore::{TrialRunner, weigh_guesses, weigh_guesses_with};
+use winstorm_explore::{TrialRunner, weigh_assumptions};
 use winstorm_import::facts::{AlternativeOptions, Export, OptionFacts};
 use winstorm_import::traffic::TrafficDigest;
 use winstorm_import::{ImportedScenario, formats};
@@ -53,7 +53,7 @@ ns IN A 10.9.0.53
 fn predict(text: &str, overrides: &[&str]) -> RunResult {
     let plan = try_load(text, overrides).unwrap_or_else(|errors| panic!("{errors}\n{text}"));
     let mut result = run_default(&plan);
-    weigh_guesses(&plan, &mut result, &TrialRunner::new(1, &|| false)).unwrap();
+    weigh_assumptions(&plan, &mut result, &TrialRunner::new(1, &|| false)).unwrap();
     result
 }
 
@@ -116,9 +116,10 @@ fn a_pair_that_an_alternative_breaks_gets_an_uncertain_row() {
 #[test]
 fn an_alternative_is_also_available_as_overrides() {
     let plan = try_load(&[OFFICE, OLD, SILENT].concat(), &[]).unwrap();
-    for (index, guess) in plan.impact_guesses.iter().enumerate() {
+    for guess in plan.guesses() {
+        let variation = &guess.alternatives[0].variation;
         let both =
-            [plan.with_overrides(&guess.alternatives[0]), plan.with_alternatives(&[(index, 0)])];
+            [plan.with_overrides(&variation.overrides()).ok(), plan.varied(&variation.edits).ok()];
         let [slow, fast] = both.map(|plan| run_default(&plan.unwrap().into()).digest);
         assert_eq!(slow, fast);
     }
@@ -293,13 +294,10 @@ fn a_dns_server_that_the_zone_does_not_list_may_have_other_data() {
 #[test]
 fn a_plan_without_a_change_needs_no_alternatives() {
     let runs = |overrides: &[&str]| {
-        let (plan, mut runs) = (try_load(&[OFFICE, OLD, SILENT].concat(), overrides).unwrap(), 0);
-        let mut result = run_default(&plan);
-        weigh_guesses_with(&plan, &mut result, &TrialRunner::new(1, &|| false), &mut |_, _| {
-            runs += 1
-        })
-        .unwrap();
-        runs
+        let plan = try_load(&[OFFICE, OLD, SILENT].concat(), overrides).unwrap();
+        let runner = TrialRunner::default();
+        weigh_assumptions(&plan, &mut run_default(&plan), &runner).unwrap();
+        runner.counts().runs
     };
     assert_eq!([runs(&[]), runs(&["step="])], [3, 0]);
 }

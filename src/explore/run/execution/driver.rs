@@ -40,6 +40,8 @@ pub(crate) struct Driver {
     pub(crate) occurrences: Vec<Occurrence>,
     /// The indices of the occurrences that have stopped hosts and may not have ended, ascending.
     stopping: Vec<usize>,
+    /// The steps that were executed, in order and each with its time.
+    pub(crate) steps: Vec<(StepRef, SimTime)>,
     pub(crate) budgets: Budgets,
     /// For each workload, the random number stream of each of its hosts, in the workload's order.
     workload_rngs: Vec<RngStreamPool>,
@@ -120,6 +122,7 @@ impl Driver {
             action_state,
             occurrences: Vec::new(),
             stopping: Vec::new(),
+            steps: Vec::new(),
             workload_rngs,
             course,
             agenda,
@@ -193,6 +196,7 @@ impl Driver {
             }
             kind::STEP => {
                 let step = StepRef(index as u32);
+                self.steps.push((step, now));
                 timeline.record_step(now, step, self.plan.steps[index].execute(step, &mut context));
             }
             kind::WORK => self.work(index, event, world, sched),

@@ -42,6 +42,18 @@ pub(crate) struct Damage {
     pub(crate) is_inferred: bool,
 }
 
+/// The identity of a lookup in the runs of one plan and seed.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(crate) struct LookupId {
+    pub(crate) started: SimTime,
+    pub(crate) client: HostId,
+    pub(crate) name: NetbiosName,
+}
+
+/// The indices of the fault occurrences that may be charged with each harmed lookup, as found by runs
+/// without them. No fault is charged with a lookup that is not listed.
+pub(crate) type ConfirmedCauses = SortedMap<LookupId, Vec<usize>>;
+
 /// The current episodes of a run, and the damage of all episodes so far.
 #[derive(Clone)]
 pub(crate) struct Episodes {
@@ -53,6 +65,8 @@ pub(crate) struct Episodes {
     /// The damage of each fault occurrence.
     damage: Vec<Damage>,
     suspects: Suspects,
+    /// Set only in the replay that confirms the costs of the faults.
+    pub(crate) confirmed: Option<Arc<ConfirmedCauses>>,
 }
 
 /// A name that a client looks up.
@@ -160,6 +174,7 @@ impl Episodes {
             always_slow: BTreeSet::new(),
             damage: Vec::new(),
             suspects: Suspects::new(plan),
+            confirmed: None,
         }
     }
 
@@ -329,7 +344,7 @@ impl Episodes {
         }
 
         let ends_failures = ended.as_ref().is_some_and(|ended| ended.harm.is_failure());
-        let causes = self.causes_of(lookup, harm, previous_causes, faults);
+        let causes = self.causes_of(completed, harm, previous_causes, faults);
         for &index in &causes {
             let damage = &mut self.damage[index];
             damage.harmed += u64::from(harm != Harm::OwnerDown);
@@ -354,15 +369,34 @@ impl Episodes {
         ended
     }
 
-    /// Returns the fault occurrences that are charged with `lookup`. `previous` has the causes of the
+    /// Returns the fault occurrences that are charged with a lookup. `previous` has the causes of the
     /// episode that the lookup continues, if any.
     fn causes_of(
         &mut self,
-        lookup: &Lookup,
+        completed: &CompletedLookup<'_>,
         harm: Harm,
-        previous: Option<Vec<usize>>,
+        mut previous: Option<Vec<usize>>,
         faults: FaultView<'_>,
     ) -> Vec<usize> {
+        let lookup = &completed.lookup;
+        let mut candidates = None;
+        if let Some(confirmed) = &self.confirmed {
+            let id = LookupId {
+                started: lookup.started,
+                client: HostId(lookup.client),
+                name: completed.name,
+            };
+            let confirmed = confirmed.get(&id).map_or(&[][..], Vec::as_slice);
+            let mut causes = previous.unwrap_or_default();
+            // From here on, the episode would go on without these faults too.
+            for cleared in causes.extract_if(.., |index| !confirmed.contains(index)) {
+                if harm.is_failure() {
+                    self.damage[cleared].extend_to(lookup.started);
+                }
+            }
+            previous = (!causes.is_empty()).then_some(causes);
+            candidates = Some(confirmed);
+        }
         let began_without_suspect = previous.as_ref().is_some_and(Vec::is_empty);
         // A planned move begins the episode, but a fault that hides its announcement prolongs it.
         let is_misled =
@@ -370,15 +404,23 @@ impl Episodes {
         if self.damage.is_empty() || began_without_suspect && !is_misled() {
             return Vec::new();
         }
-        let (suspects, rank) = self.suspects.of(lookup, harm, faults);
+        let (suspects, rank) = self.suspects.of(lookup, harm, candidates, faults);
         let takes_over = rank.is_some_and(|rank| rank.is_direct_and_active());
         let previous = match previous {
             Some(causes) if !takes_over => return causes,
             previous => previous.unwrap_or_default(),
         };
         for &index in &suspects {
-            self.damage[index].is_inferred |=
-                rank.is_some_and(|rank| rank.involvement == Involvement::Indirect);
+            let fault = &faults.occurrences[index];
+            let damage = &mut self.damage[index];
+            if candidates.is_some() || damage.is_inferred {
+                continue;
+            }
+            let is_indirect = rank.is_some_and(|rank| rank.involvement == Involvement::Indirect);
+            // A fault on the path may have let the packets of this lookup through.
+            let has_rival = suspects.len() > 1 && fault.acts_on_network();
+            damage.is_inferred =
+                is_indirect || has_rival || self.suspects.includes_step(lookup, fault.from, faults);
         }
         for &replaced in previous.iter().filter(|index| !suspects.contains(index)) {
             // The client never recovered in between, so it is unknown when each cause ceased.

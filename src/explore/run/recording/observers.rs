@@ -158,9 +158,8 @@ impl RunObservers {
         let actions = &driver.action_state;
         let mut spans =
             self.timeline.spans(end, occurrences, |fault| fault.packets_hit(actions, world));
-        let steps = self.timeline.executed_steps();
-        let faults = FaultView { occurrences, actions, world };
-        EndedRun { end, view, faults, lookups, steps, name_servers: &driver.name_servers }
+        let faults = FaultView { occurrences, actions, world, steps: &driver.steps };
+        EndedRun { end, view, faults, lookups, name_servers: &driver.name_servers }
             .charge_faults(&mut spans, &mut readings);
         (readings, spans)
     }
@@ -366,7 +365,7 @@ impl HistorySink for ObserverSink<'_> {
             ended,
             self.plan,
             self.hosts,
-            FaultView { occurrences, actions, world: self.world },
+            FaultView { occurrences, actions, world: self.world, steps: &self.driver.steps },
         );
         self.timeline.trace(self.at, ActorId(ended.lookup.client), || describe_lookup(ended));
         self.probes.looked_up(ended);

@@ -1,14 +1,15 @@
 //! Finds the faults that may have harmed a lookup.
 //!
 //! The result is an inference from what each fault hit and when, not a proof. A fault is a suspect
-//! while it lasts, and afterward until the client has received a prompt, correct answer.
+//! while it lasts, and afterward until the client has received a prompt, correct answer. So is a step,
+//! which is charged with nothing, but casts doubt on the faults.
 
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::PacketEffect;
 use winstorm_scenario::metrics::lookups::{Harm, Lookup};
-use winstorm_scenario::observation::serving::endpoint;
-use winstorm_scenario::{ActionState, Occurrence, Plan, ServiceRole};
+use winstorm_scenario::observation::serving::{endpoint, is_server};
+use winstorm_scenario::{ActionState, Occurrence, PerformsLookups, Plan, ServiceRole, StepRef};
 use winstorm_sim::{HostId, World};
 
 /// The longest time for which a fault that has ended stays a suspect for a client that has received
@@ -23,6 +24,8 @@ pub(crate) struct FaultView<'a> {
     pub occurrences: &'a [Occurrence],
     pub actions: &'a ActionState,
     pub world: &'a World,
+    /// The steps that were executed, in order and each with its time.
+    pub steps: &'a [(StepRef, SimTime)],
 }
 
 /// How closely a fault is involved in a lookup.
@@ -70,10 +73,10 @@ pub(crate) struct Suspects {
     /// The number of occurrences that have been considered for `recent`.
     begun: usize,
     recent: Vec<Suspect>,
-    /// The earliest time at which any occurrence ends.
+    /// The earliest time at which any occurrence ends, or a step is due.
     first_end: SimTime,
     /// For each client, the start of its last prompt and correct lookup, in seconds and rounded up.
-    /// Empty until a fault has ended.
+    /// Empty until `first_end`.
     answered: Vec<u32>,
 }
 
@@ -99,7 +102,8 @@ impl Suspects {
             self.servers = plan.host_refs().filter(serves).collect();
         }
         let ends = occurrences.iter().map(|occurrence| end_of(occurrence, plan));
-        self.first_end = ends.fold(SimTime::MAX, Ord::min);
+        let steps = plan.steps.iter().map(|step| step.at);
+        self.first_end = ends.chain(steps).fold(SimTime::MAX, Ord::min);
     }
 
     /// Records that the network gave a prompt and correct answer to `lookup`.
@@ -113,11 +117,12 @@ impl Suspects {
     }
 
     /// Returns the indices of the occurrences that are most likely to have harmed `lookup`. If there
-    /// are any, also returns the rank that they share.
+    /// are any, also returns the rank that they share. `candidates`, if given, limits the choice.
     pub(crate) fn of(
         &mut self,
         lookup: &Lookup,
         harm: Harm,
+        candidates: Option<&[usize]>,
         run: FaultView<'_>,
     ) -> (Vec<usize>, Option<Rank>) {
         self.advance(lookup, run.occurrences);
@@ -127,7 +132,8 @@ impl Suspects {
         for suspect in &self.recent {
             let is_active = lookup.started < suspect.end;
             let has_recovered = !is_active && answered > seconds(suspect.end);
-            if has_recovered || !run.occurrences[suspect.index].took_effect() {
+            let is_cleared = candidates.is_some_and(|all| !all.contains(&suspect.index));
+            if has_recovered || is_cleared || !run.occurrences[suspect.index].took_effect() {
                 continue;
             }
             let Some(involvement) = self.involvement(suspect, lookup, harm, run) else { continue };
@@ -143,6 +149,34 @@ impl Suspects {
             }
         }
         (indices, best)
+    }
+
+    /// Returns whether a step may have harmed `lookup` in place of a fault that began at `fault_start`.
+    pub(crate) fn includes_step(
+        &self,
+        lookup: &Lookup,
+        fault_start: SimTime,
+        run: FaultView<'_>,
+    ) -> bool {
+        let answered = self.answered.get(lookup.client as usize).copied().unwrap_or(0);
+        let is_involved = |host: &HostId| {
+            [lookup.client, lookup.target].contains(&host.0)
+                || is_server(&self.plan.hosts[host.index()])
+        };
+        for &(step, at) in run.steps.iter().rev().take(SUSPECTS_MAX) {
+            if at < fault_start && answered > seconds(at).saturating_add(1) {
+                break;
+            }
+            let step = &self.plan.steps[step.index()].action;
+            // A step of very many hosts is not searched for each lookup.
+            let has_few_hosts = (1..=SUSPECTS_MAX).contains(&step.performed_by.len());
+            if !step.facts.has::<PerformsLookups>()
+                && (!has_few_hosts || step.performed_by.iter().any(is_involved))
+            {
+                return true;
+            }
+        }
+        false
     }
 
     /// Returns the indices of the occurrences that keep the client of the missed `lookup` down, or
@@ -203,7 +237,7 @@ impl Suspects {
         suspect: &Suspect,
         lookup: &Lookup,
         harm: Harm,
-        FaultView { occurrences, actions, world }: FaultView<'_>,
+        FaultView { occurrences, actions, world, .. }: FaultView<'_>,
     ) -> Option<Involvement> {
         let occurrence = &occurrences[suspect.index];
         let client = HostId(lookup.client);

@@ -259,11 +259,6 @@ impl Timeline {
         self.push_notable(NotableEvent { at, who: "operator".into(), what, by: EventOrigin::Step });
     }
 
-    /// Returns the steps that were executed, each with its time.
-    pub(crate) fn executed_steps(&self) -> Vec<(StepRef, SimTime)> {
-        self.step_indices.iter().map(|(&step, &place)| (step, self.notable[place].at)).collect()
-    }
-
     /// Appends `outcome` to the timeline line of `step`. Use this for an outcome that becomes known
     /// some time after the step was executed.
     pub(crate) fn record_step_outcome(&mut self, at: SimTime, step: StepRef, outcome: &str) {

@@ -13,7 +13,7 @@ use winstorm_scenario::metrics::{
     Failover, FaultSpan, Heading, Headline, Metric, Readings, Subject, faults,
 };
 use winstorm_scenario::observation::serving::{endpoint, is_server, is_serving};
-use winstorm_scenario::{ActionState, Occurrence, PerformsLookups, Plan, Step, StepRef, View};
+use winstorm_scenario::{ActionState, Occurrence, PerformsLookups, Plan, Step, View};
 use winstorm_sim::{HostId, World};
 
 /// A run that has ended, as far as the cost of its faults depends on it.
@@ -23,8 +23,6 @@ pub(crate) struct EndedRun<'a> {
     pub(crate) faults: FaultView<'a>,
     pub(crate) lookups: &'a LookupHistory,
     pub(crate) name_servers: &'a [HostId],
-    /// The steps that were executed, each with its time.
-    pub(crate) steps: Vec<(StepRef, SimTime)>,
 }
 
 /// Returns a warning about the faults that occurred, but touched nothing, such as a filter for a port that
@@ -65,6 +63,13 @@ pub(crate) fn idle_faults_warning(
     })
 }
 
+/// Returns whether the metric `name` measures the slow or failed lookups that are charged to a fault.
+pub(crate) fn is_harm_to_lookups(name: &str) -> bool {
+    use faults::{FAILED_LOOKUPS, FAILOVER_TIME, NOT_RECOVERED, RECOVERY_TIME, STALE_ANSWERS};
+    let all = [&FAILOVER_TIME, &RECOVERY_TIME, &NOT_RECOVERED, &FAILED_LOOKUPS, &STALE_ANSWERS];
+    all.iter().any(|metric| metric.parts(name).is_some())
+}
+
 /// The effect of a fault occurrence on the name servers.
 #[derive(Copy, Clone, Default)]
 struct ServerEffect {
@@ -85,6 +90,11 @@ impl EndedRun<'_> {
             span.harmed_lookups = damage.harmed;
             span.is_shared = damage.is_shared;
             span.is_inferred = damage.is_inferred;
+            // A name that stays lost although its servers run may have been missing anyway.
+            let is_over = end_of(&self.faults.occurrences[index], self.view.plan) < self.end;
+            let is_lasting = damage.not_recovered > 0 && (is_over || span.acts_on_network);
+            span.needs_confirmation = damage.harmed + damage.stale > 0
+                && (damage.is_inferred || damage.is_shared || is_lasting);
             span.separates_servers = self.faults.occurrences[index]
                 .separates_servers(self.faults.actions, self.view.world);
         }
@@ -138,16 +148,24 @@ impl EndedRun<'_> {
         let effects = self.effects_on_servers(measured);
         let labels = labels(self.view.plan, self.faults.occurrences);
         for (fault, label) in measured.iter().zip(&labels) {
-            let caused = failovers.caused_by(&spans[fault.index], spans);
+            let span = &spans[fault.index];
+            let is_spared = |service: &Interruptions| service.caused_by(span, spans).is_empty();
+            let spares_services = out.interruptions.iter().all(is_spared);
+            // If no client waited longer because of the fault, something else made the clients fail over.
+            let is_cleared = self.lookups.episodes.confirmed.is_some()
+                && span.harmed_lookups == 0
+                && spares_services
+                && span.acts_on_network;
+            let caused = if is_cleared { Vec::new() } else { failovers.caused_by(span, spans) };
             let lengths = Distribution::of_periods(&caused, self.end);
             let mut metrics = Vec::from_iter(faults::FAILOVER_TIME.summarize(&[label], &lengths));
-            if let Some(metric) = metrics.first() {
+            if let Some(metric) = metrics.first()
+                && !span.is_inferred
+            {
                 propose(metric, out);
             }
-            let span = &spans[fault.index];
             if fault.took_effect() && span.harmed_lookups == 0 {
-                let is_spared = |service: &Interruptions| service.caused_by(span, spans).is_empty();
-                if could_fail_over && (is_unharmed || out.interruptions.iter().all(is_spared)) {
+                if could_fail_over && (is_unharmed || spares_services) {
                     out.examined(&faults::FAILOVER_TIME, &[label]);
                 }
                 if self.lookups.counts.total(LookupResult::Right) > 0 {
@@ -157,6 +175,11 @@ impl EndedRun<'_> {
             let of_lookups = self.lookup_metrics(fault, label, effects[fault.index]);
             mark_lookup_metrics(&mut out.metric_caveats, &of_lookups, self.view.plan);
             metrics.extend(of_lookups);
+            for metric in metrics.iter().filter(|metric| span.is_inferred && metric.max > 0.0) {
+                if is_harm_to_lookups(&metric.name) {
+                    out.metric_caveats.insert(metric.name.clone(), faults::UNCONFIRMED.into());
+                }
+            }
             if effects[fault.index].disturbs {
                 metrics.extend(self.recovery_metrics(fault, label, &effects, spans));
             }
@@ -187,15 +210,14 @@ impl EndedRun<'_> {
         can_interrupt: &dyn Fn(&Step) -> bool,
     ) {
         let mut step_times = Vec::new();
-        for &(step, at) in &self.steps {
+        for &(step, at) in self.faults.steps {
             let step = &self.view.plan.steps[step.index()].action;
             // A lookup only reveals an interruption, so it must not take the blame from a fault.
             if !step.facts.has::<PerformsLookups>() && can_interrupt(step) {
                 step_times.push(at.as_secs_f64());
             }
         }
-        step_times.sort_unstable_by(f64::total_cmp);
-        let FaultView { occurrences, actions, world } = self.faults;
+        let FaultView { occurrences, actions, world, .. } = self.faults;
         charge_interruptions(services, spans, &step_times, self.end, |index, hosts| {
             occurrences[index].may_interrupt(hosts, self.end, self.view.plan, actions, world)
         });

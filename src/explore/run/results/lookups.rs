@@ -3,6 +3,7 @@
 //! Each host draws its lookups from its own random stream, so an added fault leaves their start times
 //! alone. Two runs can therefore be compared lookup by lookup.
 
+use crate::run::recording::episodes::LookupId;
 use winstorm_base::{SimTime, SortedMap, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::metrics::lookups::Harm;
@@ -101,18 +102,32 @@ impl<'a> Lookups<'a> {
 
     /// Returns the lookups that have a new problem since the run `before`.
     pub fn lost_since(&self, before: &Lookups<'_>) -> Vec<HarmedLookups> {
-        self.rows(&|index| {
-            let all = self.same_pair_in(before, index);
-            // If the lookup has no counterpart, the lookups before and after that time stand in for it.
-            let next = all.partition_point(|&other| before.started(other) < self.started(index));
-            let same = match equal_range(all, self.started(index), |other| before.started(other)) {
-                [] => &all[next.saturating_sub(1)..all.len().min(next + 1)],
-                same => same,
-            };
-            same.iter().all(|&other| {
-                before.effect(other) != self.effect(index)
-                    && before.severity(other) <= self.severity(index)
-            })
+        self.rows(&|index| self.is_lost_since(before, index))
+    }
+
+    /// Like [`Lookups::lost_since`], but lists each lookup.
+    pub(crate) fn each_lost_since(&self, before: &Lookups<'_>) -> Vec<LookupId> {
+        let mut lost = Vec::new();
+        for (index, &(_, FailedLookup { started, client, name, .. })) in self.log.iter().enumerate()
+        {
+            if self.effect(index).is_some() && self.is_lost_since(before, index) {
+                lost.push(LookupId { started, client, name });
+            }
+        }
+        lost
+    }
+
+    fn is_lost_since(&self, before: &Lookups<'_>, index: usize) -> bool {
+        let all = self.same_pair_in(before, index);
+        // If the lookup has no counterpart, the lookups before and after that time stand in for it.
+        let next = all.partition_point(|&other| before.started(other) < self.started(index));
+        let same = match equal_range(all, self.started(index), |other| before.started(other)) {
+            [] => &all[next.saturating_sub(1)..all.len().min(next + 1)],
+            same => same,
+        };
+        same.iter().all(|&other| {
+            before.effect(other) != self.effect(index)
+                && before.severity(other) <= self.severity(index)
         })
     }
 

@@ -2,6 +2,7 @@
 
 use winstorm_base::SortedMap;
 use winstorm_base::figures::pluralize;
+use winstorm_scenario::metrics::faults::UNCONFIRMED;
 use winstorm_scenario::metrics::{ExpectationResult, Metric};
 use winstorm_scenario::{Approximation, ConditionEvaluation, ExpectPlan, Plan};
 
@@ -47,14 +48,22 @@ pub(crate) fn mark_assumed_metrics(
                 name.starts_with(pattern) || definition == Some(pattern.as_str())
             };
             if patterns.iter().any(applies) {
-                let caveat = caveats.entry(name.clone()).or_default();
-                if !caveat.is_empty() {
-                    caveat.push_str(", ");
-                }
-                caveat.push_str(reason);
+                mark_metric(caveats, name, reason);
             }
         }
     }
+}
+
+/// Adds `reason` to the caveat of the metric `name`.
+pub(crate) fn mark_metric(caveats: &mut SortedMap<String, String>, name: &str, reason: &str) {
+    let caveat = caveats.entry(name.into()).or_default();
+    if caveat == UNCONFIRMED {
+        return;
+    }
+    if !caveat.is_empty() {
+        caveat.push_str(", ");
+    }
+    caveat.push_str(reason);
 }
 
 /// Adds the caveats of the expectation `expect` to its `result`.

@@ -5,7 +5,8 @@ use crate::run::RunOptions;
 use crate::run::execution::early_end::EarlyEnd;
 use crate::run::recording::tracer::Tracer;
 use crate::run::snapshots::Snapshots;
-use crate::studies::runner::{TrialError, TrialRunner};
+use crate::studies::assumptions::weigh_assumptions_within;
+use crate::studies::runner::{TrialError, TrialRunner, runs_within};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Violation};
@@ -20,9 +21,6 @@ const TRACED_TIME_MIN: SimDuration = SimDuration::from_secs(10);
 /// The number of simulation events to spend on each kind of trial.
 const TRIAL_EVENTS: u64 = 4_000_000;
 const QUICK_TRIAL_EVENTS: u64 = 400_000;
-/// The approximate costs, in ordinary events, of starting external programs and of one event in their run.
-const PROGRAM_START_EVENTS: u64 = 100_000;
-const PROGRAM_EVENT_COST: u64 = 100;
 
 /// The number of events above which a quick diagnosis makes no trials and traces only one event in
 /// `QUICK_TRACED_SHARE`, so that it costs little more than one replay.
@@ -189,16 +187,20 @@ impl<'a> Diagnosis<'a> {
     }
 
     /// Returns how many replays of the failing run fit in a budget of `events` simulation events.
-    ///
-    /// The budget is a number of events rather than an amount of real time, so that a diagnosis
-    /// gives the same result on every computer.
     pub(super) fn runs_within(&self, events: u64) -> usize {
-        let cost = if self.plan.has_programs() {
-            PROGRAM_START_EVENTS + self.result.events * PROGRAM_EVENT_COST
-        } else {
-            self.result.events.max(1)
-        };
-        (events / cost) as usize
+        runs_within(events, self.plan, self.result)
+    }
+
+    /// Returns `result`, a run of `plan`, with the caveats of its assumptions.
+    pub(super) fn weighed(
+        &self,
+        plan: &Arc<Plan>,
+        result: &RunResult,
+    ) -> Result<RunResult, TrialError> {
+        let mut result = result.clone();
+        let events = if self.is_quick { QUICK_TRIAL_EVENTS } else { u64::MAX };
+        weigh_assumptions_within(events, plan, &mut result, self.runner)?;
+        Ok(result)
     }
 
     /// Returns how many replays may be spent on one kind of trial.

@@ -84,6 +84,7 @@ struct Change {
 struct Fix {
     overrides: Vec<String>,
     effect: String,
+    attempt: Attempt,
 }
 
 /// A run of the scenario with overrides.
@@ -159,12 +160,13 @@ impl<'a> Trials<'a> {
                 fix = self.search(diagnosis.reversals(), causes, &mut Vec::new())?.or(fix);
             }
         }
-        if let Some(Fix { overrides, mut effect }) = fix {
+        if let Some(Fix { overrides, mut effect, attempt }) = fix {
             if evades(&overrides, causes, diagnosis.plan) {
                 effect += " (a workaround, which does not correct the cause at its origin)";
             }
             findings.fix = overrides;
             findings.fix_effect = effect;
+            findings.fix_caveats = diagnosis.weighed(&attempt.plan, &attempt.result)?.caveats;
         } else if self.untried > 0 {
             let count = pluralize(self.untried as u64, "change");
             let more = if self.diagnosis.is_quick { "; `why` tries more" } else { "" };
@@ -193,7 +195,7 @@ impl<'a> Trials<'a> {
                 }
                 let Some(attempt) = self.attempt(&overrides)? else { continue };
                 if let Some(effect) = diagnosis.effect_of(&attempt.plan, &attempt.result) {
-                    best = Some(Fix { overrides, effect });
+                    best = Some(Fix { overrides, effect, attempt });
                 } else if depth < DEPTH_MAX && cause.candidates.contains(&candidate) {
                     // Removing a setting is a blind guess, which often creates a cause of its own.
                     insufficient.push(Insufficient { cause, candidate, overrides, attempt });
@@ -242,7 +244,7 @@ impl<'a> Trials<'a> {
                 if let Some(alone) = self.attempt(&later)?
                     && let Some(effect) = diagnosis.effect_of(&alone.plan, &alone.result)
                 {
-                    let fix = Fix { overrides: later, effect };
+                    let fix = Fix { overrides: later, effect, attempt: alone };
                     return Ok(Repair { uncovered: Vec::new(), fix: Some(fix) });
                 }
                 return Ok(Repair { uncovered: revealed, fix: Some(fix) });
@@ -335,7 +337,7 @@ impl<'a> Trials<'a> {
                 let diagnosed = causes.iter().take_while(|cause| !cause.is_found_by_trial());
                 causes.insert(diagnosed.count(), cause);
             }
-            return Ok(Some(Fix { overrides, effect }));
+            return Ok(Some(Fix { overrides, effect, attempt: Attempt { plan, result } }));
         }
         if tried > 0 && causes.is_empty() {
             let count = pluralize(tried, "setting");

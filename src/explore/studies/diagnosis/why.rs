@@ -131,11 +131,15 @@ impl Diagnosis<'_> {
             let mut objects = self.violation.objects.iter().chain(&self.violation.scope);
             hosts.contains(name) || objects.any(|object| object == name)
         };
-        if self.failure_index().is_some() {
+        let mut failure = self.failure.clone();
+        if let Some(index) = self.failure_index() {
             warnings.extend(Trials::new(self).complete(&mut findings, &is_involved)?);
+            if !self.is_quick && self.result.weighed.is_empty() {
+                failure = self.weighed(self.plan, self.result)?.expectations.swap_remove(index);
+            }
         }
         Ok(Explanation {
-            failure: self.failure.clone(),
+            failure,
             at,
             findings,
             notes: self.notes_about(&hosts),

@@ -1,5 +1,6 @@
 //! The results of many runs: sweeps and searches.
 
+pub mod assumptions;
 pub mod failures;
 pub mod merge;
 pub mod sampled;

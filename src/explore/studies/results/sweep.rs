@@ -9,6 +9,7 @@
 //! call is invalid afterwards. Add metrics only through [`Sweep::metric_id`], which keeps the list
 //! and its index by name in step.
 
+use super::assumptions::RowAssumptions;
 use super::failures::RowFailure;
 use super::sampled::SampledSeries;
 use std::ops::RangeInclusive;
@@ -127,6 +128,8 @@ pub struct Row {
     pub inconclusive: Vec<(u32, String)>,
     /// The caveats of the verdicts, as `(expectation index, caveat)`.
     pub caveats: Vec<(u32, String)>,
+    /// The assumptions of the run, and what their alternatives change.
+    pub assumptions: RowAssumptions,
     /// The metric values, each with its index in [`Sweep::metrics`].
     pub figures: Vec<(u32, MetricValues)>,
     /// The names of the metrics in [`RunResult::headlines`].
@@ -164,6 +167,7 @@ impl Row {
             causes: Vec::new(),
             inconclusive: Vec::new(),
             caveats: Vec::new(),
+            assumptions: RowAssumptions::default(),
             figures: Vec::new(),
             headlines: Vec::new(),
             is_done: false,
@@ -326,6 +330,7 @@ impl Sweep {
             first_disturbance: result.first_disturbance(),
             lines,
             impact: result.impact.clone(),
+            assumptions: RowAssumptions::of(result),
             ..Row::empty(combination, seed)
         };
         self.combinations[combination].faults.add(&result.faults);

@@ -68,7 +68,7 @@ pub(super) fn recorded_scenario() -> String {
 fn the_recorded_rehearsal_is_predicted() {
     let plan = try_load(&recorded_scenario(), &["vary.plan=switch-off"]).unwrap();
     let mut result = run_default(&plan);
-    winstorm_explore::weigh_guesses(
+    winstorm_explore::weigh_assumptions(
         &plan,
         &mut result,
         &winstorm_explore::TrialRunner::new(1, &|| false),

@@ -1,0 +1,71 @@
+//! The assumptions of the runs of a sweep, and the caveats that follow for each setting.
+
+use super::sweep::Sweep;
+use crate::studies::assumptions::not_tried;
+use serde::{Deserialize, Serialize};
+use winstorm_base::{SortedSet, sorted_by_key};
+use winstorm_scenario::AssumptionKind;
+use winstorm_scenario::metrics::{Caveat, CaveatKind, RunResult};
+
+/// The assumptions of one run.
+#[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
+pub struct RowAssumptions {
+    /// See [`RunResult::caveats`].
+    pub caveats: Vec<Caveat>,
+    /// See [`RunResult::weighed`].
+    weighed: Vec<String>,
+    /// The kind and subject of each of [`RunResult::assumptions`].
+    consulted: Vec<(AssumptionKind, String)>,
+}
+
+impl RowAssumptions {
+    pub(super) fn of(result: &RunResult) -> RowAssumptions {
+        let consulted =
+            result.assumptions.iter().map(|own| (own.kind, own.subject.clone())).collect();
+        RowAssumptions {
+            caveats: result.caveats.clone(),
+            weighed: result.weighed.clone(),
+            consulted,
+        }
+    }
+
+    /// Returns `true` if the run has no assumptions.
+    pub fn is_empty(&self) -> bool {
+        *self == RowAssumptions::default()
+    }
+}
+
+impl Sweep {
+    /// Returns the caveats of a combination, the most important first. An alternative is named once, with its
+    /// most important effect in any run. Call [`Sweep::finish`] first.
+    pub fn caveats_of(&self, combination: usize) -> Vec<Caveat> {
+        let rows = self.rows_of(combination);
+        let mut known = SortedSet::from_iter(rows.iter().flat_map(|row| &row.assumptions.weighed));
+        let mut caveats = Vec::new();
+        for row in rows {
+            caveats.extend_from_slice(&row.assumptions.caveats);
+            let mut untried = Vec::new();
+            for (kind, subject) in &row.assumptions.consulted {
+                let is_varied_by_seeds = *kind == AssumptionKind::Chance && rows.len() > 1;
+                if !is_varied_by_seeds && known.insert(subject) {
+                    untried.push(subject);
+                }
+            }
+            if !untried.is_empty() {
+                let reason = format!("`winstorm run --seed {}` tries them", row.seed);
+                caveats.push(not_tried(untried.into_iter(), &reason));
+            }
+        }
+
+        let mut caveats = sorted_by_key(caveats, |caveat| caveat.kind);
+        let mut named = SortedSet::new();
+        caveats.retain(|Caveat { kind, condition, text, .. }| {
+            named.insert(if *kind == CaveatKind::NotTried {
+                text.clone()
+            } else {
+                condition.clone()
+            })
+        });
+        caveats
+    }
+}
