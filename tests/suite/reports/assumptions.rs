@@ -83,7 +83,7 @@ fn a_tested_fix_has_the_caveats_of_its_own_run() {
 fn weighed(kind: AssumptionKind, lengths: &[&str], events: u64) -> RunResult {
     let outage = "fault = [{ at = '15min', lasts = '20min', power_cut = 'wins' }]
 expect = [{ always = 'found', from = '55min', lookup_success.at_least = '99%' }]";
-    let plan = try_load(&[BRANCH, outage].concat(), &[]).unwrap();
+    let plan = try_load(&[BRANCH, outage].concat(), &["host.spare="]).unwrap();
     let mut result = run_default(&plan);
     let alternative =
         |length: &&str| Variation::new(*length, [Edit::set("fault.1.lasts", length)]).into();
