@@ -17,8 +17,7 @@ use ts_rs::TS;
 use winstorm_base::{ActorId, SimTime, unique_in_order};
 use winstorm_explore::lookups::Lookups;
 use winstorm_explore::{
-    RunOptions, Snapshots, TrialRunner, catch_panic, confirm_fault_costs, flattened,
-    weigh_assumptions_within,
+    RunOptions, Snapshots, TrialRunner, catch_panic, flattened, weigh_assumptions_within,
 };
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_report::data;
@@ -36,8 +35,6 @@ const SNAPSHOTS_MAX: usize = 20;
 const SPANS_MAX: usize = 400_000;
 /// The number of events that the alternatives of assumptions may take while the user waits for a run.
 const WEIGHING_EVENTS: u64 = 500_000;
-/// The number of events of the largest run in which the costs of faults are confirmed.
-const CONFIRMED_EVENTS_MAX: u64 = 50_000;
 /// The real time between two progress reports of a run.
 const PROGRESS_INTERVAL_MS: u128 = 200;
 
@@ -384,9 +381,6 @@ impl Session {
         ensure_wanted(client)?;
         let stopped = || client.is_gone();
         let runner = TrialRunner::new(1, &stopped);
-        if result.events <= CONFIRMED_EVENTS_MAX {
-            confirm_fault_costs(&plan, &mut result, &runner)?;
-        }
         weigh_assumptions_within(WEIGHING_EVENTS, &plan, &mut result, &runner)?;
         *self.snapshots.lock().expect("the value is only replaced") = Arc::new(snapshots);
         Ok(Run { source, plan, result })
