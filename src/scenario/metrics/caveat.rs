@@ -9,7 +9,7 @@ pub struct Caveat {
     pub kind: CaveatKind,
     /// The label of the alternative, which is the same for every seed. Empty if none was tried.
     pub condition: String,
-    /// That effect, with its condition and without a final period:
+    /// The most important effect, with its condition and without a final period:
     /// ``"sales is online" fails if node-2 loses the odd vote; `odd_vote_loser` is a guess``.
     pub text: String,
     /// The other effects, such as `Downtime of group "sales" would be at least 10 min`.
