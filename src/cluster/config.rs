@@ -28,6 +28,10 @@ pub struct ClusterConfig {
     pub groups: Vec<GroupConfig>,
     /// The resources, indexed by resource ID.
     pub resources: Vec<ResourceConfig>,
+    /// The nodes of a failover cluster that are paused at the start.
+    pub paused: NodeSet,
+    /// The node that wins every random choice of an owner in which it is a candidate.
+    pub random_owner: Option<NodeId>,
 }
 
 /// The configuration of a cluster node.
@@ -140,7 +144,7 @@ pub struct GroupConfig {
     pub name: String,
     /// The preferred owner nodes, most preferred first.
     pub preferred_owners: Vec<NodeId>,
-    /// The node that takes the group when a failover cluster forms, if it is a member by then.
+    /// The node that takes the group when the cluster forms, if it joins in time.
     pub starts_on: Option<NodeId>,
     /// The number of failovers allowed within `failover_period` before the group stays where it is,
     /// or `None` for no limit.
@@ -303,6 +307,8 @@ pub struct ResourceConfig {
 const FAILOVER_THRESHOLD: u32 = 10;
 /// The default period over which failovers are counted (SDK, FailoverPeriod).
 pub(crate) const FAILOVER_PERIOD: SimDuration = SimDuration::from_hours(6);
+/// How long a group of a new cluster stays offline to wait for the node in [`GroupConfig::starts_on`].
+pub(crate) const FIRST_OWNER_WAIT: SimDuration = SimDuration::from_mins(2);
 
 impl QuorumStore {
     /// Returns `true` if a cluster of `nodes` logs its changes while it has these `members`.

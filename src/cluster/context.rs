@@ -27,6 +27,8 @@ pub(super) struct Context<'a> {
     pub timer_phase: TimerPhase,
     /// See [`crate::ClusterNode::set_placement_seed`].
     pub placement_seed: u64,
+    /// See [`crate::ClusterNode::set_new_cluster`].
+    pub is_new_cluster: bool,
     /// Whether the node is gathering with others to form a failover cluster. Observers do not hear of
     /// such views, because they are no cluster yet.
     pub is_forming: bool,

@@ -692,6 +692,11 @@ pub enum ClusterObservation {
     QuorumForced,
     /// The group stays on this drained node, because no other node can take it.
     NotDrained(GroupId),
+    /// The next owner of a group was chosen at random.
+    RandomOwner {
+        /// The nodes that could have been chosen instead.
+        others: NodeSet,
+    },
     /// A global update was applied on this node.
     Applied {
         /// The update's sequence number.

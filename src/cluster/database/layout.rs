@@ -79,7 +79,11 @@ pub(super) fn initial(config: &ClusterConfig) -> Vec<DbChange> {
         vec![value("", "ClusterName", &config.name), value("", "ClusterInstanceID", &instance)];
     changes.extend(SETUP_KEYS.map(|key| DbChange::CreateKey(key.into())));
     for (id, node) in config.node_ids().zip(&config.nodes) {
-        changes.push(value(&format!("Nodes\\{}", id.0), "NodeName", &node.name));
+        let key = format!("Nodes\\{}", id.0);
+        changes.push(value(&key, "NodeName", &node.name));
+        if config.paused.contains(id) {
+            changes.push(set_value(&key, super::PAUSED, DbData::Number(1)));
+        }
     }
     for number in 0..config.networks.len() {
         changes.extend(network_keys(config, &instance, NetworkId(number as u8)));

@@ -2,6 +2,8 @@
 
 use super::progress::GroupProgress;
 use super::resource::Resource;
+use crate::config::FIRST_OWNER_WAIT;
+use crate::context::Context;
 use crate::{GroupConfig, Inaction, NodeId, NodeSet, OwnerChange, ResourceId};
 use std::collections::VecDeque;
 use winstorm_base::{SimTime, SortedSet};
@@ -64,6 +66,8 @@ pub(super) struct Group {
     pub activity: Activity,
     /// The previous owner, if that node gave the group up because it was drained.
     pub drained_from: Option<NodeId>,
+    /// The time until which the group stays offline, because the node in its `starts_on` may still join.
+    pub waits_until: Option<SimTime>,
     /// Whether the group is waiting to fail back to a node that has come up. The failback happens
     /// when the group's policy allows it.
     pub failback_due: bool,
@@ -94,12 +98,21 @@ impl Group {
             failovers: VecDeque::new(),
             activity: Activity::Steady,
             drained_from: None,
+            waits_until: None,
             failback_due: false,
             given_up: false,
             declined: None,
             reconciled: None,
             progress: GroupProgress::default(),
         }
+    }
+
+    /// Makes the group, which this node has just taken, wait if it is to start on another node.
+    pub(super) fn await_first_owner(&mut self, cx: &Context<'_>) {
+        let is_misplaced = cx.is_new_cluster
+            && self.generation == 1
+            && self.config.starts_on.is_some_and(|node| node != cx.me);
+        self.waits_until = is_misplaced.then(|| cx.now.time + FIRST_OWNER_WAIT);
     }
 
     /// Returns `true` if `node` can run every resource of the group.
@@ -109,8 +122,9 @@ impl Group {
 
     /// Returns `true` if `resource` should be online, as far as this group and the database decide.
     pub(super) fn wants(&self, resource: &Resource) -> bool {
+        let is_held = self.given_up || self.waits_until.is_some();
         // Without the quorum resource there is no cluster, so only a move takes it offline.
-        let is_wanted = resource.is_quorum || !self.given_up && resource.is_wanted(&self.config);
+        let is_wanted = resource.is_quorum || !is_held && resource.is_wanted(&self.config);
         self.activity == Activity::Steady && is_wanted && !resource.is_standby
     }
 

@@ -214,6 +214,7 @@ impl Failover {
             group.owner = Some(cx.me);
             group.generation += 1;
             group.vacant = false;
+            group.await_first_owner(cx);
             cx.notice(Notice::GroupMoved { group: id, to: cx.me });
             cx.observe(ClusterObservation::GroupTaken(id));
             self.dirty.insert(id);

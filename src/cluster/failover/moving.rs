@@ -99,6 +99,7 @@ impl Failover {
         group.failback_due = false;
         group.given_up = false;
         group.declined = None;
+        group.waits_until = None;
         group.reconciled = None;
         for resource in group.resources.clone() {
             self.force_stop(resource, cx);
@@ -122,6 +123,7 @@ impl Failover {
         let group = self.group_mut(id);
         group.activity = Activity::Steady;
         group.given_up = false;
+        group.await_first_owner(cx);
         // The previous owner may have died while waiting for the failback window.
         group.failback_due = reason == OwnerChange::Claimed
             && matches!(group.config.failback, Failback::Window { .. });
@@ -146,6 +148,7 @@ impl Failover {
         let idle = self.is_idle(group);
         match group.activity {
             Activity::Steady if self.stop.is_some() => self.evacuate(id, cx),
+            Activity::Steady if group.waits_until.is_some() => self.move_to_first_owner(id, cx),
             Activity::Steady if idle && !group.can_run_on(cx.me) => {
                 // The group is here only because no node could host it (KB 313882). Check whether
                 // one can now.
@@ -172,10 +175,25 @@ impl Failover {
         }
     }
 
+    /// Hands a waiting group to the node in its `starts_on`, or starts it here once the wait is over.
+    fn move_to_first_owner(&mut self, id: GroupId, cx: &Context<'_>) {
+        let group = &self.groups[&id];
+        if let Some(to) = group.config.starts_on.filter(|&node| self.can_take(group, node)) {
+            self.leave(id, to, OwnerChange::Moved);
+        } else if let Some(until) = group.waits_until.filter(|&until| cx.now.time < until) {
+            return self.timers.set(Timer::Failback(id), until);
+        }
+        let group = self.group_mut(id);
+        group.waits_until = None;
+        group.reconciled = None;
+        self.dirty.insert(id);
+    }
+
     /// Returns `true` if `group` is not moving and has no reason to leave the node `me`.
     pub(super) fn is_at_rest(&self, group: &Group, me: NodeId) -> bool {
         group.activity == Activity::Steady
             && !group.failback_due
+            && group.waits_until.is_none()
             && self.stop.is_none()
             && group.can_run_on(me)
     }
@@ -273,10 +291,11 @@ impl Failover {
         let Some(group) = self.groups.get(&id).filter(|group| self.is_vacant(group)) else {
             return;
         };
-        let is_candidate = self.claim_candidates(group, cx).contains(&cx.me);
-        if !is_candidate || self.awaits_quorum || !self.claims.insert(id) {
+        let candidates = self.claim_candidates(group, cx);
+        if !candidates.contains(&cx.me) || self.awaits_quorum || !self.claims.insert(id) {
             return;
         }
+        self.observe_random_claim(group, &candidates, cx);
         let node = cx.me;
         let generation = group.generation;
         let reason = OwnerChange::Claimed;

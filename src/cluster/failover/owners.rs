@@ -4,7 +4,7 @@
 use super::Failover;
 use super::group::Group;
 use crate::context::Context;
-use crate::{ClusterConfig, Failback, NodeId, NodeSet};
+use crate::{ClusterConfig, ClusterObservation, Failback, NodeId, NodeSet};
 use winstorm_base::{RngFactory, SimDuration, WallTime};
 
 /// Returns the nodes in the group's order of preference: the preferred owners, then the other nodes
@@ -27,46 +27,57 @@ pub(super) fn rotated_after(list: &[NodeId], from: Option<NodeId>) -> Vec<NodeId
     list[place + 1..].iter().chain(&list[..=place]).copied().collect()
 }
 
-/// Reorders `candidates` in a cluster with sites: first the group's preferred owners, then the site of
-/// its last owner, then the preferred site. Nodes of equal rank keep their order.
-fn sort_by_site(candidates: &mut [NodeId], group: &Group, config: &ClusterConfig) {
-    #[derive(PartialEq, Eq, PartialOrd, Ord)]
-    enum Rank {
-        PreferredOwner,
-        SameSite,
-        PreferredSite,
-        Other,
-    }
-
-    if config.nodes.iter().all(|node| node.site.is_none()) {
-        return;
-    }
-    let site_of = |node| config.node(node)?.site.as_deref();
-    let last_site = group.owner.and_then(site_of);
-    candidates.sort_by_key(|&node| {
-        if group.config.preferred_owners.contains(&node) {
-            Rank::PreferredOwner
-        } else if config.profile.prefers_same_site
-            && last_site.is_some()
-            && site_of(node) == last_site
-        {
-            Rank::SameSite
-        } else if config.voting().is_some_and(|voting| voting.preferred.contains(node)) {
-            Rank::PreferredSite
-        } else {
-            Rank::Other
-        }
-    });
+/// The precedence of a node as the next owner of a group, in a cluster with sites.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum SiteRank {
+    PreferredOwner,
+    /// The node is in the site of the group's last owner.
+    SameSite,
+    PreferredSite,
+    Other,
 }
 
-/// Puts `candidates` in a random order if the group has no preferred owners and the version then chooses
-/// at random. All nodes arrive at the same order, which changes with each move of the group.
+fn site_rank(node: NodeId, group: &Group, config: &ClusterConfig) -> SiteRank {
+    let site_of = |node| config.node(node)?.site.as_deref();
+    let last_site = group.owner.and_then(site_of);
+    if group.config.preferred_owners.contains(&node) {
+        SiteRank::PreferredOwner
+    } else if config.profile.prefers_same_site && last_site.is_some() && site_of(node) == last_site
+    {
+        SiteRank::SameSite
+    } else if config.voting().is_some_and(|voting| voting.preferred.contains(node)) {
+        SiteRank::PreferredSite
+    } else {
+        SiteRank::Other
+    }
+}
+
+/// Reorders `candidates` in a cluster with sites. Nodes of equal rank keep their order.
+fn sort_by_site(candidates: &mut [NodeId], group: &Group, config: &ClusterConfig) {
+    if config.nodes.iter().any(|node| node.site.is_some()) {
+        candidates.sort_by_key(|&node| site_rank(node, group, config));
+    }
+}
+
+/// Returns `true` if the group has no preferred owners, and the version then chooses at random.
+fn has_random_owner(group: &Group, config: &ClusterConfig) -> bool {
+    config.profile.random_owner_on_node_failure && group.config.preferred_owners.is_empty()
+}
+
+/// Puts `candidates` in a random order if the group [has a random owner](has_random_owner). All nodes
+/// arrive at the same order, which changes with each move of the group.
 fn shuffle_without_preference(candidates: &mut [NodeId], group: &Group, cx: &Context<'_>) {
-    let is_random =
-        cx.config.profile.random_owner_on_node_failure && group.config.preferred_owners.is_empty();
-    if is_random && candidates.len() > 1 {
+    if has_random_owner(group, cx.config) && candidates.len() > 1 {
         let path = format!("{}/{}", group.config.name, group.generation);
         RngFactory::new(cx.placement_seed).stream(&path).shuffle(candidates);
+        candidates.sort_by_key(|&node| Some(node) != cx.config.random_owner);
+    }
+}
+
+/// Reports that `others` could have got the group instead, if its owner is chosen at random.
+fn observe_random_owner(group: &Group, others: NodeSet, cx: &mut Context<'_>) {
+    if has_random_owner(group, cx.config) && !others.is_empty() && !group.contents.is_empty() {
+        cx.observe(ClusterObservation::RandomOwner { others });
     }
 }
 
@@ -118,11 +129,12 @@ impl Failover {
         &self,
         group: &Group,
         from: NodeId,
-        cx: &Context<'_>,
+        cx: &mut Context<'_>,
     ) -> Option<NodeId> {
         let mut candidates = node_list(group, cx.config);
         candidates.retain(|&node| node != from && self.can_take(group, node));
         shuffle_without_preference(&mut candidates, group, cx);
+        observe_random_owner(group, candidates.iter().skip(1).copied().collect(), cx);
         candidates.first().copied()
     }
 
@@ -146,6 +158,13 @@ impl Failover {
             && let Some(at) = candidates.iter().position(|&node| node == first)
         {
             candidates.rotate_left(at);
+        } else if let Some(first) = starts_on
+            && cx.is_new_cluster
+            && staying.contains(first)
+            && group.can_run_on(first)
+        {
+            // A node that was paused without a drain has kept its groups.
+            candidates.insert(0, first);
         }
         // Even if no node can take the group normally, one must own it. Prefer a node that could
         // run it, even a paused one.
@@ -165,6 +184,25 @@ impl Failover {
             candidates.insert(0, winner);
         }
         candidates
+    }
+
+    /// Reports the nodes that only chance has kept from being the first of the `candidates` for a claim.
+    pub(super) fn observe_random_claim(
+        &self,
+        group: &Group,
+        candidates: &[NodeId],
+        cx: &mut Context<'_>,
+    ) {
+        let first = candidates[0];
+        let is_determined = group.owner.is_none()
+            || self.last_primary(group) == Some(first)
+            || group.follows_quorum && self.quorum_owner == Some(first);
+        if !is_determined {
+            let rank = |node| site_rank(node, group, cx.config);
+            let is_equal = |&node: &NodeId| self.can_take(group, node) && rank(node) == rank(first);
+            let others = candidates[1..].iter().copied().filter(is_equal).collect();
+            observe_random_owner(group, others, cx);
+        }
     }
 
     /// Returns the node that a group should fail back to, which is the most preferred owner that

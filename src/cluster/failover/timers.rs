@@ -18,7 +18,7 @@ pub(super) enum Timer {
     Retry(ResourceId),
     /// A generic service did not stop in time during system shutdown (Q252974).
     Kill(ResourceId),
-    /// A group's failback window opens.
+    /// A group's failback window opens, or its wait for its first owner ends.
     Failback(GroupId),
     /// This node may now claim a group that has no owner, unless a higher-ranked node has already
     /// claimed it.

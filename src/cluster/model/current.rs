@@ -5,7 +5,7 @@
 
 use super::ClusterProtocolEvent::ResourceError;
 use super::clients::{Cohort, Path};
-use super::resources::codes::LEASE_EXPIRED;
+use super::resources::codes::{LEASE_EXPIRED, PROCESS_ABORTED};
 use super::storage::own_path;
 use super::{ClusterHost, ClusterSite, ClusterWorld, ClusteredHost};
 use crate::votes::Votes;
@@ -435,7 +435,10 @@ pub(crate) fn crashed_resource(
 pub(crate) fn is_service_exit(event: &HostEventKind<'_>) -> bool {
     matches!(event, HostEventKind::Program { runs: false, .. })
         || matches!(event.protocol_event(), Some(ServiceControlEvent { runs: false, .. }))
-        || matches!(event.protocol_event(), Some(ResourceError { error: LEASE_EXPIRED, .. }))
+        || matches!(
+            event.protocol_event(),
+            Some(ResourceError { error: LEASE_EXPIRED | PROCESS_ABORTED, .. })
+        )
 }
 
 /// Returns the reason why the owner of a group is up but not serving, if that is the case.

@@ -24,6 +24,13 @@ pub(super) fn cluster(describer: &Describer<'_>, cluster: &ClusterPlan) -> Cells
     let nodes: Vec<&str> = cluster.hosts.iter().map(|host| describer.host(*host)).collect();
     lines.push(format!("nodes {}", nodes.join(", ")));
     lines.extend(sites_and_weights(describer, cluster));
+    if !config.paused.is_empty() {
+        let paused = Vec::from_iter(config.paused.iter());
+        lines.push(format!("paused: {}", describe_nodes(describer, cluster, &paused)));
+    }
+    if let Some(node) = config.random_owner {
+        lines.push(format!("random choices fall on {}", describer.host(cluster.host(node))));
+    }
     let networks: Vec<String> = config
         .networks
         .iter()

@@ -1,5 +1,5 @@
-//! Cluster faults, which affect network adapters, the shared bus and its disks, and resource
-//! monitors.
+//! Cluster faults, which affect network adapters, the shared bus and its disks, resource monitors
+//! and applications.
 
 use super::current::{owner_host_of, state_of};
 use super::explain::{describe_disks, describe_resource};
@@ -9,7 +9,8 @@ use super::lowering::refs::{
     all_named, cluster_named, disk_named, network_named, node_target, resource_named,
 };
 use super::plan::{ClusterPlanExt, ClusterRef};
-use super::{ClusterHost, ClusterWorld};
+use super::resources::can_crash;
+use super::{ClusterHost, ClusterWorld, ClusteredHost};
 use crate::{ClusterVersion, DiskId, ResourceEvent, ResourceKind, ResourceState};
 use winstorm_base::{ActorId, Odds, SortedMap};
 use winstorm_language::Keys;
@@ -141,6 +142,26 @@ pub(super) const FAULTS: &[Keyword<Fault>] = &[
          ends the host process (rhs.exe), with all other resources in it.",
         health_check_hangs,
     ),
+    keyword(
+        key(
+            "application_crash",
+            Ref("resource"),
+            "Crashes the application of a resource on the node that has it.",
+        ),
+        "A clustered program, service or share ends unexpectedly. The restart policy of its resource \
+         decides what follows.",
+        |builder, entry| application_fault(builder, &entry.node, false),
+    ),
+    keyword(
+        key(
+            "application_broken",
+            Ref("resource"),
+            "Crashes the application of a resource, and makes every start on the same node fail at once.",
+        ),
+        "An update has damaged the installation on one node. The other nodes can still run the \
+         application.",
+        |builder, entry| application_fault(builder, &entry.node, true),
+    ),
 ];
 
 /// The value of `cut_network`: a table, or a network name alone.
@@ -261,6 +282,51 @@ fn health_check_hangs(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Fa
         Undo::NOTHING
     });
     Some(fault.instantaneous())
+}
+
+/// The key under which the active faults that keep a resource from starting on a host are counted.
+const BROKEN: &str = "application broken";
+
+fn application_fault(
+    builder: &mut PlanBuilder<'_>,
+    item: &Item,
+    prevents_start: bool,
+) -> Option<Fault> {
+    let (cluster, id) = resource_named(builder, item)?;
+    let name = describe_resource(builder, cluster, id);
+    if !can_crash(builder.plan.cluster(cluster).kind(id)) {
+        let hint = "use the step `fail_resource`";
+        builder.out.refuse(item.span, format!("{name} is not an application"), hint);
+    }
+    let sequel = if prevents_start { " and cannot start on its node" } else { "" };
+    let fault = Fault::new(format!("{name} crashes{sequel}"), move |hit, context| {
+        let site = &context.world.clusters()[cluster.index()];
+        let Some(host) = owner_host_of(id, site, context.world) else {
+            hit.no_effect_reason = Some("no node owns the resource");
+            return Undo::NOTHING;
+        };
+        hit.hosts.push(host);
+        let mut undo = Undo::NOTHING;
+        if prevents_start {
+            undo = hit.for_each_host(context, move |host, begins, context| {
+                if context.hold(host, BROKEN, u32::from(id.0), begins) {
+                    context.world.with(host, context.sched, |node: &mut ClusterHost, _| {
+                        if begins { node.broken.insert(id) } else { node.broken.remove(&id) }
+                    });
+                }
+            });
+        }
+        let owner = context.world.host(host);
+        if owner.state() == HostState::On && owner.cluster().is_some_and(|node| node.runs(id)) {
+            context.world.with(host, context.sched, |node: &mut ClusterHost, cx| {
+                node.crash_application(id, cx)
+            });
+        } else if !prevents_start {
+            hit.no_effect_reason = Some("where the application is not running");
+        }
+        undo
+    });
+    Some(if prevents_start { fault } else { fault.instantaneous() })
 }
 
 /// The key under which active faults that pull a host's cable to the shared disks are counted. The

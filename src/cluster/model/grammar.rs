@@ -90,6 +90,13 @@ pub(crate) struct ClusterKeys<'a> {
     /// The nodes on which quorum is forced. Default: none.
     #[key(kind = Hosts)]
     pub force_quorum: Option<&'a Item>,
+    /// The nodes that are paused at the start (Server 2008 R2 and later). Default: none.
+    #[key(kind = Hosts)]
+    pub paused: Option<&'a Item>,
+    /// The node that gets a group whenever the cluster chooses at random among nodes that include it.
+    /// Default: the seed decides.
+    #[key(kind = Ref("host"))]
+    pub random_owner: Spanned<'a, Option<&'a Item>>,
     /// Whether the cluster may have more nodes than its Windows version supports.
     #[key(default = false)]
     pub study: bool,
@@ -166,8 +173,9 @@ pub(crate) struct GroupKeys<'a> {
     /// The preferred owners of the group, most preferred first. Default: none.
     #[key(kind = Hosts)]
     pub preferred: Option<&'a Item>,
-    /// The node that takes the group when the cluster forms (Server 2008 R2 and later). Unlike
-    /// `preferred`, it has no say in failovers. Default: the first preferred owner, or else the first node.
+    /// The node that takes the group when the cluster forms, if it joins within 2 minutes. Unlike
+    /// `preferred`, it has no say in failovers. Default: the first preferred owner, or else the first node;
+    /// up to Server 2003, the node that forms the cluster.
     #[key(kind = Ref("host"))]
     pub starts_on: Option<&'a Item>,
     /// When the group fails back to its preferred owner: "never", "immediate" or a window such as

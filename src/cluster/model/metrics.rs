@@ -288,6 +288,7 @@ impl Measurement<'_> {
     /// Lists the assumptions that the run has consulted.
     fn assumptions(&self, out: &mut Readings) {
         out.assumptions.extend(self.observed.guesses.assumptions(self.plan, self.view.plan));
+        out.assumptions.extend(self.observed.owners.assumptions(self.plan, self.view));
     }
 
     /// Proposes the longest downtime of a group, and the lost changes, for the top of a report.

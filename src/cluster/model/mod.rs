@@ -127,6 +127,7 @@ const CLUSTER: Plugin = Plugin {
         ],
         fault_effects: &[
             "cluster.adapter-down",
+            "cluster.application-failed",
             "cluster.disk-failed",
             "cluster.forced-failure",
             "cluster.health-check-timeout",

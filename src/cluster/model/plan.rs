@@ -5,16 +5,17 @@
 //! the owner of the quorum or of a group, are resolved during the run; see
 //! [`Selection`](winstorm_scenario::Selection).
 
+use super::grammar::GroupKeys;
 use super::lowering::refs::group_key;
 use crate::{
-    ClusterConfig, ClusterProfile, ClusterVersion, NodeId, ResourceConfig, ResourceId,
+    ClusterConfig, ClusterProfile, ClusterVersion, GroupConfig, NodeId, ResourceConfig, ResourceId,
     ResourceKind, StartSwitches,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedSet, index_type};
-use winstorm_language::document::quoted_key;
+use winstorm_language::document::{quoted, quoted_key};
 use winstorm_netbios::wins::model::plan::WinsPlan;
-use winstorm_scenario::{Approximation, DurationRange, ParameterOverride, Plan, WorldPlan};
+use winstorm_scenario::{Approximation, DurationRange, Edit, ParameterOverride, Plan, WorldPlan};
 use winstorm_sim::HostId;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
@@ -136,6 +137,12 @@ impl ClusterPlan {
     /// Returns the path of one of the cluster's keys in the scenario.
     pub(super) fn path_of(&self, key: &str) -> String {
         format!("cluster.{}.{key}", quoted_key(&self.name))
+    }
+
+    /// Returns the edit that makes `group` start on `node`.
+    pub(super) fn start_on(&self, group: &GroupConfig, node: NodeId, plan: &Plan) -> Edit {
+        let key = format!("group.{}.{}", quoted_key(group_key(&group.name)), GroupKeys::STARTS_ON);
+        Edit::set(self.path_of(&key), quoted(plan.name_of(self.host(node))))
     }
 
     /// Returns the path of the table of a resource, or `None` if a step creates the resource.

@@ -127,6 +127,8 @@ pub struct ClusterHost {
     /// The resources whose service has exited since it was last started. The cluster service
     /// notices this only at its next poll.
     pub(super) exited: SortedSet<ResourceId>,
+    /// The resources that a fault keeps from starting on this node.
+    pub(super) broken: SortedSet<ResourceId>,
     /// The cluster addresses that this node holds, keyed by their IP Address resources.
     pub(super) addresses: SortedMap<ResourceId, HeldAddress>,
     /// The status of each NetBIOS name on the cluster's virtual addresses, keyed by the ID of the
@@ -176,6 +178,7 @@ impl ClusterHost {
             dlls: config.resources.iter().cloned().map(Dll::new).collect(),
             running: SortedSet::new(),
             exited: SortedSet::new(),
+            broken: SortedSet::new(),
             addresses: SortedMap::new(),
             names: SortedMap::new(),
             states: vec![ResourceState::Offline; config.resources.len()],
@@ -362,6 +365,7 @@ impl ClusterHost {
         let mut machine = Box::new(ClusterNode::new(self.spec.config.clone(), self.node));
         machine.set_timer_phase(std::mem::take(&mut self.timer_phase));
         machine.set_placement_seed(self.site(cx).placement_seed);
+        machine.set_new_cluster(self.site(cx).is_new);
         self.machine = Some(machine);
         (self.hung, self.has_crashed) = (false, false);
         cx.emit_event(ClusterProtocolEvent::Up);

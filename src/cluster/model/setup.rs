@@ -78,6 +78,7 @@ pub(super) fn set_up(
     let placement_seed = world.rng_factory().stream(&placement).next_u64();
     world.shared_mut::<Clusters>().0.push(ClusterSite {
         placement_seed,
+        is_new: true,
         bus,
         account: 0,
         owners: vec![None; spec.config.groups.len()],

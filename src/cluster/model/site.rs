@@ -57,6 +57,8 @@ pub struct ClusterSite {
     pub(super) account: u32,
     /// See [`crate::ClusterNode::set_placement_seed`].
     pub(super) placement_seed: u64,
+    /// Whether no node has taken a group yet.
+    pub(super) is_new: bool,
     /// The owner of each group, indexed by group. See [`ClusterSite::owner`].
     pub(super) owners: Vec<Option<NodeId>>,
     /// The nodes whose service claims to own each group, indexed by group.
@@ -153,6 +155,7 @@ impl ClusterSite {
         let index = usize::from(group.0);
         let Some(claimants) = self.claimants.get_mut(index) else { return };
         if claims {
+            self.is_new = false;
             claimants.insert(node);
             self.owners[index] = Some(node);
         } else {

@@ -95,6 +95,7 @@ pub struct ClusterNode {
     started: SimTime,
     timer_phase: TimerPhase,
     placement_seed: u64,
+    is_new_cluster: bool,
     notices: VecDeque<Notice>,
     buffers: Buffers,
     service: Service,
@@ -144,6 +145,7 @@ impl ClusterNode {
             started: SimTime::ZERO,
             timer_phase: TimerPhase::ZERO,
             placement_seed: 0,
+            is_new_cluster: false,
             notices: VecDeque::new(),
             buffers: Buffers::default(),
             service: Service::default(),
@@ -160,6 +162,12 @@ impl ClusterNode {
     /// seed to agree on these choices. Call this before [`ClusterInput::Start`].
     pub fn set_placement_seed(&mut self, seed: u64) {
         self.placement_seed = seed;
+    }
+
+    /// Says whether the cluster has never run. Only then does a group wait for the node in its
+    /// [`starts_on`](crate::GroupConfig::starts_on).
+    pub fn set_new_cluster(&mut self, is_new: bool) {
+        self.is_new_cluster = is_new;
     }
 
     /// Returns this node's ID.
@@ -288,6 +296,7 @@ impl ClusterNode {
             started: self.started,
             timer_phase: self.timer_phase,
             placement_seed: self.placement_seed,
+            is_new_cluster: self.is_new_cluster,
             is_forming: self.service.is_forming(&self.config),
             out,
             notices: &mut self.notices,

@@ -81,6 +81,7 @@ impl<A: Harness> Lab<A> {
             started: SimTime::ZERO,
             timer_phase: TimerPhase::ZERO,
             placement_seed: self.seed,
+            is_new_cluster: false,
             out: &mut out,
             notices: &mut notices,
             buffers: &mut Default::default(),
@@ -196,6 +197,8 @@ pub(crate) fn cluster(
     };
     ClusterConfig {
         name: "lab".into(),
+        paused: Default::default(),
+        random_owner: None,
         profile,
         nodes: (1..=nodes).map(node).collect(),
         networks: (0..networks).map(network).collect(),

@@ -110,6 +110,9 @@ impl History for ConnectionsHistory {
             }
             Some(&ProgramEvent::Ended(index)) => {
                 self.workloads[index].end_program(event.host, &plans[index], run);
+                if run.world.host(event.host).is_running() {
+                    run.set_lane_state(event.host, LANE_ASPECT, None);
+                }
             }
             None => {}
         }

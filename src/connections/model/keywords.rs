@@ -1,4 +1,4 @@
-//! The keyword `connections` of a workload.
+//! The keyword `connections` of a workload, and the step `reconnect`.
 
 use super::history::unanswered;
 use super::listener::CONNECTIONS_MAX;
@@ -14,8 +14,8 @@ use winstorm_language::tables::ScenarioKeys;
 use winstorm_language::{Keys, Spanned};
 use winstorm_netbios::nbt::model::targets::lookup_target;
 use winstorm_scenario::{
-    ActionContext, ConnectsTo, Keyword, NextWork, PlanBuilder, View, Workload, amounts,
-    table_keyword,
+    ActionContext, ConnectsTo, Keyword, NextWork, PlanBuilder, Step, View, Workload, amounts,
+    keyword, table_keyword, unavailable_reason,
 };
 use winstorm_sim::HostId;
 
@@ -36,6 +36,17 @@ pub(super) const WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
     "An application uses a database or a file share. After a failover, its driver decides how long the \
      users wait.",
     connections,
+)];
+
+pub(super) const STEPS: &[Keyword<Step>] = &[keyword(
+    key(
+        "reconnect",
+        Text,
+        "Restarts the programs of this workload of connections, which connect again at once.",
+    ),
+    "A user starts an application. It needs the name of its server, which a program with an open \
+     connection does not.",
+    |builder, entry| reconnect(builder, &entry.node),
 )];
 
 impl EnumKind for Driver {}
@@ -129,6 +140,34 @@ fn connections(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload>
     }
     builder.plan.parts.of_mut().push(plan);
     Some(workload)
+}
+
+fn reconnect(builder: &mut PlanBuilder<'_>, item: &Item) -> Option<Step> {
+    let mut names = Vec::new();
+    for entry in builder.named(ScenarioKeys::WORKLOAD) {
+        if entry.node.keys().get(CONNECTIONS.name).is_some() {
+            names.push(entry.key.clone());
+        }
+    }
+    let if_none = "the scenario has no workload of connections";
+    let index = builder.one_of(item, "workload", &names, if_none)? as usize;
+    let description = format!("the programs of {} are restarted", names[index]);
+    Some(Step::new(description, move |context| {
+        let hosts = &workloads(context.plan)[index].hosts;
+        context.note_no_effect(hosts, |host, world| {
+            let service = world.host(host).service::<ProgramService>();
+            let is_running = service.is_some_and(|service| service.is_running(index));
+            unavailable_reason(host, world)
+                .or((!is_running).then_some("is not running the program"))
+        });
+        for &host in hosts {
+            if unavailable_reason(host, context.world).is_none() {
+                context.world.with(host, context.sched, |service: &mut ProgramService, cx| {
+                    service.restart(index, cx)
+                });
+            }
+        }
+    }))
 }
 
 fn read_plan(

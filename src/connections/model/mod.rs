@@ -26,6 +26,7 @@ const CONNECTIONS: Plugin = Plugin {
     ports: &[Port::Tcp(PORT)],
     keywords: Keywords {
         workloads: keywords::WORKLOADS,
+        steps: keywords::STEPS,
         aliases: &[(&["login_timeout"], &[keywords::ConnectionsKeys::CONNECT_TIMEOUT])],
         ..Keywords::EMPTY
     },

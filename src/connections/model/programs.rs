@@ -18,7 +18,7 @@ use winstorm_wire::name_notices::{ProgramLookup, ProgramLookupResult};
 #[derive(Clone, Debug)]
 pub(super) enum ProgramEvent {
     Client(usize, ClientEvent),
-    /// The workload has ended, or the host has gone down.
+    /// The workload has ended, the program is restarted, or the host has gone down.
     Ended(usize),
 }
 
@@ -96,6 +96,18 @@ impl ProgramService {
         for (stream, _) in self.streams.extract_if(.., |_, own| own.workload == workload) {
             cx.stream_abort(stream);
         }
+    }
+
+    /// Replaces the program of `workload`, if it is running, by one that remembers nothing.
+    pub(super) fn restart(&mut self, workload: usize, cx: &mut HostContext<'_>) {
+        if self.is_running(workload) {
+            self.end(workload, cx);
+            self.begin(workload, SimDuration::ZERO, cx);
+        }
+    }
+
+    pub(super) fn is_running(&self, workload: usize) -> bool {
+        self.programs[&workload].client.is_some()
     }
 
     fn program(&mut self, workload: usize) -> &mut Program {

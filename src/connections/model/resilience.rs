@@ -1,10 +1,14 @@
-//! The programs' part in a survival table: their delays, and the option `MultiSubnetFailover` as a remedy.
+//! The programs' part in a survival table: their delays, their new connections, and the option
+//! `MultiSubnetFailover` as a remedy.
 
 use super::keywords::{CONNECTIONS, ConnectionsKeys};
 use super::plan::{ConnectionsPlan, Server, workloads};
-use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimDuration, SortedSet};
+use winstorm_language::document::{quoted, quoted_list};
 use winstorm_language::tables::ScenarioKeys;
+use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::nbt::model::resolver::ResolverHook;
 use winstorm_scenario::{Edit, Plan, Remedy, Resilience, Variation, path_of};
 
 /// The time by which TCP has given up a dead connection, and the driver a connect call or two. Linux
@@ -13,22 +17,25 @@ const TIMEOUTS_MAX: SimDuration = SimDuration::from_mins(20);
 
 /// Returns what the workloads of `plan` contribute to its survival table.
 pub(super) fn resilience(plan: &Plan) -> Resilience {
-    let mut all = Resilience::default();
+    let mut all = Resilience { client_steps: cache_flushes(plan), ..Resilience::default() };
     let mut without_option = Vec::new();
     for workload in workloads(plan) {
-        let Server::Clustered(server) = workload.server else { continue };
         let usage = workload.usage;
         // A failure shows only at the next request.
         all.reaction_time = all.reaction_time.max(usage.every + usage.request_takes);
         let delay = TIMEOUTS_MAX + workload.behavior.cache_life + usage.retry_after;
         all.client_delay = all.client_delay.max(delay);
         all.clients_fail_late |= !usage.keeps_connection;
+        if usage.keeps_connection {
+            all.reconnections.push(format!("reconnect = {}", quoted(&workload.name)));
+        }
 
         let until = path(workload, ConnectionsKeys::UNTIL);
         if plan.source.get(&until).is_some() {
             let note = "The `until` of a workload of connections is left out.";
             all.adjustments.push(Variation::new(note, [Edit::remove(until)]));
         }
+        let Server::Clustered(server) = workload.server else { continue };
         let changes_address = !plan.virtual_servers()[server.index()].alternatives.is_empty();
         let has_option = workload.preset.multi_subnet_failover.is_some();
         if changes_address && has_option && !workload.has_multi_subnet_failover {
@@ -51,6 +58,28 @@ pub(super) fn resilience(plan: &Plan) -> Resilience {
         });
     }
     all
+}
+
+/// Returns the steps that empty the name caches of the programs' hosts. A program that has kept its
+/// connection for long has no cached name, and fetches the old address while its service is failing over.
+fn cache_flushes(plan: &Plan) -> Vec<String> {
+    let mut with_resolver = SortedSet::new();
+    let mut with_netbios = SortedSet::new();
+    for &host in workloads(plan).iter().flat_map(|workload| &workload.hosts) {
+        if plan.part_of_group::<ResolverHook>(host).is_some() {
+            with_resolver.insert(plan.name_of(host));
+        }
+        if plan.nbt_of(host).is_some() {
+            with_netbios.insert(plan.name_of(host));
+        }
+    }
+    let mut steps = Vec::new();
+    for (step, hosts) in [("flush_dns", with_resolver), ("reload_cache", with_netbios)] {
+        if !hosts.is_empty() {
+            steps.push(format!("{step} = {}", quoted_list(hosts)));
+        }
+    }
+    steps
 }
 
 /// Returns the path of one of the keys of `workload`.

@@ -1,13 +1,10 @@
 //! The steps of the DNS plugin.
 
 use super::client::ResolverService;
-use super::plan::DnsPlanExt;
 use super::server::DnsService;
 use super::zones::SET_ZONE;
-use winstorm_base::SortedSet;
-use winstorm_language::document::quoted_list;
 use winstorm_language::grammar::{Kind, key};
-use winstorm_scenario::{Keyword, Plan, Resilience, Step, keyword, unavailable_reason};
+use winstorm_scenario::{Keyword, Step, keyword, unavailable_reason};
 use winstorm_sim::World;
 
 pub(super) const STEPS: &[Keyword<Step>] = &[
@@ -44,13 +41,3 @@ pub(super) const STEPS: &[Keyword<Step>] = &[
         },
     ),
 ];
-
-/// Prepares the clients for a survival table. A program that has kept its connection for long has no
-/// cached record, and fetches the old address again while its service is still failing over.
-pub(super) fn resilience(plan: &Plan) -> Resilience {
-    let hosts = plan.workloads.iter().flat_map(|entry| entry.workload.hosts.iter().copied());
-    let hosts = SortedSet::from_iter(hosts.filter(|&host| plan.resolver_of(host).is_some()));
-    let names = quoted_list(hosts.iter().map(|&host| plan.name_of(host)));
-    let client_steps = Vec::from_iter((!hosts.is_empty()).then(|| format!("flush_dns = {names}")));
-    Resilience { client_steps, ..Resilience::default() }
-}

@@ -8,7 +8,7 @@ use crate::plan::workload::{ProbePlan, WorkloadPlan};
 use winstorm_base::{SimDuration, SortedSet};
 use winstorm_language::Keys;
 use winstorm_language::document::{Item, Span};
-use winstorm_language::tables::{ProbeKeys, WorkloadKeys};
+use winstorm_language::tables::{ProbeKeys, ScenarioKeys, WorkloadKeys};
 use winstorm_language::vary::{Variant, guess_axes};
 use winstorm_wire::{NetbiosName, Suffix};
 
@@ -21,6 +21,16 @@ impl PlanBuilder<'_> {
     pub(super) fn impact(&mut self) {
         let Some(keys) = &self.scenario.impact else { return };
         self.plan.impact_since = self.start(keys.since);
+        let is_about_lookups = !keys.caveats.is_empty()
+            || !keys.unread.is_empty()
+            || keys.guess.iter().any(|guess| guess.hosts.is_some() || !guess.names.is_empty());
+        if is_about_lookups
+            && !keys.since.is_present()
+            && let Some(table) = self.root.get(ScenarioKeys::IMPACT)
+        {
+            let hint = "only guesses without `hosts` and `names` can do without it";
+            self.out.refuse(table.span, "`impact` needs the key `since`", hint);
+        }
         self.plan.impact_caveats.clone_from(&keys.caveats);
         for unread in &keys.unread {
             self.plan.impact_unread.push(Unread {

@@ -78,6 +78,8 @@ fn config(nodes: u8) -> ClusterConfig {
     app.checkpoints = vec![KEY.into()];
     ClusterConfig {
         name: "LAB".into(),
+        paused: Default::default(),
+        random_owner: None,
         profile: ClusterProfile::w2k(2),
         nodes: (1..=nodes)
             .map(|n| NodeConfig {

@@ -13,6 +13,7 @@ mod history;
 mod key_history;
 mod packet_fields;
 mod placement;
+mod resilience;
 mod soundness;
 mod stores;
 mod topology;

@@ -206,6 +206,13 @@ fn a_result_names_the_guess_that_would_change_it() {
     insta::assert_snapshot!(text);
 }
 
+/// Returns the keys of the guessed parameters that a run of `plan` consults.
+fn guessed_keys(plan: &Arc<Plan>) -> Vec<String> {
+    let mut all = lab::run_default(plan).assumptions;
+    all.retain(|assumption| assumption.kind == winstorm_scenario::AssumptionKind::Parameter);
+    all.iter().map(|assumption| assumption.subject.replace('`', "")).collect()
+}
+
 #[test]
 fn a_guess_that_is_unused_or_set_is_not_varied() {
     for plan in [
@@ -216,7 +223,7 @@ fn a_guess_that_is_unused_or_set_is_not_varied() {
         cluster(2, "odd_vote_loser = 'lowest-id'", N2_DIES, ONLINE),
         cluster(2, "lower_quorum_priority_node_id = 1", N2_DIES, ONLINE),
     ] {
-        assert_eq!(lab::run_default(&plan).assumptions, [], "{}", plan.text);
+        assert_eq!(guessed_keys(&plan), [""; 0], "{}", plan.text);
     }
 }
 
@@ -306,8 +313,7 @@ fn a_guess_that_had_a_say_is_varied() {
         (cluster(3, "", &fails_twice("11min 30s"), ONLINE), &["restart_period"]),
         (lab::plan(&killed.text.replace("w2019", "w2022")), &["service_restart_delay"]),
     ] {
-        let alternatives = lab::run_default(&plan).assumptions;
-        assert_eq!(Vec::from_iter(alternatives.iter().map(|other| other.key)), keys);
+        assert_eq!(guessed_keys(&plan), keys);
     }
 }
 

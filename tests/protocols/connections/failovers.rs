@@ -2,6 +2,7 @@
 
 use crate::lab;
 use crate::support::{DNS, noted_at, outage, seconds_in};
+use winstorm_scenario::Edit;
 use winstorm_scenario::metrics::OutagePhase::{
     Detection, NameResolution, Quorum, Reconnection, Start,
 };
@@ -134,4 +135,24 @@ fn a_program_whose_server_never_starts_has_no_answers_and_no_other_figure() {
         lab::run(&scenario("fault = [{ at = '1s', lasts = '8min59s', power_cut = 'node-*' }]"));
     assert_eq!(lab::figure(&result, "connections.node.answers"), 0.0);
     assert!(result.metric("connections.node.failed_connects").is_none());
+}
+
+#[test]
+fn without_dns_open_connections_go_on_and_new_ones_fail() {
+    let clustered = scenario("fault = [{ at = '3min', lasts = '6min', power_cut = 'dns' }]");
+    for text in [clustered.replace("to = \"SALES\"", "to = 'node-1'"), clustered] {
+        let plan = lab::plan(&text);
+        let own = (winstorm_connections::model::plugin().reporting.resilience)(&plan);
+        let outages_after = |time, steps: &[String]| {
+            let at = lab::time_at(time);
+            let edits = Vec::from_iter(steps.iter().map(|keys| Edit::step(at, keys)));
+            let result = lab::run_default(&plan.varied(&edits).unwrap().into());
+            let outages = result.clients.iter().filter_map(|kind| kind.longest_outage(at));
+            Vec::from_iter(outages.map(|outage| outage.from == at && outage.is_open))
+        };
+        let all = [&own.client_steps[..], &own.reconnections].concat();
+        assert!(outages_after("5min", &own.client_steps).is_empty());
+        assert!(outages_after("150s", &all).is_empty());
+        assert_eq!(outages_after("5min", &all), [true; 3]);
+    }
 }

@@ -8,6 +8,7 @@ use super::invariants::Invariants;
 use super::keys::KeyTracker;
 use super::membership::Membership;
 use super::node_events::NodeEvents;
+use super::owners::Owners;
 use super::vote_state::mark_lanes;
 use crate::model::ClusterProtocolEvent::{Down, HangTimedOut, Observed, Replica, ResourceError};
 use crate::model::current::{is_service_exit, name_of, online_nodes, resource};
@@ -33,6 +34,7 @@ pub(in crate::model) struct ObservedCluster {
     by_cohort: Vec<Vec<GroupHistory>>,
     pub membership: Membership,
     pub guesses: Guesses,
+    pub owners: Owners,
     /// The first time at which a failover cluster had a group other than the Cluster Group online twice.
     pub overlap: Option<Overlap>,
     /// The first halt of a node of a failover cluster that was cut off from a peer, but not from its clients.
@@ -69,6 +71,7 @@ impl ObservedCluster {
             by_cohort: groups.map(|id| vec![GroupHistory::new(id, Some(0))]).collect(),
             membership: Membership::default(),
             guesses: Guesses::new(&plan.config),
+            owners: Owners::default(),
             overlap: None,
             halt_while_serving: None,
             keys: KeyTracker::new(&plan.config),
@@ -113,6 +116,7 @@ impl ObservedCluster {
         metrics::count(event.kind, &mut self.counts);
         let is_news = self.membership.is_news(event.kind, node);
         self.membership.record(event.kind, node, now);
+        self.owners.record(event.kind, node, now);
         if is_news && let Some(text) = timeline_entry(event.kind, now) {
             match timeline_subject(event.kind, now) {
                 Some(subject) => run.note_about(event.host, text, &[&subject]),

@@ -87,18 +87,27 @@ impl Guesses {
         cluster: &ClusterPlan,
         plan: &Plan,
     ) -> Vec<Assumption> {
-        let mut assumptions = Vec::new();
+        let mut assumptions: Vec<Assumption> = Vec::new();
         for guess in &self.used {
             if guess.is_known_for(cluster.config.profile.version) {
                 continue;
             }
             let (key, alternative) = guess.alternative(cluster, plan);
-            if plan.source.get(&cluster.path_of(key)).is_none() {
+            if plan.source.get(&cluster.path_of(key)).is_some() {
+                continue;
+            }
+            let subject = format!("`{key}`");
+            let alternative = alternative.into();
+            if let Some(known) = assumptions.iter_mut().find(|known| known.subject == subject) {
+                if !known.alternatives.contains(&alternative) {
+                    known.alternatives.push(alternative);
+                }
+            } else {
                 assumptions.push(Assumption {
                     kind: AssumptionKind::Parameter,
-                    subject: format!("`{key}`"),
+                    subject,
                     settled_by: None,
-                    alternatives: vec![alternative.into()],
+                    alternatives: vec![alternative],
                 });
             }
         }

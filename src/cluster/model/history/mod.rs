@@ -7,6 +7,7 @@
 //! | [`downtime`] | nothing; it combines the outages of the clients |
 //! | [`membership`] | failure detection and quorum arbitration |
 //! | [`guesses`] | the guessed parameters that have had a say |
+//! | [`owners`] | the owners that the scenario leaves open |
 //! | [`keys`] | changes to checkpointed registry keys, and their losses |
 //! | [`invariants`] | what the invariants need to remember |
 //! | [`node_events`] | the events of the nodes, only while a run is traced or explained |
@@ -27,6 +28,7 @@ mod keys;
 mod listed_keys;
 mod membership;
 mod node_events;
+mod owners;
 mod state;
 mod trace;
 mod vote_state;

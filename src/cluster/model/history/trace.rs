@@ -247,7 +247,9 @@ impl ObservedCluster {
                 format!("has quorum, with the paxos tag {epoch}:{epoch}:{changes}"),
                 vec![QUORUM.into()],
             ),
-            ClusterObservation::TagAdvanced { .. } => return None,
+            ClusterObservation::TagAdvanced { .. } | ClusterObservation::RandomOwner { .. } => {
+                return None;
+            }
             // The timeline already shows these.
             ClusterObservation::VotesCounted { .. }
             | ClusterObservation::VotesAssigned { .. }

@@ -65,6 +65,14 @@ impl Case<'_, '_> {
             let summary = format!("{failed}: a step forced it to fail.");
             return self.event(node, "cluster.forced-failure", summary);
         }
+        if self.was_aborted(id, event) {
+            let effect = if started.is_some() { "keeps it from starting" } else { "crashed it" };
+            return self.event(
+                node,
+                "cluster.application-failed",
+                format!("{failed}: a fault {effect}."),
+            );
+        }
         if self.history.logged_with(event, &[DEADLOCK]) {
             let summary =
                 format!("{failed}: its host process was ended, because a health check in it hung.");
@@ -118,6 +126,23 @@ impl Case<'_, '_> {
             at_start: started.is_some(),
         };
         self.inquiry.ask(&question).map(|_| Reported)
+    }
+
+    /// Returns `true` if a fault ended the application of `id` between its last start and `failure`.
+    fn was_aborted(&self, id: ResourceId, failure: NodeEvent) -> bool {
+        let events = self.history.on(failure.node).rev();
+        for event in events.skip_while(|event| event.index >= failure.index) {
+            match event.kind {
+                NodeEventKind::Service(ResourceError { resource, error }) if resource == id => {
+                    return error == codes::PROCESS_ABORTED;
+                }
+                NodeEventKind::Service(ResourceRuns { resource, runs: true }) if resource == id => {
+                    break;
+                }
+                _ => {}
+            }
+        }
+        false
     }
 
     /// Returns another node that still ran the resource `id` at `failure`, and was not paused.

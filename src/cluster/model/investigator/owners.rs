@@ -180,7 +180,12 @@ impl<'a> Case<'a, '_> {
         }
         let name = self.name(node);
         let group_name = self.group_name(group);
-        let summary = format!("{name} does not accept {group_name}: a step has paused the node.");
+        let cause = if self.plan.config.paused.contains(node) {
+            "`paused` lists"
+        } else {
+            "a step has paused"
+        };
+        let summary = format!("{name} does not accept {group_name}: {cause} the node.");
         self.event(node, "cluster.node-paused", summary)
     }
 

@@ -3,7 +3,7 @@
 use crate::ClusterProfile as P;
 use crate::ClusterVersion::{self, W2008R2, W2012, W2012R2, W2016};
 use crate::model::explain::version_name;
-use crate::model::grammar::VotingKeys;
+use crate::model::grammar::{ClusterKeys, VotingKeys};
 use winstorm_language::document::{Span, Table};
 use winstorm_scenario::PlanBuilder;
 
@@ -12,6 +12,7 @@ const INTRODUCED: &[(ClusterVersion, &[&str])] = &[
     (
         W2008R2,
         &[
+            ClusterKeys::PAUSED,
             VotingKeys::DISK_WITNESS,
             VotingKeys::FILE_SHARE_WITNESS,
             VotingKeys::NODE_WEIGHT,

@@ -2,10 +2,9 @@
 //! program creates.
 
 use super::draft::{CLUSTER_GROUP_KEY, CLUSTER_GROUP_NAME, Draft, DraftGroup, DraftResource};
-use super::features::require_version;
 use crate::model::grammar::{GroupKeys, ResourceKeys};
 use crate::model::lowering::{node_list, node_of};
-use crate::{ClusterVersion, Failback, GroupConfig, GroupId, NodeId, ResourceId, ResourceType};
+use crate::{Failback, GroupConfig, GroupId, NodeId, ResourceId, ResourceType};
 use winstorm_base::{SimDuration, SortedMap, unique_in_order};
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_language::document::{Entry, Item};
@@ -116,7 +115,7 @@ fn group_config(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, place: usize) 
     GroupConfig {
         name: name.to_string(),
         preferred_owners,
-        starts_on: keys.starts_on.and_then(|item| read_starts_on(builder, draft, item)),
+        starts_on: keys.starts_on.and_then(|item| read_node(builder, draft, item)),
         failover_threshold: Some(
             keys.failover_threshold.unwrap_or(draft.config().default_failover_threshold()),
         ),
@@ -126,12 +125,12 @@ fn group_config(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, place: usize) 
     }
 }
 
-fn read_starts_on(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, item: &Item) -> Option<NodeId> {
-    // The first node of an older cluster forms it alone, and takes all groups.
-    if draft.is_version_known {
-        let version = draft.config().profile.version;
-        require_version(builder, item.span, GroupKeys::STARTS_ON, ClusterVersion::W2008R2, version);
-    }
+/// Reads the name of one of the cluster's nodes.
+pub(super) fn read_node(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    item: &Item,
+) -> Option<NodeId> {
     let host = builder.host(item)?;
     node_of(builder, &draft.plan, host, item.span)
 }

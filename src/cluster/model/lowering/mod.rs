@@ -36,11 +36,11 @@ use crate::model::grammar::{
 use crate::model::plan::ClusterPlanExt;
 use crate::{
     ClusterConfig, ClusterProfile, ClusterVersion, DiskConfig, NetworkConfig, NetworkId,
-    NetworkRole, NodeConfig, NodeId, QuorumKind, StartSwitches,
+    NetworkRole, NodeConfig, NodeId, NodeSet, QuorumKind, StartSwitches,
 };
 use checks::{check_cluster, read_quorum};
 use draft::Draft;
-use groups::cluster_groups;
+use groups::{cluster_groups, read_node};
 use profile::cluster_profile;
 use resources::cluster_resources;
 use winstorm_base::{SortedMap, keyword_of};
@@ -69,6 +69,7 @@ pub(super) fn read_clusters(builder: &mut PlanBuilder<'_>) {
             features::check_keys(builder, table, draft.config().profile.version);
         }
         check_node_count(builder, &draft);
+        read_node_roles(builder, &mut draft);
         read_networks(builder, &mut draft);
         shared_disks(builder, &mut draft);
         if draft.config().is_failover_cluster() {
@@ -167,6 +168,8 @@ fn read_draft<'a>(
         quorum: QuorumKind::Local,
         groups: Vec::new(),
         resources: Vec::new(),
+        paused: NodeSet::EMPTY,
+        random_owner: None,
     };
     let plan = ClusterPlan {
         code_page: builder.plan.code_page,
@@ -229,6 +232,18 @@ fn read_nodes(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
     }
     if list.items().is_empty() {
         builder.report_error(list.span, "a cluster needs at least one node");
+    }
+}
+
+/// Reads `paused` and `random_owner`. The nodes and the profile must have been read.
+fn read_node_roles(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
+    if let Some(nodes) = draft.keys.paused {
+        draft.plan.config.paused = node_list(builder, &draft.plan, nodes).into_iter().collect();
+    }
+    let key = &draft.keys.random_owner;
+    draft.plan.config.random_owner = key.value.and_then(|item| read_node(builder, draft, item));
+    if !draft.config().profile.random_owner_on_node_failure {
+        builder.warn_no_effect(key.entry, "this cluster chooses no owner at random");
     }
 }
 

@@ -1,15 +1,20 @@
 //! The clusters' part in a survival table: their timeouts, how a node is patched, what an operator does
 //! about a group that stays down ([`recovery`]), and the usual changes of configuration ([`remedies`]).
 
+mod placement;
 mod recovery;
 mod remedies;
 
+use super::grammar::ClusterKeys;
 use super::plan::{ClusterPlan, ClusterPlanExt};
+use super::resources::can_crash;
 use crate::membership::HeartbeatTiming;
-use crate::{ClusterVersion, HostRecord, ResourceKind};
-use winstorm_base::SimDuration;
-use winstorm_language::document::quoted;
-use winstorm_scenario::{Edit, Maintenance, Plan, Resilience, TimedStep, Variation};
+use crate::{ClusterVersion, GroupId, HostRecord, ResourceConfig, ResourceKind};
+use winstorm_base::{SimDuration, SortedMap};
+use winstorm_language::document::{quoted, quoted_list};
+use winstorm_scenario::{
+    ApplicationFailure, Defect, Edit, Maintenance, Plan, Resilience, TimedStep, Variation,
+};
 use winstorm_sim::HostId;
 
 /// The time that a node gets to hand over its groups before it is shut down.
@@ -17,6 +22,9 @@ const DRAIN_TIME: SimDuration = SimDuration::from_mins(1);
 
 /// The time that is added to the timeouts for the messages and restarts between them.
 const REACTION_MARGIN: SimDuration = SimDuration::from_secs(15);
+
+/// The number of like applications in a group above which only the first is made to fail.
+const LIKE_APPLICATIONS_MAX: usize = 3;
 
 /// The causes that permanent failures lead to, those that tell the most first.
 const REASONS: &[(&str, &str)] = &[
@@ -62,6 +70,11 @@ const REASONS: &[(&str, &str)] = &[
     ),
     ("cluster.replica-not-synchronized", "No replica that is left is known to be synchronized."),
     ("cluster.not-possible-owner", "No node that is left is a possible owner of the group."),
+    ("cluster.node-paused", "The node that could take the group is paused."),
+    ("cluster.never-restarted", "The resource is set not to be restarted."),
+    ("cluster.group-not-affected", "The resource is set not to move its group when it fails."),
+    ("cluster.failover-threshold", "The group has used up its failovers, and is left failed."),
+    ("cluster.no-other-node", "The resource keeps failing, and no other node can take its group."),
     (
         "cluster.slow-detection",
         "The group fails over; most of the time goes to noticing missed heartbeats.",
@@ -80,6 +93,7 @@ const REASONS: &[(&str, &str)] = &[
         "cluster.slow-resource",
         "Most of the time goes to starting or stopping the group's resources.",
     ),
+    ("cluster.application-failed", "The group is down until the application has started again."),
     ("cluster.heartbeats-lost", NO_CONTACT),
     ("network.disconnected", NO_CONTACT),
     ("network.link-down", NO_CONTACT),
@@ -94,6 +108,7 @@ pub(super) fn resilience(plan: &Plan) -> Resilience {
     let mut all = Resilience {
         recoveries: Some(recovery::recoveries),
         reasons: REASONS,
+        placement: Some(placement::placement),
         ..Resilience::default()
     };
     for cluster in plan.clusters() {
@@ -109,6 +124,8 @@ pub(super) fn resilience(plan: &Plan) -> Resilience {
         all.client_delay = all.client_delay.max(longest_ttl(cluster));
         all.maintenance.extend(cluster.hosts.iter().map(|&host| maintenance(plan, cluster, host)));
         all.remedies.extend(remedies::remedies(plan, cluster));
+        all.defects.extend(paused_nodes(plan, cluster));
+        all.application_failures.extend(application_failures(plan, cluster));
     }
     all
 }
@@ -154,4 +171,67 @@ fn maintenance(plan: &Plan, cluster: &ClusterPlan, host: HostId) -> Maintenance 
         TimedStep { after: DRAIN_TIME, keys: format!("shut_down = {node}") },
     ];
     Maintenance { host, steps }
+}
+
+fn paused_nodes(plan: &Plan, cluster: &ClusterPlan) -> Vec<Defect> {
+    let name = |node| plan.name_of(cluster.host(node));
+    let mut defects = Vec::new();
+    for node in cluster.config.paused.iter() {
+        let path = cluster.path_of(ClusterKeys::PAUSED);
+        let others = cluster.config.paused.except(node);
+        let edit = if others.is_empty() {
+            Edit::remove(path)
+        } else {
+            Edit::set(path, quoted_list(others.iter().map(name)))
+        };
+        defects.push(Defect {
+            description: format!("{} is paused", name(node)),
+            repair: Variation::new(format!("resume {}", name(node)), [edit]),
+        });
+    }
+    defects
+}
+
+fn application_failures(plan: &Plan, cluster: &ClusterPlan) -> Vec<ApplicationFailure> {
+    let mut by_group: SortedMap<GroupId, Vec<Vec<&ResourceConfig>>> = SortedMap::new();
+    for resource in &cluster.config.resources {
+        if resource.group != GroupId(0) && can_crash(&resource.kind) {
+            let classes = by_group.entry(resource.group).or_default();
+            match classes.iter_mut().find(|class| are_alike(class[0], resource)) {
+                Some(class) => class.push(resource),
+                None => classes.push(vec![resource]),
+            }
+        }
+    }
+
+    let mut failures = Vec::new();
+    for mut class in by_group.into_values().flatten() {
+        if class.len() > LIKE_APPLICATIONS_MAX {
+            class.truncate(1);
+        }
+        for resource in class {
+            let name = match plan.clusters() {
+                [_] => resource.name.clone(),
+                _ => format!("{}/{}", cluster.name, resource.name),
+            };
+            for (fault, effect) in
+                [("application_crash", "crashes"), ("application_broken", "cannot start")]
+            {
+                let keys = format!("{fault} = {}", quoted(&name));
+                failures.push(ApplicationFailure {
+                    name: name.clone(),
+                    title: format!("application {name} {effect}"),
+                    edits: Box::new(move |at| vec![Edit::fault(at, &keys)]),
+                });
+            }
+        }
+    }
+    failures
+}
+
+/// Returns `true` if two resources have the same type, dependencies and policies.
+fn are_alike(first: &ResourceConfig, second: &ResourceConfig) -> bool {
+    let renamed =
+        ResourceConfig { name: first.name.clone(), kind: first.kind.clone(), ..second.clone() };
+    std::mem::discriminant(&first.kind) == std::mem::discriminant(&second.kind) && renamed == *first
 }

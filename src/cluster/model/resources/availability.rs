@@ -94,7 +94,6 @@ impl ClusterHost {
             cx.time(),
         );
         self.replicas.primaries.insert(resource, primary);
-        self.exited.remove(&resource);
     }
 
     /// Ends the primaries whose lease has expired, and runs the others if they are due.

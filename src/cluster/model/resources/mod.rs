@@ -42,6 +42,7 @@ pub(super) mod codes {
     pub(crate) const PATH_NOT_FOUND: u32 = 3;
     pub(crate) const DUPLICATE_NAME: u32 = 52;
     pub(crate) const MODULE_NOT_FOUND: u32 = 126;
+    pub(crate) const PROCESS_ABORTED: u32 = 1067;
     pub(crate) const NO_SYSTEM_RESOURCES: u32 = 1450;
     pub(crate) const TIMEOUT: u32 = 1460;
     pub(crate) const RESOURCE_NOT_FOUND: u32 = 5007;
@@ -68,6 +69,8 @@ const NO_MODULE: ResourceFailure =
 /// the disk later (Q174940).
 const NO_FOLDER: ResourceFailure =
     ResourceFailure::with(codes::PATH_NOT_FOUND, FailureCause::ShareNotMade);
+/// The failure of an application that a fault has crashed, or keeps from starting.
+const ABORTED: ResourceFailure = ResourceFailure::number(codes::PROCESS_ABORTED);
 /// The registry key whose `SystemRoot` value names a node's Windows folder.
 const CURRENT_VERSION: &str = r"Software\Microsoft\Windows NT\CurrentVersion";
 
@@ -216,6 +219,12 @@ pub(super) fn program_of(kind: &ResourceKind) -> Option<Arc<str>> {
     }
 }
 
+/// Returns `true` if a resource of this type stands for an application, which can crash.
+pub(super) fn can_crash(kind: &ResourceKind) -> bool {
+    use DllBehavior::{AvailabilityGroup, Program, Share};
+    matches!(DllBehavior::of(kind), Program { .. } | AvailabilityGroup | Share)
+}
+
 impl ClusterHost {
     /// Rereads a resource's configuration from the database. A resource created during the run gets
     /// its DLL state here.
@@ -320,6 +329,9 @@ impl ClusterHost {
             if !self.dll_loads(resource, cx) {
                 return self.failed(resource, NO_MODULE, cx);
             }
+            if self.broken.contains(&resource) {
+                return self.failed(resource, ABORTED, cx);
+            }
         }
         let Some(dll) = self.dlls.get_mut(usize::from(resource.0)) else {
             // The resource has never run on this node.
@@ -334,6 +346,7 @@ impl ClusterHost {
         match call {
             ResourceCall::Online => {
                 self.set_phase(resource, DllPhase::Starting);
+                self.exited.remove(&resource);
                 cx.emit_event(ClusterProtocolEvent::ResourceRuns { resource, runs: true });
                 match code {
                     DllBehavior::Delay => self.done_after(resource, TRANSITION_DELAY, cx),
@@ -441,6 +454,26 @@ impl ClusterHost {
     /// Returns `resource` and all of its transitive dependencies.
     pub(super) fn dependency_closure(&self, resource: ResourceId) -> Vec<ResourceId> {
         dependency_closure(resource, &self.dlls, |dll| &dll.config)
+    }
+
+    /// Crashes the application of a running resource. The end of a process is noticed at once, and that
+    /// of a service or share at the next poll.
+    pub(super) fn crash_application(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
+        let Dll { code, phase, .. } = &self.dlls[usize::from(resource.0)];
+        let is_polled =
+            matches!(code, DllBehavior::Program { watched: false, .. } | DllBehavior::Share);
+        self.exited.insert(resource);
+        self.record_change(resource, cx);
+        if is_polled && *phase == DllPhase::Running {
+            if let DllBehavior::Program { name, .. } = code {
+                cx.notify(HostNotice::Halt(name.clone(), StopKind::Crash));
+            }
+            cx.emit_event(ClusterProtocolEvent::ResourceError { resource, error: ABORTED.error });
+            self.report_health(resource, false);
+        } else {
+            self.failed(resource, ABORTED, cx);
+        }
+        self.drain(cx);
     }
 
     /// Kills the resource monitor that hosts `resource`, along with all code in it.

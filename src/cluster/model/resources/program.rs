@@ -37,7 +37,6 @@ impl ClusterHost {
         name: Arc<str>,
         cx: &mut HostContext<'_>,
     ) {
-        self.exited.remove(&resource);
         match self.service_place(resource, cx) {
             Err(why) => self.failed(resource, why, cx),
             Ok(place) if cx.has_program(&name) => cx.notify(HostNotice::Run(name, place)),
