@@ -82,6 +82,7 @@ pub use plan::registry_file::{
 };
 pub use plan::scenario_plan::Plan;
 pub use plan::service_description::{NameServer, ServiceDescription, ServiceRole};
+pub use plan::site::{CloudService, SiteFailure, SitePlan, is_in_lost_site};
 pub use plan::step::{EffectCheck, Step, StepPlan};
 pub use plan::world_plan::{
     Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,

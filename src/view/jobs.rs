@@ -104,7 +104,7 @@ pub(crate) fn sweep(
 /// Tries single faults, or only the permanent failure of each part.
 pub(crate) fn search(
     loaded: &SweepPlan,
-    only_single_points: bool,
+    _only_single_points: bool,
     runner: &TrialRunner<'_>,
     client: &dyn Client,
 ) -> Answer<Vec<String>> {
@@ -112,7 +112,6 @@ pub(crate) fn search(
         seed: None,
         tries_pairs: false,
         is_exhaustive: false,
-        only_single_points,
         outage: SearchOptions::OUTAGE,
         runs_to_end: false,
     };
@@ -137,17 +136,13 @@ pub(crate) fn search(
                 return;
             }
         }
-        if let Some((part, effects)) = report.single_point_of(job) {
-            let open = Variation::Text { text: search.job_text(job) };
-            send_item(client, &format!("Permanent failure of {part}"), None, effects, open);
-        }
         send_new_reproductions(&loaded.plan, &search, &report, &mut sent, client);
         report_progress(client, report.results.jobs, jobs);
     });
     if let Some(error) = error {
         return Err(error.into());
     }
-    Ok([report.statements(), report.single_point_notes(), report.notes()].concat())
+    Ok([report.statements(), report.notes()].concat())
 }
 
 /// Sends the reproductions in `report` whose file names are not yet in `sent`, and adds the names.

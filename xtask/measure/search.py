@@ -43,7 +43,7 @@ def injected_bugs(folder):
 
 def ten_hosts(folder):
     print("\n| options | faults tried | wall time |\n|---|---|---|")
-    for options in (["--single-points"], [], ["--exhaustive"]):
+    for options in ([], ["--exhaustive"]):
         summary, seconds = search(folder, "xtask/measure/ten-hosts.toml", *options)
         counts = summary["single_faults"]
         print(f"| {' '.join(options) or 'none'} | {counts['tried']} of {counts['points']} | {seconds:.2f} s |")

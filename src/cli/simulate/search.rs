@@ -8,7 +8,6 @@
 //! parts.
 
 mod merge;
-mod survival;
 
 pub(crate) use merge::SearchComparison;
 
@@ -54,18 +53,12 @@ pub(crate) struct SearchArguments {
     #[command(flatten)]
     run: RunSelection,
     /// The largest number of added faults in one run. With 2, pairs are derived from what the runs
-    /// with a single fault depended on. A survival table tries every pair at once and in turn, and
-    /// every failure while a node is down for patching.
+    /// with a single fault depended on.
     #[arg(long, value_name = "1|2", default_value_t = 1, value_parser = value_parser!(u8).range(1..=2))]
     depth: u8,
     /// Try every point at which a fault can occur, instead of a few of each class of similar points.
     #[arg(long)]
     exhaustive: bool,
-    /// Only try the permanent failure of each server, router, link, switch, power supply, site,
-    /// shared disk, disk cable and cluster network, and rank them by what the clients lose. For a
-    /// scenario with a cluster, the result is a survival table, with advice that was simulated.
-    #[arg(long, conflicts_with = "outage")]
-    single_points: bool,
     /// How long a short outage lasts, in simulated time [default: 30s].
     #[arg(long, value_name = "TIME", value_parser = parse_interval)]
     outage: Option<SimDuration>,
@@ -75,7 +68,7 @@ pub(crate) struct SearchArguments {
     budget: Option<SimDuration>,
     /// Simulate every run to its end. By default, a run ends once the system has recovered, which
     /// is faster but can miss damage that shows only later.
-    #[arg(long, conflicts_with = "single_points")]
+    #[arg(long)]
     run_to_end: bool,
     /// Stop at the first finding.
     #[arg(long)]
@@ -138,12 +131,6 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     print_warnings(&plan.plan.notes);
     ensure_fits(plan.plan.memory())?;
     ensure_output_apart_from(&dir, &plan.plan.files)?;
-    if arguments.single_points && !plan.plan.failover_sets().is_empty() {
-        return survival::main(arguments, &plan, &|| started.elapsed());
-    }
-    if arguments.single_points && arguments.depth > 1 {
-        return Err(usage_error!("--single-points tries pairs only in a scenario with a cluster"));
-    }
 
     let signals = Signals::listen();
     let search = match prepare(&plan, arguments.search_options(), available()?, &signals) {
@@ -206,7 +193,6 @@ impl SearchArguments {
             seed: self.run.seed,
             tries_pairs: self.depth > 1,
             is_exhaustive: self.exhaustive,
-            only_single_points: self.single_points,
             outage: self.outage.unwrap_or(SearchOptions::OUTAGE),
             runs_to_end: self.run_to_end,
         }
@@ -233,9 +219,6 @@ impl SearchArguments {
         }
         if self.exhaustive {
             words.push("--exhaustive".into());
-        }
-        if self.single_points {
-            words.push("--single-points".into());
         }
         if self.run_to_end {
             words.push("--run-to-end".into());

@@ -19,7 +19,7 @@ use winstorm_language::grammar::{Kind, key};
 use winstorm_language::parameters::keyword_enum;
 use winstorm_scenario::{
     ActionContext, DiskImpairment, Fault, HostTarget, Keyword, Occurrence, PlanBuilder, Selection,
-    Undo, keyword, off_already,
+    SiteFailure, SitePlan, Undo, keyword, off_already,
 };
 use winstorm_sim::HostState;
 use winstorm_sim::net::{Impairment, RuleEffect, RuleScope};
@@ -87,7 +87,7 @@ pub(super) const FAULTS: &[Keyword<Fault>] = &[
         key("disk_failed", Refs("disk"), "Makes shared disks fail for every node."),
         "A shared disk, or the whole disk array, fails, and no node can access it.",
         |builder, entry| {
-            disks(builder, &entry.node, "fails", None, |disk, failed| {
+            disks(builder, &entry.node, FAILS, None, |disk, failed| {
                 Some(BusFault::DiskFailed { disk, failed })
             })
         },
@@ -306,6 +306,42 @@ pub(super) fn impair_disks(
     })
 }
 
+/// See [`Setup::fail_site`](winstorm_scenario::Setup::fail_site).
+pub(super) fn fail_disks_with_site(
+    site: &SitePlan,
+    failure: SiteFailure,
+    begins: bool,
+    context: &mut ActionContext<'_>,
+) {
+    let plan = context.plan;
+    for (id, cluster) in (0..).map(ClusterRef).zip(plan.clusters()) {
+        for index in 0..cluster.disks.len() {
+            let Some(own_site) = cluster.site_of_disk(index, plan) else { continue };
+            let is_inside = *own_site == site.name;
+            let disk = DiskId(index as u16);
+            match failure {
+                SiteFailure::PowerCut if is_inside => {
+                    let fault = |disk, failed| Some(BusFault::DiskFailed { disk, failed });
+                    change_disk(id, disk, FAILS, begins, context, fault);
+                }
+                SiteFailure::PowerCut => {}
+                SiteFailure::CutOff => {
+                    for (node, &host) in (0..).map(Initiator).zip(&cluster.hosts) {
+                        if site.has_host(host) != is_inside {
+                            let effect = format!("is cut off from {}", plan.name_of(host));
+                            let fault = |disk, out| Some(BusFault::Path { node, disk, out });
+                            change_disk(id, disk, &effect, begins, context, fault);
+                        }
+                    }
+                }
+            }
+        }
+    }
+}
+
+/// The effect of `disk_failed`, and of a power cut in the site of a disk.
+const FAILS: &str = "fails";
+
 /// The number of active faults of shared disks, by cluster index, disk and effect.
 #[derive(Clone, Default)]
 struct ActiveDiskFaults(SortedMap<(usize, DiskId, String), u32>);
@@ -342,20 +378,32 @@ fn disks(
 
         let set_all = move |begins, context: &mut ActionContext<'_>| {
             for disk in &disks {
-                let all = &mut context.world.shared_mut::<ActiveDiskFaults>().0;
-                let active = all.entry((cluster.index(), *disk, effect.clone())).or_default();
-                *active = if begins { *active + 1 } else { *active - 1 };
-                let is_active = *active > 0;
-                // Look up the current signature, which may have changed since setup.
-                let bus = context.world.bus(cluster.index());
-                let disk = bus.signatures().nth(usize::from(disk.0));
-                if let Some(fault) = disk.and_then(|disk| fault(disk, is_active)) {
-                    context.world.bus_fault(cluster.index(), &fault, context.sched);
-                }
+                change_disk(cluster, *disk, &effect, begins, context, fault);
             }
         };
         set_all(true, context);
         Undo::by(move |_, context| set_all(false, context))
     });
     Some(built.with_facts(affected))
+}
+
+/// Counts the start or end of a fault with this `effect`, and applies the change that `fault` returns when it
+/// is told whether any such fault is active.
+fn change_disk(
+    cluster: ClusterRef,
+    disk: DiskId,
+    effect: &str,
+    begins: bool,
+    context: &mut ActionContext<'_>,
+    fault: impl Fn(Signature, bool) -> Option<BusFault>,
+) {
+    let all = &mut context.world.shared_mut::<ActiveDiskFaults>().0;
+    let active = all.entry((cluster.index(), disk, effect.into())).or_default();
+    *active = if begins { *active + 1 } else { *active - 1 };
+    let is_active = *active > 0;
+    // Look up the current signature, which may have changed since setup.
+    let signature = context.world.bus(cluster.index()).signatures().nth(usize::from(disk.0));
+    if let Some(fault) = signature.and_then(|disk| fault(disk, is_active)) {
+        context.world.bus_fault(cluster.index(), &fault, context.sched);
+    }
 }

@@ -151,6 +151,9 @@ pub(crate) struct SharedDiskKeys<'a> {
     /// The disk signature, as eight hexadecimal digits. Default: a generated signature.
     #[key(kind = Text)]
     pub signature: Option<&'a Item>,
+    /// The site in which the disk is. Default: the site of the nodes, if they are all in the same one.
+    /// Otherwise none, and the disk outlasts the loss of any site, as mirrored storage would.
+    pub site: Option<&'a str>,
     /// How long chkdsk takes on this disk. Default: calculated from the disk's size.
     pub chkdsk: Option<SimDuration>,
     /// Whether the volume is dirty at the start of the run.

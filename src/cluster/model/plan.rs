@@ -133,6 +133,17 @@ impl ClusterPlanExt for WorldPlan {
 }
 
 impl ClusterPlan {
+    /// Returns the site of the disk at `index`: its own, or else the one that has all the nodes.
+    pub(super) fn site_of_disk<'a>(
+        &'a self,
+        index: usize,
+        plan: &'a WorldPlan,
+    ) -> Option<&'a String> {
+        let of_nodes =
+            plan.sites.iter().find(|site| self.hosts.iter().all(|&host| site.has_host(host)));
+        self.disks[index].site.as_ref().or(of_nodes.map(|site| &site.name))
+    }
+
     /// Returns the path of one of the cluster's keys in the scenario.
     pub(super) fn path_of(&self, key: &str) -> String {
         format!("cluster.{}.{key}", quoted_key(&self.name))
@@ -274,8 +285,10 @@ pub(super) fn dependency_closure<T>(
 }
 
 /// The properties of a shared disk other than its name, signature and drive letter.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct SharedDiskPlan {
+    /// The site that the scenario gives the disk.
+    pub site: Option<String>,
     /// The disk's timing and capacity.
     pub platter: DiskParams,
     /// The duration of a volume check. `None` derives it from the disk's size.

@@ -3,11 +3,11 @@
 use super::ClusterWorld;
 use super::current::{address_of, serves_at, state_of};
 use super::plan::{ClusterPlan, ClusterPlanExt};
-use crate::{ResourceId, ResourceKind, ResourceState};
+use crate::{ResourceId, ResourceKind, ResourceState, WitnessKind};
 use winstorm_netbios::wins::model::plan::{ClusteredWins, WinsPlan};
 use winstorm_registry::services::dhcp;
 use winstorm_scenario::{
-    FailoverSet, NodesAndWitness, VirtualServer, VirtualServerState, WorldPlan,
+    CloudService, FailoverSet, NodesAndWitness, VirtualServer, VirtualServerState, WorldPlan,
 };
 use winstorm_sim::World;
 
@@ -29,6 +29,9 @@ pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Opt
 
     if let Some(witness) = cluster.witness {
         plan.parts.of_mut().push(NodesAndWitness([&cluster.hosts[..], &[witness]].concat()));
+        if cluster.config.witness_kind() == Some(WitnessKind::Cloud) {
+            plan.parts.of_mut().push(CloudService(witness));
+        }
     }
 
     let index = plan.clusters().len() as u32;

@@ -18,8 +18,9 @@ use winstorm_netbios::nameserver::model::install_clustered_wins;
 use winstorm_netbios::wins::model::plan::wins_install;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{
-    Describer, DiskImpairment, EntityKind, ExplainSections, Fault, HostTarget, KeywordMatch, Plan,
-    PlanBuilder, ReadPass, Reported, Setup, WorldBuilder, WorldPlan,
+    ActionContext, Describer, DiskImpairment, EntityKind, ExplainSections, Fault, HostTarget,
+    KeywordMatch, Plan, PlanBuilder, ReadPass, Reported, Setup, SiteFailure, SitePlan,
+    WorldBuilder, WorldPlan,
 };
 use winstorm_sim::shared::{BusFault, BusParams, BusQuirks, MediaError, SharedDiskSpec, Signature};
 use winstorm_sim::{HostId, World};
@@ -87,6 +88,16 @@ impl Setup for ClusterSetup {
         impairment: DiskImpairment,
     ) -> KeywordMatch<Fault> {
         Some(faults::impair_disks(builder, disks, impairment).ok_or(Reported))
+    }
+
+    fn fail_site(
+        &self,
+        site: &SitePlan,
+        failure: SiteFailure,
+        begins: bool,
+        context: &mut ActionContext<'_>,
+    ) {
+        faults::fail_disks_with_site(site, failure, begins, context);
     }
 
     fn may_refer_to(&self, text: &str, kind: EntityKind) -> bool {

@@ -11,7 +11,7 @@ use winstorm_language::document::quoted;
 use winstorm_registry::KeyPath;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{
-    CompositePart, EntryKind, Equipment, HostComposite, OfferedAction, Topology,
+    CompositePart, EntryKind, Equipment, EquipmentPlace, HostComposite, OfferedAction, Topology,
 };
 use winstorm_sim::HostId;
 
@@ -48,28 +48,41 @@ pub(super) fn topology(plan: &Plan) -> Topology {
     topology
 }
 
-/// Returns the shared disks of `cluster`, the nodes' cables to them, and its networks.
+/// Returns the shared disks of `cluster`, its networks, and the nodes' cables to both.
 fn equipment(plan: &Plan, cluster: &ClusterPlan) -> Vec<Equipment> {
     let mut all = Vec::new();
-    let mut add = |kind, name: &str, fault| {
-        all.push(Equipment { kind, name: display_name(plan, cluster, name.into()), fault })
+    let mut add = |kind, name: &str, fault, place| {
+        all.push(Equipment { kind, name: display_name(plan, cluster, name.into()), fault, place })
     };
-    for disk in &cluster.config.disks {
-        add(
-            "shared disk",
-            &disk.name,
-            format!("disk_failed = {}", reference(plan, cluster, &disk.name)),
-        );
+    for (index, disk) in cluster.config.disks.iter().enumerate() {
+        let place = match cluster.site_of_disk(index, plan) {
+            Some(site) => EquipmentPlace::Site(site.clone()),
+            None => {
+                EquipmentPlace::Unknown(format!("cluster.{}.disk.{}.site", cluster.name, disk.name))
+            }
+        };
+        let fault = format!("disk_failed = {}", reference(plan, cluster, &disk.name));
+        add("shared disk", &disk.name, fault, place);
     }
     for &host in cabled_nodes(cluster) {
-        add("disk cable", plan.name_of(host), pull_cable(plan, host));
+        add("disk cable", plan.name_of(host), pull_cable(plan, host), EquipmentPlace::Host(host));
     }
-    for network in &cluster.config.networks {
-        add(
-            "cluster network",
-            &network.name,
-            format!("cut_network = {}", reference(plan, cluster, &network.name)),
-        );
+    for (network, &subnet) in cluster.config.networks.iter().zip(&cluster.subnets) {
+        let mut hosts = cluster.hosts.clone();
+        hosts.retain(|host| plan.hosts[host.index()].address_on(subnet).is_some());
+        let value = reference(plan, cluster, &network.name);
+        let place = EquipmentPlace::Network(hosts.clone(), subnet);
+        add("cluster network", &network.name, format!("cut_network = {value}"), place);
+        // The loss of the only cable is the loss of the network.
+        if hosts.len() == 1 {
+            continue;
+        }
+        for host in hosts {
+            let node = plan.name_of(host);
+            let fault = format!("cut_network = {{ network = {value}, nodes = {} }}", quoted(node));
+            let name = format!("{node} to {}", network.name);
+            add("network cable", &name, fault, EquipmentPlace::Cable(host));
+        }
     }
     all
 }

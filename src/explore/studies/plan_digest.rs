@@ -35,7 +35,6 @@ pub(crate) fn plan_digest(plan: &Plan) -> Option<u64> {
         awaited,
         source_digest,
         impact_since,
-        impact_includes_owners,
         impact_caveats,
         impact_guesses,
         impact_unread,
@@ -57,7 +56,7 @@ pub(crate) fn plan_digest(plan: &Plan) -> Option<u64> {
     text.add(&(plugins, title, duration.0, seed, shuffles_events, epoch_unix_s, source_digest));
     text.add(&(world, installed, workloads, faults, swarm, steps, bundles));
     text.add(&(probes, expects, awaited));
-    text.add(&(impact_since.map(|since| since.0), impact_includes_owners));
+    text.add(&impact_since.map(|since| since.0));
     text.add(&(impact_caveats, impact_guesses, impact_unread));
     let mut digest = text.finish();
 

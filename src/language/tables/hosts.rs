@@ -107,7 +107,7 @@ pub struct HostKeys<'a> {
     pub power: Option<&'a str>,
     /// The name of the building or data center in which the host is. The selector `site NAME` stands
     /// for all hosts there, as in `power_cut = "site east"`. Default: the site under which a cluster's
-    /// `sites` lists the host, or none.
+    /// `sites` lists the host, or else that of its subnet.
     pub site: Option<&'a str>,
 }
 

@@ -12,6 +12,10 @@ pub struct SubnetKeys<'a> {
     /// The network address with its prefix length or mask, such as `10.1.0.0/24`.
     #[key(required, kind = Cidr)]
     pub network: Option<&'a Item>,
+    /// The site in which the subnet and its hosts are, or all the sites over which it is stretched.
+    /// Default: the sites of its hosts.
+    #[key(kind = Either(&[Text, List(&Text)]))]
+    pub site: &'a [Item],
     /// The response to a connection request for an address that no running host has: none (`silent`),
     /// the router's ICMP error after 3 s (`unreachable`), or a firewall's reset (`refusing`).
     #[key(default = "silent")]
@@ -47,6 +51,8 @@ pub struct RouterKeys<'a> {
     /// The subnets to which the router is attached.
     #[key(required, kind = Refs("subnet"))]
     pub on: &'a [Item],
+    /// The site in which the router is. Default: the site of its subnets, if they are all in the same one.
+    pub site: Option<&'a str>,
     /// The router's IP address on each subnet. Default: the lowest free address.
     #[key(kind = Named("subnet", &Address))]
     pub addresses: &'a Table,
@@ -74,6 +80,10 @@ pub struct LinkKeys<'a> {
     /// does not have one.
     #[key(required, kind = List(&Ref("subnet or router")))]
     pub joins: Option<&'a Item>,
+    /// The site of each end of the link, under the name that the end has in `joins`. Default: the site of
+    /// the router at that end.
+    #[key(kind = Named("subnet or router", &Text))]
+    pub site: &'a Table,
     #[key(flatten)]
     pub medium: MediumKeys<'a>,
 }

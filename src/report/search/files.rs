@@ -1,17 +1,13 @@
-//! The JSON summary of a search, and the tables, the chart and the page in its output folder.
+//! The JSON summary of a search, and the table and the page in its output folder.
 
 use super::result::{OutcomeKind, PointCounts, ReproductionFile, SearchReport};
-use super::single_points;
 use super::text::page;
-use crate::charts::chart::{Chart, chart_files};
 use crate::files::csv::{CsvTable, csv_text};
 use crate::files::json::{OrderedObject, compact, indented};
-use crate::files::output::FileSet;
 use serde::Serialize;
 use std::io;
 use std::path::Path;
 use winstorm_explore::studies::results::search::{AddedFault, PointKind};
-use winstorm_explore::studies::results::single_points::SinglePoint;
 use winstorm_scenario::metrics::Verdict;
 
 /// The name of the file from which `winstorm compare` reads a [`SearchReport`].
@@ -44,10 +40,7 @@ struct SearchSummary<'a> {
     documented: Vec<ReproductionJson<'a>>,
     impact: Vec<ReproductionJson<'a>>,
     unreached: Vec<&'a String>,
-    single_points_from_ns: u64,
-    assumes_lookups: bool,
-    /// The worst first.
-    single_points: Vec<&'a SinglePoint>,
+    caveats: &'a [String],
     /// The number of runs that were ended once the system had recovered.
     ended_early: u64,
     notes: Vec<String>,
@@ -65,6 +58,7 @@ struct ReproductionJson<'a> {
     violated: &'a str,
     detail: &'a str,
     cause: Option<&'a str>,
+    caveats: &'a [String],
     is_internal: bool,
     runs: u64,
     first_run: u64,
@@ -84,17 +78,13 @@ pub fn search_json(report: &SearchReport, folder: Option<&Path>, wall_s: Option<
 /// Renders the files of a search, other than its scenario files, as (relative name, contents). Paths
 /// in the files are relative to the output folder, so the contents depend only on `report`.
 pub fn search_files(report: &SearchReport) -> Vec<(String, Vec<u8>)> {
-    let chart = single_points::chart(report);
-    let charts = Vec::from_iter(chart.iter().map(Chart::render));
     let texts = [
-        ("report.html", page(report, &charts)),
+        ("report.html", page(report)),
         ("search.json", indented(&summary(report, Some(Path::new("")), None))),
         ("classes.csv", csv_text(|table| write_classes(report, table))),
-        ("single-points.csv", csv_text(|table| write_single_points(report, table))),
         (SAVED_REPORT, compact(report) + "\n"),
     ];
-    let texts = texts.map(|(name, text)| (name.to_string(), text.into_bytes()));
-    texts.into_iter().chain(chart_files(charts, FileSet::Main)).collect()
+    texts.map(|(name, text)| (name.to_string(), text.into_bytes())).into()
 }
 
 fn summary<'a>(
@@ -109,6 +99,7 @@ fn summary<'a>(
             violated: &file.reproduction.violated,
             detail: &file.reproduction.detail,
             cause: file.reproduction.cause.as_deref(),
+            caveats: &file.reproduction.caveats,
             is_internal: file.reproduction.is_internal,
             runs: file.reproduction.runs,
             first_run: file.run,
@@ -157,9 +148,7 @@ fn summary<'a>(
             .map(reproduction)
             .collect(),
         unreached: report.unreached(),
-        single_points_from_ns: outline.single_points_from_ns,
-        assumes_lookups: outline.assumes_lookups,
-        single_points: report.single_points(),
+        caveats: &outline.caveats,
         ended_early: report.results.ended_early,
         notes: report.notes(),
     }
@@ -173,31 +162,6 @@ fn write_classes(report: &SearchReport, table: &mut CsvTable<'_>) -> io::Result<
         let counts = [class.points, class.planned, report.tried(index)].map(|n| n.to_string());
         let texts = [class.kind.title(), &class.description, baseline];
         table.text_row(texts.into_iter().chain(counts.iter().map(String::as_str)))?;
-    }
-    Ok(())
-}
-
-/// Writes the table of the single points of failure. A value that was not measured is empty.
-fn write_single_points(report: &SearchReport, table: &mut CsvTable<'_>) -> io::Result<()> {
-    let head = "rank,kind,name,hosts_cut_off,hosts_interrupted,hosts_slowed,names_lost,\
-                lookups_are_guessed,services_interrupted,effects";
-    table.text_row(head.split(','))?;
-    for (rank, point) in (1_u64..).zip(report.single_points()) {
-        let mut cells = vec![rank.to_string(), point.kind.clone(), point.name.clone()];
-        if let Some(lookups) = &point.lookups {
-            let counts = [
-                lookups.hosts_cut_off,
-                lookups.hosts_interrupted,
-                lookups.hosts_slowed,
-                lookups.names_lost,
-            ];
-            cells.extend(counts.map(|n| n.to_string()));
-            cells.push((lookups.is_estimated || report.outline.assumes_lookups).to_string());
-        }
-        cells.resize(8, String::new());
-        cells.push(point.services.count.to_string());
-        cells.push(single_points::effects(point, usize::MAX, usize::MAX).join("; "));
-        table.text_row(cells)?;
     }
     Ok(())
 }

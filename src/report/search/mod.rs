@@ -1,4 +1,4 @@
-//! Reports on a search: the terminal summary, JSON, tables, a chart and a page.
+//! Reports on a search: the terminal summary, JSON, a table and a page.
 //!
 //! A search chooses its runs deliberately, so they are not a random sample. No report gives a
 //! failure rate, and none says "all" unless every point was tried.
@@ -6,7 +6,6 @@
 mod files;
 mod result;
 mod saved;
-mod single_points;
 mod text;
 
 pub(crate) use files::{SAVED_JOBS, SAVED_REPORT};
@@ -14,5 +13,4 @@ pub use files::{search_files, search_json};
 pub use result::{OutcomeKind, ReproductionFile, SearchReport};
 pub(crate) use saved::unfinished_search_message;
 pub use saved::{BaselineFailure, SavedSearch, SavedSearchError, SearchHeader};
-pub(crate) use text::lookups_section;
 pub use text::{EarlyFailure, SearchExtras, search_text};

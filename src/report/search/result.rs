@@ -1,11 +1,9 @@
 //! The results of a search so far, their verdict, and the statements that all reports share.
 
-use super::single_points::{caveats, conditions, effects, part};
 use crate::command::{command_line, path_argument};
 use crate::format::{grouped, pluralize, sorted_by_key};
 use crate::sections::diagnosis::early_end_note;
 use serde::{Deserialize, Serialize};
-use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::path::Path;
 use winstorm_base::SortedSet;
@@ -13,12 +11,13 @@ use winstorm_base::text::wrap;
 use winstorm_explore::studies::results::search::{
     PointKind, Reproduction, SearchOutline, SearchResults,
 };
-use winstorm_explore::studies::results::single_points::SinglePoint;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::definition::slug;
 
 /// The maximum number of characters that the name of a reproduction's file takes from its title.
 const NAME_MAX: usize = 40;
+/// The number of caveats of one result that a summary shows.
+const CAVEATS_MAX: usize = 3;
 
 /// A search and the results of its finished jobs.
 #[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
@@ -173,30 +172,6 @@ impl SearchReport {
         self.outline.unreached.iter().filter(is_open).collect()
     }
 
-    /// Returns the single points of failure, the worst first.
-    pub(crate) fn single_points(&self) -> Vec<&SinglePoint> {
-        sorted_by_key(&self.results.single_points, |point| (Reverse(point.severity()), point.job))
-    }
-
-    /// Returns the part that the finished job `job` takes out for good, and statements of the effects.
-    /// Returns `None` for any other job.
-    pub fn single_point_of(&self, job: u64) -> Option<(String, Vec<String>)> {
-        let point = self.results.single_points.iter().find(|point| point.job == job)?;
-        let mut lines = effects(point, 4, 4);
-        if lines.is_empty() {
-            lines.push("no effect was observed".into());
-        }
-        if point.lookups.is_none() {
-            lines.push("lookups: not measured".into());
-        }
-        Some((part(point), lines))
-    }
-
-    /// Returns the conditions under which single points of failure were measured, and the caveats.
-    pub fn single_point_notes(&self) -> Vec<String> {
-        [vec![conditions(self)], caveats(self)].concat()
-    }
-
     pub(super) fn tried(&self, class: usize) -> u64 {
         self.results.tried.get(&class).copied().unwrap_or_default()
     }
@@ -227,10 +202,6 @@ impl SearchReport {
         self.missing_jobs() == 0 && classes.all(|(index, class)| self.tried(index) == class.points)
     }
 
-    pub(super) fn has_only_single_points(&self) -> bool {
-        self.outline.classes.iter().all(|class| class.kind == PointKind::SinglePoint)
-    }
-
     /// Returns the limits of the search, each as a sentence.
     pub fn notes(&self) -> Vec<String> {
         let early = early_end_note(self.results.ended_early, self.results.runs);
@@ -241,6 +212,7 @@ impl SearchReport {
     pub fn statements(&self) -> Vec<String> {
         let results = &self.results;
         let mut statements = vec![self.single_faults_statement()];
+        statements.extend(abbreviated(&self.outline.caveats));
         if self.outline.pair_jobs > 0 && (results.pairs > 0 || self.missing_jobs() == 0) {
             let (tried, pairs) = (grouped(results.pairs_tried), pluralize(results.pairs, "pair"));
             statements.push(format!(
@@ -257,19 +229,6 @@ impl SearchReport {
             statements.push(format!("added faults have an impact on {expectations}"));
         }
 
-        let mut harmful = self.single_points();
-        harmful.retain(|point| point.is_harmful());
-        if let Some(worst) = harmful.first() {
-            let tried = pluralize(results.single_points.len() as u64, "part");
-            let count = harmful.len();
-            let worst = part(worst);
-            let text = format!(
-                "the permanent failure of {count} of {tried} has an effect; the worst is {worst}"
-            );
-            let is_first = self.has_only_single_points() && results.findings.is_empty();
-            statements.insert(if is_first { 0 } else { statements.len() }, text);
-        }
-
         if self.missing_jobs() == 0 {
             statements
                 .extend(self.unreached().iter().map(|title| format!("no run reached \"{title}\"")));
@@ -280,19 +239,13 @@ impl SearchReport {
     /// States how many single faults were tried, and how many findings there are.
     fn single_faults_statement(&self) -> String {
         let counts = self.counts(None);
-        let is_permanent = self.has_only_single_points();
-        let noun = if is_permanent { "permanent failure" } else { "single fault" };
-        let all = pluralize(counts.points, noun);
+        let all = pluralize(counts.points, "single fault");
         let tried = grouped(counts.tried);
         let findings = self.results.findings.len() as u64;
 
         let mut text = if findings > 0 {
             format!("{} after trying {tried} of {all}", pluralize(findings, "finding"))
-        } else if self.is_exhaustive()
-            && self.results.documented.is_empty()
-            && counts.points > 1
-            && !is_permanent
-        {
+        } else if self.is_exhaustive() && self.results.documented.is_empty() && counts.points > 1 {
             format!("all {all} are survived")
         } else {
             format!("no bugs in {tried} of {all}")
@@ -336,6 +289,7 @@ impl SearchReport {
                 lines.push((label, text.clone()));
             }
         }
+        lines.extend(abbreviated(&reproduction.caveats).into_iter().map(|text| ("caveat", text)));
         lines
     }
 }
@@ -367,4 +321,14 @@ impl ReproductionFile<'_> {
         let run = grouped(self.run);
         format!("{} ({runs}, first {first} run {run})", self.reproduction.violated)
     }
+}
+
+/// Returns the first of `caveats`, and a count of the rest.
+pub(super) fn abbreviated(caveats: &[String]) -> Vec<String> {
+    let (shown, rest) = caveats.split_at(caveats.len().min(CAVEATS_MAX));
+    let mut lines = shown.to_vec();
+    if !rest.is_empty() {
+        lines.push(format!("--format json lists {}", pluralize(rest.len() as u64, "more caveat")));
+    }
+    lines
 }

@@ -1,27 +1,19 @@
-//! The report on a search: the verdict, the findings, the impact, the single points of
-//! failure, and what was covered.
+//! The report on a search: the verdict, the findings, the impact, and what was covered.
 
-use super::result::{OutcomeKind, ReproductionFile, SearchReport};
-use super::single_points::{self, COLUMNS, NOT_MEASURED, part};
-use crate::charts::chart::{Placement, RenderedChart};
+use super::result::{OutcomeKind, ReproductionFile, SearchReport, abbreviated};
 use crate::command::{command_line, path_argument};
-use crate::document::{Column, Document, Row, Text, TextKind, row};
+use crate::document::{Column, Document, Text, TextKind, row};
 use crate::format::grouped;
 use crate::limits::{self, Limits};
 use crate::sections::summary::{SummaryExtras, files};
 use crate::style::{Paint, Style};
 use serde::Serialize;
 use std::path::Path;
-
-use winstorm_base::figures::abbreviate_list;
-
 use winstorm_explore::studies::results::search::Reproduction;
 use winstorm_scenario::metrics::Verdict;
 
-/// The number of findings, of impacts and of single points of failure in the short summary.
+/// The number of findings and of impacts in the short summary.
 const SHOWN_MAX: usize = 5;
-/// The maximum number of single points of failure on the page.
-const PAGE_POINTS_MAX: usize = 200;
 
 /// Information for the summary of a search that is not part of its results.
 #[derive(Clone, Default, Debug)]
@@ -40,6 +32,7 @@ pub struct EarlyFailure<'a> {
     violated: &'a str,
     detail: &'a str,
     cause: Option<&'a str>,
+    caveats: &'a [String],
     baseline: &'a str,
     why: String,
 }
@@ -54,8 +47,8 @@ impl<'a> EarlyFailure<'a> {
         options: &[String],
     ) -> Self {
         let why = command_line("why", &[&[path_argument(file)], options].concat());
-        let Reproduction { violated, detail, cause, .. } = reproduction;
-        EarlyFailure { violated, detail, cause: cause.as_deref(), baseline, why }
+        let Reproduction { violated, detail, cause, caveats, .. } = reproduction;
+        EarlyFailure { violated, detail, cause: cause.as_deref(), caveats, baseline, why }
     }
 
     /// Returns the terminal summary, with a trailing newline.
@@ -72,6 +65,9 @@ impl<'a> EarlyFailure<'a> {
         for (label, text) in lines.into_iter().filter(|(_, text)| !text.is_empty()) {
             out.labelled(label, text);
         }
+        for caveat in abbreviated(self.caveats) {
+            out.labelled("caveat", caveat);
+        }
         out.labelled("why", Text::code(&self.why));
         out.terminal(style)
     }
@@ -84,7 +80,7 @@ impl<'a> EarlyFailure<'a> {
 
 /// Renders the terminal summary of a search. The text ends with a newline.
 pub fn search_text(report: &SearchReport, extras: &SearchExtras<'_>, style: Style) -> String {
-    let mut out = document(report, extras, &[], limits::generous(extras.summary.verbose));
+    let mut out = document(report, extras, limits::generous(extras.summary.verbose));
     files(&mut out, &extras.summary);
     if !extras.summary.verbose {
         out.labelled("hint", "add --verbose for the full summary");
@@ -93,17 +89,12 @@ pub fn search_text(report: &SearchReport, extras: &SearchExtras<'_>, style: Styl
 }
 
 /// Renders the page of a search. Its paths are relative to the output folder.
-pub(super) fn page(report: &SearchReport, charts: &[RenderedChart<'_>]) -> String {
+pub(super) fn page(report: &SearchReport) -> String {
     let extras = SearchExtras { folder: Some(Path::new("")), ..SearchExtras::default() };
-    document(report, &extras, charts, limits::PAGE).html()
+    document(report, &extras, limits::PAGE).html()
 }
 
-fn document(
-    report: &SearchReport,
-    extras: &SearchExtras<'_>,
-    charts: &[RenderedChart<'_>],
-    limits: Limits,
-) -> Document {
+fn document(report: &SearchReport, extras: &SearchExtras<'_>, limits: Limits) -> Document {
     let mut out = Document::new(Some(report.verdict()), report.title(), Vec::new());
     for statement in report.statements() {
         out.paragraph(statement);
@@ -125,21 +116,12 @@ fn document(
         out.section_with(all[0].kind.title(), all[0].kind.explanation().unwrap_or_default());
         reproductions(&mut out, report, all, extras.folder, limits);
     }
-    if !report.results.single_points.is_empty() {
-        out.section_with("single points of failure", &single_points::conditions(report));
-        out.charts(charts, Placement::Lead);
-        points(&mut out, report, limits);
-    }
     tried(&mut out, report, limits);
     out.gap();
+    let survive = command_line("survive", &[path_argument(Path::new(&report.scenario))]);
+    out.labelled("see", format!("`{survive}` tells what the loss of each part costs the clients"));
     out.labelled("runs", report.facts() + &extras.summary.in_wall_time());
     out
-}
-
-/// Appends the single points of failure to a survival table.
-pub(crate) fn lookups_section(out: &mut Document, report: &SearchReport, limits: Limits) {
-    out.section_with("lookups", &single_points::conditions(report));
-    points(out, report, limits);
 }
 
 fn reproductions(
@@ -174,35 +156,6 @@ fn reproductions(
         out.list(rows);
     }
     out.more(all.len(), shown, "");
-}
-
-fn points(out: &mut Document, report: &SearchReport, limits: Limits) {
-    let (harmful, others): (Vec<_>, Vec<_>) =
-        report.single_points().into_iter().partition(|point| point.is_harmful());
-    let (shown, effects, listed) = match (limits.is_page, limits.verbose) {
-        (true, _) => (PAGE_POINTS_MAX, usize::MAX, 4),
-        (false, true) => (harmful.len(), usize::MAX, 8),
-        (false, false) => (SHOWN_MAX, 2, 2),
-    };
-    let columns = if single_points::is_about_services(report) { 1 } else { COLUMNS.len() };
-    let rows = harmful.iter().take(shown).map(|point| {
-        Row::new(&single_points::cells(point)[..columns])
-            .with_notes(single_points::effects(point, effects, listed))
-    });
-    out.table(Column::all(&COLUMNS[..1], &COLUMNS[1..]), rows.collect());
-    out.more(harmful.len(), shown, " with an effect");
-    for (label, is_measured) in [("no effect on lookups in that time", true), (NOT_MEASURED, false)]
-    {
-        let points = others.iter().filter(|point| point.lookups.is_some() == is_measured);
-        let parts = Vec::from_iter(points.map(|point| part(point)));
-        if !parts.is_empty() {
-            let list = if limits.verbose { parts.join(", ") } else { abbreviate_list(&parts) };
-            out.paragraph(format!("{label}: {list}"));
-        }
-    }
-    for caveat in single_points::caveats(report) {
-        out.paragraph(format!("note: {caveat}"));
-    }
 }
 
 fn tried(out: &mut Document, report: &SearchReport, limits: Limits) {

@@ -8,12 +8,10 @@ mod wording;
 use crate::command::{command_line, path_argument};
 use crate::files::json::{compact, indented};
 use crate::limits;
-use crate::search::SearchReport;
 use crate::sections::summary::{SummaryExtras, files};
 use crate::style::Style;
 use serde::Serialize;
 use std::path::{Path, PathBuf};
-use winstorm_explore::studies::results::single_points::SinglePoint;
 use winstorm_explore::studies::results::survival::{Advice, SurvivalTable};
 
 /// A survival table, and how it was made.
@@ -25,8 +23,6 @@ pub struct SurvivalReport {
     pub options: Vec<String>,
     /// The results.
     pub table: SurvivalTable,
-    /// The single points of failure of the scenario's lookups, if it has any.
-    pub lookups: Option<SearchReport>,
     /// The number of runs. A case takes several if it is followed in stages.
     pub runs: u64,
     /// The number of events in those runs, without those that snapshots have saved.
@@ -42,7 +38,6 @@ struct Summary<'a> {
     table: &'a SurvivalTable,
     /// The scenario file of each row. Empty if the files have not been written.
     row_files: Vec<String>,
-    single_points: Vec<&'a SinglePoint>,
     runs: u64,
     events: u64,
     wall_s: Option<f64>,
@@ -115,7 +110,6 @@ impl SurvivalReport {
             statements: text::statements(&self.table),
             table: &self.table,
             row_files: rows.filter_map(|index| Some(row_path(folder?, index))).collect(),
-            single_points: self.lookups.iter().flat_map(SearchReport::single_points).collect(),
             runs: self.runs,
             events: self.events,
             wall_s,

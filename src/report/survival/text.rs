@@ -5,7 +5,6 @@ use super::{SurvivalReport, advice, matrix};
 use crate::document::{Column, Document, Row, Text, TextKind, row};
 use crate::format::{clock, duration, grouped, pluralize};
 use crate::limits::Limits;
-use crate::search::lookups_section;
 use crate::sections::rows::seconds;
 use crate::style::Paint;
 use winstorm_base::figures::abbreviate_list;
@@ -57,9 +56,6 @@ pub(super) fn document(report: &SurvivalReport, limits: Limits) -> Document {
     );
 
     advice::append(&mut out, report, limits);
-    if let Some(lookups) = &report.lookups {
-        lookups_section(&mut out, lookups, limits);
-    }
     out.section("notes");
     for note in legend(table).iter().chain(&table.notes) {
         out.paragraph(note);

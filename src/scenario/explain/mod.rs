@@ -14,6 +14,8 @@ mod describer;
 mod hosts;
 mod programs;
 
+use crate::FailureDomainKind;
+use crate::metrics::EquipmentPlace;
 use crate::plan::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 use crate::plan::fault::{FaultPlan, FaultSchedule};
 use crate::plan::scenario_plan::Plan;
@@ -57,6 +59,7 @@ pub fn explain(plan: &Plan) -> String {
     }
     section(&mut out, "hosts", hosts::groups(plan, from_plugins.host_lines));
     section(&mut out, "failure domains", failure_domains(plan));
+    section(&mut out, "sites", sites(plan));
     section(&mut out, "services", programs::services(&describer));
     for (title, rows) in from_plugins.after_hosts {
         section(&mut out, title, rows);
@@ -88,10 +91,41 @@ fn plugin_sections(plan: &Plan) -> ExplainSections {
 }
 
 fn failure_domains(plan: &Plan) -> impl Iterator<Item = Cells> {
-    plan.failure_domains.iter().map(move |domain| {
+    let domains = plan.failure_domains.iter();
+    domains.filter(|domain| domain.kind != FailureDomainKind::Site).map(move |domain| {
         let name = format!("{} {}", domain.kind.noun(), domain.name);
         vec![name, Describer { plan }.hosts(domain.hosts)]
     })
+}
+
+/// Returns a row for each kind of part in each site.
+fn sites(plan: &Plan) -> Vec<Cells> {
+    let equipment = plan.equipment();
+    let mut rows = Vec::new();
+    for site in &plan.sites {
+        let mut title = site.name.clone();
+        let mut add = |kind: &str, names: Vec<&str>| {
+            if !names.is_empty() {
+                rows.push(vec![
+                    std::mem::take(&mut title),
+                    format!("{kind}: {}", names.join(", ")),
+                ]);
+            }
+        };
+        if !site.hosts.is_empty() {
+            add("hosts", vec![&Describer { plan }.hosts(&site.hosts)]);
+        }
+        add("subnets", site.subnets.iter().map(|id| &*plan.subnets[id.index()].name).collect());
+        let stretched = plan.subnets.iter().filter(|subnet| subnet.is_stretched_to(site));
+        add("stretched subnets", stretched.map(|subnet| &*subnet.name).collect());
+        add("routers", site.routers.iter().map(|id| &*plan.routers[id.index()].name).collect());
+        add("ends of links", site.links.iter().map(|id| &*plan.links[id.index()].name).collect());
+        let here = EquipmentPlace::Site(site.name.clone());
+        for item in equipment.iter().filter(|item| item.place == here) {
+            add(item.kind, vec![&item.name]);
+        }
+    }
+    rows
 }
 
 fn workloads(plan: &Plan) -> impl Iterator<Item = Cells> {

@@ -16,7 +16,9 @@ mod pause;
 pub(crate) mod restore;
 mod router_down;
 mod service_crash;
+mod sites;
 mod slow_host;
+mod subnet_down;
 mod switch_down;
 
 use crate::{Fault, Keyword};
@@ -43,6 +45,8 @@ pub(crate) const FAULTS: &[Keyword<Fault>] = &[
     slow_host::SLOW_HOST,
     restore::RESTORE,
     switch_down::SWITCH_DOWN,
+    subnet_down::SUBNET_DOWN,
+    sites::SITE_CUT_OFF,
     messages::DROP_MESSAGE,
     messages::DELAY_MESSAGE,
     messages::DUPLICATE_MESSAGE,

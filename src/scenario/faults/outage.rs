@@ -1,10 +1,14 @@
 //! The `crash`, `power_cut`, `reboot` and `wipe` faults: hosts go down, and boot again when the
 //! fault ends.
 
-use crate::{ActionContext, Fault, Keyword, Occurrence, PlanBuilder, Undo, keyword};
+use super::sites::with_parts_of;
+use crate::{
+    ActionContext, Fault, HostTarget, Keyword, Occurrence, PlanBuilder, Selection, SitePlan, Undo,
+    keyword,
+};
 use winstorm_base::{SimDuration, keyword_of};
 use winstorm_language::Keys;
-use winstorm_language::document::{Entry, Item};
+use winstorm_language::document::{Entry, Item, text_node};
 use winstorm_language::grammar::{Kind, key};
 use winstorm_language::parameters::keyword_enum;
 use winstorm_sim::StopKind;
@@ -51,7 +55,8 @@ pub(super) const POWER_CUT: Keyword<Fault> = keyword(
     key(
         "power_cut",
         Kind::Either(CUT_SYNTAXES),
-        "Cuts the power; each unflushed disk write is lost, kept or torn.",
+        "Cuts the power; each unflushed disk write is lost, kept or torn. With `site NAME`, the \
+         subnets, routers, links and shared disks of that site fail too.",
     ),
     "The power fails, or the plug is pulled. Each write that the disk had not finished may be \
      lost, complete or partly written.",
@@ -96,8 +101,21 @@ fn outage(
         Some(table) => PowerCutKeys::read(table),
         None => PowerCutKeys { on: Some(&entry.node), writes: None },
     };
-    let hosts = builder.target(keys.on?)?;
+    let on = keys.on?;
+    let mut sites = Vec::new();
+    let hosts = if how == StopKind::PowerCut {
+        hosts_and_sites(builder, on, &mut sites)?
+    } else {
+        builder.target(on)?
+    };
+    let names =
+        Vec::from_iter(sites.iter().map(|site| format!("site {}", site.name))).join(" and ");
     let mut description = builder.describer().clause(&hosts, predicate);
+    if sites.len() == on.items().len() {
+        description = format!("{names} {}", predicate[usize::from(sites.len() > 1)]);
+    } else if !sites.is_empty() {
+        description += &format!(", with all of {names}");
+    }
     let mut writes = None;
     if let Some(fate) = keys.writes {
         description += &format!(", and unflushed writes are {}", keyword_of(fate));
@@ -118,9 +136,49 @@ fn outage(
         undo
     });
     let default_duration = (how == StopKind::ShutDown).then_some(REBOOT_TAKES);
-    let fault = Fault { hosts: Some(hosts), default_duration, ..fault };
-    // A host can lose its disk even while it is off.
-    Some(if how == StopKind::Wipe { fault } else { fault.needs_power() })
+    let target = (!hosts.hosts.is_empty()).then_some(hosts);
+    let mut fault = Fault { hosts: target, default_duration, ..fault };
+    // Even while its hosts are off, a disk can be lost, and a site can lose its other parts.
+    if how != StopKind::Wipe && sites.is_empty() {
+        fault = fault.needs_power();
+    }
+    for site in sites {
+        fault = with_parts_of(site, fault, builder);
+    }
+    Some(fault)
+}
+
+/// Reads the hosts of a power cut, and appends to `sites` those that `on` names as a whole.
+fn hosts_and_sites(
+    builder: &mut PlanBuilder<'_>,
+    on: &Item,
+    sites: &mut Vec<SitePlan>,
+) -> Option<HostTarget> {
+    let site_in = |item: &Item| {
+        let name = item.text()?.trim().strip_prefix("site ")?;
+        Some(text_node(name.trim(), item.span))
+    };
+    if on.items().iter().all(|item| site_in(item).is_none()) {
+        return builder.target(on);
+    }
+    let mut hosts = Vec::new();
+    for item in on.items() {
+        if let Some(name) = site_in(item) {
+            let site = builder.site(&name)?;
+            hosts.extend(&site.hosts);
+            sites.push(site);
+            continue;
+        }
+        let target = builder.target(item)?;
+        if target.selection != Selection::All {
+            let message = "a role or a random selection cannot be combined with a site";
+            builder.report_error(item.span, message);
+        }
+        hosts.extend(target.hosts);
+    }
+    hosts.sort();
+    hosts.dedup();
+    Some(HostTarget { hosts, selection: Selection::All })
 }
 
 /// Stops the hosts of the occurrence `hit`, and keeps them off until the occurrence ends.

@@ -11,11 +11,16 @@ use winstorm_sim::HostId;
 impl PlanBuilder<'_> {
     /// Adds `host` to the failure domains that the `keys` of its entry name.
     pub(super) fn join_failure_domains(&mut self, host: HostId, keys: &HostKeys<'_>) {
+        let subnet = self.plan.subnets.get(self.plan.hosts[host.index()].subnet.index());
+        let site = match keys.site {
+            Some(name) => Some(self.declare_site(name)),
+            None => subnet.and_then(|subnet| subnet.site().cloned()),
+        };
         for kind in FailureDomainKind::ALL {
             let name = match kind {
                 FailureDomainKind::Switch => keys.switch,
                 FailureDomainKind::Power => keys.power,
-                FailureDomainKind::Site => keys.site,
+                FailureDomainKind::Site => site.as_deref(),
             };
             if let Some(name) = name {
                 self.plan.failure_domains.add(kind, name.trim(), host);
@@ -26,11 +31,13 @@ impl PlanBuilder<'_> {
     /// Puts `host` in the site `name`, as its key `site` would. Reports an error at `span` if the host
     /// is in another site.
     pub fn join_site(&mut self, host: HostId, name: &str, span: Span) {
-        let name = name.trim();
+        let name = &self.declare_site(name);
         match self.plan.failure_domains.site_of(host) {
             Some(other) if other != name => {
                 let message = format!("`{}` is already in site `{other}`", self.plan.name_of(host));
-                self.report_error(span, message);
+                let hint =
+                    "a host is in one site; see the key `site` of the host and of its subnet";
+                self.out.refuse(span, message, hint);
             }
             _ => self.plan.failure_domains.add(FailureDomainKind::Site, name, host),
         }

@@ -26,6 +26,7 @@ mod network;
 mod plan_builder;
 mod programs;
 mod registry;
+mod sites;
 mod steps;
 mod swarm;
 mod triggers;
@@ -134,6 +135,7 @@ pub(crate) fn lower(
     builder.warn_ineffective_registries();
     builder.installed();
     builder.workloads();
+    builder.place_parts();
     builder.faults();
     builder.swarm();
     builder.steps();

@@ -12,7 +12,7 @@ use crate::plan::types::DurationRange;
 use crate::plan::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
 use petgraph::unionfind::UnionFind;
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, SimDuration, SortedMap};
+use winstorm_base::{Prefix, SimDuration, SortedMap, unique_in_order};
 use winstorm_language::diagnose::{Basis, Diagnostic};
 use winstorm_language::document::{Item, Span};
 use winstorm_language::tables::{
@@ -91,7 +91,9 @@ impl PlanBuilder<'_> {
                 OfflineResponse::Refusing => OfflineAddresses::Refusing,
             };
             let arp = ArpConfig { offline_addresses, drops_announcements: !keys.gratuitous_arp };
-            let subnet = SubnetPlan { name: entry.key.clone(), prefix, medium, arp };
+            let sites = keys.site.iter().filter_map(Item::text);
+            let sites = unique_in_order(sites.map(|name| self.declare_site(name)));
+            let subnet = SubnetPlan { name: entry.key.clone(), prefix, medium, arp, sites };
             detector.add(prefix);
             if detector.has_overlap
                 && cidr.is_some()
@@ -135,6 +137,7 @@ impl PlanBuilder<'_> {
                     },
                 },
                 implied: false,
+                site: keys.site.map(|name| self.declare_site(name)),
             };
             // The index in `router.attached` of the interface on each subnet.
             let mut interfaces = SortedMap::new();
@@ -192,9 +195,21 @@ impl PlanBuilder<'_> {
             if a == b {
                 self.report_error(joins.span, "both ends of the link are the same router");
             }
+            let mut sites = [None, None];
+            for end in &keys.site.entries {
+                match joins.items().iter().take(2).position(|item| item.text() == Some(&end.key)) {
+                    Some(index) => {
+                        sites[index] = end.node.text().map(|name| self.declare_site(name))
+                    }
+                    None => {
+                        let message = format!("`{}` is not an end of this link", end.key);
+                        self.out.refuse(end.key_span, message, "use a name from `joins`");
+                    }
+                }
+            }
             let medium = medium(&keys.medium, LINK_DELAY);
             self.index_network_part(NetworkPart::Link, &entry.key, self.plan.links.len());
-            self.plan.links.push(LinkPlan { name: entry.key.clone(), ends: [a, b], medium });
+            self.plan.links.push(LinkPlan { name: entry.key.clone(), ends: [a, b], sites, medium });
         }
         self.islands = self.islands();
     }
@@ -227,6 +242,7 @@ impl PlanBuilder<'_> {
                     attached: vec![(subnet, Ipv4Addr::UNSPECIFIED)],
                     config: RouterConfig::default(),
                     implied: true,
+                    site: None,
                 };
                 self.claim(&router.name, "router", node.span);
                 attached_routers.push(self.plan.routers.len());

@@ -43,9 +43,9 @@ pub use outcomes::{
 };
 pub use packet_fields::PacketFields;
 pub use picture::{
-    Activity, CompositePart, EntryKind, Equipment, Excerpt, HostComposite, LaneMarker, LaneTone,
-    ListUpdate, LostName, MessageDelivery, OfferedAction, Tally, TimeLane, Topology, TrackedValue,
-    ValueLoss,
+    Activity, CompositePart, EntryKind, Equipment, EquipmentPlace, Excerpt, HostComposite,
+    LaneMarker, LaneTone, ListUpdate, LostName, MessageDelivery, OfferedAction, Tally, TimeLane,
+    Topology, TrackedValue, ValueLoss,
 };
 pub use readings::{Caption, Failover, Heading, Rank, Readings};
 pub use result::RunResult;

@@ -7,7 +7,7 @@ use super::lookups::{FailedLookup, Harm};
 use serde::{Deserialize, Serialize};
 use winstorm_base::{ActorId, SimDuration, SimTime};
 use winstorm_sim::HostId;
-use winstorm_sim::net::DropCause;
+use winstorm_sim::net::{DropCause, SubnetId};
 use winstorm_wire::NetbiosName;
 
 /// The state of a host or resource, which determines the colour of its lane in the timeline. If
@@ -191,7 +191,7 @@ pub struct Topology {
     pub flows: Vec<[(ActorId, String); 2]>,
     /// The entities that consist of several hosts, in the order of the plan.
     pub composites: Vec<HostComposite>,
-    /// The further hardware whose failure a search tries.
+    /// The further hardware that can fail.
     pub equipment: Vec<Equipment>,
 }
 
@@ -204,6 +204,23 @@ pub struct Equipment {
     pub name: String,
     /// The key and value of the fault that takes it out, in TOML.
     pub fault: String,
+    /// Where the hardware is, which tells what else takes it out.
+    pub place: EquipmentPlace,
+}
+
+/// The place of an item of [`Equipment`].
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub enum EquipmentPlace {
+    /// It stands in the site with this name.
+    Site(String),
+    /// Its site is unknown. The scenario key with this path would give it one.
+    Unknown(String),
+    /// It serves only this host.
+    Host(HostId),
+    /// It connects one host to a subnet.
+    Cable(HostId),
+    /// It connects these hosts to a subnet.
+    Network(Vec<HostId>, SubnetId),
 }
 
 /// A cluster or a similar entity in a network diagram, as configured at the start of the run.

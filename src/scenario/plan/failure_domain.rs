@@ -74,7 +74,8 @@ impl FailureDomains {
         self.0.iter().map(|((kind, name), hosts)| FailureDomain { kind: *kind, name, hosts })
     }
 
-    /// Returns the name of the site in which `host` is.
+    /// Returns the site that the scenario gives `host` or its subnet. Inferred sites are in
+    /// [`WorldPlan::sites`](crate::WorldPlan::sites).
     pub fn site_of(&self, host: HostId) -> Option<&str> {
         let mut sites = self.iter().filter(|domain| domain.kind == FailureDomainKind::Site);
         sites.find(|site| site.hosts.binary_search(&host).is_ok()).map(|site| site.name)

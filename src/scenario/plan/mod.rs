@@ -15,6 +15,7 @@ pub(crate) mod pace;
 pub(crate) mod registry_file;
 pub(crate) mod scenario_plan;
 pub(crate) mod service_description;
+pub(crate) mod site;
 pub(crate) mod step;
 pub(crate) mod swarm;
 pub(crate) mod target;

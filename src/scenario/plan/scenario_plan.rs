@@ -14,8 +14,8 @@ use super::types::{BundlePlan, ImpactGuess, KbPlan, VaryPlan};
 use super::workload::{ProbePlan, WorkloadPlan};
 use super::world_plan::WorldPlan;
 use crate::loading::source::ScenarioSource;
-use crate::metrics::Note;
 use crate::metrics::impact::Unread;
+use crate::metrics::{Equipment, Note};
 use crate::plugin::list::Plugins;
 use std::any::Any;
 use std::path::PathBuf;
@@ -68,9 +68,6 @@ pub struct Plan {
     pub source_digest: u64,
     /// The time of the change whose impact is to be analyzed, if any.
     pub impact_since: Option<SimTime>,
-    /// Whether the impact analysis counts a name as lost while its owner is down. No scenario key sets
-    /// this; a search does, because the failure that it adds may stop the owner.
-    pub impact_includes_owners: bool,
     /// Limitations that readers of the impact analysis need to know about.
     pub impact_caveats: Vec<String>,
     /// The guesses on which the impact analysis rests.
@@ -117,10 +114,15 @@ impl Plan {
             let step_times = Vec::from_iter(plan.steps.iter().map(|step| step.at));
             let families = plan.swarm.iter().flat_map(|swarm| &swarm.families);
             let families = Vec::from_iter(families.map(|family| family.name.clone()));
-            (plan.duration, plan.impact_since, plan.impact_includes_owners, step_times, families)
+            (plan.duration, plan.impact_since, step_times, families)
         };
         std::ptr::eq(self, other)
             || derived(self) == derived(other) && self.source.differs_only_in_faults(&other.source)
+    }
+
+    /// Returns the hardware that the plugins have added, such as shared disks.
+    pub fn equipment(&self) -> Vec<Equipment> {
+        self.plugins.iter().flat_map(|plugin| (plugin.reporting.topology)(self).equipment).collect()
     }
 
     /// Returns `true` if any workload, step or probe performs lookups.

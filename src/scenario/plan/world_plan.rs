@@ -8,6 +8,7 @@ use super::failure_domain::FailureDomains;
 use super::later_windows::LaterWindows;
 use super::registry_file::RegistryFile;
 use super::service_description::{NameServer, ServiceDescription};
+use super::site::SitePlan;
 use super::types::{DurationRange, GroupRef, WorkloadRef};
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
@@ -39,8 +40,10 @@ pub struct WorldPlan {
     pub name_servers: Vec<NameServer>,
     /// The services that hosts do not share with their groups; see [`WorldPlan::services_of`].
     pub(crate) individual_services: SortedMap<HostId, Vec<ServiceDescription>>,
-    /// The switches and power supplies that hosts share.
+    /// The switches, power supplies and sites that the scenario gives its hosts.
     pub failure_domains: FailureDomains,
+    /// The sites with all their parts, in the order of their names.
+    pub sites: Vec<SitePlan>,
     /// Protocol-specific data. Each protocol reads only its own types, and defines its own
     /// accessors.
     pub parts: Parts,
@@ -93,6 +96,8 @@ pub struct SubnetPlan {
     pub medium: MediumConfig,
     /// The treatment of addresses that move or are offline.
     pub arp: winstorm_sim::net::ArpConfig,
+    /// The sites of the subnet: none if they are unknown, and several if it is stretched.
+    pub sites: Vec<String>,
 }
 
 /// A router between subnets and links.
@@ -108,6 +113,8 @@ pub struct RouterPlan {
     /// Whether the router is implied by a link between two subnets, rather than declared in the
     /// file.
     pub implied: bool,
+    /// The site of the router, if it is known.
+    pub site: Option<String>,
 }
 
 /// A point-to-point link between two routers.
@@ -117,6 +124,8 @@ pub struct LinkPlan {
     pub name: String,
     /// The routers at the two ends, in file order.
     pub ends: [RouterId; 2],
+    /// The site of each end, if it is known.
+    pub sites: [Option<String>; 2],
     /// The delay, loss and bandwidth in each direction.
     pub medium: MediumConfig,
 }

@@ -5,7 +5,6 @@
 //! this: it is an [`InstalledService`](crate::InstalledService). Any other service needs a
 //! [`ServiceDescription`](crate::ServiceDescription), which [`Setup::read`] adds to the plan.
 
-use crate::Fault;
 use crate::lower::PlanBuilder;
 use crate::plan::memory_use::MemoryUse;
 use crate::plan::registry_file::RegistryValues;
@@ -13,6 +12,7 @@ use crate::plan::scenario_plan::Plan;
 use crate::plan::target::HostTarget;
 use crate::plan::types::GroupRef;
 use crate::plan::world_plan::WorldPlan;
+use crate::{ActionContext, Fault, SiteFailure, SitePlan};
 use std::fmt;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap};
@@ -131,7 +131,7 @@ pub trait Setup: Sync {
     }
 
     /// Returns a workload, as an inline TOML table, in which the hosts of `plan` look up each other's
-    /// names. A search uses it to measure single points of failure if the scenario has no lookups.
+    /// names. A survival table uses it if the scenario has no lookups.
     fn assumed_lookups(&self, plan: &Plan) -> Option<String> {
         None
     }
@@ -187,6 +187,17 @@ pub trait Setup: Sync {
     /// Sets up anything that spans several hosts. This method is called after every host has its
     /// services, adapters and registry.
     fn join(&self, builder: &mut WorldBuilder<'_>) {}
+
+    /// Applies the `failure` of `site` to this plugin's hardware if it `begins`, or else reverts it.
+    /// Failures may overlap.
+    fn fail_site(
+        &self,
+        site: &SitePlan,
+        failure: SiteFailure,
+        begins: bool,
+        context: &mut ActionContext<'_>,
+    ) {
+    }
 
     /// Determines which clients can reach the nodes of this plugin's clusters. This method is called
     /// before the run, after each fault or step, and when a node is powered on. Only observers may read

@@ -313,6 +313,9 @@ impl ActionContext<'_> {
         match carrier {
             Carrier::Link(link) => self.world.net.set_link_up(link, up, self.sched.now()),
             Carrier::Router(router) => self.world.net.set_router_up(router, up),
+            Carrier::Attachment(router, subnet) => {
+                self.world.net.set_attachment_up(router, subnet, up)
+            }
         }
     }
 }

@@ -110,6 +110,12 @@ impl Undo {
     ) -> Undo {
         Undo(Some(Box::new(undo)))
     }
+
+    pub(crate) fn perform(self, hit: &mut Occurrence, context: &mut ActionContext<'_>) {
+        if let Some(undo) = self.0 {
+            undo(hit, context);
+        }
+    }
 }
 
 impl Handle for Occurrence {
@@ -236,7 +242,7 @@ impl Occurrence {
         world: &World,
     ) -> bool {
         let includes = |all: &[HostId]| all.iter().any(|host| hosts.contains(host));
-        if includes(&self.cut_off) {
+        if includes(&self.cut_off) || self.stops_hosts && includes(&self.hosts) {
             return true;
         }
         if !self.acts_on_network() {
@@ -277,9 +283,7 @@ impl Occurrence {
         for &rule in &self.rules {
             context.world.net.end_rule(rule, now);
         }
-        if let Some(undo) = std::mem::take(&mut self.undo).0 {
-            undo(self, context);
-        }
+        std::mem::take(&mut self.undo).perform(self, context);
         for &carrier in &self.broken {
             context.repair(carrier, self.index);
         }

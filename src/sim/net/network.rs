@@ -1096,6 +1096,12 @@ impl Network {
         self.update_routes(Carrier::Router(router));
     }
 
+    /// Allows or forbids the routes over the connection of `router` to `subnet`.
+    pub fn set_attachment_up(&mut self, router: RouterId, subnet: SubnetId, up: bool) {
+        self.outages.set(Carrier::Attachment(router, subnet), up);
+        self.update_routes(Carrier::Attachment(router, subnet));
+    }
+
     /// Brings an interface up or down. While down, it neither sends nor receives.
     pub fn set_interface_up(&mut self, interface: InterfaceId, up: bool) {
         self.interfaces[interface.0 as usize].up = up;

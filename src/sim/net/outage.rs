@@ -5,7 +5,7 @@
 //! cut the last route. Of two parallel links, the second to fail is therefore blamed, and of two
 //! links in series, the first.
 
-use super::topology::{LinkId, RouterId};
+use super::topology::{LinkId, RouterId, SubnetId};
 use winstorm_base::SortedMap;
 
 /// A link or router, which carries packets between subnets.
@@ -15,6 +15,8 @@ pub enum Carrier {
     Link(LinkId),
     /// A router, with all of its attachments.
     Router(RouterId),
+    /// The connection of a router to one of its subnets.
+    Attachment(RouterId, SubnetId),
 }
 
 /// The links and routers that are down, and the number of packets lost because of each.

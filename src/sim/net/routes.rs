@@ -77,7 +77,8 @@ impl Topology<'_> {
                 (media[0], own.max(of_router(a)).max(of_router(b)))
             }
             Connection::Attachment(router, subnet) => {
-                (self.subnets[subnet.index()].medium, of_router(router))
+                let own = self.outages.severity(Carrier::Attachment(router, subnet));
+                (self.subnets[subnet.index()].medium, own.max(of_router(router)))
             }
         };
         // Give every hop a delay of at least one, so that the next hop is always strictly closer.
@@ -137,7 +138,9 @@ impl Routes {
     /// Updates the routes after `carrier` has gone up or down.
     pub(super) fn update(&mut self, carrier: Carrier, topology: Topology<'_>) {
         let edges = match carrier {
-            Carrier::Router(router) => &self.edges_of[self.node_of(router)][..],
+            Carrier::Router(router) | Carrier::Attachment(router, _) => {
+                &self.edges_of[self.node_of(router)][..]
+            }
             Carrier::Link(link) => &[link.index()],
         };
         let change = |&edge: &usize| (edge, topology.cost(self.connections[edge]));

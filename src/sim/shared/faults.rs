@@ -27,6 +27,15 @@ pub enum BusFault {
         /// `true` to unplug the cable, `false` to reconnect it.
         out: bool,
     },
+    /// The path between one node and one disk is cut or restored. A reservation stays in place.
+    Path {
+        /// The node at one end of the path.
+        node: Initiator,
+        /// The disk at the other end.
+        disk: Signature,
+        /// `true` to cut the path, `false` to restore it.
+        out: bool,
+    },
     /// The bus loses a terminator, or gets it back.
     Termination {
         /// `true` to remove the terminator, `false` to restore it.
@@ -113,7 +122,8 @@ impl SharedBus {
         let Some(disk) = self.disks.iter().find(|known| known.signature == disk) else {
             return Some(DiskDefect::Missing);
         };
-        if !disk.cable || !self.nodes[usize::from(node.0)].cable {
+        let node = usize::from(node.0);
+        if !disk.cable || !self.nodes[node].cable || disk.slots[node].is_cut_off {
             Some(DiskDefect::Disconnected)
         } else if disk.failed {
             Some(DiskDefect::Failed)
@@ -135,6 +145,10 @@ impl SharedBus {
                 node.ok_or(BusChangeError::NoSuchNode)?.cable = !out;
             }
             BusFault::DiskCable { disk, out } => self.disk_mut(disk)?.cable = !out,
+            BusFault::Path { node, disk, out } => {
+                let slot = self.disk_mut(disk)?.slots.get_mut(usize::from(node.0));
+                slot.ok_or(BusChangeError::NoSuchNode)?.is_cut_off = out;
+            }
             BusFault::Termination { missing } => self.unterminated = missing,
             BusFault::DiskFailed { disk, failed } => {
                 let disk = self.disk_mut(disk)?;

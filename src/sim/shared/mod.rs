@@ -154,6 +154,8 @@ struct NodeDiskState {
     boot_conflicts: u32,
     /// Whether the node has permanently lost the disk (Q195636).
     lost: bool,
+    /// Whether the path between the node and the disk is cut.
+    is_cut_off: bool,
 }
 
 impl SharedDiskSpec {

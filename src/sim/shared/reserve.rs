@@ -123,7 +123,8 @@ impl SharedBus {
         let i = self.index(disk).ok_or(ScsiError::NoSuchDisk)?;
         let bound = self.params.quirks.disks_max.unwrap_or(usize::MAX);
         let state = &self.disks[i];
-        if !state.cable || i >= bound || state.slots[usize::from(node.0)].lost {
+        let slot = &state.slots[usize::from(node.0)];
+        if !state.cable || i >= bound || slot.lost || slot.is_cut_off {
             return Err(ScsiError::NoSuchDisk);
         }
         if state.failed { Err(ScsiError::Failed) } else { Ok(i) }

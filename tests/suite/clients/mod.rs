@@ -115,6 +115,8 @@ fn the_scenarios_have_every_kind_of_fault() {
     let keywords = winstorm::plugins().keywords(|plugin| plugin.keywords.faults);
     let mut in_language: Vec<&str> = keywords.map(|keyword| keyword.key.name).collect();
     let mut generated = faults::KINDS.to_vec();
+    // These only combine a partition or a total loss with routes that are down.
+    generated.extend(["site_cut_off", "subnet_down"]);
     in_language.sort_unstable();
     generated.sort_unstable();
     assert_eq!(generated, in_language);

@@ -24,12 +24,21 @@ always = "the client finds the file server at once"
 lookup_time = { at_most = "1s" }
 "#;
 
+/// A scenario in which only the router can fail, so that a search has two jobs.
+const ROUTER: &str = "title = 'a router'
+duration = '1min'
+subnet = { north = '10.1.0.0/24', south = '10.2.0.0/24' }
+router.gate.on = ['north', 'south']
+host.pc = { on = 'north', nbt = false }
+";
+
 const SWEEP: &str = "sweep tiny.toml --seeds 1..12";
-const POINTS: &str = "search sites.toml --single-points";
+const POINTS: &str = "search router.toml";
 
 fn workspace() -> Workspace {
     let here = Workspace::new();
     here.write("tiny.toml", TINY);
+    here.write("router.toml", ROUTER);
     here
 }
 
@@ -103,7 +112,7 @@ fn the_parts_of_a_search_with_findings_give_the_bytes_of_one_process() {
 
 #[test]
 fn the_parts_of_a_search_give_the_bytes_of_one_process() {
-    assert_divisible(0, POINTS);
+    assert_divisible(0, "search office.toml");
 }
 
 #[test]
@@ -126,13 +135,13 @@ fn a_scenario_that_already_fails_fails_the_merge_and_not_the_parts() {
 #[test]
 fn there_may_be_more_parts_than_runs() {
     assert_divisible(0, "sweep office.toml --seeds 1..2");
-    assert_divisible(0, "search office.toml --single-points");
+    assert_divisible(0, POINTS);
 }
 
 #[test]
 fn a_finished_part_is_neither_run_again_nor_replaced_by_another() {
     for (command, resumed) in
-        [(SWEEP, "resuming after 6 of 6 "), (POINTS, "resuming after 2 of 2 ")]
+        [(SWEEP, "resuming after 6 of 6 "), (POINTS, "resuming after 1 of 1 ")]
     {
         let here = workspace();
         here.run(0, &format!("{command} --shard 2/2 --out part"));
@@ -197,9 +206,9 @@ fn parts_of_different_scenarios_options_or_versions_are_refused() {
     assert_contains(&here.run(2, "compare a c").stderr, &["`c` is not a part of a search"]);
 
     // The baseline does not show this change, because it never looks the name up.
-    here.run(0, "search office.toml --single-points --shard 1/2 --out a");
+    here.run(0, "search office.toml --shard 1/2 --out a");
     here.write("hosts/pc.lmhosts", "10.1.0.8 PRINTER #PRE\n");
-    here.run(0, "search office.toml --single-points --shard 2/2 --out b");
+    here.run(0, "search office.toml --shard 2/2 --out b");
     assert_contains(&here.run(2, "compare a b").stderr, &["different scenarios"]);
 }
 
@@ -225,12 +234,10 @@ fn a_damaged_job_is_run_again_and_a_job_with_two_results_is_reported() {
 #[test]
 fn options_that_cannot_be_divided_are_refused_with_the_reason() {
     let here = workspace();
-    here.write("cluster.toml", &read_file("scenarios/cluster/failover.toml"));
     for (command, reason) in [
         ("sweep tiny.toml --budget 1s", "the speed of each computer"),
         ("search sites.toml --budget 1s", "the speed of each computer"),
         ("sweep tiny.toml --until-failure", "each part would end at another seed"),
-        ("search cluster.toml --single-points", "the results of all earlier runs"),
     ] {
         assert_contains(&here.run(2, &format!("{command} --shard 1/2 --out a")).stderr, &[reason]);
     }

@@ -6,14 +6,12 @@ use std::path::Path;
 use winstorm_base::{SimDuration, SortedSet};
 use winstorm_explore::studies::results::search::{PointKind, Reproduction, SearchResults};
 use winstorm_explore::{Diagnosis, Search, SearchError, SearchOptions, TrialRunner, is_documented};
-use winstorm_report::{SearchReport, search_files};
 use winstorm_scenario::load_text;
 
 const DEFAULT: SearchOptions = SearchOptions {
     seed: None,
     tries_pairs: false,
     is_exhaustive: false,
-    only_single_points: false,
     outage: SimDuration::from_secs(30),
     runs_to_end: false,
 };
@@ -108,11 +106,11 @@ fn each_message_write_and_part_is_a_point() {
         count("wins is cut off from the network").is_some()
             && count("wins loses its disk").is_some()
     );
-    assert_eq!(points(&search, PointKind::SinglePoint), 2, "the server and the router");
+    assert_eq!(points(&search, PointKind::SinglePoint), 3, "the server, its subnet and the router");
 
     let shared =
         prepare(&text, &["host.wins.switch=sw-1", "host.wins.power=rack"], DEFAULT).unwrap();
-    assert_eq!(points(&shared, PointKind::SinglePoint), 4);
+    assert_eq!(points(&shared, PointKind::SinglePoint), 5);
 }
 
 /// A trial is given the time of its trigger, whereas the file of a finding has to find that time.
@@ -372,41 +370,59 @@ fn a_scenario_without_servers_is_searched_for_lost_messages() {
 
 #[test]
 fn relays_and_all_potential_browsers_are_single_points() {
-    let options = SearchOptions { only_single_points: true, ..DEFAULT };
     let planned = |more: &str| {
-        prepare(&format!("{OFFICE}{more}"), &[], options).unwrap().outline().single_jobs
+        points(&prepare(&format!("{OFFICE}{more}"), &[], DEFAULT).unwrap(), PointKind::SinglePoint)
     };
-    assert_eq!(planned("host.'pc-{1..12}' = { on = 'south', browser = {} }"), 2 + 12);
+    // The server, the router and both subnets fail too.
+    assert_eq!(planned("host.'pc-{1..12}' = { on = 'south', browser = {} }"), 4 + 12);
     let dhcp = "host.dhcp = { on = 'north', dhcp_server.scopes = [{ subnet = 'south', range = '10.2.0.100..10.2.0.120' }] }";
     assert_eq!(
         planned(&format!("{dhcp}\nhost.relay = {{ on = 'south', dhcp_relay = ['dhcp'] }}")),
-        2 + 2
+        4 + 2
     );
 }
 
 #[test]
-fn the_failover_of_a_cluster_group_is_an_effect() {
-    let options = SearchOptions { only_single_points: true, ..DEFAULT };
-    let scenario = read_file("scenarios/cluster/failover.toml");
-    let (scenario, _) = scenario.split_once("[[fault]]").expect("a fault");
-    let search = prepare(scenario, &["duration=20min"], options).unwrap();
-    let outline = search.outline().clone();
-    let mut report = SearchReport::new(String::new(), Vec::new(), outline);
-    for job in 0..report.jobs() {
-        report.add(job, search.run_job(job, &TrialRunner::default()).unwrap());
-    }
-
-    let points = &report.results.single_points;
-    let services = |name| &points.iter().find(|point| point.name == name).unwrap().services;
-    let mut losses = services("node-1").first.iter();
-    let group =
-        losses.find(|loss| loss.title == "Group \"files\" unavailable").expect("a failover");
-    assert!(!group.is_lower_bound);
-    assert!((1..120).contains(&SimDuration(group.duration_ns).secs()));
-    assert_eq!(services("node-2").count, 0);
-    let files = search_files(&report);
-    let (_, chart) = files.iter().find(|(name, _)| name == "charts/single-points.svg").unwrap();
-    assert!(String::from_utf8_lossy(chart).contains("longest interruption"));
+fn every_part_that_something_depends_on_fails_permanently() {
+    let text = "
+title = 'two rooms'
+duration = '10min'
+subnet = { lan = '10.1.0.0/24', heart = '10.2.0.0/24', desks = '10.3.0.0/24' }
+link.line.joins = ['lan', 'desks']
+host.'node-{1..2}' = { on = ['lan', 'heart'], profile = 'w2019' }
+host.files.on = 'lan'
+host.idle.on = 'lan'
+host.pc.on = 'desks'
+workload.work.lookups = { hosts = 'pc', names = ['files'], every = '1min', from = '4min' }
+cluster.prod.nodes = 'node-*'
+cluster.prod.networks = { lan = 'all', heart = 'all' }
+cluster.prod.sites.east = 'node-1'
+";
+    let search = prepare(text, &[], DEFAULT).unwrap();
+    let classes = search.outline().classes.iter();
+    let permanent = classes.filter(|class| class.kind == PointKind::SinglePoint);
+    let expected = [
+        "node-1 loses power",
+        "node-2 loses power",
+        "files loses power",
+        "link line goes down",
+        "router lan-router goes down",
+        "router desks-router goes down",
+        "subnet lan goes down",
+        "site east loses power",
+        "site east is cut off",
+        "cluster network lan fails",
+        "network cable node-1 to lan fails",
+        "network cable node-2 to lan fails",
+        "cluster network heart fails",
+        "network cable node-1 to heart fails",
+        "network cable node-2 to heart fails",
+    ];
+    assert_eq!(Vec::from_iter(permanent.map(|class| &class.description)), expected);
+    let notes = search.outline().notes.concat();
+    assert!(notes.contains("never lost with one: host node-2, host files, subnet lan"), "{notes}");
+    let results = results_until(&search, |results| results.jobs == expected.len() as u64);
+    assert_eq!(results.failed_runs, 0, "{:?}", results.findings);
 }
 
 #[test]

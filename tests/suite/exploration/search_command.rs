@@ -1,5 +1,5 @@
-//! Tests `winstorm search` above its engine: exit codes, reports, the files of findings, single points
-//! of failure, and saved progress.
+//! Tests `winstorm search` above its engine: exit codes, reports, the files of findings, caveats,
+//! and saved progress.
 
 use crate::support::assert_contains;
 use crate::support::files::{assert_same_files, contents, read_file, temp_dir};
@@ -125,13 +125,6 @@ fn says_all(text: &str) -> bool {
     text.split(|c: char| !c.is_alphanumeric()).any(|word| word == "all")
 }
 
-/// Returns the single point of failure with the given name.
-#[track_caller]
-fn point<'a>(summary: &'a Value, name: &str) -> &'a Value {
-    let mut points = summary["single_points"].as_array().expect("a list").iter();
-    points.find(|point| point["name"] == name).unwrap_or_else(|| panic!("no {name} in {summary:#}"))
-}
-
 #[test]
 #[ignore = "slow"]
 fn only_an_exhaustive_search_says_all() {
@@ -178,7 +171,7 @@ fn a_spent_budget_is_inconclusive_and_the_printed_command_continues() {
     here.assert_same_results("part", "whole");
     // The results of a search that its budget ended were written, so another search replaces them.
     here.run(5, "search office.toml --budget 1ms --out part");
-    here.run(0, "search sites.toml --single-points --out part");
+    here.run(0, "search office.toml --seed 2 --out part");
 }
 
 #[test]
@@ -276,9 +269,6 @@ fn a_scenario_that_already_fails_is_not_searched() {
     here.paste(0, printed(&failed, "why"));
     here.paste(0, printed(&here.run(1, "search down.toml --out hosts"), "why"));
     assert_eq!(here.json(1, "search down.toml")["fails_already"]["violated"], "lookups succeed");
-    // The permanent failures leave out the fault that fails the scenario.
-    let summary = here.json(0, "search down.toml --single-points");
-    assert_eq!(point(&summary, "line")["lookups"]["hosts_cut_off"], 2);
 }
 
 #[test]
@@ -307,14 +297,9 @@ fn bad_input_is_a_usage_error() {
         here.run(2, "search empty.toml").stderr,
         @"error: there is nothing to search: the scenario has no server, link or router, and its hosts send no messages"
     );
-    for options in [
-        "--depth 3",
-        "--single-points --depth 2",
-        "--shard 1/2",
-        "--shard 3/2 --out a",
-        "--seed 1 --set seed=2",
-        "--out .",
-    ] {
+    for options in
+        ["--depth 3", "--shard 1/2", "--shard 3/2 --out a", "--seed 1 --set seed=2", "--out ."]
+    {
         here.run(2, &format!("search sites.toml {options}"));
     }
     assert!(!here.dir.join("out").exists());
@@ -325,117 +310,28 @@ fn bad_input_is_a_usage_error() {
 }
 
 #[test]
-fn single_points_are_ranked_by_who_loses_which_names() {
+fn a_guess_that_changes_the_verdict_is_named() {
     let here = Workspace::new();
-    here.write("spare.toml", &format!("{SITES}[host.spare]\non = \"north\"\nwins = {{}}\n"));
-    let text = here.run(0, "search spare.toml --single-points --out points").stdout;
+    let guess = |label: &str, change: &str| {
+        format!(
+            "[[impact.guess]]\nunknown = 'the setup'\nsettled_by = 'a visit'\n\
+             alternatives.'{label}' = {{ {change} }}\n\
+             alternatives.'nothing matters' = {{ title = 'other' }}\n"
+        )
+    };
+    let since = "[impact]\nsince = '5min'\n";
+    let lossy = guess("the line is dead", "'link.line.loss' = '100%'");
+    here.write("lossy.toml", &format!("{SITES}{since}{lossy}"));
+    let text = here.run(5, "search lossy.toml --budget 1ms").stdout;
     assert_contains(
         &text,
-        &["2 hosts among far-{1..2} lose FILES<20> until the end (≥", "near waits"],
+        &["fails without an added fault if the line is dead", "winstorm survive lossy.toml"],
     );
-    assert_contains(&text, &["no effect on lookups in that time: ", "server spare"]);
-    let summary = here.json(0, "compare points");
-    // Without the server, the near client still finds the name by broadcast.
-    assert_eq!(summary["single_points"][0]["name"], "wins-a");
-    let hosts = |name| {
-        let lookups = &point(&summary, name)["lookups"];
-        json!([lookups["hosts_cut_off"], lookups["hosts_interrupted"], lookups["hosts_slowed"]])
-    };
-    assert_eq!(
-        ["wins-a", "line", "spare"].map(hosts),
-        [json!([2, 0, 1]), json!([2, 0, 0]), json!([0, 0, 0])]
-    );
-    let lost_ns = point(&summary, "line")["lookups"]["losses"]["first"][0]["duration_ns"].as_u64();
-    let rest_ns = 1_200_000_000_000 - summary["single_points_from_ns"].as_u64().expect("a time");
-    assert!(
-        (rest_ns - 60_000_000_000..=rest_ns).contains(&lost_ns.expect("a time")),
-        "{lost_ns:?}"
-    );
-    assert_contains(
-        &read_file(here.dir.join("points/single-points.csv")),
-        &["1,server,wins-a,2,0,1,1,false,0,"],
-    );
-    assert_contains(&read_file(here.dir.join("points/charts/single-points.svg")), &["link line"]);
-}
+    assert!(!text.contains("nothing matters"), "{text}");
 
-#[test]
-fn damage_that_the_scenario_causes_itself_is_not_charged_to_a_single_point() {
-    let here = Workspace::new();
-    let (scenario, _) = SITES.split_once("[[expect]]").expect("an expectation");
-    let cut = "[[step]]\nat = \"15min\"\nshut_down = \"wins-a\"\n[host.spare]\non = \"north\"\nwins = {}\n";
-    here.write("cut.toml", &format!("{scenario}{cut}"));
-    let summary = here.json(0, "search cut.toml --single-points");
-    assert_eq!(point(&summary, "spare")["lookups"]["losses"]["count"], 0, "{summary:#}");
-    assert_contains(&summary["notes"].to_string(), &["--set step="]);
-
-    here.write("boot.toml", &format!("{scenario}[[step]]\nat = \"10min\"\nboot = \"wins-a\"\n"));
-    let summary = here.json(0, "search boot.toml --single-points");
-    assert_eq!(
-        point(&summary, "wins-a")["lookups"]["hosts_cut_off"],
-        2,
-        "the step does not end the failure"
-    );
-}
-
-#[test]
-fn a_single_point_fails_without_the_faults_of_the_scenario() {
-    let here = Workspace::new();
-    let (scenario, _) = SITES.split_once("[[expect]]").expect("an expectation");
-    let hosts_cut_off = |fault: &str| {
-        here.write("cut.toml", &format!("{scenario}[[fault]]\n{fault}\ncrash = \"wins-a\"\n"));
-        point(&here.json(0, "search cut.toml --single-points"), "line")["lookups"]["hosts_cut_off"]
-            .clone()
-    };
-    assert_eq!(hosts_cut_off("at = \"2min\""), 2);
-    // A fault that lasts for the whole run is part of the network.
-    assert_ne!(hosts_cut_off("at = \"0s\""), 2);
-}
-
-#[test]
-fn a_name_is_lost_when_its_owner_fails_with_the_part() {
-    let here = Workspace::new();
-    let summary = here.json(0, "search sites.toml --single-points --set host.files.power=\"rack\"");
-    assert_eq!(point(&summary, "rack")["lookups"]["hosts_cut_off"], 3, "{summary:#}");
-    assert_contains(&summary["statements"][0].to_string(), &["the worst is power supply rack"]);
-}
-
-#[test]
-fn a_host_that_does_not_try_again_recovers_with_the_others_of_its_entry() {
-    let here = Workspace::new();
-    let (network, _) = SITES.split_once("[workload").expect("a workload");
-    let network = network.replace("[\"wins-a\"]", "[\"wins-a\", \"wins-b\"]");
-    let network = network.replace("wins = {}", "wins = { partners = [\"wins-b\"] }");
-    // Without wins-a, no server answers from 10 to 13 minutes. The last lookup of far-1 is in that time.
-    let rest = r#"host.wins-b = { on = "north", wins = { partners = ["wins-a"], pull_interval = "1min" } }
-step = [{ at = "10min", shut_down = "wins-b" }, { at = "12min", boot = "wins-b" }]
-workload.early.lookups = { hosts = "far-1", names = ["files"], every = "1min", distribution = "fixed", from = "4min", until = "12min", cache = false }
-workload.all.lookups = { hosts = "far-2", names = ["files"], every = "1min", distribution = "fixed", from = "4min", cache = false }
-"#;
-    here.write("pair.toml", &format!("{network}{rest}"));
-    let summary = here.json(0, "search pair.toml --single-points");
-    let lookups = &point(&summary, "wins-a")["lookups"];
-    assert_eq!([&lookups["hosts_cut_off"], &lookups["hosts_interrupted"]], [0, 2], "{lookups:#}");
-    let seconds =
-        lookups["losses"]["first"][0]["duration_ns"].as_u64().expect("a time") / 1_000_000_000;
-    assert!((60..=190).contains(&seconds), "{seconds}");
-}
-
-#[test]
-fn guessed_lookups_are_labeled_and_missing_lookups_are_not_zero() {
-    let here = Workspace::new();
-    let guess = "the lookups are a guess";
-    let search = "search sites.toml --single-points";
-    assert!(!here.run(0, search).stdout.contains(guess));
-    assert_contains(
-        &here.run(0, &format!("{search} --set workload.work.estimated=true")).stdout,
-        &[guess],
-    );
-    here.write("idle.toml", SITES.split_once("[workload").expect("a workload").0);
-    assert_contains(&here.run(0, "search idle.toml --single-points").stdout, &[guess]);
-
-    // A client that fails with the part performs no lookups.
-    let sets = "--set host.near.power=\"rack\" --set workload.work.lookups.hosts=\"near\"";
-    let own = here.run(0, &format!("{search} {sets} --out own"));
-    assert_contains(&own.stdout, &["not measured: power supply rack"]);
-    assert_contains(&read_file(here.dir.join("own/single-points.csv")), &["supply,rack,,,,,,0,"]);
+    let fixed = guess("it is patched", "'host.dhcp-1.dhcp_server.injected_bugs' = []");
+    here.write("bug.toml", &format!("{OFFICE}{since}{fixed}"));
+    let summary = here.json(1, &format!("search bug.toml {BUG} --until-failure"));
+    let caveats = summary["findings"][0]["caveats"].as_array().expect("a list");
+    assert_eq!(caveats[..], ["does not occur if it is patched; the setup is a guess"]);
 }

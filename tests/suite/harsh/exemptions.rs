@@ -37,6 +37,8 @@ const CUTS: &[&str] = &[
     "partition",
     "cut_network",
     "switch_down",
+    "subnet_down",
+    "site_cut_off",
     "link_down",
     "router_down",
     "block",

@@ -292,7 +292,7 @@ host.dhcp.dhcp_server = { lease = '1h', wins = ['wins-1', 'wins-2'], node_type =
         "profile = 'nt40', nbt = { servers = ['wins-1', 'wins-2'], domain = 'CORP', role = 'pdc' }",
         "profile = 'nt40', nbt = { servers = ['wins-2', 'wins-1'], domain = 'CORP', role = 'bdc' }",
         "profile = 'xp', dhcp = true, dns = { servers = ['dns'], domain = 'corp.example' }",
-        "profile = 'w98', dhcp = true, switch = 'sw'",
+        "profile = 'w98', dhcp = true, switch = 'sw', site = 'annex'",
     ]) {
         let on = random.pick(&["a", "b"]);
         text += &format!(

@@ -155,6 +155,7 @@ impl Values<'_> {
             "link" => &["wan"],
             "router" => &["r1", "r2"],
             "switch" => &["sw"],
+            "site" => &["annex"],
             "domain" => &["CORP"],
             "zone" => &["corp.example"],
             _ => &["a", "b"],

@@ -21,6 +21,7 @@ const RUN: &[&str] = &[
     include_str!("../figures/expectations.rs"),
     include_str!("../simulation/fault_effects.rs"),
     include_str!("../simulation/triggers.rs"),
+    include_str!("../simulation/sites.rs"),
     include_str!("../figures/unfinished_intervals.rs"),
     include_str!("../simulation/registries.rs"),
     include_str!("../retirement/checklist.rs"),

@@ -59,7 +59,11 @@ fn needed_by_scenarios() -> SortedSet<String> {
 
 #[test]
 fn every_kind_of_fault_is_tested_here_or_needed_by_a_scenario() {
-    let source = concat!(include_str!("fault_effects.rs"), include_str!("triggers.rs"));
+    let source = concat!(
+        include_str!("fault_effects.rs"),
+        include_str!("triggers.rs"),
+        include_str!("sites.rs")
+    );
     let needed = needed_by_scenarios();
     let mut kinds: Vec<_> =
         winstorm::plugins().keywords(|p| p.keywords.faults).map(|word| word.key.name).collect();

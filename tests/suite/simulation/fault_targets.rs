@@ -52,6 +52,8 @@ const FAULTS: &[(&str, &str, &[&str])] = &[
     ("link_down", "@", &["wan"]),
     ("router_down", "@", &["r1"]),
     ("switch_down", "@", &["sw"]),
+    ("subnet_down", "@", &["a"]),
+    ("site_cut_off", "@", &["annex"]),
 ];
 
 const INSTANTANEOUS: &[&str] =

@@ -19,6 +19,7 @@ mod restore;
 mod scale;
 mod shortcuts;
 mod shuffle;
+mod sites;
 mod timer_phases;
 mod triggers;
 mod workloads_and_steps;

@@ -11,10 +11,10 @@ use crate::model::{ClusterSpec, ClusterWorld};
 use crate::{GroupId, NodeId, NodeSet};
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, SortedSet};
-use winstorm_scenario::Plan;
 use winstorm_scenario::observation::serving::{
     ASSUMED_CLIENT, AccessChanged, endpoint, is_server, set_unreachable,
 };
+use winstorm_scenario::{Plan, is_in_lost_site};
 use winstorm_sim::net::{Endpoint, SideMembers, SubnetId};
 use winstorm_sim::{HostId, HostState, World};
 
@@ -262,7 +262,7 @@ impl Access {
 
         let survey = Survey::new(&self.adapters, &self.sides, spec, plan, world, now);
         for (client_set, cohorts) in self.client_sets.iter().zip(&mut self.cohorts) {
-            let positions = survey.positions(client_set);
+            let positions = survey.positions(client_set, plan);
             for index in 0..cohorts.len() {
                 split(cohorts, index, &positions, &self.adapters, &mut changes);
             }
@@ -376,7 +376,7 @@ impl<'a> Survey<'a> {
     }
 
     /// Returns the position of each client of `client_set`.
-    fn positions(&self, client_set: &ClientSet) -> Vec<Position> {
+    fn positions(&self, client_set: &ClientSet, plan: &Plan) -> Vec<Position> {
         let mut positions =
             Vec::from_iter(client_set.clients.iter().map(|&client| self.position(client)));
         for site in &client_set.sites {
@@ -384,6 +384,10 @@ impl<'a> Survey<'a> {
             for &client in &site.clients {
                 positions[client].is_site_lost = is_cut_off;
             }
+        }
+        for (position, client) in positions.iter_mut().zip(&client_set.clients) {
+            position.is_site_lost |=
+                client.subnet(plan).is_some_and(|subnet| is_in_lost_site(subnet, self.world));
         }
         for site in dark_sites(client_set, self.spec, self.world) {
             for &client in &site.clients {

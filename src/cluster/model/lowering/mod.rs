@@ -324,7 +324,13 @@ fn shared_disks(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
         let name = entry.key.clone();
         draft.plan.config.disks.push(DiskConfig { name, signature, letter });
         let platter = winstorm_scenario::disk_params(&disk.platter);
-        draft.plan.disks.push(SharedDiskPlan { platter, chkdsk: disk.chkdsk, dirty: disk.dirty });
+        let site = disk.site.map(|name| builder.declare_site(name));
+        draft.plan.disks.push(SharedDiskPlan {
+            site,
+            platter,
+            chkdsk: disk.chkdsk,
+            dirty: disk.dirty,
+        });
     }
 }
 

@@ -336,6 +336,10 @@ impl Driver {
         self.forget_ended_stops(now);
         for &index in &self.stopping {
             let occurrence = &mut self.occurrences[index];
+            // No step brings back the network of a site.
+            if occurrence.acts_on_network() {
+                continue;
+            }
             let step_may_end_outage = event_kind == kind::STEP && occurrence.until.is_none();
             let is_held = |&host: &HostId| match Stop::of(occurrence) {
                 Stop::Outage if step_may_end_outage => self.action_state.is_down_indefinitely(host),

@@ -92,7 +92,7 @@ pub(crate) fn build(
         let actor = actor(&mut kernel, &mut actor_names, format!("router {name}"));
         net.add_router(name, actor, attached, *config).map_err(failed(name))?;
     }
-    for LinkPlan { name, ends: [a, b], medium } in &plan.links {
+    for LinkPlan { name, ends: [a, b], medium, .. } in &plan.links {
         net.add_link(name, *a, *b, *medium).map_err(failed(name))?;
     }
     // A shuffled order depends on the numbers of the actors, which a further fault must not change.

@@ -211,7 +211,12 @@ impl Suspects {
         let owner = Some(HostId(lookup.target)).filter(|host| host.index() < self.plan.hosts.len());
         let hits_owner = owner.map_or(suspect.hits_node, |owner| suspect.hosts.contains(&owner));
 
-        let is_direct = if occurrence.acts_on_network() {
+        let hits_participant = hits_owner
+            || harm != Harm::OwnerDown && (suspect.hits_server || suspect.hosts.contains(&client));
+        // The power cut of a site acts both on hosts and on the network.
+        let stops_participant = occurrence.stops_hosts && hits_participant;
+
+        let is_direct = if occurrence.acts_on_network() && !stops_participant {
             let packets =
                 occurrence.packets_hit(actions, world).filter(|packets| packets.count > 0)?;
             let here = endpoint(client, world);
@@ -226,9 +231,7 @@ impl Suspects {
                 Harm::OwnerDown | Harm::ClientDown => false,
             };
             can_harm && self.servers.iter().chain(&owner).any(is_behind)
-        } else if hits_owner
-            || harm != Harm::OwnerDown && (suspect.hits_server || suspect.hosts.contains(&client))
-        {
+        } else if hits_participant {
             true
         } else if !lookup.may_have_any_owner() && !suspect.hits_node && !suspect.hosts.is_empty() {
             return None;

@@ -154,7 +154,7 @@ impl Timeline {
             is_named_after_hosts,
             hosts: o.hosts.clone(),
             had_no_effect: why_no_effect.is_some(),
-            acts_on_network: o.acts_on_network(),
+            acts_on_network: o.acts_on_network() && (!o.stops_hosts || o.hosts.is_empty()),
             effective_from: o.effective_from,
             begins_with_message: fault.what.trigger.is_some(),
             ..FaultSpan::default()

@@ -47,7 +47,8 @@ pub(crate) fn idle_faults_warning(
         // An assumed client sends no packets, and a stopped host may be missed without any.
         *is_idle.entry(occurrence.fault.index()).or_insert(true) &= hits_no_packet
             && occurrence.cut_off.is_empty()
-            && (occurrence.acts_on_network() || !occurrence.hosts.iter().any(is_used));
+            && (occurrence.acts_on_network() && !occurrence.stops_hosts
+                || !occurrence.hosts.iter().any(is_used));
     }
     let mut labels = Vec::new();
     for (index, is_idle) in is_idle {

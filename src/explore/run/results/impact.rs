@@ -172,14 +172,6 @@ impl ImpactHistory {
     }
 
     pub(crate) fn looked_up(&mut self, plan: &Plan, ended: &CompletedLookup<'_>) {
-        // If the name counts as lost while its owner is down, such a lookup counts as failed.
-        if plan.impact_includes_owners
-            && ended.lookup.started >= self.since
-            && matches!(ended.lookup.answer, LookupResult::Ghost | LookupResult::RightlyAbsent)
-        {
-            let lookup = Lookup { answer: LookupResult::Failed, ..ended.lookup };
-            return self.looked_up(plan, &CompletedLookup { lookup, found: &[], ..*ended });
-        }
         let lookup = &ended.lookup;
         let name = ended.name;
         let tracked =

@@ -5,7 +5,6 @@ pub mod merge;
 pub mod sampled;
 pub mod search;
 mod setting_labels;
-pub mod single_points;
 mod some_run;
 pub mod survival;
 pub mod sweep;

@@ -4,11 +4,10 @@
 //! The results of any jobs can be merged in any order, so the jobs can be divided among threads
 //! and computers.
 
-use super::single_points::SinglePoint;
 use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use winstorm_base::figures::pluralize;
-use winstorm_base::sort_by_key;
+use winstorm_scenario::Edit;
 
 /// The faults that a search is going to try. The outline is known before the first job runs.
 #[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
@@ -34,15 +33,11 @@ pub struct SearchOutline {
     pub pair_jobs: u64,
     /// The number of runs that one of the `pair_jobs` is expected to take.
     pub runs_per_pair_job: u64,
-    /// The time at which single points of failure are taken out, in nanoseconds since the start.
-    /// The parts stay out until the end of the run.
-    pub single_points_from_ns: u64,
-    /// Whether the single points of failure are measured with an assumed workload, because the
-    /// scenario performs no lookups.
-    pub assumes_lookups: bool,
     /// The titles of the expectations that only need to be reached in some run, and that no
     /// baseline has reached.
     pub unreached: Vec<String>,
+    /// Clauses about the assumptions without which the scenario fails before a fault is added.
+    pub caveats: Vec<String>,
     /// Sentences about what the search does not try or cannot check.
     pub notes: Vec<String>,
 }
@@ -138,6 +133,8 @@ pub struct Reproduction {
     pub detail: String,
     /// The cause, if the investigators found one.
     pub cause: Option<String>,
+    /// Clauses about the assumptions without which a finding does not occur.
+    pub caveats: Vec<String>,
     /// Whether the run panicked or stalled, which is a bug in winstorm or a plugin.
     pub is_internal: bool,
     /// The indices of the scenario's expectations whose failure in this run counts as impact. The
@@ -178,8 +175,6 @@ pub struct SearchResults {
     pub impact: BTreeMap<String, Reproduction>,
     /// The number of runs that reached each of [`SearchOutline::unreached`], by title.
     pub reached: BTreeMap<String, u64>,
-    /// The effect of each single point of failure, in the order of the jobs.
-    pub single_points: Vec<SinglePoint>,
 }
 
 impl SearchOutline {
@@ -187,6 +182,14 @@ impl SearchOutline {
     pub fn planned_jobs(&self) -> String {
         let noun = if self.pair_jobs == 0 { "run" } else { "job" };
         pluralize(self.single_jobs + self.pair_jobs, noun)
+    }
+}
+
+impl AddedFault {
+    /// Returns the edit that adds the fault or step to a plan.
+    pub(crate) fn edit(&self) -> Edit {
+        let entry = self.entry.clone();
+        if self.is_step { Edit::AddStep { entry } } else { Edit::AddFault { entry } }
     }
 }
 
@@ -219,10 +222,6 @@ impl SearchResults {
                 };
                 own.insert(key, merged);
             }
-        }
-        if !other.single_points.is_empty() {
-            self.single_points.extend(other.single_points);
-            sort_by_key(&mut self.single_points, |point| point.job);
         }
     }
 }

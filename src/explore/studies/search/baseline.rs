@@ -75,10 +75,6 @@ pub(crate) struct Document {
     scenario: ScenarioNode,
     /// The loader of the original, to whose path the names of other files are relative.
     loader: Loader,
-    /// The scenario's own faults as inline tables.
-    fault_entries: Vec<String>,
-    /// The text of all the scenario's other keys.
-    text_without_faults: String,
 }
 
 /// The baselines of a scenario.
@@ -176,22 +172,6 @@ impl Document {
         Ok(Baselines { documents, runs: 1 })
     }
 
-    /// Returns this scenario without the faults that are events, or `None` if it has none. A fault
-    /// that lasts for the whole run describes the network, and is kept. `plan` is the plan of this
-    /// scenario.
-    pub(crate) fn without_faults(&self, plan: &Plan) -> Option<Document> {
-        let events = plan.faults.iter().enumerate().filter(|(_, fault)| is_event(fault));
-        let list = self.scenario.index_of(ScenarioKeys::FAULT)?;
-        let paths = Vec::from_iter(events.map(|(index, _)| [list, index]));
-        if paths.is_empty() {
-            return None;
-        }
-        let quiet = self.changed("without the scenario's faults", |scenario| {
-            scenario.cut(&paths);
-        });
-        Some(quiet.without_invalid_expectations(&mut Vec::new()))
-    }
-
     /// Returns only the network, hosts and workloads of this scenario, with a new `duration` and no other
     /// expectation than the invariants. As in [`Document::without_faults`], a fault that lasts for the whole
     /// run is kept. `plan` is the plan of this scenario.
@@ -247,16 +227,6 @@ impl Document {
         lasting(duration)
     }
 
-    /// Returns this scenario with the assumed lookups `workload`, given as an inline table.
-    pub(crate) fn with_assumed_lookups(&self, workload: &str) -> Document {
-        let and = if self.description.is_empty() { "" } else { ", and " };
-        self.changed(&format!("{}{and}with assumed lookups", self.description), |scenario| {
-            let all = scenario.set(ScenarioKeys::WORKLOAD, NodeForm::Table);
-            let entry = override_value(0, 0, &format!("{{ assumed-lookups = {workload} }}"));
-            all.children.extend(ScenarioNode::read(&all.vocabulary, "", &entry, all.kind).children);
-        })
-    }
-
     /// Returns the step with this index as an inline table, without its label.
     pub(crate) fn step_entry(&self, index: usize) -> String {
         let mut step = self.scenario.children_of(ScenarioKeys::STEP)[index].clone();
@@ -266,12 +236,7 @@ impl Document {
 
     /// Returns the text of the scenario with the faults `added`.
     pub(crate) fn text(&self, added: &[AddedFault]) -> String {
-        if added.iter().any(|added| added.is_step) {
-            return toml_of(&self.with_faults(added));
-        }
-        let faults = self.fault_entries.iter().chain(added.iter().map(|fault| &fault.entry));
-        let faults = Vec::from_iter(faults.map(String::as_str)).join(", ");
-        format!("{} = [{faults}]\n{}", ScenarioKeys::FAULT, self.text_without_faults)
+        toml_of(&self.with_faults(added))
     }
 
     /// Returns the plan of the scenario with the faults `added`, which become its last faults.
@@ -325,16 +290,7 @@ impl Document {
     }
 
     fn new(description: &str, scenario: ScenarioNode, loader: Loader) -> Document {
-        let fault_entries = scenario.children_of(ScenarioKeys::FAULT).iter().map(inline).collect();
-        let mut rest = scenario.clone();
-        rest.unset(&[ScenarioKeys::FAULT]);
-        Document {
-            description: description.into(),
-            scenario,
-            loader,
-            fault_entries,
-            text_without_faults: toml_of(&rest),
-        }
+        Document { description: description.into(), scenario, loader }
     }
 
     /// Removes the expectations that refer to a fault which the scenario no longer has.

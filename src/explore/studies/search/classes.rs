@@ -1,10 +1,11 @@
 //! Puts similar points into classes, and chooses the points of each class that are tried.
 
-use super::point::{Part, Point};
+use super::point::Point;
+use crate::studies::parts::Part;
 use crate::studies::results::search::PointKind;
+use crate::studies::servers::Actor;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
 use winstorm_scenario::Plan;
-use winstorm_sim::HostId;
 
 /// The number of evenly spaced points that a class keeps, unless the search is exhaustive.
 const SAMPLE_MAX: usize = 64;
@@ -35,15 +36,6 @@ pub(super) enum ClassKey {
     Lost(Actor, Option<&'static str>),
     /// The failure of a part as a message of this kind is about to pass.
     Down(Part, Option<&'static str>),
-}
-
-/// A host, or several that are treated alike.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Actor {
-    Server(HostId),
-    /// Any of many hosts that can hold a role among the hosts of their own subnet.
-    Peer,
-    Client,
 }
 
 /// Circumstances that distinguish the points of one class.

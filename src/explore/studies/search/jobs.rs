@@ -14,21 +14,22 @@
 use super::baseline::{Baselines, Document, SearchError};
 use super::branch_times::{Branch, best_for_snapshots};
 use super::classes::{ChosenClass, ClassKey, Classes, EXHAUSTIVE_MAX, Sample, bisecting};
-use super::outages::{add_long_outages, add_repeated_steps, add_single_points, round_down};
-use super::point::{Part, Point, PointFault};
+use super::outages::{add_long_outages, add_permanent_failures, add_repeated_steps, round_down};
+use super::point::{Point, PointFault};
 use super::recorder::{Recorder, Scope};
 use super::trial::{Finding, Trial, distinct_titles, failures, first_of, reached, titles_of};
 use super::verdict::{has_changed_course, is_bug};
 use crate::run::execution::early_end::EarlyEnd;
 use crate::run::snapshots::Snapshots;
 use crate::run::{InternalOptions, RunOptions};
+use crate::studies::parts::{Inventory, Part, inventory};
 use crate::studies::plan_digest::plan_digest;
 use crate::studies::results::search::{
-    Baseline, PointClass, Reproduction, SearchOutline, SearchResults,
+    AddedFault, Baseline, PointClass, Reproduction, SearchOutline, SearchResults,
 };
-use crate::studies::results::single_points::SinglePoint;
 use crate::studies::runner::{TrialError, TrialRunner};
 use crate::studies::shrink::{comment, pretty_toml_of};
+use crate::studies::weighing::weigh;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_base::{
@@ -36,7 +37,7 @@ use winstorm_base::{
 };
 use winstorm_scenario::metrics::signature::signature_of_abort;
 use winstorm_scenario::metrics::{RunResult, Verdict};
-use winstorm_scenario::{EntryRef, FaultRef, PerformsLookups, Plan, SweepPlan, Trigger};
+use winstorm_scenario::{Assumption, EntryRef, FaultRef, Plan, SweepPlan, Trigger};
 
 /// The number of second faults tried with each first fault, unless the search is exhaustive.
 const SECOND_FAULTS: usize = 8;
@@ -55,8 +56,6 @@ pub struct SearchOptions {
     pub tries_pairs: bool,
     /// Whether every point is tried, instead of a few of each class.
     pub is_exhaustive: bool,
-    /// Whether only the single points of failure are tried.
-    pub only_single_points: bool,
     /// How long a short outage lasts. It is limited to a quarter of the run.
     pub outage: SimDuration,
     /// Whether a trial goes on after the system has recovered.
@@ -79,11 +78,11 @@ pub struct Search {
     outline: SearchOutline,
     /// The runs of [`SearchOutline::baselines`].
     baselines: Vec<BaselineRun>,
-    /// `None` if the scenario has no single points of failure to try.
-    reference: Option<ReferenceRun>,
+    /// The values that the scenario marks as guessed. The plans of the baselines have none.
+    guesses: Vec<Assumption>,
     /// The single-fault jobs, by job number.
     jobs: Vec<Job>,
-    /// The snapshots of each *trunk*: of the baselines, and then of the reference run.
+    /// The snapshots of each baseline.
     snapshots: Vec<Snapshots>,
     files: Vec<PathBuf>,
 }
@@ -112,7 +111,7 @@ struct Startup {
 }
 
 impl Startup {
-    /// Returns the time at which the single points fail in a run of the given `duration`.
+    /// Returns the time of the permanent failures in a run of the given `duration`.
     fn failure_time(self, duration: SimDuration) -> SimTime {
         let nanos = match self.quarter_of_lookups {
             Some(time) => time.0.saturating_sub(1),
@@ -121,15 +120,6 @@ impl Startup {
         };
         SimTime(round_down(nanos))
     }
-}
-
-/// The run with which the single points of failure are compared.
-struct ReferenceRun {
-    /// The index of the baseline of the single points of failure.
-    baseline: usize,
-    plan: Arc<Plan>,
-    /// The run of that baseline, with an impact analysis that starts when the points fail.
-    result: RunResult,
 }
 
 /// A run without an added fault.
@@ -162,51 +152,36 @@ impl Search {
     ) -> Result<Search, SearchError> {
         let mut search = Search::new(loaded, options)?;
         let original = Document::of(loaded, search.outline.seed);
-        let Baselines { mut documents, runs } =
+        let Baselines { documents, runs } =
             original.baselines(&mut search.outline.notes, runner)?;
         search.outline.preparation_runs = runs;
-        if options.only_single_points {
-            documents.truncate(1);
-        }
         let mut classes = Vec::new();
         let mut first_startup = None;
         for document in documents {
             let Recorder { classes: mut recorded, lookups, last_boot, .. } =
                 search.add_baseline(document, Scope::All, runner)?;
             let index = search.baselines.len() - 1;
-            // The permanent failures leave out the scenario's faults, which may be what fails it.
-            if !options.only_single_points {
-                search.ensure_passes(index, runner)?;
-            }
+            search.ensure_passes(index, runner)?;
             search.note_unchecked(index);
             let quarter_of_lookups = lookups.items.get(lookups.items.len() / 4).copied();
             first_startup.get_or_insert(Startup { quarter_of_lookups, last_boot });
             let BaselineRun { plan, instants, .. } = &search.baselines[index];
             add_long_outages(plan, instants, search.options.outage, &mut recorded);
             add_repeated_steps(plan, &mut recorded);
-            if !options.only_single_points {
-                classes.extend(in_baseline(index, recorded.choose()));
-            }
+            classes.extend(in_baseline(index, recorded.choose()));
         }
-        if loaded.plan.swarm.is_some() && !options.only_single_points {
+        if loaded.plan.swarm.is_some() {
             classes.extend(search.further_seeds(&original, runner)?);
         }
-        if !search.baselines[0].plan.faults.is_empty() && !options.only_single_points {
-            let note =
-                "A temporary fault is added to the scenario's own faults, and may overlap them.";
+        if !search.baselines[0].plan.faults.is_empty() {
+            let note = "Each fault is added to the scenario's own faults, and may overlap them.";
             search.outline.notes.push(note.into());
         }
-        if !loaded.plan.impact_guesses.is_empty() {
-            let note =
-                "The scenario's guesses are taken as written; their alternatives are not tried.";
-            search.outline.notes.push(note.into());
-        }
+        search.weigh_baseline(runner)?;
         let startup = first_startup.expect("there is a baseline");
-        classes.extend(search.single_points(startup, runner)?);
+        classes.extend(search.permanent_failures(startup));
         if classes.is_empty() {
-            let more =
-                if options.only_single_points { "" } else { ", and its hosts send no messages" };
-            return Err(SearchError::NoPoints(more));
+            return Err(SearchError::NoPoints(", and its hosts send no messages"));
         }
         search.plan_jobs(classes);
         search.complete_outline();
@@ -223,7 +198,7 @@ impl Search {
     ///
     /// # Errors
     ///
-    /// Fails if the runner is stopped, or if a file that the scenario names has changed.
+    /// Fails if the runner is stopped.
     ///
     /// # Panics
     ///
@@ -242,13 +217,6 @@ impl Search {
             return Ok(results);
         }
         let trial = self.run_trial(baseline, &[first], None, runner)?;
-        if let PointFault::Outage(part, None) = first.fault
-            && let Ok(failed) = &trial.outcome
-            && let Some(ReferenceRun { result: reference, .. }) = &self.reference
-        {
-            let (kind, name) = part.named(&trial.plan);
-            results.single_points.push(SinglePoint::between(job, (kind, &name), reference, failed));
-        }
         results.tried.insert(class, 1);
         results.merge(self.judge_and_confirm(job, baseline, trial, runner)?);
         Ok(results)
@@ -314,7 +282,7 @@ impl Search {
             return Err(SearchError::SeedTooLarge);
         }
         let outage = options.outage.min(SimDuration(round_down(duration.0 / 4).max(1)));
-        if outage < options.outage && !options.only_single_points {
+        if outage < options.outage {
             notes.push(format!(
                 "A short outage lasts {outage}, because the run is too short for {}.",
                 options.outage
@@ -338,7 +306,7 @@ impl Search {
                 ..Default::default()
             },
             baselines: Vec::new(),
-            reference: None,
+            guesses: loaded.plan.guesses(),
             jobs: Vec::new(),
             snapshots: Vec::new(),
             files: files[1..].to_vec(),
@@ -352,7 +320,7 @@ impl Search {
         scope: Scope,
         runner: &TrialRunner<'_>,
     ) -> Result<Recorder, SearchError> {
-        let plan = Arc::new(document.load(&[])?);
+        let plan = Arc::new(document.load(&[])?.varied(&[]).map_err(TrialError::from)?);
         let mut recorder =
             Recorder::new(plan.clone(), self.options.is_exhaustive, self.options.outage, scope);
         let internal =
@@ -391,7 +359,8 @@ impl Search {
             plan: plan.clone(),
             outcome: Ok(result.clone()),
         };
-        let Finding { reproduction, .. } = trial.finding(0, index, failure, runner)?;
+        let Finding { mut reproduction, .. } = trial.finding(0, index, failure, runner)?;
+        reproduction.caveats = self.weigh_failure(plan, result, failure, runner)?;
         let folder = plan.files[0].parent().unwrap_or(Path::new(""));
         let mut relative_name =
             |file: &Path| file.strip_prefix(folder).unwrap_or(file).display().to_string();
@@ -458,61 +427,69 @@ impl Search {
         Ok(classes)
     }
 
-    /// Prepares the single points of failure of the first baseline, and returns their classes.
-    fn single_points(
-        &mut self,
-        startup: Startup,
-        runner: &TrialRunner<'_>,
-    ) -> Result<Vec<BaselineClass>, SearchError> {
+    /// Returns the classes of the permanent failures, which are added to the first baseline.
+    fn permanent_failures(&mut self, startup: Startup) -> Vec<BaselineClass> {
         let plan = &self.baselines[0].plan;
-        let at = startup.failure_time(plan.duration);
-        let mut classes =
-            Classes::new(self.options.is_exhaustive || self.options.only_single_points);
-        add_single_points(plan, at, &mut classes);
+        let mut classes = Classes::new(self.options.is_exhaustive);
+        let Inventory { losses, omissions } = inventory(plan);
+        self.outline.notes.extend(omissions);
+        add_permanent_failures(plan, &losses, startup.failure_time(plan.duration), &mut classes);
         let classes = classes.choose();
-        note_single_points(plan, at, &classes, &mut self.outline.notes);
-        if classes.is_empty() {
-            return Ok(Vec::new());
-        }
-        let index = self.baseline_of_single_points(startup, runner)?;
-        let plan = Arc::new(self.with_impact(self.baselines[index].document.load(&[])?, at));
-        let result = runner.run("", &plan, RunOptions::default())?;
-        self.reference = Some(ReferenceRun { baseline: index, plan, result });
-        self.outline.preparation_runs += 1;
-        self.outline.single_points_from_ns = at.0;
-        Ok(in_baseline(index, classes).collect())
-    }
-
-    /// Returns the index of the baseline in which the single points fail. If the first baseline
-    /// has faults or needs assumed lookups, a changed copy of it is added for this purpose.
-    fn baseline_of_single_points(
-        &mut self,
-        startup: Startup,
-        runner: &TrialRunner<'_>,
-    ) -> Result<usize, SearchError> {
-        let BaselineRun { document, plan, .. } = &self.baselines[0];
-        let mut changed = document.without_faults(plan);
-        let assumed = plan.plugins.setups().find_map(|setup| setup.assumed_lookups(plan));
-        if startup.quarter_of_lookups.is_none()
-            && let Some(workload) = assumed
+        if !classes.iter().any(|class| matches!(class.key, ClassKey::SinglePoint(Part::Server(_))))
         {
-            changed = Some(changed.as_ref().unwrap_or(document).with_assumed_lookups(&workload));
-            self.outline.assumes_lookups = true;
+            let note = "The scenario has no servers, so only its network can fail.";
+            self.outline.notes.push(note.into());
         }
-        let Some(document) = changed else { return Ok(0) };
-        self.add_baseline(document, Scope::WritesDuringFaults, runner)?;
-        Ok(self.baselines.len() - 1)
+        in_baseline(0, classes).collect()
     }
 
-    /// Returns `plan` with the impact analysis of a permanent failure at the time `at`. Assumed
-    /// lookups ask for every host, so the loss of a server's own name would say nothing about the
-    /// network.
-    fn with_impact(&self, plan: Plan, at: SimTime) -> Plan {
-        Plan {
-            impact_since: Some(at),
-            impact_includes_owners: !self.outline.assumes_lookups,
-            ..plan
+    /// Enters in the outline the assumptions without which the first baseline fails.
+    fn weigh_baseline(&mut self, runner: &TrialRunner<'_>) -> Result<(), SearchError> {
+        let BaselineRun { plan, result, .. } = &self.baselines[0];
+        let known = failed_titles(result);
+        let fails =
+            |other: &RunResult| failed_titles(other).iter().any(|title| !known.contains(title));
+        let change = "the scenario fails without an added fault";
+        self.outline.caveats = self.caveats(plan, result, change, &fails, runner)?;
+        if !self.guesses.is_empty() || !result.assumptions.is_empty() {
+            let note = "Guesses and other assumptions are varied only in the run without an added \
+                        fault, and in the findings.";
+            self.outline.notes.push(note.into());
         }
+        Ok(())
+    }
+
+    /// Returns the caveats of the failure at `index` of `result`, which is a run of `plan`.
+    fn weigh_failure(
+        &self,
+        plan: &Plan,
+        result: &RunResult,
+        index: usize,
+        runner: &TrialRunner<'_>,
+    ) -> Result<Vec<String>, SearchError> {
+        let title = titles_of(result).swap_remove(index);
+        let is_absent = |other: &RunResult| !failed_titles(other).contains(&title);
+        self.caveats(plan, result, "does not occur", &is_absent, runner)
+    }
+
+    /// Varies the assumptions of `result`, which is a run of `plan`. Returns a clause that begins with `change`
+    /// for each alternative whose run `has_changed`, followed by clauses on those that were not tried.
+    fn caveats(
+        &self,
+        plan: &Plan,
+        result: &RunResult,
+        change: &str,
+        has_changed: &(dyn Fn(&RunResult) -> bool + Sync),
+        runner: &TrialRunner<'_>,
+    ) -> Result<Vec<String>, SearchError> {
+        let assumptions = [&result.assumptions[..], &self.guesses].concat();
+        let weighing = weigh(&assumptions, runner, |variation| {
+            let varied = Arc::new(plan.varied(&variation.edits)?);
+            Ok(has_changed(&runner.run("", &varied, RunOptions::default())?))
+        })?;
+        let decisive = weighing.tried.iter().filter(|tried| tried.outcome);
+        let left_out = weighing.left_out.iter().map(ToString::to_string);
+        Ok(decisive.map(|tried| tried.caveat(change)).chain(left_out).collect())
     }
 
     /// Orders the jobs in rounds: one point of every class, then a second point of every class, and
@@ -572,6 +549,7 @@ impl Search {
         }
         let mut digest = Digest::default();
         digest.fold_bytes(format!("{:?}", SearchOptions { seed: None, ..options }).as_bytes());
+        digest.fold_bytes(format!("{:?}", self.guesses).as_bytes());
         for BaselineRun { document, plan, result, .. } in &self.baselines {
             digest.fold_bytes(document.text(&[]).as_bytes());
             // A file or program that the scenario names may matter only after a fault.
@@ -581,15 +559,7 @@ impl Search {
         outline.digest = digest.value();
     }
 
-    /// Returns the trunk from which a trial of `points` in the given baseline branches off.
-    fn trunk_of(&self, baseline: usize, points: &[Point]) -> usize {
-        match points {
-            [point] if point.is_single_point() => self.baselines.len(),
-            _ => baseline,
-        }
-    }
-
-    /// Repeats the trunks, to take the snapshots that save the jobs the most work.
+    /// Repeats the baselines, to take the snapshots that save the jobs the most work.
     fn take_snapshots(&mut self, runner: &TrialRunner<'_>) -> Result<(), SearchError> {
         let mut branches = Vec::new();
         for &Job { class, point } in &self.jobs {
@@ -597,15 +567,10 @@ impl Search {
             if !matches!(point.fault, PointFault::RepeatedStep(_)) {
                 let baseline = self.outline.classes[class].baseline;
                 let events = self.baselines[baseline].event_times.count_below(&point.at);
-                branches.push(Branch {
-                    trunk: self.trunk_of(baseline, &[point]),
-                    at: point.at,
-                    events,
-                });
+                branches.push(Branch { trunk: baseline, at: point.at, events });
             }
         }
-        let mut plans = Vec::from_iter(self.baselines.iter().map(|baseline| &baseline.plan));
-        plans.extend(self.reference.iter().map(|reference| &reference.plan));
+        let plans = Vec::from_iter(self.baselines.iter().map(|baseline| &baseline.plan));
         let count = runner.snapshots_max(plans[0]);
         let chosen = best_for_snapshots(branches, count);
 
@@ -647,13 +612,8 @@ impl Search {
             points.iter().filter(|point| !matches!(point.fault, PointFault::RepeatedStep(_)));
         let counted =
             entries.zip(fault_points).filter_map(|(entry, point)| point.counted(entry)).collect();
-        let mut plan = document.load(&faults)?;
-        if let [point] = points
-            && point.is_single_point()
-        {
-            plan = self.with_impact(plan, point.at);
-        }
-        let plan = Arc::new(plan);
+        let edits = Vec::from_iter(faults.iter().map(AddedFault::edit));
+        let plan = Arc::new(plan.varied(&edits).map_err(TrialError::from)?);
         let healed =
             points.iter().map(|point| point.healed(outage)).fold(SimTime::ZERO, SimTime::max);
 
@@ -667,7 +627,7 @@ impl Search {
             let on_recovery_from =
                 (healed != SimTime::MAX && !self.options.runs_to_end).then_some(healed);
             options.early_end = EarlyEnd { on_failure_of: None, on_recovery_from };
-            options.resumes_from = Some(&self.snapshots[self.trunk_of(index, points)]);
+            options.resumes_from = Some(&self.snapshots[index]);
         }
         let outcome = outcome_of(&plan, options, runner)?;
         Ok(Trial { faults, healed, plan, outcome })
@@ -755,27 +715,12 @@ impl Search {
         chosen.map(|index| seconds[index]).collect()
     }
 
-    /// Returns the run with which `trial` is compared. A single point of failure has its own impact
-    /// analysis, which only the reference run shares.
-    fn counterpart_of(&self, baseline: usize, trial: &Trial) -> &RunResult {
-        let baseline_run = &self.baselines[baseline];
-        if let Some(reference) = &self.reference
-            && reference.baseline == baseline
-            && trial.plan.impact_since != baseline_run.plan.impact_since
-        {
-            &reference.result
-        } else {
-            &baseline_run.result
-        }
-    }
-
     /// Returns the failures of `result` that the baseline does not have. Failures are matched by
     /// title, because the index of a violated invariant differs from run to run.
     fn new_failures(&self, baseline: usize, trial: &Trial, result: &RunResult) -> Vec<NewFailure> {
-        let before = self.counterpart_of(baseline, trial);
-        let titles_before = titles_of(before);
+        let before = &self.baselines[baseline].result;
         let trial_titles = titles_of(result);
-        let known = SortedSet::from_iter(failures(before).map(|index| &titles_before[index]));
+        let known = failed_titles(before);
         let healed = if has_changed_course(before, result, &trial.plan) {
             SimTime::MAX
         } else {
@@ -783,7 +728,7 @@ impl Search {
         };
         let mut new = Vec::new();
         for index in failures(result) {
-            if !known.contains(&&trial_titles[index]) {
+            if !known.contains(&trial_titles[index]) {
                 let expect = trial.plan.expects.get(index).map(|expect| &**expect);
                 let is_bug = is_bug(&result.expectations[index], expect, healed, &trial.plan);
                 new.push(NewFailure { index, is_bug });
@@ -831,9 +776,10 @@ impl Search {
         let mut suspects = Vec::from_iter(bugs.map(|failure| failure.index));
         // A documented failure must not hide a bug in the same run.
         while let Some(first) = first_of(suspects.iter().copied(), result) {
-            let Finding { signature, reproduction, is_documented } =
+            let Finding { signature, mut reproduction, is_documented } =
                 trial.finding(job, baseline, first, runner)?;
             if !is_documented {
+                reproduction.caveats = self.weigh_failure(&trial.plan, result, first, runner)?;
                 results.failed_runs = 1;
                 results.findings.insert(signature, reproduction);
                 return Ok(results);
@@ -878,23 +824,7 @@ fn in_baseline(baseline: usize, classes: Vec<ChosenClass>) -> impl Iterator<Item
     classes.into_iter().map(move |class| BaselineClass { baseline, class })
 }
 
-/// Adds notes on the limits of the single points of failure in `classes`, which fail at `at`.
-fn note_single_points(plan: &Plan, at: SimTime, classes: &[ChosenClass], notes: &mut Vec<String>) {
-    let has_servers =
-        classes.iter().any(|class| matches!(class.key, ClassKey::SinglePoint(Part::Server(_))));
-    if !has_servers {
-        notes.push("The scenario has no servers, so only its network can fail.".into());
-    }
-    let has_later_changes =
-        plan.steps.iter().any(|step| step.at >= at && !step.action.facts.has::<PerformsLookups>());
-    if has_later_changes && !classes.is_empty() {
-        let note = "The scenario's steps also occur after a permanent failure; \
-                    `--set step=` removes them.";
-        notes.push(note.into());
-    }
-    if classes.iter().any(|class| class.count > class.points.len() as u64) {
-        let note = "Only a few of the potential browsers fail permanently; \
-                    `--single-points` tries each.";
-        notes.push(note.into());
-    }
+fn failed_titles(result: &RunResult) -> SortedSet<String> {
+    let titles = titles_of(result);
+    failures(result).map(|index| titles[index].clone()).collect()
 }

@@ -1,12 +1,12 @@
 //! Searches a scenario for single faults, and pairs of faults, that it does not survive.
 //!
 //! The scenario is run once as a *baseline*, and every message and disk write of that run yields
-//! *points*: faults that could occur at that moment. Each point is tried in a run of its own, loaded
-//! from the exact text that a finding would have. The user guide is `docs/search.md`.
+//! *points*: faults that could occur at that moment. Each point is tried in a run of its own.
+//! The user guide is `docs/search.md`.
 
 pub(crate) mod baseline;
 mod branch_times;
-pub(crate) mod classes;
+mod classes;
 mod jobs;
 mod lineage;
 pub(crate) mod outages;

@@ -1,52 +1,23 @@
 //! The points that follow from the plan alone: outages of its parts, and repetitions of its steps.
 
-use super::classes::{Actor, Circumstance, ClassKey, Classes};
-use super::point::{Part, Point, PointFault, equipment};
-pub(crate) use crate::studies::parts::parts;
-use crate::studies::servers::serving_hosts;
-use winstorm_base::{SimDuration, SimTime, unique_in_order};
-use winstorm_scenario::{FailureDomainKind, PerformsLookups, Plan, ServiceRole};
-use winstorm_sim::HostId;
-use winstorm_sim::net::{Carrier, LinkId, RouterId};
+use super::classes::{Circumstance, ClassKey, Classes};
+use super::point::{Point, PointFault};
+use crate::studies::parts::{Loss, Part, parts};
+use winstorm_base::{SimDuration, SimTime, SortedMap, unique_in_order};
+use winstorm_scenario::{PerformsLookups, Plan};
 
-/// The largest number of hosts with a role on their subnet that are treated as individual servers.
-const NAMED_PEERS_MAX: usize = 8;
-
-/// Returns how a search treats each host of `plan`.
-pub(crate) fn actors(plan: &Plan) -> Vec<Actor> {
-    let servers = serving_hosts(plan);
-    let actor = |host: HostId| {
-        if host.index() >= plan.host_count() {
-            // The host runs the services of a router, and fails only with it.
-            Actor::Client
-        } else if servers.contains(&host) {
-            Actor::Server(host)
-        } else if plan.has_role(host, ServiceRole::SubnetPeer) {
-            Actor::Peer
-        } else {
-            Actor::Client
-        }
-    };
-
-    let mut all = Vec::from_iter(plan.host_refs().map(actor));
-    if all.iter().filter(|actor| **actor == Actor::Peer).count() <= NAMED_PEERS_MAX {
-        for (host, actor) in plan.host_refs().zip(&mut all) {
-            if *actor == Actor::Peer {
-                *actor = Actor::Server(host);
-            }
-        }
+/// Adds the `losses` of `plan`, and that of every potential browser, at the time `at`.
+pub(super) fn add_permanent_failures(
+    plan: &Plan,
+    losses: &[Loss],
+    at: SimTime,
+    classes: &mut Classes,
+) {
+    let mut all = SortedMap::from_iter(parts(plan));
+    for loss in losses {
+        all.entry(loss.part).or_insert(loss.part);
     }
-    all
-}
-
-/// Returns `false` for a router that exists only as the end of a link, and has no name of its own.
-pub(crate) fn can_fail(carrier: Carrier, plan: &Plan) -> bool {
-    !matches!(carrier, Carrier::Router(router) if plan.routers[router.index()].implied)
-}
-
-/// Adds the permanent failure of each part at the time `at`.
-pub(crate) fn add_single_points(plan: &Plan, at: SimTime, classes: &mut Classes) {
-    for (part, like) in parts(plan) {
+    for (part, like) in all {
         classes.add(
             ClassKey::SinglePoint(like),
             Point { at, fault: PointFault::Outage(part, None) },
@@ -58,7 +29,7 @@ pub(crate) fn add_single_points(plan: &Plan, at: SimTime, classes: &mut Classes)
 /// Adds outages that last a third of the run, which is long enough for timers to expire. They begin
 /// with the run, and after each eighth of the `instants` at which the hosts are active. At the later
 /// of these times, a server also loses its disk during a `short` outage.
-pub(crate) fn add_long_outages(
+pub(super) fn add_long_outages(
     plan: &Plan,
     instants: &[SimTime],
     short: SimDuration,
@@ -92,7 +63,7 @@ pub(crate) fn add_long_outages(
 }
 
 /// Adds a repetition of each step, as if two administrators had had the same idea.
-pub(crate) fn add_repeated_steps(plan: &Plan, classes: &mut Classes) {
+pub(super) fn add_repeated_steps(plan: &Plan, classes: &mut Classes) {
     for (index, step) in plan.steps.iter().enumerate() {
         if step.trigger.is_none() && !step.action.facts.has::<PerformsLookups>() {
             classes.add(

@@ -2,18 +2,17 @@
 
 use super::baseline::Document;
 use crate::run::execution::schedule::WaitingEntry;
-pub(crate) use crate::studies::parts::{Part, domain, equipment};
+use crate::studies::parts::Part;
 use crate::studies::results::search::AddedFault;
 use crate::studies::shrink::exactly;
-use winstorm_base::{SimDuration, SimTime, unique_in_order};
-use winstorm_language::document::{quoted, quoted_list};
-use winstorm_scenario::metrics::Equipment;
-use winstorm_scenario::{Boots, EntryRef, FailureDomain, Plan, amounts, ordinal};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_language::document::quoted;
+use winstorm_scenario::{Boots, EntryRef, Plan, amounts, ordinal};
 use winstorm_sim::HostId;
 use winstorm_sim::net::Carrier;
 
 /// The outcome of a write of which the first operations are kept, and the others have not begun.
-pub(crate) const INCOMPLETE: &str = "incomplete";
+pub(super) const INCOMPLETE: &str = "incomplete";
 
 /// A fault that could occur in a run.
 #[derive(Copy, Clone, Debug)]
@@ -61,7 +60,7 @@ pub(crate) struct Message {
 
 impl Point {
     /// Returns the time at which the fault begins, to within a nanosecond.
-    pub(crate) fn begins(&self) -> SimTime {
+    pub(super) fn begins(&self) -> SimTime {
         match self.fault {
             PointFault::DuringWrite { delay, .. } => self.at + delay,
             _ => self.at,
@@ -79,7 +78,7 @@ impl Point {
 
     /// Returns the time at which the fault is over, or [`SimTime::MAX`] if it never is. A lost disk is
     /// never over, because its data does not come back.
-    pub(crate) fn healed(&self, outage: SimDuration) -> SimTime {
+    pub(super) fn healed(&self, outage: SimDuration) -> SimTime {
         if matches!(self.fault, PointFault::Outage(Part::Disk(_), _)) {
             return SimTime::MAX;
         }
@@ -88,7 +87,7 @@ impl Point {
 
     /// Returns the count with which the trigger of the fault, if it has one, can be armed at the
     /// time of the point. `entry` is the fault in the trial's plan.
-    pub(crate) fn counted(&self, entry: EntryRef) -> Option<WaitingEntry> {
+    pub(super) fn counted(&self, entry: EntryRef) -> Option<WaitingEntry> {
         let count = match self.fault {
             PointFault::Outage(..) | PointFault::RepeatedStep(_) => return None,
             PointFault::Lost(message)
@@ -98,11 +97,6 @@ impl Point {
             PointFault::DuringWrite { nth, .. } => nth - 1,
         };
         Some(WaitingEntry { entry, since: self.at, count: count.into() })
-    }
-
-    /// Returns whether the point is the permanent failure of a part.
-    pub(crate) fn is_single_point(&self) -> bool {
-        matches!(self.fault, PointFault::Outage(_, None))
     }
 
     /// Returns the scenario entry and the description of the fault.

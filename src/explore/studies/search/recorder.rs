@@ -5,12 +5,13 @@
 //! of this host". The deriver must therefore count exactly as a trigger does, including the
 //! messages and writes that yield no point.
 
-use super::classes::{Actor, Circumstance, ClassKey, Classes, Sample};
+use super::classes::{Circumstance, ClassKey, Classes, Sample};
 use super::lineage::Lineage;
-use super::outages::{actors, can_fail};
-use super::point::{INCOMPLETE, Message, Part, Point, PointFault, equipment};
+use super::point::{INCOMPLETE, Message, Point, PointFault};
 use crate::run::recording::observers::{EventMonitor, RunObservers};
 use crate::run::recording::wire_watch::{SentMessage, WireEvent, WireWatch, write_kind};
+use crate::studies::parts::{Part, main_equipment};
+use crate::studies::servers::{Actor, actors};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Plan;
@@ -106,8 +107,8 @@ struct Deriver {
     carriers: SortedMap<Carrier, SimTime>,
     /// The current [`Circumstance::Phase`].
     phase: u32,
-    /// The number of items of [`equipment`].
-    equipment: usize,
+    /// The hardware that fails briefly after an entry in the timeline.
+    equipment: Vec<Part>,
     /// The duration of a pause.
     outage: SimDuration,
     /// The number of entries in the timeline so far.
@@ -146,7 +147,7 @@ impl Recorder {
         Recorder {
             wire: WireWatch::default(),
             deriver: Deriver {
-                equipment: equipment(&plan).len(),
+                equipment: main_equipment(&plan),
                 outage,
                 timeline_entries: 0,
                 last_entry_at: SimTime::MAX,
@@ -304,7 +305,7 @@ impl Deriver {
         }
         let at = SimTime((now.0 + 1).next_multiple_of(SimDuration::from_millis(1).0));
         let actor = Circumstance::Peer(Some(Actor::Server(host)));
-        let glitches = (0..self.equipment).map(|index| (Part::Equipment(index), GLITCH));
+        let glitches = self.equipment.clone().into_iter().map(|part| (part, GLITCH));
         for (part, lasts) in glitches.chain([(Part::Processor(host), self.outage)]) {
             let point = Point { at, fault: PointFault::Outage(part, Some(lasts)) };
             self.points.push(DerivedPoint {
@@ -371,7 +372,10 @@ impl Deriver {
     /// Adds the failure of a link or router as a message is about to pass.
     fn carried(&mut self, carrier: Carrier, identification: u16) {
         let TimedMessage { message, at } = self.in_flight[&identification];
-        if can_fail(carrier, &self.plan) && self.carriers.insert(carrier, at) != Some(at) {
+        // A brief failure of the router that a link implies would mostly repeat that of the link.
+        let is_implied =
+            matches!(carrier, Carrier::Router(router) if self.plan.routers[router.index()].implied);
+        if !is_implied && self.carriers.insert(carrier, at) != Some(at) {
             let point = Point { at, fault: PointFault::Down(carrier, message) };
             let sender = Circumstance::Peer(message.from.map(|host| self.actors[host.index()]));
             let key = ClassKey::Down(Part::Carrier(carrier), message.kind);

@@ -50,6 +50,7 @@ impl Trial {
             violated,
             detail: detail.into(),
             cause: None,
+            caveats: Vec::new(),
             is_internal: false,
             excused: Vec::new(),
             runs: 1,

@@ -1,11 +1,11 @@
 //! The failures of a survival table: the permanent loss of each part that a search knows, and the
 //! patching of each node.
 
+use crate::studies::parts::{Part, domain, parts};
 use crate::studies::results::search::AddedFault;
 use crate::studies::results::survival::Failure;
 use crate::studies::search::baseline::Document;
-use crate::studies::search::outages::parts;
-use crate::studies::search::point::{Part, Point, PointFault, domain};
+use crate::studies::search::point::{Point, PointFault};
 use crate::studies::shrink::exactly;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime, sort_by_key};
@@ -108,7 +108,7 @@ fn loss_of(part: Part, plan: &Plan, services: &[ClusteredService]) -> PlannedFai
         }
         Part::SiteConnection(index) => {
             failure.label.title = format!("site {} cut off", failure.label.name);
-            failure.hosts = domain(plan, index).hosts.to_vec();
+            failure.hosts = plan.sites[index].hosts.clone();
         }
         _ => {}
     }

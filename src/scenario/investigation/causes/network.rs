@@ -104,7 +104,9 @@ impl<'a> Route<'a> {
                 continue;
             }
             for (subnet, _) in &router.attached {
-                parts.union(subnets + id.index(), subnet.index());
+                if !down.contains(&Carrier::Attachment(id, *subnet)) {
+                    parts.union(subnets + id.index(), subnet.index());
+                }
             }
         }
         for (id, link) in (0..).map(LinkId).zip(&plan.links) {
@@ -169,7 +171,7 @@ impl<'a> Route<'a> {
             let matters = self.is_active_at_end(fault)
                 || down.iter().any(|&carrier| world.net.stopped_by(carrier) > 0);
             if matters && !self.is_connected(plan, &down) {
-                let is_link = matches!(fault.broken[0], Carrier::Link(_));
+                let is_link = !matches!(fault.broken[0], Carrier::Router(_));
                 let code = if is_link { "network.link-down" } else { "network.router-down" };
                 self.blame_fault(Fate::new(code, "have no route"), fault, inquiry);
                 return true;
