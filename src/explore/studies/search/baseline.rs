@@ -10,7 +10,7 @@ use crate::studies::runner::{TrialError, TrialRunner};
 use crate::studies::shrink::{NodeForm, ScenarioNode, fault_entry, inline, time_form, toml_of};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::SimTime;
 use winstorm_language::Keys;
 use winstorm_language::document::override_value;
 use winstorm_language::grammar::Kind;
@@ -18,7 +18,7 @@ use winstorm_language::tables::{
     ExpectKindKeys, FaultKeys, ImpactKeys, ScenarioKeys, StepLabelKey, SwarmKeys,
 };
 use winstorm_scenario::actions::INVARIANTS_HOLD;
-use winstorm_scenario::{DrawnActions, FaultPlan, FaultSchedule, Loader, Plan, SweepPlan, Trigger};
+use winstorm_scenario::{DrawnActions, Loader, Plan, SweepPlan, Trigger};
 
 const ALL_INVARIANTS: &str = r#"{ always = "all invariants hold", invariants_hold = true }"#;
 
@@ -63,20 +63,16 @@ impl From<TrialError> for SearchError {
 
 /// A scenario to which faults can be added.
 #[derive(Clone)]
-pub(crate) struct Document {
+pub(super) struct Document {
     /// How the scenario differs from the original, as a phrase. Empty if it does not.
     pub description: String,
     scenario: ScenarioNode,
     /// The loader of the original, to whose path the names of other files are relative.
     loader: Loader,
-    /// The scenario's own faults as inline tables.
-    fault_entries: Vec<String>,
-    /// The text of all the scenario's other keys.
-    text_without_faults: String,
 }
 
 /// The baselines of a scenario.
-pub(crate) struct Baselines {
+pub(super) struct Baselines {
     pub documents: Vec<Document>,
     /// The number of runs that finding the baselines took.
     pub runs: u64,
@@ -84,7 +80,7 @@ pub(crate) struct Baselines {
 
 impl Document {
     /// Returns the scenario `loaded` with `seed`, and with all invariants enabled.
-    pub(crate) fn of(loaded: &SweepPlan, seed: u64) -> Document {
+    pub(super) fn of(loaded: &SweepPlan, seed: u64) -> Document {
         let loader = loaded.plan.loader();
         let mut scenario =
             ScenarioNode::from_document(loader.plugins.vocabulary(), &loaded.document());
@@ -107,14 +103,14 @@ impl Document {
     }
 
     /// Returns this scenario with another seed.
-    pub(crate) fn with_seed(&self, seed: u64) -> Document {
+    pub(super) fn with_seed(&self, seed: u64) -> Document {
         self.changed("", |scenario| {
             scenario.set(ScenarioKeys::SEED, NodeForm::Bare(seed.to_string()));
         })
     }
 
     /// Returns the baselines of this scenario, and adds to `notes` what they leave out.
-    pub(crate) fn baselines(
+    pub(super) fn baselines(
         &self,
         notes: &mut Vec<String>,
         runner: &TrialRunner<'_>,
@@ -170,57 +166,26 @@ impl Document {
         Ok(Baselines { documents, runs: 1 })
     }
 
-    /// Returns this scenario without the faults that are events, or `None` if it has none. A fault
-    /// that lasts for the whole run describes the network, and is kept. `plan` is the plan of this
-    /// scenario.
-    pub(crate) fn without_faults(&self, plan: &Plan) -> Option<Document> {
-        let events = plan.faults.iter().enumerate().filter(|(_, fault)| fault.is_event());
-        let list = self.scenario.index_of(ScenarioKeys::FAULT)?;
-        let paths = Vec::from_iter(events.map(|(index, _)| [list, index]));
-        if paths.is_empty() {
-            return None;
-        }
-        let quiet = self.changed("without the scenario's faults", |scenario| {
-            scenario.cut(&paths);
-        });
-        Some(quiet.without_invalid_expectations(&mut Vec::new()))
-    }
-
-    /// Returns this scenario with the assumed lookups `workload`, given as an inline table.
-    pub(crate) fn with_assumed_lookups(&self, workload: &str) -> Document {
-        let and = if self.description.is_empty() { "" } else { ", and " };
-        self.changed(&format!("{}{and}with assumed lookups", self.description), |scenario| {
-            let all = scenario.set(ScenarioKeys::WORKLOAD, NodeForm::Table);
-            let entry = override_value(0, 0, &format!("{{ assumed-lookups = {workload} }}"));
-            all.children.extend(ScenarioNode::read(&all.vocabulary, "", &entry, all.kind).children);
-        })
-    }
-
     /// Returns the step with this index as an inline table, without its label.
-    pub(crate) fn step_entry(&self, index: usize) -> String {
+    pub(super) fn step_entry(&self, index: usize) -> String {
         let mut step = self.scenario.children_of(ScenarioKeys::STEP)[index].clone();
         step.unset(&[StepLabelKey::LABEL]);
         inline(&step)
     }
 
     /// Returns the text of the scenario with the faults `added`.
-    pub(crate) fn text(&self, added: &[AddedFault]) -> String {
-        if added.iter().any(|added| added.is_step) {
-            return toml_of(&self.with_faults(added));
-        }
-        let faults = self.fault_entries.iter().chain(added.iter().map(|fault| &fault.entry));
-        let faults = Vec::from_iter(faults.map(String::as_str)).join(", ");
-        format!("{} = [{faults}]\n{}", ScenarioKeys::FAULT, self.text_without_faults)
+    pub(super) fn text(&self, added: &[AddedFault]) -> String {
+        toml_of(&self.with_faults(added))
     }
 
     /// Returns the plan of the scenario with the faults `added`, which become its last faults.
-    pub(crate) fn load(&self, added: &[AddedFault]) -> Result<Plan, SearchError> {
+    pub(super) fn load(&self, added: &[AddedFault]) -> Result<Plan, SearchError> {
         let loaded = self.loader.load(&self.text(added), &[], &[]);
         loaded.map(|loaded| loaded.plan).map_err(|errors| SearchError::Internal(errors.to_string()))
     }
 
     /// Returns the scenario with the faults `added`.
-    pub(crate) fn with_faults(&self, added: &[AddedFault]) -> ScenarioNode {
+    pub(super) fn with_faults(&self, added: &[AddedFault]) -> ScenarioNode {
         let mut scenario = self.scenario.clone();
         for added in added {
             let list = if added.is_step { ScenarioKeys::STEP } else { ScenarioKeys::FAULT };
@@ -230,7 +195,7 @@ impl Document {
     }
 
     /// Returns the scenario in which `reproduction` is the only expectation that fails.
-    pub(crate) fn reproducing(
+    pub(super) fn reproducing(
         &self,
         reproduction: &Reproduction,
         files: &[PathBuf],
@@ -245,7 +210,7 @@ impl Document {
 
     /// Returns the scenario with the faults `added`, for another folder. `rename` gives the new name of each
     /// of the `files` that the scenario reads.
-    pub(crate) fn relocated(
+    pub(super) fn relocated(
         &self,
         added: &[AddedFault],
         files: &[PathBuf],
@@ -264,16 +229,7 @@ impl Document {
     }
 
     fn new(description: &str, scenario: ScenarioNode, loader: Loader) -> Document {
-        let fault_entries = scenario.children_of(ScenarioKeys::FAULT).iter().map(inline).collect();
-        let mut rest = scenario.clone();
-        rest.unset(&[ScenarioKeys::FAULT]);
-        Document {
-            description: description.into(),
-            scenario,
-            loader,
-            fault_entries,
-            text_without_faults: toml_of(&rest),
-        }
+        Document { description: description.into(), scenario, loader }
     }
 
     /// Removes the expectations that refer to a fault which the scenario no longer has.

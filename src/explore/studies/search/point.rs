@@ -2,29 +2,28 @@
 
 use super::baseline::Document;
 use crate::run::execution::schedule::WaitingEntry;
-pub(crate) use crate::studies::parts::{Part, domain, equipment};
+use crate::studies::parts::Part;
 use crate::studies::results::search::AddedFault;
 use crate::studies::shrink::exactly;
-use winstorm_base::{SimDuration, SimTime, unique_in_order};
-use winstorm_language::document::{quoted, quoted_list};
-use winstorm_scenario::metrics::Equipment;
-use winstorm_scenario::{Boots, EntryRef, FailureDomain, Plan, amounts, ordinal};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_language::document::quoted;
+use winstorm_scenario::{Boots, EntryRef, Plan, amounts, ordinal};
 use winstorm_sim::HostId;
 use winstorm_sim::net::Carrier;
 
 /// The outcome of a write of which the first operations are kept, and the others have not begun.
-pub(crate) const INCOMPLETE: &str = "incomplete";
+pub(super) const INCOMPLETE: &str = "incomplete";
 
 /// A fault that could occur in a run.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Point {
+pub(super) struct Point {
     /// The time of the event that triggers the fault, or else of the fault itself.
     pub at: SimTime,
     pub fault: PointFault,
 }
 
 #[derive(Copy, Clone, Debug)]
-pub(crate) enum PointFault {
+pub(super) enum PointFault {
     /// The host loses power, and its unflushed writes, just after it has sent the message.
     AfterSend(HostId, Message),
     /// The host loses power `delay` after it has submitted its `nth` write of this kind. `writes` is
@@ -48,7 +47,7 @@ pub(crate) enum PointFault {
 
 /// A message, identified as a trigger identifies it.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Message {
+pub(super) struct Message {
     /// The sender, or `None` if scenarios cannot name it.
     pub from: Option<HostId>,
     /// The kind, or `None` if no plugin has declared it.
@@ -61,7 +60,7 @@ pub(crate) struct Message {
 
 impl Point {
     /// Returns the time at which the fault begins, to within a nanosecond.
-    pub(crate) fn begins(&self) -> SimTime {
+    pub(super) fn begins(&self) -> SimTime {
         match self.fault {
             PointFault::DuringWrite { delay, .. } => self.at + delay,
             _ => self.at,
@@ -79,7 +78,7 @@ impl Point {
 
     /// Returns the time at which the fault is over, or [`SimTime::MAX`] if it never is. A lost disk is
     /// never over, because its data does not come back.
-    pub(crate) fn healed(&self, outage: SimDuration) -> SimTime {
+    pub(super) fn healed(&self, outage: SimDuration) -> SimTime {
         if matches!(self.fault, PointFault::Outage(Part::Disk(_), _)) {
             return SimTime::MAX;
         }
@@ -88,7 +87,7 @@ impl Point {
 
     /// Returns the count with which the trigger of the fault, if it has one, can be armed at the
     /// time of the point. `entry` is the fault in the trial's plan.
-    pub(crate) fn counted(&self, entry: EntryRef) -> Option<WaitingEntry> {
+    pub(super) fn counted(&self, entry: EntryRef) -> Option<WaitingEntry> {
         let count = match self.fault {
             PointFault::Outage(..) | PointFault::RepeatedStep(_) => return None,
             PointFault::Lost(message)
@@ -100,13 +99,8 @@ impl Point {
         Some(WaitingEntry { entry, since: self.at, count: count.into() })
     }
 
-    /// Returns whether the point is the permanent failure of a part.
-    pub(crate) fn is_single_point(&self) -> bool {
-        matches!(self.fault, PointFault::Outage(_, None))
-    }
-
     /// Returns the scenario entry and the description of the fault.
-    pub(crate) fn added_fault(
+    pub(super) fn added_fault(
         &self,
         document: &Document,
         plan: &Plan,
