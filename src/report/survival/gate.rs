@@ -9,9 +9,8 @@ use serde::{Deserialize, Serialize};
 use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_explore::studies::comparison::Outage;
-use winstorm_explore::studies::results::survival::{
-    Effect, Stake, Survival, SurvivalTable, TableChanges,
-};
+use winstorm_explore::studies::results::survival::{Effect, Survival, SurvivalTable, TableChanges};
+use winstorm_scenario::metrics::CaveatKind;
 use winstorm_scenario::metrics::Verdict;
 
 /// The number of worse cases, and of better ones, in the short summary of a comparison.
@@ -44,7 +43,7 @@ impl SurvivalGate {
             let is_long =
                 outage_max.is_some_and(|limit| outcome.longest_outage() > Outage::of(limit));
             let may_be_longer =
-                outcome.caveats.iter().any(|caveat| caveat.stake == Stake::LongerOutage);
+                outcome.caveats.iter().any(|caveat| caveat.kind == CaveatKind::WorseFigure);
             if outcome.verdict != Survival::Survives || outcome.has_bug || is_long {
                 failed.push(result.case.title(&table.failures));
             } else if outcome.is_doubtful() || outage_max.is_some() && may_be_longer {

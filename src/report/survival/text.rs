@@ -7,7 +7,6 @@ use crate::format::{clock, duration, grouped, pluralize};
 use crate::limits::Limits;
 use crate::sections::rows::seconds;
 use crate::style::Paint;
-use std::cmp::Reverse;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{sorted_by_key, unique_in_order};
 use winstorm_explore::studies::comparison::Outage;
@@ -151,7 +150,7 @@ fn ranked_caveats(table: &SurvivalTable) -> Vec<&Caveat> {
     for row in &table.rows {
         let outcome = &row.worst().outcome;
         for caveat in &outcome.caveats {
-            all.push(((row.section, Reverse(caveat.stake), outcome.verdict), caveat));
+            all.push(((row.section, caveat.kind, outcome.verdict), caveat));
         }
     }
     unique_in_order(sorted_by_key(all, |&(rank, _)| rank).into_iter().map(|(_, caveat)| caveat))

@@ -24,6 +24,8 @@ pub struct Caveat {
 pub enum CaveatKind {
     /// A verdict becomes worse.
     WorseVerdict,
+    /// A split brain or a violated invariant may damage data. Only a survival table has this kind.
+    Integrity,
     /// A verdict becomes better.
     BetterVerdict,
     /// A figure becomes worse.

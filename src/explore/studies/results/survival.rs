@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use winstorm_base::{SortedMap, sort_by_key, sorted_by_key};
 use winstorm_scenario::Variation;
+use winstorm_scenario::metrics::CaveatKind;
 
 /// The results of all cases that were tried. Times are in nanoseconds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -158,23 +159,9 @@ pub struct Outcome {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 pub struct Caveat {
     /// What is at stake.
-    pub stake: Stake,
+    pub kind: CaveatKind,
     /// A sentence.
     pub text: String,
-}
-
-/// What a [`Caveat`] can mean for the reader, from the least to the most.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-#[serde(rename_all = "kebab-case")]
-pub enum Stake {
-    /// The outcome may be better.
-    Better,
-    /// An outage may be longer.
-    LongerOutage,
-    /// A split brain or a violated invariant may damage data.
-    Integrity,
-    /// The verdict may be worse.
-    WorseVerdict,
 }
 
 /// The verdicts on a case, from the best to the worst.
@@ -441,7 +428,7 @@ impl Outcome {
 
     /// Returns whether a caveat says that the verdict may be worse.
     pub fn is_doubtful(&self) -> bool {
-        self.caveats.iter().any(|caveat| caveat.stake == Stake::WorseVerdict)
+        self.caveats.iter().any(|caveat| caveat.kind == CaveatKind::WorseVerdict)
     }
 
     /// Returns [`Outcome::worst_if`] as a clause such as `if b runs sales`.

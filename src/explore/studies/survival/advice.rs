@@ -8,13 +8,14 @@ use super::judge::{Judge, Judged};
 use super::rows::Fold;
 use super::start::{contributions, defects, overrides_in};
 use crate::studies::results::survival::{
-    Advice, Case, Change, Effect, Outcome, Section, Stake, SurvivalTable,
+    Advice, Case, Change, Effect, Outcome, Section, SurvivalTable,
 };
 use crate::studies::runner::TrialError;
 use std::cmp::Reverse;
 use std::sync::Arc;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, sort_by_key};
+use winstorm_scenario::metrics::CaveatKind;
 use winstorm_scenario::{AssumptionKind, Plan, Remedy, Variation};
 
 /// A change that is worth trying.
@@ -211,14 +212,16 @@ fn new_caveats(comparisons: &[Comparison<'_>], results: &[Judged]) -> Vec<String
         for caveat in &after.worst.outcome.caveats {
             let is_known =
                 before.is_some_and(|(_, before)| before.worst.outcome.caveats.contains(caveat));
-            if !is_known && caveat.stake > Stake::Better {
-                cases.entry(Reverse(caveat)).or_default().push(title);
+            let is_better =
+                matches!(caveat.kind, CaveatKind::BetterVerdict | CaveatKind::BetterFigure);
+            if !is_known && !is_better {
+                cases.entry(caveat).or_default().push(title);
             }
         }
     }
     cases
         .into_iter()
-        .map(|(Reverse(caveat), cases)| format!("{}: {}", abbreviate_list(cases), caveat.text))
+        .map(|(caveat, cases)| format!("{}: {}", abbreviate_list(cases), caveat.text))
         .collect()
 }
 

@@ -12,13 +12,14 @@ use crate::run::RunOptions;
 use crate::run::results::investigation::Investigation;
 use crate::run::snapshots::Snapshots;
 use crate::studies::comparison::{MATERIAL_DIFFERENCE, Outage};
-use crate::studies::results::survival::{Case, Caveat, ColumnKind, Outcome, Stake, Survival};
+use crate::studies::results::survival::{Case, Caveat, ColumnKind, Outcome, Survival};
 use crate::studies::runner::{TrialError, TrialRunner, lock};
 use serde::{Deserialize, Serialize};
 use std::sync::{Arc, Mutex};
 use winstorm_base::{SimDuration, SimTime, SortedMap, hash_bytes, unique_in_order};
 use winstorm_language::document::write_value;
 use winstorm_language::tables::ScenarioKeys;
+use winstorm_scenario::metrics::CaveatKind;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{Assumption, Edit, InvalidEdit, Plan, Procedure, ServiceRole, path_of};
 use winstorm_sim::{HostId, World};
@@ -315,13 +316,13 @@ impl Bench {
         let mut caveats = helped.outcome.caveats;
         if helped.has_cut_off_clients {
             let text = "Some clients are still cut off from the service.".into();
-            caveats.push(Caveat { stake: Stake::LongerOutage, text });
+            caveats.push(Caveat { kind: CaveatKind::WorseFigure, text });
         }
         caveats.retain(|caveat| !outcome.caveats.contains(caveat));
-        for Caveat { stake, text } in caveats {
+        for Caveat { kind, text } in caveats {
             outcome
                 .caveats
-                .push(Caveat { stake, text: format!("After the operator has acted: {text}") });
+                .push(Caveat { kind, text: format!("After the operator has acted: {text}") });
         }
         // The run has not waited for the clients, but the row's scenario must show them come back.
         let rest = if self.setting.clients.is_empty() {

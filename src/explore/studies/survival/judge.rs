@@ -5,13 +5,14 @@
 
 use super::bench::{Bench, Trial};
 use crate::studies::comparison::Outage;
-use crate::studies::results::survival::{Case, Caveat, Outcome, Stake, Survival};
+use crate::studies::results::survival::{Case, Caveat, Outcome, Survival};
 use crate::studies::runner::{TrialError, TrialRunner, lock};
 use crate::studies::weighing::{Weighed, weigh};
 use serde::{Deserialize, Serialize};
 use std::sync::{Arc, Mutex};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_language::tables::ScenarioKeys;
+use winstorm_scenario::metrics::CaveatKind;
 use winstorm_scenario::{
     Alternative, Assumption, AssumptionKind, Edit, InvalidEdit, Plan, Variation,
 };
@@ -190,31 +191,33 @@ impl<'a> Judge<'a> {
         let mut by_subject = SortedMap::new();
         for weighed in tried {
             let other = &weighed.outcome.outcome;
-            let stake = if other.verdict > shown.verdict {
-                Stake::WorseVerdict
+            let kind = if other.verdict > shown.verdict {
+                CaveatKind::WorseVerdict
             } else if other.is_worse_than(shown) {
-                Stake::LongerOutage
+                CaveatKind::WorseFigure
             } else if shown.is_worse_than(other) && is_guess(weighed.assumption.kind) {
-                Stake::Better
+                if other.verdict < shown.verdict {
+                    CaveatKind::BetterVerdict
+                } else {
+                    CaveatKind::BetterFigure
+                }
             } else {
                 continue;
             };
             let column = other.longer_outage(shown).or(shown.longer_outage(other));
             let mut text = weighed.caveat(&self.describe(other, shown, column)) + ".";
             text[..1].make_ascii_uppercase();
-            let found = (stake, other.severity(), text);
+            let found = (other.severity(), kind, text);
             let known = by_subject.entry(&weighed.assumption.subject).or_insert(found.clone());
             *known = found.max(known.clone());
         }
-        shown
-            .caveats
-            .extend(by_subject.into_values().map(|(stake, _, text)| Caveat { stake, text }));
+        shown.caveats.extend(by_subject.into_values().map(|(_, kind, text)| Caveat { kind, text }));
         // A split brain counts whichever owner has it.
         for other in routine {
             shown.has_bug |= other.has_bug;
             shown.caveats.extend_from_slice(&other.caveats);
         }
-        shown.caveats = SortedSet::from_iter(shown.caveats.drain(..)).into_iter().rev().collect();
+        shown.caveats = SortedSet::from_iter(shown.caveats.drain(..)).into_iter().collect();
     }
 
     /// Returns a phrase for the way in which `other` differs from the outcome that is `shown`, most of all in

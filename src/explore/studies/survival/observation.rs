@@ -5,11 +5,12 @@ use super::setting::{JudgedKind, Setting, invariant_violations, same_clients, sa
 use crate::run::RunOptions;
 use crate::run::results::investigation::Investigation;
 use crate::studies::comparison::Outage;
-use crate::studies::results::survival::{Caveat, ColumnKind, Outcome, Reason, Stake, Survival};
+use crate::studies::results::survival::{Caveat, ColumnKind, Outcome, Reason, Survival};
 use crate::studies::runner::{TrialError, TrialRunner};
 use std::sync::Arc;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet, unique_in_order};
+use winstorm_scenario::metrics::CaveatKind;
 use winstorm_scenario::metrics::{
     Cause, ClientKind, ClientOutage, ClusteredService, Excuse, OutagePhase, RunResult, Violation,
 };
@@ -146,7 +147,7 @@ pub(super) fn observe(
     }
     outcome
         .caveats
-        .extend(caveats.into_iter().map(|text| Caveat { stake: Stake::Integrity, text }));
+        .extend(caveats.into_iter().map(|text| Caveat { kind: CaveatKind::Integrity, text }));
     outcome.caveats.extend(not_simulated(&services));
     outcome.has_bug = violations.iter().any(|violation| violation.excuse.is_none());
     Ok(Observation {
@@ -168,7 +169,7 @@ fn not_simulated(services: &[&ClusteredService]) -> Option<Caveat> {
     let missing = unique_in_order(missing).join(", ");
     let text =
         format!("The real service may still fail, because this is not simulated: {missing}.");
-    (!missing.is_empty()).then_some(Caveat { stake: Stake::WorseVerdict, text })
+    (!missing.is_empty()).then_some(Caveat { kind: CaveatKind::WorseVerdict, text })
 }
 
 fn running_clients(plan: &Plan, setting: &Setting, world: &World, now: SimTime) -> RunningClients {
