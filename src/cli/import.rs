@@ -118,10 +118,7 @@ pub(super) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exi
     let summary = scenario.summary;
     let file = shell_line(&[path_argument(out)]);
     let (purpose, command) = if is_cluster {
-        (
-            "the cluster survives",
-            command_line("search", &[path_argument(out), "--single-points".into()]),
-        )
+        ("the cluster survives", command_line("survive", &[path_argument(out)]))
     } else {
         ("breaks and how to fix it", command_line("retire", &[path_argument(out)]))
     };

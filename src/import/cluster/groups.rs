@@ -134,8 +134,11 @@ impl Draft<'_> {
         let object = &group.object;
         let mut table = Table::new(format!("{}.group.{}", self.cluster.path, quoted_key(key)));
         let owner = self.description.owner_of(group).filter(|owner| candidates.contains(owner));
-        table.string("starts_on", &self.node_keys[owner.unwrap_or(candidates[0])]);
-        table.guessed_if(owner.is_none(), guesses::GROUP_LIST);
+        match owner {
+            Some(owner) => _ = table.string("starts_on", &self.node_keys[owner]),
+            // Without `starts_on`, the other owners are tried too.
+            None => table.assume("any node may be the owner", guesses::GROUP_LIST),
+        }
 
         let mut preferred = Vec::new();
         for name in object.names(OwnerNodes) {

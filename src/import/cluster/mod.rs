@@ -104,12 +104,19 @@ impl ImportedScenario {
         page.string("\ntitle", format_args!("the failover cluster {}", draft.key));
         page.string("duration", DURATION);
         tables::write(&draft.tables, &mut page);
+        if let Some(fault) = &quorum.witness_fault {
+            page.line("\n[[fault]]");
+            page.string("label", "the failed witness");
+            page.string("at", "0s");
+            page.line(fault);
+        }
         for group in &groups {
             page.line("\n[[expect]]");
             page.string("goal", format_args!("{} comes online", group.key));
             page.set("group_online", toml_string(&group.key));
             page.string("within", "3min");
         }
+        tables::write_alternatives(&draft.tables, &mut page);
         for list in &lists {
             page.heading(list.title);
             for item in &list.items {

@@ -28,6 +28,10 @@ pub(super) struct Quorum {
     pub sites: Vec<Option<String>>,
     /// The first node in the preferred site, or else the first node.
     pub main_node: usize,
+    /// The nodes that stay off, because they are down in the export.
+    pub down_nodes: Vec<usize>,
+    /// The key and value of the fault that keeps the witness as unusable as it is in the export.
+    pub witness_fault: Option<String>,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -91,6 +95,9 @@ const SETTINGS: [(Property, &str, Unit, Version); 15] = [
 const UNCERTAIN_DEFAULTS: [(Property, u32); 2] =
     [(RequestReplyTimeout, 60), (WitnessRestartInterval, 15)];
 
+/// The alternative to a guessed heartbeat threshold, which Microsoft advises for SQL Server in Azure.
+const RELAXED_THRESHOLD: u32 = 40;
+
 impl<'a> Draft<'a> {
     pub(super) fn add_quorum(&mut self) -> Quorum {
         let description = self.description;
@@ -113,7 +120,9 @@ impl<'a> Draft<'a> {
         let preferred = self.add_sites(&sites);
         self.add_votes(version, &witness, &preferred);
         self.add_settings(version, has_sites);
-        let failed = self.warn_of_failures(&witness);
+        let witness_fault = witness.fault(witness_host.as_deref());
+        let down_nodes = self.add_node_states(&witness, witness_fault.is_some());
+        let failed = self.warn_of_failures(&witness, witness_fault.is_some(), &down_nodes);
         self.add_not_simulated(&witness, &failed);
         self.warn_of_changed_roles();
         let main_node = preferred.first().copied().unwrap_or(0);
@@ -129,6 +138,8 @@ impl<'a> Draft<'a> {
                 .filter(|_| !witness.is_clustered(description)),
             sites,
             main_node,
+            down_nodes,
+            witness_fault,
         }
     }
 
@@ -190,6 +201,9 @@ impl<'a> Draft<'a> {
             }
         };
         self.cluster.string(key, value).guessed_if(witness.is_guessed, guesses::WITNESS);
+        if witness.is_guessed {
+            self.cluster.otherwise_without(guesses::WITNESS, "there is no witness", key);
+        }
         if let Some(delay) = witness.resource.and_then(|resource| resource.number(ArbitrationDelay))
         {
             self.cluster.duration("arbitration_delay", SimDuration::from_secs(delay.into()));
@@ -296,6 +310,18 @@ impl<'a> Draft<'a> {
             self.cluster
                 .assume("the version's defaults for the other thresholds", guesses::HEARTBEATS);
         }
+        for (property, key, ..) in SETTINGS {
+            let is_used = match property {
+                SameSubnetThreshold => true,
+                CrossSubnetThreshold => self.networks.homes().len() > 1,
+                CrossSiteThreshold => has_sites,
+                _ => false,
+            };
+            if is_used && lacks(property) {
+                let condition = format!("{RELAXED_THRESHOLD} heartbeats may be missed");
+                self.cluster.otherwise(guesses::HEARTBEATS, &condition, key, RELAXED_THRESHOLD);
+            }
+        }
 
         // Each resource has these two, but a scenario has one value for all.
         for (property, key) in
@@ -355,16 +381,67 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// Warns if the export shows a cluster in trouble, because the scenario starts with a healthy one.
-    /// Returns the objects that do not work.
-    fn warn_of_failures(&mut self, witness: &Witness<'a>) -> Vec<&'a ClusterObject> {
-        let description = self.description;
-        let mut failed = Vec::new();
-        for object in description.nodes.iter().chain(&description.networks).chain(witness.resource)
-        {
-            if object.state().is_some_and(|state| state != Keyword::Working) {
-                failed.push(object);
+    /// Writes which nodes are paused, and returns those that are to stay off.
+    fn add_node_states(&mut self, witness: &Witness, is_witness_failed: bool) -> Vec<usize> {
+        let nodes = &self.description.nodes;
+        let in_state = |state| {
+            Vec::from_iter((0..nodes.len()).filter(|&node| nodes[node].state() == Some(state)))
+        };
+        let paused = in_state(Keyword::Limited);
+        if !paused.is_empty() {
+            self.cluster
+                .set("paused", quoted_list(paused.iter().map(|&node| &self.node_keys[node])));
+        }
+
+        let down = in_state(Keyword::NotWorking);
+        let voters = (0..nodes.len()).filter(|&node| nodes[node].number(NodeWeight) != Some(0));
+        let (lost, left): (Vec<_>, Vec<_>) = voters.partition(|node| down.contains(node));
+        if left.is_empty() {
+            return Vec::new();
+        }
+        // A simulated cluster starts with all its votes, whereas the real one lost them one by one.
+        let has_witness = witness.kind.is_some() && !is_witness_failed;
+        if left.len() + usize::from(has_witness) <= lost.len() + usize::from(is_witness_failed) {
+            for key in lost.iter().map(|&node| &self.node_keys[node]) {
+                self.cluster.set(&format!("node_weight.{}", quoted_key(key)), 0);
+                self.warnings.push(format!(
+                    "{key} was given the weight 0, so that the cluster can start without it; remove that \
+                     when the node is back"
+                ));
             }
+        }
+        down
+    }
+
+    /// Warns if the export shows a cluster in trouble. Returns the objects that work only in the scenario.
+    fn warn_of_failures(
+        &mut self,
+        witness: &Witness<'a>,
+        is_witness_failed: bool,
+        down_nodes: &[usize],
+    ) -> Vec<&'a ClusterObject> {
+        let description = self.description;
+        let mut kept = Vec::from_iter(witness.resource.filter(|_| is_witness_failed));
+        let mut failed = Vec::from_iter(witness.resource.filter(|_| !is_witness_failed));
+        for (index, node) in description.nodes.iter().enumerate() {
+            if down_nodes.contains(&index) || node.state() == Some(Keyword::Limited) {
+                kept.push(node);
+            } else {
+                failed.push(node);
+            }
+        }
+        failed.extend(&description.networks);
+        failed.retain(|object| is_impaired(object));
+        let list = |objects: &[&ClusterObject]| {
+            abbreviate_list(
+                objects.iter().map(|object| format!("{} ({})", object.name.0, object.at)),
+            )
+        };
+        if !kept.is_empty() {
+            self.warnings.push(format!(
+                "down, paused or failed in the export, and so in the scenario: {}",
+                list(&kept)
+            ));
         }
         for object in description.groups.iter().map(|group| &group.object) {
             if object.state() == Some(Keyword::NotWorking) {
@@ -375,7 +452,7 @@ impl<'a> Draft<'a> {
             self.warnings.push(format!(
                 "down, paused or failed in the export, but working in the scenario: {}; until that is \
                  repaired, the cluster survives less than the results say",
-                abbreviate_list(failed.iter().map(|object| format!("{} ({})", object.name.0, object.at)))
+                list(&failed)
             ));
         }
         if description.cluster.number(FixQuorum).is_some_and(|flag| flag != 0) {
@@ -390,6 +467,17 @@ impl<'a> Draft<'a> {
 }
 
 impl Witness<'_> {
+    /// Returns [`Quorum::witness_fault`], given the witness's own `host`. A share on a node cannot fail alone.
+    fn fault(&self, host: Option<&str>) -> Option<String> {
+        self.resource.filter(|resource| is_impaired(resource))?;
+        Some(match self.kind? {
+            WitnessKind::Disk => r#"disk_failed = "witness""#.into(),
+            WitnessKind::FileShare | WitnessKind::Cloud => {
+                format!("power_cut = {}", toml_string(host?))
+            }
+        })
+    }
+
     /// Returns whether the witness's share is on one of the cluster's own network names or addresses.
     fn is_clustered(&self, description: &Description) -> bool {
         let Some(share) = self.resource else { return false };
@@ -434,6 +522,10 @@ impl Version {
     pub(super) fn profile(self) -> String {
         toml_string(self.title().replace("Server", "w").replace(' ', "").to_lowercase())
     }
+}
+
+fn is_impaired(object: &ClusterObject) -> bool {
+    object.state().is_some_and(|state| state != Keyword::Working)
 }
 
 fn is_application(resource: &ClusterObject) -> bool {
@@ -555,8 +647,8 @@ fn find_witness(description: &Description) -> Witness<'_> {
             let votes = description.nodes.iter().map(|node| node.number(DynamicWeight));
             // Without a witness, the votes of the nodes add up to an odd number.
             let is_even = votes.sum::<Option<u32>>().is_some_and(|votes| votes % 2 == 0);
-            if core.iter().any(|resource| kind_of(resource).is_some()) {
-                guessed(Some(WitnessKind::Disk))
+            if let Some(disk) = core.iter().find(|resource| kind_of(resource).is_some()) {
+                Witness { resource: Some(disk), ..guessed(Some(WitnessKind::Disk)) }
             } else if core.is_empty()
                 && (is_even || cluster.number(WitnessDynamicWeight) == Some(1))
             {

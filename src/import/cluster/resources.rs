@@ -11,6 +11,7 @@ use super::tables::Table;
 use super::{Draft, guesses};
 use crate::facts::Property::{self, *};
 use crate::facts::{ClusterObject, Keyword, ObjectName, PropertyValue, ResourceType};
+use crate::text::page::toml_string;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration, unique_in_order};
 use winstorm_language::document::{quoted_key, quoted_list};
@@ -19,6 +20,8 @@ use winstorm_language::document::{quoted_key, quoted_list};
 const SQL_SERVER_START: &str = "30s";
 const AVAILABILITY_GROUP_START: &str = "5s";
 const OTHER_START: &str = "5s";
+/// The alternative to those times. It is below the default `pending_timeout`.
+const SLOW_START: &str = "1min";
 
 /// The times of a resource, which Windows states in milliseconds.
 const TIMES: [(Property, &str); 6] = [
@@ -267,25 +270,50 @@ impl Contents {
                 if let Some(flag) = source.number(RegisterAllProvidersIP) {
                     table.set("register_all_providers_ip", flag != 0);
                 }
+                // The settings matter only to a name whose address changes.
+                if part.needs.iter().any(|alternatives| alternatives.len() > 1) {
+                    self.add_other_dns_settings(source, table);
+                }
             }
             Kind::Disk => {}
             Kind::AvailabilityGroup => {
                 table.string("starts_in", AVAILABILITY_GROUP_START).guessed(guesses::START_TIME);
+                add_slow_start(table, "starts_in");
                 // SQL Server makes only the partners for automatic failover possible owners (recalled).
-                let is_stated = !source.names(OwnerNodes).is_empty();
                 for &node in &self.candidates {
-                    let mode = if may_own(source, node, draft) { "automatic" } else { "manual" };
-                    table.string(
-                        &format!("replica.{}.failover_mode", quoted_key(&draft.node_keys[node])),
-                        mode,
+                    let is_automatic = may_own(source, node, draft);
+                    let replica = format!("replica.{}", quoted_key(&draft.node_keys[node]));
+                    let mode = if is_automatic { "automatic" } else { "manual" };
+                    table
+                        .string(&format!("{replica}.failover_mode"), mode)
+                        .guessed(guesses::REPLICAS);
+                    let keys = r#"{ availability_mode = "asynchronous-commit" }"#;
+                    table.otherwise(
+                        guesses::REPLICAS,
+                        "the replicas are asynchronous",
+                        &replica,
+                        keys,
                     );
-                    table.guessed(if is_stated { guesses::REPLICAS } else { guesses::OWNERS });
                 }
             }
             Kind::Service { starts_in } => {
                 table.string("service", &part.key);
                 draft.services.push((part.key.clone(), starts_in));
             }
+        }
+    }
+
+    /// Adds the alternatives to the default DNS settings, where the sources of `name` show none.
+    fn add_other_dns_settings(&self, name: &ClusterObject, table: &mut Table) {
+        let guess = guesses::NETWORK_NAMES;
+        if name.number(HostRecordTTL).is_none() {
+            table.otherwise(guess, "HostRecordTTL is 300", "host_record_ttl", toml_string("5min"));
+        }
+        if name.number(RegisterAllProvidersIP).is_none() {
+            let default =
+                self.parts.iter().any(|part| matches!(part.kind, Kind::AvailabilityGroup));
+            let condition = format!("RegisterAllProvidersIP is {}", u8::from(!default));
+            table.otherwise(guess, &condition, "register_all_providers_ip", !default);
         }
     }
 
@@ -358,6 +386,12 @@ impl Contents {
         required.iter().all(|alternatives| alternatives.iter().any(suits))
             && (0..self.parts.len()).all(|index| is_needed(&index) || suits(&index))
     }
+}
+
+/// Adds the alternative to the guessed start time in `key`.
+pub(super) fn add_slow_start(table: &mut Table, key: &str) {
+    let condition = "the applications take a minute to start";
+    table.otherwise(guesses::START_TIME, condition, key, toml_string(SLOW_START));
 }
 
 /// Returns `true` unless the possible owners of `resource` are known and exclude `node`.

@@ -1,11 +1,13 @@
 //! Writes the hosts and subnets: the nodes, and the witness, clients and DNS server that no export shows.
 
 use super::groups::ImportedGroup;
-use super::quorum::Quorum;
+use super::quorum::{Quorum, Version};
+use super::resources::add_slow_start;
 use super::tables::Table;
 use super::{Draft, SETTLED, guesses};
 use crate::facts::Property;
 use crate::text::page::toml_string;
+use winstorm_base::unique_in_order;
 use winstorm_language::document::{quoted_key, quoted_list};
 
 /// The longest prefix that is taken to have room for clients beside the nodes.
@@ -75,9 +77,16 @@ impl Draft<'_> {
         if let Some(address) = quorum.witness_address.filter(|_| neighbor.is_some()) {
             table.string("address", address);
         }
-        let site = quorum.sites[node].clone().or(self.guessed_site(quorum, node));
-        if let Some(site) = site.filter(|_| !quorum.has_cloud_witness()) {
-            table.string("site", site).guessed(guesses::WITNESS_PLACE);
+        let site_of = |node: usize| quorum.sites[node].clone().or(self.guessed_site(quorum, node));
+        if let Some(site) = site_of(node).filter(|_| !quorum.has_cloud_witness()) {
+            table.string("site", &site).guessed(guesses::WITNESS_PLACE);
+            for other in unique_in_order((0..self.node_keys.len()).filter_map(site_of)) {
+                // An address shows the site, unless the subnet spans several.
+                if other != site && (neighbor.is_none() || self.networks.homes().len() == 1) {
+                    let condition = format!("the witness is in site {other}");
+                    table.otherwise(guesses::WITNESS_PLACE, &condition, "site", toml_string(other));
+                }
+            }
         }
         table.set("profile", quorum.version.profile());
         self.tables.push(table);
@@ -110,9 +119,17 @@ impl Draft<'_> {
         shared
             .set("profile", quorum.version.profile())
             .guessed_if(quorum.is_version_guessed, guesses::VERSION);
+        if quorum.is_version_guessed {
+            // Both have every key that the guessed version has, but other defaults.
+            let other =
+                if quorum.version > Version::W2016 { Version::W2016 } else { Version::W2019 };
+            let condition = format!("the nodes run {}", other.title());
+            shared.otherwise(guesses::VERSION, &condition, "profile", other.profile());
+        }
         for (service, starts_in) in &self.services {
-            shared.string(&format!("service.{}.starts_in", quoted_key(service)), starts_in);
-            shared.guessed(guesses::START_TIME);
+            let key = format!("service.{}.starts_in", quoted_key(service));
+            shared.string(&key, starts_in).guessed(guesses::START_TIME);
+            add_slow_start(&mut shared, &key);
         }
         resolver.write(&mut shared);
 
@@ -122,6 +139,9 @@ impl Draft<'_> {
                 tables.push(Table::new(format!("host.{}", quoted_key(key))));
             }
             let table = tables.last_mut().expect("the template comes first");
+            if quorum.down_nodes.contains(&node) {
+                table.string("boot", "off");
+            }
             for (index, adapter) in self.networks.adapters[node].iter().enumerate() {
                 let subnet = &self.networks.subnets[adapter.subnet].key;
                 match index {
@@ -152,7 +172,16 @@ impl Draft<'_> {
             let client = if group.is_sql_server { "windows-odbc" } else { "windows-smb" };
             table.string("connections.client", client).guessed(guesses::CLIENTS);
             if group.is_sql_server {
-                table.set("connections.multi_subnet_failover", false).guessed(guesses::CLIENTS);
+                let key = "connections.multi_subnet_failover";
+                table.set(key, false).guessed(guesses::CLIENTS);
+                if self.networks.homes().len() > 1 {
+                    table.otherwise(
+                        guesses::CLIENTS,
+                        "the clients set MultiSubnetFailover",
+                        key,
+                        true,
+                    );
+                }
             }
             table.string("connections.hosts", &host).string("connections.to", name);
             table.string("connections.from", SETTLED).set("estimated", true);

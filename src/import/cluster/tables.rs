@@ -1,6 +1,6 @@
 //! The tables of a cluster's scenario. Those that contain a guess are written first.
 
-use super::guesses::Guess;
+use super::guesses::{Guess, REPLICAS};
 use crate::text::page::{TomlWriter, toml_string};
 use std::fmt::Display;
 use winstorm_base::{SimDuration, SortedMap, unique_in_order};
@@ -11,6 +11,7 @@ pub(super) struct Table {
     /// The table's path, without brackets.
     pub path: String,
     lines: Vec<Line>,
+    other_values: Vec<OtherValue>,
 }
 
 #[derive(Clone)]
@@ -19,9 +20,18 @@ struct Line {
     guess: Option<Guess>,
 }
 
+/// A value that a key has if a guess is wrong. Those with the same guess and condition are one alternative.
+#[derive(Clone)]
+struct OtherValue {
+    guess: Guess,
+    condition: String,
+    /// The entry of the alternative's table, in TOML.
+    entry: String,
+}
+
 impl Table {
     pub(super) fn new(path: String) -> Table {
-        Table { path, lines: Vec::new() }
+        Table { path, lines: Vec::new(), other_values: Vec::new() }
     }
 
     /// Adds a key whose `value` is written in TOML.
@@ -57,6 +67,24 @@ impl Table {
         self.lines.last_mut().expect("a line was added").guess = is_guessed.then_some(guess);
     }
 
+    /// Notes that `key` has `value`, in TOML, if `condition` holds instead of `guess`.
+    pub(super) fn otherwise(
+        &mut self,
+        guess: Guess,
+        condition: &str,
+        key: &str,
+        value: impl Display,
+    ) {
+        let entry = format!("{} = {value}", toml_string(format_args!("{}.{key}", self.path)));
+        self.other_values.push(OtherValue { guess, condition: condition.into(), entry });
+    }
+
+    /// Notes that the table lacks `key` if `condition` holds instead of `guess`.
+    pub(super) fn otherwise_without(&mut self, guess: Guess, condition: &str, key: &str) {
+        let entry = format!("remove = [{}]", toml_string(format_args!("{}.{key}", self.path)));
+        self.other_values.push(OtherValue { guess, condition: condition.into(), entry });
+    }
+
     /// Returns `true` if the table has a guess that no export could settle.
     pub(super) fn needs_user(&self) -> bool {
         self.guesses().any(|guess| guess.command.is_none())
@@ -86,6 +114,30 @@ pub(super) fn write(tables: &[Table], page: &mut TomlWriter) {
                         page.mark_guessed(guess.map(|guess| guess.what));
                     }
                 }
+            }
+        }
+    }
+}
+
+/// Writes an `[[impact.guess]]` for each guess that has alternatives.
+pub(super) fn write_alternatives(tables: &[Table], page: &mut TomlWriter) {
+    let all = || tables.iter().flat_map(|table| &table.other_values);
+    let mut guesses = unique_in_order(all().map(|value| value.guess));
+    // The modes decide whether there is a failover at all.
+    guesses.sort_by_key(|&guess| guess != REPLICAS);
+    if !guesses.is_empty() {
+        page.heading("Other values to try");
+        page.comment("Delete an entry once you have checked or corrected its values above.");
+    }
+    for guess in guesses {
+        page.line("\n[[impact.guess]]");
+        page.string("unknown", guess.subject);
+        page.string("settled_by", guess.settled_by);
+        let own = || all().filter(|value| value.guess == guess);
+        for condition in unique_in_order(own().map(|value| &value.condition)) {
+            page.line(format_args!("[impact.guess.alternatives.{}]", toml_string(condition)));
+            for value in own().filter(|value| value.condition == *condition) {
+                page.line(&value.entry);
             }
         }
     }

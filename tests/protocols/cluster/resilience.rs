@@ -96,8 +96,7 @@ fn a_group_does_not_wait_for_its_first_owner_for_ever() {
     for (profile, keys) in [("w2k", QUORUM_DISK), ("w2019", WITNESS)] {
         let plan = cluster(2, profile, &format!("{keys}\ngroup.sales.starts_on = 'n2'"));
         for (boot, owner) in [("1min", "n2"), ("5min", "n1")] {
-            let late =
-                [Edit::set("host.n2.boot", "off"), Edit::step(lab::time_at(boot), "boot = 'n2'")];
+            let late = [Edit::set("host.n2.boot", boot)];
             assert_eq!(server(&varied(&plan, &late), "sales"), owner, "{profile}");
         }
     }

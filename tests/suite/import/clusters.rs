@@ -1,11 +1,13 @@
 //! Tests the import of failover clusters, and the collector for them.
 
+use crate::lab;
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
 use crate::support::program::{CommandExt, expect_code, imported, output_of, winstorm};
 use winstorm_base::SortedSet;
 use winstorm_import::formats::CLUSTER_COLLECTOR;
 use winstorm_import_fixtures::windows::run_pwsh;
+use winstorm_scenario::{Edit, Plan};
 
 const TWO_NODES: &str = "tests/suite/data/clusters/two-nodes.txt";
 const FRENCH: &str = "tests/suite/data/clusters/french.txt";
@@ -33,11 +35,11 @@ fn run_with_power_cut(text: &str, node: &str, more: &str) -> String {
     Vec::from_iter(output.split_whitespace()).join(" ")
 }
 
-/// Returns the lines of the scenario for `source`, without those that only have a comment.
+/// Returns the lines of the scenario for `source`, without comments and the alternatives of guesses.
 fn settings(source: &str) -> String {
     let scenario = expect_code(0, &["import", source]).stdout;
-    Vec::from_iter(scenario.lines().filter(|line| !line.starts_with('#') && !line.is_empty()))
-        .join("\n")
+    let lines = scenario.lines().take_while(|&line| line != "[[impact.guess]]");
+    Vec::from_iter(lines.filter(|line| !line.starts_with('#') && !line.is_empty())).join("\n")
 }
 
 #[test]
@@ -102,13 +104,7 @@ fn the_path_of_a_share_can_show_where_the_witness_is() {
 #[test]
 fn nothing_that_the_scenario_lacks_goes_without_a_caveat() {
     let witness = r#""ResourceType": "File Share Witness", "OwnerGroup": "Cluster Group", "#;
-    let online = format!(r#"{witness}"OwnerNode": "SQL-EAST", "State": "Online""#);
     for (old, new, missing) in [
-        (
-            &online[..],
-            online.replace("Online", "Failed"),
-            "what was down in the export (File Share Witness)",
-        ),
         (witness, witness.replace("File Share Witness", "Mirror"), "resources of the type Mirror"),
         (
             "([Sales_SALES])",
@@ -121,6 +117,59 @@ fn nothing_that_the_scenario_lacks_goes_without_a_caveat() {
     }
     let closed = import_example_with("ClusterAndClient", "Cluster");
     assert_contains(&closed, &["the network East is only for the cluster"]);
+}
+
+/// Imports two nodes with an availability group, given the state of the second node and the witness's row.
+fn pair(node_state: &str, witness: &str) -> std::sync::Arc<Plan> {
+    let paste = format!(
+        "Name  Id State\n----  -- -----\nQUAY1 1  Up\nQUAY2 2  {node_state}\n
+Name    OwnerGroup    State   ResourceType
+----    ----------    -----   ------------
+Orders  Orders        Online  SQL Server Availability Group
+Arbiter Cluster Group {witness}\n"
+    );
+    let (_folder, file) = temp_file("paste.txt", &paste);
+    lab::plan(&expect_code(0, &["import", arg(&file)]).stdout)
+}
+
+/// Returns whether the group of a [`pair`] is served some minutes after a power cut of `host`.
+fn survives(plan: &Plan, host: &str) -> bool {
+    let cut = Edit::fault(lab::time_at("5min"), &format!("power_cut = '{host}'"));
+    let plan = plan.varied(&[cut, Edit::set("duration", "9min")]).unwrap();
+    lab::run_default(&plan.into()).services[1].served_by.is_some()
+}
+
+#[test]
+fn the_scenario_starts_in_the_state_of_the_export() {
+    for (node, witness, expected) in [
+        ("Up", "Online  File Share Witness", [true, true]),
+        ("Up", "Failed  File Share Witness", [false, false]),
+        ("Up", "Offline Cloud Witness", [false, false]),
+        ("Up", "Failed  Physical Disk", [false, false]),
+        ("Down", "Online  File Share Witness", [false, true]),
+        ("Down", "Online  Network Name", [false, true]),
+    ] {
+        let plan = pair(node, witness);
+        assert!(survives(&plan, "dns"), "{node}, {witness}");
+        assert_eq!(
+            ["quay1", "quay2"].map(|host| survives(&plan, host)),
+            expected,
+            "{node}, {witness}"
+        );
+    }
+    assert_contains(&pair("Paused", "Online  Cloud Witness").text, &[r#"paused = ["quay2"]"#]);
+}
+
+#[test]
+fn of_the_guesses_only_the_mode_of_the_replicas_prevents_a_failover() {
+    let plan = pair("Up", "Online  File Share Witness");
+    let mut outcomes = Vec::new();
+    for other in plan.guesses().iter().flat_map(|guess| &guess.alternatives) {
+        outcomes.push(survives(&plan.varied(&other.variation.edits).unwrap(), "quay1"));
+    }
+    assert_eq!(outcomes, [false, true, true, true]);
+    let with_caveat = plan.varied(&[Edit::set("impact.caveats", "['a caveat']")]);
+    assert_eq!(with_caveat.err().unwrap().0, "`impact` needs the key `since`");
 }
 
 #[test]

@@ -49,13 +49,22 @@ const FAULTS: &[(&str, &str, &[&str])] = &[
     ("cut_network", "@", &["mars/a", "venus/a"]),
     ("monitor_dies", "@", &["mars/app", "venus/app", "data"]),
     ("health_check_hangs", "@", &["pluto/app"]),
+    ("application_crash", "@", &["mars/app", "pluto/app"]),
+    ("application_broken", "@", &["mars/app", "pluto/app"]),
     ("link_down", "@", &["wan"]),
     ("router_down", "@", &["r1"]),
     ("switch_down", "@", &["sw"]),
 ];
 
-const INSTANTANEOUS: &[&str] =
-    &["bus_reset", "clock_jump", "dirty_volume", "health_check_hangs", "monitor_dies", "reboot"];
+const INSTANTANEOUS: &[&str] = &[
+    "application_crash",
+    "bus_reset",
+    "clock_jump",
+    "dirty_volume",
+    "health_check_hangs",
+    "monitor_dies",
+    "reboot",
+];
 
 /// Returns numbers that change with anything that happens to a host or a disk. The digest of the run
 /// would not do, because it includes the beginning and the end of the fault itself.
