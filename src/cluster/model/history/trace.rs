@@ -14,6 +14,7 @@ use super::node_events::NodeEventKind;
 use crate::model::current::resource;
 use crate::model::events::{ClusterProtocolEvent, KeyEvent};
 use crate::model::explain::group_phrase;
+use crate::model::resources::codes::PROCESS_ABORTED;
 use crate::{
     ClusterObservation, DiskId, NodeId, NodeSet, RegistryCheckpoint, ResourceId, ResourceState,
 };
@@ -53,6 +54,10 @@ impl ObservedCluster {
                 // A resource also stops when its host goes down, which is not an orderly offline.
                 let description =
                     format!("no longer runs resource {}", view.resource(node, resource));
+                Some(Annotation::new(Change, description, subjects_of(resource, node, view)))
+            }
+            ClusterProtocolEvent::ResourceError { resource, error: PROCESS_ABORTED } => {
+                let description = format!("loses the process of {}", view.resource(node, resource));
                 Some(Annotation::new(Change, description, subjects_of(resource, node, view)))
             }
             ClusterProtocolEvent::ResourceError { resource, error } => {

@@ -8,7 +8,7 @@
 use super::REQUEST_TIME;
 use super::case::{Case, Reported};
 use crate::model::ClusterProtocolEvent::Answer;
-use crate::model::current::{GroupState, group_online, group_state, resource, service};
+use crate::model::current::{GroupState, at_owner, group_online, group_state, resource, service};
 use crate::model::grammar::{GroupKeys, ResourceKeys};
 use crate::model::history::{NodeEvent, NodeEventKind, Outage, describe_inaction};
 use crate::model::questions::MovesGroup;
@@ -19,7 +19,6 @@ use crate::{
 use winstorm_base::SimTime;
 use winstorm_scenario::StepPlan;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
-use winstorm_sim::ProgramState;
 
 impl<'a> Case<'a, '_> {
     /// Explains why a group is not online, on the node `on` if one is given.
@@ -129,15 +128,7 @@ impl<'a> Case<'a, '_> {
     /// Reports a resource that counts as online although its service has ended.
     fn unnoticed_crash(&mut self, group: GroupId) -> Option<Reported> {
         let owner = self.site.owner(group)?;
-        let system = self.world.host(self.plan.host(owner)).system()?;
-        let (id, _) = self.resources().find(|&(id, config)| {
-            let has_ended = |name: &str| {
-                system.programs().any(|program| program == (name, ProgramState::Stopped))
-            };
-            config.group == group
-                && self.state(id) == ResourceState::Online
-                && self.program(id, owner).is_some_and(|program| has_ended(&program.name))
-        })?;
+        let id = at_owner(group, self.site, self.world)?.crashed_in(group)?;
         let resource = self.resource_name(id);
         let name = self.name(owner);
         let effect = format!("The service of {resource} has crashed, but {name} has not noticed");
