@@ -12,7 +12,7 @@ pub(super) const SUBNET_DOWN: Keyword<Fault> = keyword(
         Kind::Refs("subnet"),
         "Drops all packets on subnets. Routers use another route, if there is one.",
     ),
-    "A VLAN is deleted by mistake, or a loop floods it. The computers on it keep running, and their \
+    "A VLAN is deleted, or a loop floods it. The computers on it keep running, and their \
      adapters stay connected.",
     |builder, entry| {
         let indices = builder.network_parts_in(&entry.node, NetworkPart::Subnet);

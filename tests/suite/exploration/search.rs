@@ -387,12 +387,12 @@ fn every_part_that_something_depends_on_fails_permanently() {
     let text = "
 title = 'two rooms'
 duration = '10min'
-subnet = { lan = '10.1.0.0/24', heart = '10.2.0.0/24', desks = '10.3.0.0/24' }
-link.line.joins = ['lan', 'desks']
+subnet = { lan = '10.1.0.0/24', heart = '10.2.0.0/24', floor = '10.3.0.0/24' }
+link.line.joins = ['lan', 'floor']
 host.'node-{1..2}' = { on = ['lan', 'heart'], profile = 'w2019' }
 host.files.on = 'lan'
 host.idle.on = 'lan'
-host.pc.on = 'desks'
+host.pc.on = 'floor'
 workload.work.lookups = { hosts = 'pc', names = ['files'], every = '1min', from = '4min' }
 cluster.prod.nodes = 'node-*'
 cluster.prod.networks = { lan = 'all', heart = 'all' }
@@ -407,7 +407,7 @@ cluster.prod.sites.east = 'node-1'
         "files loses power",
         "link line goes down",
         "router lan-router goes down",
-        "router desks-router goes down",
+        "router floor-router goes down",
         "subnet lan goes down",
         "site east loses power",
         "site east is cut off",

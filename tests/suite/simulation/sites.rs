@@ -92,11 +92,11 @@ fn a_disk_is_lost_with_its_site() {
 #[test]
 fn neither_an_idle_host_nor_the_clients_in_a_lost_site_change_the_downtime() {
     let idle = "host.idle = { on = 'east', site = 'west' }";
-    let desks = "subnet.desks = { network = '10.4.0.0/24', site = 'east' }\n\
-                 link.stairs.joins = ['desks', 'east']";
+    let floor = "subnet.floor = { network = '10.4.0.0/24', site = 'east' }\n\
+                 link.stairs.joins = ['floor', 'east']";
     for fault in LOSSES_OF_EAST {
         assert_eq!(downtime(&[CHAIN, idle], fault), 600.0, "{fault}");
-        assert!(downtime(&[CHAIN, DETOUR, desks], fault) < 60.0, "{fault}");
+        assert!(downtime(&[CHAIN, DETOUR, floor], fault) < 60.0, "{fault}");
     }
 }
 
