@@ -68,7 +68,7 @@ enum Command {
     Run(simulate::run::RunArguments),
     /// Run a scenario with many seeds and settings, and chart how the results vary.
     Sweep(simulate::sweep::SweepArguments),
-    /// Try one added fault after another, to find bugs and single points of failure.
+    /// Try one added fault after another, to find bugs.
     Search(simulate::search::SearchArguments),
     /// Show how new results differ from a baseline, or merge the parts of a sweep or search.
     Compare(simulate::compare::CompareArguments),

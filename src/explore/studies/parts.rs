@@ -181,6 +181,7 @@ pub(crate) fn inventory(plan: &Plan) -> Inventory {
     let hardware = parts(plan).into_iter().map(|(part, _)| part);
     all.extend(hardware.filter(|part| !matches!(part, Part::Server(_))));
     let mut subnets = Vec::new();
+    let mut unpaired = Vec::new();
     for subnet in (0..plan.subnets.len() as u32).map(SubnetId) {
         let users =
             Vec::from_iter(needed.all.iter().copied().filter(|&host| is_on(subnet, host, plan)));
@@ -195,11 +196,12 @@ pub(crate) fn inventory(plan: &Plan) -> Inventory {
             }
             _ => false,
         };
-        if is_transit || !equipment.iter().any(is_same_failure) {
-            all.push(Part::Subnet(subnet));
-        }
+        // Such a subnet is listed all the same, or a remedy that puts a server on it would seem to add it.
+        let is_repeated = !is_transit && equipment.iter().any(is_same_failure);
+        if is_repeated { &mut unpaired } else { &mut all }.push(Part::Subnet(subnet));
     }
     let paired = all.len();
+    all.extend(unpaired);
     all.extend(
         (0..equipment.len()).filter(|&index| is_cable(&equipment[index])).map(Part::Equipment),
     );

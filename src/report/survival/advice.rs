@@ -18,7 +18,7 @@ pub(super) fn append(out: &mut Document, report: &SurvivalReport, limits: Limits
         return;
     }
     let has_pairs = table.rows.iter().any(|row| row.section != Section::Singles);
-    let pairs = if has_pairs { " and one pair of each row" } else { "" };
+    let pairs = if has_pairs { " and at least one pair of each row" } else { "" };
     out.section_with("advice", &format!("each was tried on every single failure{pairs}"));
 
     let shown = if limits.verbose { table.advice.len() } else { SHOWN_MAX };

@@ -14,6 +14,8 @@ use winstorm_explore::studies::results::survival::{
     CaseResult, Caveat, Change, ColumnKind, Outcome, Section, Survival, SurvivalRow, SurvivalTable,
 };
 
+/// The number of fatal single failures that the answer names.
+const FATAL_NAMED_MAX: usize = 12;
 /// The number of caveats, and of the losses of one row, in the short summary.
 const DETAILS_MAX: usize = 3;
 /// The number of rows of pairs in the short summary. Single failures are never left out.
@@ -86,11 +88,10 @@ pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
         survived.into_iter().filter(|result| result.outcome.is_doubtful()).map(title),
     );
     statements.push(if has_fatal_single {
-        format!(
-            "not survived: {} of {all} ({})",
-            lost.len(),
-            abbreviate_list(lost.iter().copied().map(title))
-        )
+        let named =
+            Vec::from_iter(lost.iter().take(FATAL_NAMED_MAX).map(|result| title(result).as_str()));
+        let rest = if named.len() < lost.len() { ", ..." } else { "" };
+        format!("not survived: {} of {all} ({}{rest})", lost.len(), named.join(", "))
     } else if doubtful.is_empty() && table.warnings.is_empty() {
         format!("all {all} are survived")
     } else {

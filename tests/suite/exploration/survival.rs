@@ -88,7 +88,9 @@ same_subnet_threshold = 5
 /// Returns the summary of a run of the scenario of the row at `index`.
 fn run_row(here: &Workspace, table: &Table, index: usize) -> Value {
     let line = format!("run {} --format json", text(&table.0["row_files"][index]));
-    serde_json::from_str(&here.run(0, &line).stdout).expect("JSON")
+    let caveats = table.0["rows"][index]["cases"][0]["caveats"].to_string();
+    let code = i32::from(caveats.contains("Invariants are violated"));
+    serde_json::from_str(&here.run(code, &line).stdout).expect("JSON")
 }
 
 const IDLE_NODE: &str = "scenarios/failover-cluster/idle-node-stops-cluster.toml";
@@ -313,7 +315,10 @@ fn a_new_witness_does_not_become_a_node() {
     let here = with_scenario(&read_file(IDLE_NODE).replace("node-", "new-"));
     let table = Table::of(&here, "case.toml");
     assert_contains(&table.0["advice"][0]["overrides"].to_string(), &["cluster.prod.nodes="]);
-    assert_eq!(table.effects("add a file share witness"), ["cures: new-2 (idle node)"]);
+    assert_eq!(
+        table.effects("add a file share witness"),
+        ["cures: network cable new-2 to lan", "cures: new-2 (idle node)"]
+    );
 }
 
 /// Returns [`TWO_SITES`] with both addresses in DNS, the eastern one first, and one client that tries only

@@ -139,10 +139,7 @@ fn steps_that_are_added_to_a_snapshot_change_only_the_digests() {
 
         let at = child.steps.last().expect("the added step").at;
         let mut snapshots = Snapshots::at([at], 0).with_spare_steps(5);
-        run_plan(
-            &parent,
-            RunOptions { snapshots: Some(&mut snapshots), until: Some(at), ..recording_all() },
-        );
+        run_plan(&parent, RunOptions { snapshots: Some(&mut snapshots), ..recording_all() });
         let [branch, from_zero] = [Some(&snapshots), None].map(|resumes_from| {
             let result = run_plan(&child, RunOptions { resumes_from, ..recording_all() });
             RunResult { digest: 0, host_digests: Vec::new(), ..result }

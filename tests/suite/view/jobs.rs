@@ -73,7 +73,7 @@ fn the_results_of_a_survival_table_and_of_shrinking_open_as_runs() {
     let found = page.messages("survive", json!({ "source": sites }), usize::MAX);
     let link = items(&found)
         .into_iter()
-        .find(|item| item["title"].as_str().unwrap().ends_with("names are lost"))
+        .find(|item| item["details"].to_string().contains("link wan"))
         .unwrap();
     let cut = with_text(&sites, &link["open"]["text"]);
     assert_eq!(page.run(&cut)["lookup_problems"][0]["hosts"], 6);

@@ -13,7 +13,7 @@ use crate::model::current::{
     GroupState, client_state, crashed_resource, group_online, group_state, has_quorum,
     is_path_impaired, member_service, runs_for_clients,
 };
-use crate::model::resources::codes::LEASE_EXPIRED;
+use crate::model::resources::codes::{LEASE_EXPIRED, PROCESS_ABORTED};
 use crate::{
     ClusterObservation, GiveUpReason, GroupId, NodeId, NodeSet, ResourceId, ResourceState,
 };
@@ -515,6 +515,9 @@ impl GroupHistory {
     ) -> (OutageCause, NodeId) {
         if let Some(&ResourceError { resource, error: LEASE_EXPIRED }) = event.protocol_event() {
             return (OutageCause::LeaseExpired(resource), node);
+        }
+        if let Some(&ResourceError { resource, error: PROCESS_ABORTED }) = event.protocol_event() {
+            return (OutageCause::ServiceExited(resource), node);
         }
         // One fault can hit several nodes, and the world already shows its whole effect when the
         // first of them reports it. The state therefore says more than the event.

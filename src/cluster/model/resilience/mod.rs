@@ -94,6 +94,7 @@ const REASONS: &[(&str, &str)] = &[
         "Most of the time goes to starting or stopping the group's resources.",
     ),
     ("cluster.application-failed", "The group is down until the application has started again."),
+    ("cluster.restart-delay", "The cluster restarts the resource on the same node."),
     ("cluster.heartbeats-lost", NO_CONTACT),
     ("network.disconnected", NO_CONTACT),
     ("network.link-down", NO_CONTACT),
@@ -114,7 +115,7 @@ pub(super) fn resilience(plan: &Plan) -> Resilience {
     for cluster in plan.clusters() {
         let mut kinds = cluster.config.resources.iter().map(|resource| &resource.kind);
         if kinds.all(|kind| matches!(kind, ResourceKind::Witness(_))) {
-            let resource = cluster.path_of("group.assumed.resource.application");
+            let resource = cluster.path_of("group.assumed.resource.app");
             let keys = r#"{ type = "generic-application", command = "assumed.exe" }"#;
             let note =
                 "A cluster without resources is given the group `assumed`, with one application.";

@@ -95,8 +95,8 @@ impl Advisor<'_> {
             let members = nodes.iter().filter(|node| domain.hosts.contains(node)).count();
             domain.hosts.contains(&witness) && (1..nodes.len()).contains(&members)
         });
-        let shares_subnet = subnets.len() > 1 && subnets.contains(&self.subnet_of(witness));
-        !(nodes.contains(&witness) || shares_domain || shares_subnet)
+        // Between subnets, the path to the witness may run through the site of some nodes.
+        !(nodes.contains(&witness) || shares_domain || subnets.len() > 1)
     }
 
     /// Returns the edits that add the subnet `name`, with a link to the router of each subnet of the

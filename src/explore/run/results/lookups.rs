@@ -105,6 +105,17 @@ impl<'a> Lookups<'a> {
         self.rows(&|index| self.is_lost_since(before, index))
     }
 
+    /// Like [`Lookups::lost_since`], but only for the lookups whose name and harm `counts` accepts.
+    pub(crate) fn lost_since_where(
+        &self,
+        before: &Lookups<'_>,
+        counts: impl Fn(NetbiosName, Option<Harm>) -> bool,
+    ) -> Vec<HarmedLookups> {
+        self.rows(&|index| {
+            counts(self.lookup(index).name, self.effect(index)) && self.is_lost_since(before, index)
+        })
+    }
+
     /// Like [`Lookups::lost_since`], but lists each lookup.
     pub(crate) fn each_lost_since(&self, before: &Lookups<'_>) -> Vec<LookupId> {
         let mut lost = Vec::new();

@@ -8,7 +8,7 @@ use super::judge::{Judge, Judged};
 use super::rows::Fold;
 use super::start::{contributions, defects, overrides_in};
 use crate::studies::results::survival::{
-    Advice, Case, Change, Effect, Outcome, Section, SurvivalTable,
+    Advice, Case, Change, Effect, Outcome, Section, Survival, SurvivalTable,
 };
 use crate::studies::runner::TrialError;
 use std::cmp::Reverse;
@@ -32,6 +32,8 @@ struct Comparison<'a> {
     title: String,
     /// The row and the result without the remedy, or `None` for a part that the remedy adds.
     before: Option<(usize, &'a Judged)>,
+    /// Whether this is a pair that was survived, and not the worst of its row.
+    is_further_pair: bool,
 }
 
 /// Simulates the remedies, and enters them in `table`, whose rows are `folds`.
@@ -60,7 +62,6 @@ pub(super) fn try_remedies(
         let edits = [&bench.healthy.pins[..], &variation.edits].concat();
         let tried = Bench::new(context.quiet, &edits, bench.setting.clone(), context.runner)
             .and_then(|changed| {
-                let comparisons = comparisons(bench, &changed, folds, table);
                 advice.caveats.extend(
                     changed
                         .slow_clients
@@ -69,7 +70,7 @@ pub(super) fn try_remedies(
                         .cloned(),
                 );
                 let judge = Judge::new(context, Arc::new(changed), edits, common.clone());
-                try_remedy(&judge, &comparisons, kinds, table, &mut advice)
+                try_remedy(&judge, bench, folds, kinds, table, &mut advice)
             });
         match tried {
             Err(TrialError::Invalid(why)) => {
@@ -118,7 +119,7 @@ fn candidates(quiet: &Plan, bench: &Bench) -> Vec<Candidate> {
 }
 
 /// Returns the cases to try on the bench `changed`: every single failure, the worst pair of each row of
-/// pairs, and the failure of each part that only that bench has.
+/// pairs, the pairs that were survived, and the failure of each part that only that bench has.
 fn comparisons<'a>(
     bench: &Bench,
     changed: &Bench,
@@ -127,13 +128,19 @@ fn comparisons<'a>(
 ) -> Vec<Comparison<'a>> {
     let mut all = Vec::new();
     for (row, fold) in folds.iter().enumerate() {
-        let count = if fold.section == Section::Singles { fold.cases.len() } else { 1 };
-        for judged in &fold.cases[..count] {
+        for (index, judged) in fold.cases.iter().enumerate() {
+            let is_further_pair = fold.section != Section::Singles && index > 0;
+            if is_further_pair
+                && (judged.worst.outcome.verdict != Survival::Survives || judged.stand_in.is_some())
+            {
+                continue;
+            }
             if let Some(case) = changed.counterpart(judged.case, bench) {
                 all.push(Comparison {
                     case,
                     title: judged.case.title(&table.failures),
                     before: Some((row, judged)),
+                    is_further_pair,
                 });
             }
         }
@@ -141,7 +148,12 @@ fn comparisons<'a>(
     for (first, failure) in changed.failures.iter().enumerate() {
         let case = Case::Alone { first };
         if !failure.label.is_patching && bench.counterpart(case, changed).is_none() {
-            all.push(Comparison { case, title: failure.label.title.clone(), before: None });
+            all.push(Comparison {
+                case,
+                title: failure.label.title.clone(),
+                before: None,
+                is_further_pair: false,
+            });
         }
     }
     // Pairs with the same first failure share a snapshot.
@@ -149,20 +161,34 @@ fn comparisons<'a>(
     all
 }
 
-/// Enters in `advice` what the remedy of `judge` does to each of `comparisons`.
+/// Enters in `advice` what the remedy of `judge` does to the cases of the `original` bench.
 fn try_remedy(
     judge: &Judge<'_>,
-    comparisons: &[Comparison<'_>],
+    original: &Bench,
+    folds: &[Fold],
     kinds: &[AssumptionKind],
     table: &SurvivalTable,
     advice: &mut Advice,
 ) -> Result<(), TrialError> {
     let runner = judge.context.runner;
-    let mut results = runner.map(comparisons, |comparison| {
-        let given = comparison.before.map_or(&[][..], |(_, before)| &before.worst.outcome.worst_if);
-        judge.judge(comparison.case, given, &[])
-    })?;
-    advice.effects = effects(comparisons, &results, table);
+    let try_briefly = |comparisons: &[Comparison<'_>]| {
+        runner.map(comparisons, |comparison| {
+            let given =
+                comparison.before.map_or(&[][..], |(_, before)| &before.worst.outcome.worst_if);
+            judge.judge(comparison.case, given, &[])
+        })
+    };
+    let all = comparisons(original, &judge.bench, folds, table);
+    let (further, mut comparisons): (Vec<_>, Vec<_>) =
+        all.into_iter().partition(|one| one.is_further_pair);
+    let mut results = try_briefly(&comparisons)?;
+    advice.effects = effects(&comparisons, &results, table);
+    // What cures one pair often breaks its mirror image, which may be any of those that were survived.
+    if Merit::of(&advice.effects, table).is_some_and(|merit| merit.pairs_cured > 0) {
+        results.extend(try_briefly(&further)?);
+        comparisons.extend(further);
+        advice.effects = effects(&comparisons, &results, table);
+    }
     if Merit::of(&advice.effects, table).is_none() {
         return Ok(());
     }
@@ -171,8 +197,8 @@ fn try_remedy(
         Case::Alone { .. } if !kinds.is_empty() => judge.judge(brief.case, &[], kinds),
         _ => Ok(brief.clone()),
     })?;
-    advice.effects = effects(comparisons, &results, table);
-    advice.caveats.splice(0..0, new_caveats(comparisons, &results));
+    advice.effects = effects(&comparisons, &results, table);
+    advice.caveats.splice(0..0, new_caveats(&comparisons, &results));
     Ok(())
 }
 
@@ -210,8 +236,10 @@ fn new_caveats(comparisons: &[Comparison<'_>], results: &[Judged]) -> Vec<String
     let mut cases: SortedMap<_, Vec<&str>> = SortedMap::new();
     for (Comparison { title, before, .. }, after) in comparisons.iter().zip(results) {
         for caveat in &after.worst.outcome.caveats {
-            let is_known =
-                before.is_some_and(|(_, before)| before.worst.outcome.caveats.contains(caveat));
+            let is_known = before.is_some_and(|(_, Judged { worst, .. })| {
+                worst.outcome.verdict == after.worst.outcome.verdict
+                    && worst.outcome.caveats.contains(caveat)
+            });
             let is_better =
                 matches!(caveat.kind, CaveatKind::BetterVerdict | CaveatKind::BetterFigure);
             if !is_known && !is_better {
@@ -256,6 +284,11 @@ impl Merit {
                 (None, None) => merit.singles_cured += sign,
                 (None, Some(saved_ns)) => merit.singles_saved_ns += saved_ns,
                 (Some(_), None) if effect.change == Change::Eases => {}
+                // The one pair that was tried stands for its whole row.
+                (Some(row), None) if row.worst().outcome.verdict != Survival::Survives => {
+                    let cases = row.cases.iter().filter(|case| case.stand_in.is_none());
+                    merit.pairs_cured += sign * cases.count() as i64;
+                }
                 (Some(_), None) => merit.pairs_cured += sign,
                 (Some(_), Some(saved_ns)) => merit.pairs_saved_ns += saved_ns,
             }

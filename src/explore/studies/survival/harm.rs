@@ -1,6 +1,6 @@
 //! The harm to lookups, and to services outside clusters. Only what a run without the failure lacks counts.
 
-use super::start::{ASSUMED_LOOKUPS, Remarks};
+use super::start::Remarks;
 use crate::run::RunOptions;
 use crate::run::results::lookups::{Lookups, effect_of};
 use crate::studies::comparison::Outage;
@@ -12,7 +12,7 @@ use winstorm_base::figures::{abbreviate_list, grouped, pluralize};
 use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::lookups::{Harm, NOTICEABLE};
 use winstorm_scenario::metrics::{Interruptions, RunResult};
-use winstorm_scenario::{Plan, describe_hosts};
+use winstorm_scenario::{PerformsLookups, Plan, describe_hosts};
 
 /// The run without a failure.
 pub(super) struct Reference {
@@ -92,17 +92,24 @@ impl Reference {
         else {
             return Outage::NotMeasured;
         };
-        // Assumed lookups ask for every host, so the loss of a server's own name says nothing.
-        let are_assumed = plan.workloads.iter().any(|workload| workload.name == ASSUMED_LOOKUPS);
+        // That nobody finds a lost workstation says nothing about the network.
+        let asking =
+            plan.workloads.iter().filter(|entry| entry.workload.facts.has::<PerformsLookups>());
+        let asking = asking.flat_map(|entry| &entry.workload.hosts);
+        let clients =
+            SortedSet::from_iter(asking.map(|host| plan.hosts[host.index()].computer.clone()));
+        let lost = after.lost_since_where(&before, |name, harm| {
+            harm != Some(Harm::OwnerDown) || !clients.contains(&name.text_in(plan.code_page))
+        });
         let mut losses = Vec::new();
         let mut hosts_without_names = SortedSet::new();
-        for harmed in after.lost_since(&before).into_iter().filter(|harmed| harmed.until > since) {
+        for harmed in lost.into_iter().filter(|harmed| harmed.until > since) {
             let what = match harmed.effect {
                 Harm::Failed => "cannot find",
                 Harm::WrongAddress => "wrong address for",
                 Harm::Slow => "slow to find",
-                Harm::OwnerDown if !are_assumed => "no running owner of",
-                Harm::OwnerDown | Harm::ClientDown => continue,
+                Harm::OwnerDown => "no running owner of",
+                Harm::ClientDown => continue,
             };
             let (outage, extent) = if harmed.effect == Harm::Slow {
                 (Outage::None, "")

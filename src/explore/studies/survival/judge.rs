@@ -212,10 +212,14 @@ impl<'a> Judge<'a> {
             *known = found.max(known.clone());
         }
         shown.caveats.extend(by_subject.into_values().map(|(_, kind, text)| Caveat { kind, text }));
-        // A split brain counts whichever owner has it.
+        // A split brain counts whichever owner has it, but one of them is enough to warn of it.
         for other in routine {
-            shown.has_bug |= other.has_bug;
-            shown.caveats.extend_from_slice(&other.caveats);
+            let has_warning =
+                shown.caveats.iter().any(|caveat| caveat.kind == CaveatKind::Integrity);
+            if !has_warning || other.has_bug && !shown.has_bug {
+                shown.has_bug |= other.has_bug;
+                shown.caveats.extend_from_slice(&other.caveats);
+            }
         }
         shown.caveats = SortedSet::from_iter(shown.caveats.drain(..)).into_iter().collect();
     }

@@ -114,7 +114,9 @@ impl SurvivalOptions {
             remarks.warnings.push(format!("Not weighed: {}.", unweighed.join(", ")));
         }
         if self.tries_pairs {
-            remarks.notes.push("Applications and the cables of nodes fail only alone.".into());
+            remarks.notes.push(
+                "Applications, cables and subnets that have only nodes fail only alone.".into(),
+            );
         }
         if self.tries_pairs && !self.is_exhaustive {
             let note = "In pairs, idle nodes with the same role stand for each other, and so do like pairs \

@@ -12,7 +12,7 @@ use winstorm_scenario::{
 const EXTRA_DURATION: SimDuration = SimDuration::from_days(4);
 const ALL_INVARIANTS: &str = r#"[{ always = "all invariants hold", invariants_hold = true }]"#;
 /// The name of the workload that a scenario gets if it has nothing else to judge.
-pub(super) const ASSUMED_LOOKUPS: &str = "assumed-lookups";
+const ASSUMED_LOOKUPS: &str = "assumed-lookups";
 
 /// The sentences that accompany a table; see its fields of the same names.
 #[derive(Clone, Default)]

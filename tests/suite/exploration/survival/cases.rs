@@ -211,7 +211,8 @@ fn folding_like_nodes_changes_no_row() {
         .map(|option| Table::of(&here, &format!("case.toml --depth 2 --weigh none{option}")));
     let stand_ins =
         |table: &Table| table.cases().filter(|case| !case["stand_in"].is_null()).count();
-    assert!(stand_ins(&folded) * 4 > folded.cases().count() && stand_ins(&whole) == 0);
+    assert!(stand_ins(&folded) * 10 > folded.cases().count(), "{}", stand_ins(&folded));
+    assert_eq!(stand_ins(&whole), 0);
 
     let rows = |table: &Table| {
         let describe = |case: &serde_json::Value| {

@@ -26,7 +26,8 @@ fn compare_shows_the_rows_that_got_worse() {
 #[test]
 fn the_exit_code_is_zero_unless_a_limit_is_given() {
     let here = one_subnet("w2019", 2, false);
-    let known = "--accept node-2 --accept cluster~network~lan --accept network~cable~node-2";
+    let known = "--accept node-2 --accept cluster~network~lan --accept subnet~lan \
+                 --accept network~cable~node-2~to~lan";
     here.run(0, "survive case.toml --weigh none");
     here.run(1, "survive case.toml --weigh none --fail-if not-survived");
     here.run(0, &format!("survive case.toml --weigh none --fail-if outage>5min {known}"));
