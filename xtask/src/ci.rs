@@ -117,6 +117,7 @@ const STEPS: &[Step] = &[
     step("fuzz", Full, Foreground(fuzz)),
     step("random-scenarios", Full, Foreground(random_scenarios)),
     step("properties", Full, Foreground(properties)),
+    step("claims", Full, Foreground(|sh| campaign(sh, &["claims::"], 300))),
     step("probe-clients", Full, Foreground(probe_clients)),
     step("deny", Full, Foreground(deny)),
     step("msrv", Full, Foreground(msrv)),
@@ -395,19 +396,19 @@ fn random_scenarios(sh: &Shell) -> Result<()> {
 
 /// Compares the headline figures with those of probe clients, and prints what was left out.
 fn probe_clients(sh: &Shell) -> Result<()> {
-    campaign(sh, &["clients::"])
+    campaign(sh, &["clients::"], 2000)
 }
 
 /// Checks that no bystander, name or expired excuse changes a result.
 fn properties(sh: &Shell) -> Result<()> {
-    campaign(sh, &["properties::", "a_bug_after"])
+    campaign(sh, &["properties::", "a_bug_after"], 2000)
 }
 
-/// Runs the tests that match `filters`, each on 2,000 generated scenarios.
-fn campaign(sh: &Shell, filters: &[&str]) -> Result<()> {
+/// Runs the tests that match `filters`, each on `count` generated scenarios.
+fn campaign(sh: &Shell, filters: &[&str], count: u32) -> Result<()> {
     let options = ["--test=suite", "--", "--include-ignored", "--nocapture"];
     let test = cargo_test(sh, TestSize::Full).args(options).args(filters);
-    Ok(test.env("WINSTORM_RANDOM_SCENARIOS", "2000").run()?)
+    Ok(test.env("WINSTORM_RANDOM_SCENARIOS", count.to_string()).run()?)
 }
 
 fn fuzz(sh: &Shell) -> Result<()> {

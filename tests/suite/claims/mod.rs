@@ -307,7 +307,7 @@ fn no_plain_run_refutes_the_table_of_a_generated_network() {
         [claims.refute_all(), claims.refute_survives(), claims.refute_cures()]
     };
     let mut problems = Vec::new();
-    for (number, found) in for_each_scenario(sized(20, 3), refute, &mut problems) {
+    for (number, found) in for_each_scenario(sized(4, 2), refute, &mut problems) {
         for Refutation { part, problem, scenario } in found.into_iter().flatten() {
             println!("# {part}: {problem}\n{scenario}");
             problems.push((number, format!("{part}: {problem}")));

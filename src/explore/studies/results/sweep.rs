@@ -693,6 +693,7 @@ pub fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
 pub(crate) mod tests {
     use super::*;
     use winstorm_scenario::metrics::{ExpectationResult, Heading};
+    use winstorm_scenario::{Instrumentation, Plugin, Plugins};
 
     fn combination(value: &str) -> Combination {
         Combination {
@@ -708,17 +709,13 @@ pub(crate) mod tests {
         }
     }
 
-    pub(in winstorm_scenario::metrics) fn empty() -> Sweep {
+    pub(in crate::studies::results) fn empty() -> Sweep {
         let combinations = vec![combination("one"), combination("two")];
         let (axes, expectations) = (vec!["design".into()], vec!["it holds".into()]);
         Sweep::new(Default::default(), "t".into(), 1..=10, axes, combinations, expectations)
     }
 
-    pub(in winstorm_scenario::metrics) fn result(
-        seed: u64,
-        fails: bool,
-        extra: &str,
-    ) -> FinishedRun {
+    pub(in crate::studies::results) fn result(seed: u64, fails: bool, extra: &str) -> FinishedRun {
         let verdict = if fails { Verdict::Fail } else { Verdict::Pass };
         let detail = format!("{seed} of 812 at 09:0{seed}:00.100");
         let metric = |name: &str, value| Metric { name: name.into(), ..BROKEN.count(&[], value) };
@@ -756,14 +753,21 @@ pub(crate) mod tests {
         assert_eq!(silent.verdict(), Verdict::Pass, "a sweep without expectations passes");
     }
 
-    winstorm_scenario::metrics::metrics! {
+    winstorm_scenario::metrics::definition::metrics! {
         BROKEN = "cluster.violated.INVARIANT", "Violations", "1", Less, always, "Violations of one invariant.";
     }
 
     #[test]
     fn events_that_a_run_did_not_see_count_0_there() {
-        static LIST: (Heading, &[&MetricDefinition]) = (Heading::FAILOVER, METRICS);
-        let mut sweep = Sweep { catalogue: Catalogue::new([&LIST], [], [], [], []), ..empty() };
+        static PLUGIN: Plugin = Plugin {
+            instrumentation: Instrumentation {
+                metrics: &[(Heading::FAILOVER, METRICS)],
+                ..Instrumentation::EMPTY
+            },
+            ..Plugin::named("cluster")
+        };
+        let plugins = Plugins::default().with(&PLUGIN).unwrap();
+        let mut sweep = Sweep { catalogue: plugins.catalogue().clone(), ..empty() };
         sweep.add(0, 1, result(1, false, "events.4319"));
         sweep.add(0, 2, result(2, false, "cluster.violated.one-owner"));
         sweep.add(0, 3, result(3, false, "cluster.violations"));
