@@ -467,7 +467,8 @@ impl<'a> Draft<'a> {
 }
 
 impl Witness<'_> {
-    /// Returns [`Quorum::witness_fault`], given the witness's own `host`. A share on a node cannot fail alone.
+    /// Returns [`Quorum::witness_fault`], given the witness's own `host`. A share on a node cannot fail
+    /// alone.
     fn fault(&self, host: Option<&str>) -> Option<String> {
         self.resource.filter(|resource| is_impaired(resource))?;
         Some(match self.kind? {

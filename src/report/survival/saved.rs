@@ -19,8 +19,8 @@ pub struct SurvivalHeader {
 }
 
 impl SurvivalHeader {
-    /// Returns a new journal in `folder`, and the cases in its earlier ones. A damaged line is skipped, so its
-    /// case is run again.
+    /// Returns a new journal in `folder`, and the cases in its earlier ones. A damaged line is skipped, so
+    /// its case is run again.
     ///
     /// # Errors
     ///

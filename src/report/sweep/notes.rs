@@ -42,7 +42,8 @@ pub(super) fn notes(
     notes
 }
 
-/// Returns the caveats of all settings, the most important first. One that only some settings have names them.
+/// Returns the caveats of all settings, the most important first. One that only some settings have names
+/// them.
 pub(super) fn caveats_of(sweep: &Sweep) -> Vec<Caveat> {
     let mut places = SortedMap::new();
     let mut all: Vec<(Caveat, Vec<usize>)> = Vec::new();

@@ -101,6 +101,10 @@ struct Evidence<'a> {
     of_other_hosts: SortedSet<&'a str>,
     /// Whether a cluster node has no site. It may then be anywhere, as clusters are often stretched.
     has_unplaced_node: bool,
+    /// Whether a host with a workload has no site. That of a witness or server does not tell where it is.
+    has_unplaced_client: bool,
+    /// Whether a node or a host with a workload has a site.
+    has_placed_user: bool,
 }
 
 fn infer_sites_of_subnets(plan: &mut Plan) {
@@ -108,6 +112,7 @@ fn infer_sites_of_subnets(plan: &mut Plan) {
     let nodes = plan.failover_sets().iter().map(|cluster| &cluster.hosts);
     let voters = plan.parts.of().iter().map(|NodesAndWitness(hosts)| hosts);
     let clients = plan.workloads.iter().map(|entry| &entry.workload.hosts);
+    let client_hosts = SortedSet::from_iter(clients.clone().flatten().copied());
     for host in nodes.chain(voters).chain(clients).flatten() {
         is_active[host.index()] = true;
     }
@@ -120,7 +125,11 @@ fn infer_sites_of_subnets(plan: &mut Plan) {
             let known = &mut evidence[subnet.index()];
             if is_active[id.index()] {
                 known.of_active_hosts.extend(site);
-                known.has_unplaced_node |= site.is_none() && plan.failover_set_of(id).is_some();
+                let (is_node, is_client) =
+                    (plan.failover_set_of(id).is_some(), client_hosts.contains(&id));
+                known.has_unplaced_node |= site.is_none() && is_node;
+                known.has_unplaced_client |= site.is_none() && is_client;
+                known.has_placed_user |= site.is_some() && (is_node || is_client);
             } else {
                 known.of_other_hosts.extend(site);
             }
@@ -128,9 +137,11 @@ fn infer_sites_of_subnets(plan: &mut Plan) {
     }
 
     for (subnet, known) in plan.subnets.iter_mut().zip(evidence) {
-        let Evidence { of_active_hosts, of_other_hosts, has_unplaced_node } = known;
+        let is_unclear =
+            known.has_unplaced_node || known.has_unplaced_client && !known.has_placed_user;
+        let Evidence { of_active_hosts, of_other_hosts, .. } = known;
         let sites = if of_active_hosts.is_empty() { of_other_hosts } else { of_active_hosts };
-        if subnet.sites.is_empty() && (sites.len() > 1 || !has_unplaced_node) {
+        if subnet.sites.is_empty() && (sites.len() > 1 || !is_unclear) {
             subnet.sites = sites.into_iter().map(String::from).collect();
         }
     }

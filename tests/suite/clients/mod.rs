@@ -117,6 +117,8 @@ fn the_scenarios_have_every_kind_of_fault() {
     let mut generated = faults::KINDS.to_vec();
     // These only combine a partition or a total loss with routes that are down.
     generated.extend(["site_cut_off", "subnet_down"]);
+    // To a client, these are a `service_crash` on the owner.
+    generated.extend(["application_crash", "application_broken"]);
     in_language.sort_unstable();
     generated.sort_unstable();
     assert_eq!(generated, in_language);

@@ -4,7 +4,7 @@ use crate::support::assert_contains;
 use crate::support::workspace::Workspace;
 
 #[test]
-fn the_help_groups_fourteen_commands() {
+fn the_help_groups_fifteen_commands() {
     insta::assert_snapshot!(Workspace::with(&[]).run(0, "help").stdout);
 }
 

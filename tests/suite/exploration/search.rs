@@ -409,6 +409,7 @@ cluster.prod.sites.east = 'node-1'
         "router lan-router goes down",
         "router floor-router goes down",
         "subnet lan goes down",
+        "subnet heart goes down",
         "site east loses power",
         "site east is cut off",
         "cluster network lan fails",

@@ -32,7 +32,13 @@ const STOPS: &[&str] =
 const STALLS: &[&str] = &["pause", "slow_host", "slow_disk", "hang_cluster_service"];
 const DISK_FAULTS: &[&str] =
     &["disk_failed", "cable_pulled", "bus_reset", "dirty_volume", "full_disk"];
-const RESOURCE_FAULTS: &[&str] = &["service_crash", "monitor_dies", "health_check_hangs"];
+const RESOURCE_FAULTS: &[&str] = &[
+    "service_crash",
+    "monitor_dies",
+    "health_check_hangs",
+    "application_crash",
+    "application_broken",
+];
 const CUTS: &[&str] = &[
     "partition",
     "cut_network",

@@ -79,7 +79,7 @@ fn what_is_not_simulated_puts_a_caveat_on_the_downtime() {
     ];
     assert_contains(&import_text(0, &paste, &[]), &wanted);
     let output = run_with_power_cut(&paste, "hv2", "group_online = { group = 'web', on = 'hv1' }");
-    assert_contains(&output, &["(parts of the cluster are not simulated)"]);
+    assert_contains(&output, &["(parts of the cluster are not simulated"]);
 }
 
 /// Imports the guide's example, in which `old` is replaced by `new`.

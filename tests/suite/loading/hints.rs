@@ -41,7 +41,7 @@ fn a_boolean_in_place_of_a_table_gets_a_hint() {
     assert_eq!(error.message, "expected a table for `clock`, found `true`");
     assert_eq!(error.hint.as_deref(), Some("write {} to use the defaults"));
     assert_eq!(only_error("host.h.clock = false", &[]).hint, None);
-    assert_eq!(only_error("impact = true", &[]).hint, None, "`since` is required");
+    assert_eq!(only_error("kb = true", &[]).hint, None, "`article` is required");
 }
 
 #[test]

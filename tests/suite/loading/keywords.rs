@@ -18,6 +18,7 @@ const RUN: &[&str] = &[
     include_str!("../data/unfinished_intervals_apart.toml"),
     include_str!("each_of.rs"),
     include_str!("../exploration/survival.rs"),
+    include_str!("../exploration/survival/cases.rs"),
     include_str!("../figures/expectations.rs"),
     include_str!("../simulation/fault_effects.rs"),
     include_str!("../simulation/triggers.rs"),

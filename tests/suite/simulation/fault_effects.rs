@@ -533,3 +533,19 @@ fn a_fault_leaves_other_rng_streams_unchanged() {
     };
     assert_eq!(when(format!("{SITES}\n{first}")), when(format!("{SITES}\n{second}\n{first}")));
 }
+
+#[test]
+fn a_crashed_application_restarts_in_place_and_a_broken_one_moves() {
+    let cluster = "title = 'shop'\nduration = '6min'\nsubnet.lan = '10.1.0.0/24'\n\
+                   host.'node-{1..2}' = { on = 'lan', profile = 'w2019' }\n\
+                   [cluster.prod]\nnodes = 'node-*'\nnetworks.lan = 'all'\n\
+                   group.shop.resource.app = { type = 'generic-application', command = 'shop.exe' }";
+    for (fault, owner) in
+        [("application_crash = 'app'", "node-1"), ("application_broken = 'app'", "node-2")]
+    {
+        let plan = crate::lab::plan(&format!("{cluster}\n[[fault]]\nat = '3min'\n{fault}"));
+        let result = crate::lab::run_default(&plan);
+        let shop = result.services.iter().find(|service| service.name == "shop").unwrap();
+        assert_eq!((shop.outages.len(), shop.served_by), (1, plan.host(owner)), "{fault}");
+    }
+}

@@ -54,8 +54,8 @@ pub(super) fn changes(own: &RunResult, other: &RunResult) -> Vec<Change> {
     sorted_by_key(changes, |change| (change.kind(), Reverse(change.difference.after)))
 }
 
-/// Marks the verdicts and metrics of `result` that the `tried` alternatives of `assumptions` change. Returns a
-/// caveat for each such alternative, the most important first.
+/// Marks the verdicts and metrics of `result` that the `tried` alternatives of `assumptions` change. Returns
+/// a caveat for each such alternative, the most important first.
 pub(super) fn mark<Kept>(
     plan: &Plan,
     result: &mut RunResult,

@@ -472,7 +472,8 @@ impl Search {
         self.caveats(plan, result, "does not occur", &is_absent, runner)
     }
 
-    /// Varies the assumptions of `result`, which is a run of `plan`. Returns a clause that begins with `change`
+    /// Varies the assumptions of `result`, which is a run of `plan`. Returns a clause that begins with
+    /// `change`
     /// for each alternative whose run `has_changed`, followed by clauses on those that were not tried.
     fn caveats(
         &self,

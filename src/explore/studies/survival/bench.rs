@@ -1,7 +1,8 @@
 //! One variation of the scenario, ready for the cases of a survival table, and the running of one case.
 //!
 //! A case branches off a snapshot, and runs in stages. After each stage its outages tell whether it has
-//! settled, and the next stage resumes from a snapshot of that moment. So do new connections and the operator.
+//! settled, and the next stage resumes from a snapshot of that moment. So do new connections and the
+//! operator.
 
 use super::failures::{PlannedFailure, failures, length_of, step_edits};
 use super::harm::{Reference, with_lookups};

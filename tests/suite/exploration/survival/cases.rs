@@ -66,7 +66,8 @@ fn rooms() -> Workspace {
 
 #[test]
 fn implied_routers_and_the_only_dns_server_are_single_points_and_a_dark_site_forwards_nothing() {
-    let table = Table::of(&with_scenario(HALLS), "case.toml --weigh none");
+    let here = with_scenario(HALLS);
+    let table = Table::of(&here, "case.toml --weigh none");
     for title in ["router first-router", "site first", "site first cut off"] {
         assert_ne!(table.verdict(title), "survives", "{title}");
     }
@@ -75,6 +76,13 @@ fn implied_routers_and_the_only_dns_server_are_single_points_and_a_dark_site_for
     assert_eq!(table.verdict("dc"), "new-connections-fail");
     let outages = list(&table.alone("dc")["outages"]).iter().map(|outage| text(&outage["outage"]));
     assert_eq!(Vec::from_iter(outages), ["none", "none", "endless"]);
+    let row = list(&table.0["rows"])
+        .iter()
+        .position(|row| row["cases"][0] == *table.alone("dc"))
+        .unwrap();
+    assert_contains(&here.read(text(&table.0["row_files"][row])), &["reconnect = "]);
+    let metrics = &super::run_row(&here, &table, row)["metrics"];
+    assert_eq!(metrics["connections.tills.outage"]["is_lower_bound"], true);
 }
 
 #[test]
@@ -195,6 +203,8 @@ fn the_guessed_modes_of_an_imports_replicas_are_a_caveat() {
         &table.alone("sql-east")["caveats"].to_string(),
         &["Needs an operator", "is a guess"],
     );
+    // The site of the witness says nothing about the clients on its subnet.
+    assert_eq!(table.verdict("site east"), "needs-operator");
     assert_contains(&table.0["statements"].to_string(), &["may not be survived"]);
 
     let summary = here.run(0, "compare out/case-survive").stdout;
