@@ -140,7 +140,7 @@ fn whole_run(result: &RunResult) -> Sweep {
     let (catalogue, title) = (result.catalogue.clone(), result.title.clone());
     let mut sweep = Sweep::new(catalogue, title, seeds, vec![], vec![combination], expectations);
     sweep.expected_metrics.clone_from(&result.expected_metrics);
-    let lines = sampled_series(&result, result.sim_time);
+    let lines = sampled_series(result, result.sim_time);
     sweep.add_result(0, result.seed, result, lines);
     sweep.finish();
     sweep

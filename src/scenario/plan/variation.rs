@@ -8,7 +8,7 @@ use winstorm_base::SimTime;
 /// A change to a scenario.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
 pub struct Variation {
-    /// The change in words. Whatever holds a variation says which form they take.
+    /// A description of the change. The type that holds a variation documents its form.
     pub label: String,
     /// The edits, which are applied in order.
     pub edits: Vec<Edit>,

@@ -356,7 +356,7 @@ fn advice_names_its_split_brain_and_keeps_the_lease_short() {
     let table = Table::of(&here, "multi-site.toml");
     let advice = list(&table.0["advice"]);
     assert_contains(text(&advice[0]["description"]), &["a third site"]);
-    assert_contains(&advice[0]["caveats"].to_string(), &["site east cut off: ", "split brain"]);
+    assert_contains(&advice[0]["caveats"].to_string(), &["site east cut off", "split brain"]);
 
     let lower = advice.iter().find(|advice| text(&advice["description"]).starts_with("lower"));
     let overrides = list(&lower.expect("lower thresholds")["overrides"]).iter();

@@ -139,7 +139,7 @@ pub struct Outcome {
     pub outages: Vec<Outage>,
     /// The number of hosts that lose a name for good.
     pub hosts_without_names: u64,
-    /// Clauses about the harm to lookups and to other services, the worst first.
+    /// Clauses about the harm to lookups, to other services, and to the clients in a lost site.
     pub losses: Vec<String>,
     /// The cause of the worst outage, if there is an outage and its cause was found.
     pub reason: Option<Reason>,

@@ -92,7 +92,7 @@ impl Reference {
         else {
             return Outage::NotMeasured;
         };
-        // That nobody finds a lost workstation says nothing about the network.
+        // The name of a lost workstation says nothing about the network.
         let asking =
             plan.workloads.iter().filter(|entry| entry.workload.facts.has::<PerformsLookups>());
         let asking = asking.flat_map(|entry| &entry.workload.hosts);

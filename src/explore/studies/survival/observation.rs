@@ -136,6 +136,12 @@ pub(super) fn observe(
             _ => Outage::NotMeasured,
         });
     }
+    // No cluster can help these clients, so they decide no verdict. A row must still name them.
+    let downtimes = services.iter().flat_map(|service| &service.by_client);
+    let apart = downtimes.filter(|clients| clients.is_apart && clients.is_lower_bound);
+    for who in unique_in_order(apart.map(|clients| clients.who())) {
+        outcome.losses.push(format!("not counted: {who}, whose site is lost or cut off"));
+    }
     outcome.verdict = Survival::of(&outages, &setting.columns);
     outcome.outages = outages;
 

@@ -234,3 +234,13 @@ fn folding_like_nodes_changes_no_row() {
     };
     assert_eq!(rows(&folded), rows(&whole));
 }
+
+#[test]
+fn a_row_names_the_clients_that_are_cut_off_with_their_site() {
+    let scenario = HALLS
+        .replace("[host]", "[host]\nkiosk = { on = 'second', profile = 'w11' }")
+        .replace("[cluster.prod]", "[cluster.prod]\ngroup.shop.clients = ['pc', 'kiosk']");
+    let table = Table::of(&with_scenario(&scenario), "case.toml --weigh none");
+    assert_eq!(table.verdict("site second cut off"), "survives");
+    assert_contains(&table.alone("site second cut off")["losses"].to_string(), &["not counted"]);
+}
