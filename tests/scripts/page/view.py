@@ -225,8 +225,8 @@ class Tests(unittest.TestCase):
         expect(view.page.locator("header")).to_contain_text("-shrink-2.toml (unsaved)")
         view = self.view(self.file)
         view.tab("Explore")
-        view.button("Search").click()
-        view.button("Permanent failure of server wins").click()
+        view.button("Find single points of failure").click()
+        view.button("wins (WINS server): survives").click()
         expect(view.page.locator(".mark.is-fault")).to_contain_text("wins loses power")
 
     def test_canceling_a_new_request_and_closing_the_tab_stop_the_work(self):
@@ -398,7 +398,7 @@ class Tests(unittest.TestCase):
 
     def test_the_main_scenario_opens_on_its_outage_and_the_timeline_zooms(self):
         view = self.view("scenarios/wins/primary-failover.toml")
-        expect(view.page.locator(".synopsis strong")).to_have_text("4.56 s")
+        expect(view.page.locator(".synopsis strong")).to_have_text(["4.56 s", "30.3 s"])
         expect(view.page.locator(".synopsis")).to_contain_text(re.compile("wins-a loses power.*200 hosts"))
         expect(view.node("wins-a")).to_contain_text("✕ off")
         expect(view.page.get_by_role("tab")).to_have_count(4)

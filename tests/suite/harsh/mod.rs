@@ -54,6 +54,8 @@ fn every_fault_and_step_of_the_grammar_is_drawn() {
     let faults = plugins.keywords(|plugin| plugin.keywords.faults).map(|fault| fault.key.name);
     let steps = plugins.keywords(|plugin| plugin.keywords.steps).map(|step| step.key.name);
     let mut missing = BTreeSet::from_iter(faults.chain(steps));
+    // The harsh networks have no programs that could reconnect.
+    missing.remove("reconnect");
     for seed in 0..2000 {
         for family in Family::ALL {
             let mut scenario = Scenario::draw(family, seed);
