@@ -111,7 +111,7 @@ pub(super) const STEPS: &[Keyword<Step>] = &[
             let (cluster, id) = resource_named(builder, &entry.node)?;
             let what = describe_resource(builder, cluster, id) + " is forced to fail";
             let step = Recipient::any(cluster).step(what, Control::FailResource(id), |_| None);
-            Some(stops(step.with_fact(FailsResource(cluster, id)), cluster, id))
+            Some(stops(step.with_clue(FailsResource(cluster, id)), cluster, id))
         },
     ),
     configuration::CREATE_RESOURCE,
@@ -389,7 +389,7 @@ fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         (is_there && !may_start)
             .then_some(format!("{} is already on that node", view.group(group)?))
     });
-    Some(step.with_fact(MovesGroup(cluster, group)).with_change_check(
+    Some(step.with_clue(MovesGroup(cluster, group)).with_change_check(
         move |world| -> EffectCheck {
             let now = move |world: &World| {
                 let site = &world.clusters()[cluster.index()];

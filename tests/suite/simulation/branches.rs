@@ -155,6 +155,30 @@ fn steps_that_are_added_to_a_snapshot_change_only_the_digests() {
 }
 
 #[test]
+fn the_steps_of_an_operator_can_be_added_to_a_snapshot() {
+    let cluster = "title = 'a pair'\nduration = '4min'\nsubnet.lan = '10.1.0.0/24'\n\
+                   host.'{a,b}' = { on = 'lan', profile = 'w2019' }\n\
+                   [cluster.prod]\nnodes = ['a', 'b']\nnetworks.lan = 'all'\n\
+                   group.shop.resource.ag.type = 'availability-group'";
+    let parent = Arc::new(plan(cluster).varied(&[]).unwrap());
+    let at = SimTime::ZERO + SimDuration::from_mins(3);
+    let mut snapshots = Snapshots::at([at], 0).with_spare_steps(1);
+    run_plan(&parent, RunOptions { snapshots: Some(&mut snapshots), ..recording_all() });
+    for keys in [
+        "move_group = { group = 'shop', to = 'b' }",
+        "online_group = 'shop'",
+        "start_cluster_service = { on = 'b', switches = ['fixquorum'] }",
+        "pause_node = { node = 'a', drain = true }",
+        "shut_down = 'a'",
+    ] {
+        let child = Arc::new(parent.varied(&[Edit::step(at, keys)]).unwrap());
+        let branch =
+            run_plan(&child, RunOptions { resumes_from: Some(&snapshots), ..recording_all() });
+        assert!(branch.inherited_events > 0, "{keys}");
+    }
+}
+
+#[test]
 #[ignore = "runs the shipped scenarios four times"]
 fn every_shipped_scenario_can_be_forked_from_a_snapshot() {
     on_two_threads(&running_scenarios(), |path| {

@@ -271,7 +271,7 @@ impl Case<'_, '_> {
     fn was_forced_to_fail(&self, id: ResourceId, at: SimTime) -> bool {
         let fails = |&FailsResource(cluster, failed)| cluster == self.cluster && failed == id;
         self.inquiry.view.plan.steps.iter().any(|step| {
-            step.at <= at && at.since(step.at) <= REQUEST_TIME && step.action.facts.of().any(fails)
+            step.at <= at && at.since(step.at) <= REQUEST_TIME && step.action.clues.of().any(fails)
         })
     }
 

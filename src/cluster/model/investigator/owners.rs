@@ -343,7 +343,7 @@ impl<'a> Case<'a, '_> {
     fn last_move(&self, group: GroupId, until: SimTime) -> Option<&'a StepPlan> {
         let moves = |&MovesGroup(cluster, moved)| cluster == self.cluster && moved == group;
         let steps = self.inquiry.view.plan.steps.iter().filter(|step| step.at <= until);
-        steps.filter(|step| step.action.facts.of().any(moves)).max_by_key(|step| step.at)
+        steps.filter(|step| step.action.clues.of().any(moves)).max_by_key(|step| step.at)
     }
 
     /// Returns the step that began an outage by moving the group.

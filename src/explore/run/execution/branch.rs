@@ -84,8 +84,7 @@ impl Simulation {
         Some(branch)
     }
 
-    /// Returns whether the further steps of `plan` can have left no trace so far. Histories and services
-    /// prepare at time zero for the facts that a step declares.
+    /// Returns whether the further steps of `plan` can have left no trace so far.
     fn accepts_steps(&self, plan: &Plan) -> bool {
         let driver = &self.state.driver;
         plan.steps.len() <= driver.agenda.steps_max()
