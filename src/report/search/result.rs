@@ -245,8 +245,9 @@ impl SearchReport {
 
         let mut text = if findings > 0 {
             format!("{} after trying {tried} of {all}", pluralize(findings, "finding"))
-        } else if self.is_exhaustive() && self.results.documented.is_empty() && counts.points > 1 {
-            format!("all {all} are survived")
+        } else if self.is_exhaustive() && counts.points > 1 {
+            // A fault that reveals no bug may still stop the service.
+            format!("no bugs in any of the {all}")
         } else {
             format!("no bugs in {tried} of {all}")
         };

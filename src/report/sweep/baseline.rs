@@ -25,8 +25,8 @@ use crate::format::{grouped, pluralize};
 use crate::limits::{Limits, PAGE, fit};
 use crate::sections::caveats;
 use crate::sections::summary::{SummaryExtras, files, mark};
-use crate::style::{Paint, Style};
-use serde::Serialize;
+use crate::style::{Paint, Style, stated_verdict_name};
+use serde::{Serialize, Serializer};
 use std::cmp::Reverse;
 use winstorm_base::figures::number;
 use winstorm_explore::studies::results::sweep::{Row as Run, Sweep};
@@ -37,7 +37,9 @@ use winstorm_scenario::metrics::{Caveat, Verdict};
 pub struct Comparison {
     base: String,
     new: String,
-    verdict: Verdict,
+    /// `None` if neither an expectation nor a threshold could have failed.
+    #[serde(serialize_with = "serialize_stated")]
+    verdict: Option<Verdict>,
     /// Whether a side has only one run of some setting, so that another seed may reverse the verdict.
     rests_on_one_seed: bool,
     /// Whether a side has several runs of some setting.
@@ -118,10 +120,11 @@ impl Comparison {
         chosen: &[String],
         thresholds: &[Threshold],
     ) -> Comparison {
+        let has_expectations = new.iter().any(|(_, sweep)| sweep.stated_verdict().is_some());
         let mut comparison = Comparison {
             base: base_name,
             new: new_name,
-            verdict: Verdict::Pass,
+            verdict: (has_expectations || !thresholds.is_empty()).then_some(Verdict::Pass),
             rests_on_one_seed: false,
             has_medians: false,
             findings: Vec::new(),
@@ -152,7 +155,7 @@ impl Comparison {
     /// Returns `Fail` for a new failure or an exceeded threshold, or else `Inconclusive` if either cannot be
     /// ruled out.
     pub fn verdict(&self) -> Verdict {
-        self.verdict
+        self.verdict.unwrap_or(Verdict::Pass)
     }
 
     /// Returns the summary, with a trailing newline.
@@ -326,24 +329,26 @@ impl Comparison {
     }
 
     fn note(&mut self, verdict: Verdict, place: &str, text: String) -> &mut Finding {
-        self.verdict = self.verdict.max(verdict);
+        self.verdict = self.verdict.max(Some(verdict));
         self.findings.push(Finding { verdict, place: place.into(), text, rerun: None });
         self.findings.last_mut().expect("just added")
     }
 
     fn document(&self, extras: &SummaryExtras, limits: Limits) -> Document {
         let mut out = Document::new(
-            Some(self.verdict),
+            self.verdict,
             &format!("{} compared with {}", self.new, self.base),
             Vec::new(),
         );
-        if self.findings.is_empty() {
+        if self.verdict.is_none() {
+            out.paragraph("Without an expectation or --fail-if, the comparison cannot pass.");
+        } else if self.findings.is_empty() {
             out.paragraph("No verdict has changed.");
         }
         if self.metrics.is_empty() {
             out.paragraph("No metric differs.");
         }
-        if self.rests_on_one_seed {
+        if self.rests_on_one_seed && self.verdict.is_some() {
             out.paragraph(
                 "This verdict rests on one seed, and another may reverse it. Use `winstorm sweep` \
                  with several seeds for both sides.",
@@ -565,6 +570,10 @@ impl VerdictChange {
             Self::Cured | Self::KnownFailure => Verdict::Pass,
         }
     }
+}
+
+fn serialize_stated<S: Serializer>(verdict: &Option<Verdict>, out: S) -> Result<S::Ok, S::Error> {
+    out.serialize_str(stated_verdict_name(*verdict))
 }
 
 /// Returns text such as `3 of 20 runs`.

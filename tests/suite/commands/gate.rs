@@ -176,7 +176,9 @@ fn a_folder_is_swept_and_a_verdict_from_one_seed_says_so() {
     folder.write("all/calm.toml", &five_nodes(""));
     folder.write("all/more/cut.toml", &five_nodes("{ at = '90s', power_cut = 'n5' }"));
     folder.run(0, "run all --out once");
-    assert_contains(&folder.run(0, "compare once once").stdout, &["rests on one seed"]);
+    assert_contains(&folder.run(0, "compare once once").stdout, &["DONE", "cannot pass"]);
+    let gated = folder.run(0, "compare once once --fail-if downtime>+10%").stdout;
+    assert_contains(&gated, &["PASS", "rests on one seed"]);
     let json = folder.run(0, "sweep all --seeds 1..3 --out base --format json").json();
     assert_eq!(json["sweeps"].as_array().unwrap().len(), 2);
 

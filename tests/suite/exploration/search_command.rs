@@ -149,7 +149,7 @@ fn only_an_exhaustive_search_says_all() {
         (&summary["single_faults"]["tried"], &summary["is_exhaustive"]),
         (points, &json!(true))
     );
-    assert_contains(&whole.stdout, &[&format!("all {points} single faults are survived")]);
+    assert_contains(&whole.stdout, &[&format!("no bugs in any of the {points} single faults")]);
 }
 
 #[test]

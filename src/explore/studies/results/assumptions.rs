@@ -29,6 +29,12 @@ impl RowAssumptions {
         }
     }
 
+    /// Returns whether this run lacks the `caveat` of an `other` run, although it has weighed as much.
+    fn is_spared_by(&self, caveat: &Caveat, other: &RowAssumptions) -> bool {
+        self.weighed == other.weighed
+            && self.caveats.iter().all(|own| own.condition != caveat.condition)
+    }
+
     /// Returns `true` if the run has no assumptions.
     pub fn is_empty(&self) -> bool {
         *self == RowAssumptions::default()
@@ -43,7 +49,16 @@ impl Sweep {
         let mut known = SortedSet::from_iter(rows.iter().flat_map(|row| &row.assumptions.weighed));
         let mut caveats = Vec::new();
         for row in rows {
-            caveats.extend_from_slice(&row.assumptions.caveats);
+            for mut caveat in row.assumptions.caveats.iter().cloned() {
+                // An alternative also shifts the timing, so what it does to only some seeds may be chance.
+                if rows
+                    .iter()
+                    .any(|other| other.assumptions.is_spared_by(&caveat, &row.assumptions))
+                {
+                    caveat.text = format!("for seed {} but not for all, {}", row.seed, caveat.text);
+                }
+                caveats.push(caveat);
+            }
             let mut untried = Vec::new();
             for (kind, subject) in &row.assumptions.consulted {
                 let is_varied_by_seeds = *kind == AssumptionKind::Chance && rows.len() > 1;
