@@ -73,7 +73,7 @@ enum Kind {
     Parameters,
     /// The values that the scenario marks as guessed, as an import does.
     Guesses,
-    /// Who owns the groups and the witness at the start.
+    /// The owners of the groups and of the witness at the start.
     Owners,
     /// The next owner of a group, and other seeds.
     Chance,
@@ -128,9 +128,7 @@ impl SurviveArguments {
     }
 
     fn folder(&self) -> PathBuf {
-        let mut name = self.run.file.file_stem().unwrap_or_default().to_os_string();
-        name.push("-survive");
-        self.out.clone().unwrap_or_else(|| Path::new("out").join(name))
+        self.out.clone().unwrap_or_else(|| self.run.default_folder("survive"))
     }
 }
 

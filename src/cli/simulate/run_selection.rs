@@ -73,6 +73,13 @@ impl RunSelection {
         Ok(resolved)
     }
 
+    /// Returns the default output folder of `command`: `out/NAME-COMMAND`.
+    pub(crate) fn default_folder(&self, command: &str) -> PathBuf {
+        let mut name = self.file.file_stem().unwrap_or_default().to_os_string();
+        name.push(format!("-{command}"));
+        Path::new("out").join(name)
+    }
+
     /// Returns the options that select this run of the file.
     pub(crate) fn words(&self) -> Vec<String> {
         let seed = self.seed.map(|seed| ["--seed".to_string(), seed.to_string()]);

@@ -199,9 +199,7 @@ impl SearchArguments {
     }
 
     fn folder(&self) -> PathBuf {
-        let mut name = self.run.file.file_stem().unwrap_or_default().to_os_string();
-        name.push("-search");
-        self.out.clone().unwrap_or_else(|| Path::new("out").join(name))
+        self.out.clone().unwrap_or_else(|| self.run.default_folder("search"))
     }
 
     /// Returns the options that determine the jobs.

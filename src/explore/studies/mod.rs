@@ -17,3 +17,6 @@ pub(crate) mod survival;
 pub(crate) mod sweep;
 pub(crate) mod trial_cache;
 pub mod weighing;
+
+/// The expectation that a study adds to a scenario, as an inline table.
+const ALL_INVARIANTS: &str = r#"{ always = "all invariants hold", invariants_hold = true }"#;

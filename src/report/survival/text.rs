@@ -11,7 +11,8 @@ use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{sorted_by_key, unique_in_order};
 use winstorm_explore::studies::comparison::Outage;
 use winstorm_explore::studies::results::survival::{
-    CaseResult, Caveat, Change, ColumnKind, Outcome, Section, Survival, SurvivalRow, SurvivalTable,
+    CaseResult, Change, ColumnKind, Outcome, RowCaveat, Section, Survival, SurvivalRow,
+    SurvivalTable,
 };
 
 /// The number of fatal single failures that the answer names.
@@ -146,7 +147,7 @@ pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
 
 /// Returns every caveat once, those that matter most first: of single failures, with the most at stake, and
 /// of the cases that seem safe.
-fn ranked_caveats(table: &SurvivalTable) -> Vec<&Caveat> {
+fn ranked_caveats(table: &SurvivalTable) -> Vec<&RowCaveat> {
     let mut all = Vec::new();
     for row in &table.rows {
         let outcome = &row.worst().outcome;
@@ -277,7 +278,7 @@ pub(super) fn notes(table: &SurvivalTable, row: &SurvivalRow, limits: Limits) ->
 struct RowWriter<'a> {
     table: &'a SurvivalTable,
     limits: Limits,
-    caveats: Vec<&'a Caveat>,
+    caveats: Vec<&'a RowCaveat>,
 }
 
 impl RowWriter<'_> {

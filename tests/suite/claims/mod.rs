@@ -7,7 +7,7 @@
 //! | a remedy cures | a cured case that is still fatal, or harm that is not among the effects |
 //!
 //! These tests must share no list and no helper with the code that makes the table, or they would share its
-//! mistakes. [`campaign`](crate::support::campaign) says how to select the networks.
+//! errors. [`campaign`](crate::support::campaign) says how to select the networks.
 
 mod network;
 

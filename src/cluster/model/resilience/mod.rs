@@ -65,6 +65,10 @@ const REASONS: &[(&str, &str)] = &[
     ("cluster.adapter-down", "The group's address fails, because its network is disconnected."),
     ("cluster.disk-failed", "The node that has the group cannot use its disk."),
     (
+        "cluster.disk-lost",
+        "The new owner cannot take the disk, for example while the former one defends it.",
+    ),
+    (
         "cluster.manual-failover",
         "The replicas that are left are not set up for automatic failover.",
     ),

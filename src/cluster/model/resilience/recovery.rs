@@ -91,7 +91,8 @@ impl Script {
 }
 
 impl Situation<'_> {
-    /// Returns a procedure for the most promising node of each subnet.
+    /// Returns a procedure for the most promising node of each subnet. A member on which a group has failed
+    /// may do no better the next time, so it does not stand for its neighbors.
     fn procedures(&self) -> Vec<Procedure> {
         let mut usable = Vec::from_iter(self.cluster.config.node_ids());
         usable.retain(|&node| {
@@ -100,16 +101,17 @@ impl Situation<'_> {
             self.world.host(self.cluster.host(node)).is_running()
                 && self.down.iter().any(is_reached)
         });
+        let has_failed = |node| self.down.iter().any(|&group| self.site.owner(group) == Some(node));
         sort_by_key(&mut usable, |&node| {
             let loses_data = self.down.iter().any(|&group| self.loses_data(group, node));
-            let has_failed = self.down.iter().any(|&group| self.site.owner(group) == Some(node));
-            (!self.is_member(node), loses_data, has_failed)
+            (!self.is_member(node), loses_data, has_failed(node))
         });
 
         let mut procedures = Vec::new();
         let mut subnets = SortedSet::new();
         for &node in &usable {
-            if subnets.insert(self.world.host(self.cluster.host(node)).subnet()) {
+            let subnet = self.world.host(self.cluster.host(node)).subnet();
+            if subnets.insert((subnet, has_failed(node) && self.is_member(node))) {
                 procedures.extend(self.procedure_on(node, &usable));
             }
         }

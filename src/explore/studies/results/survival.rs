@@ -139,7 +139,7 @@ pub struct Outcome {
     pub outages: Vec<Outage>,
     /// The number of hosts that lose a name for good.
     pub hosts_without_names: u64,
-    /// Clauses about the harm to lookups, to other services, and to the clients in a lost site.
+    /// Clauses about the harm to lookups, to other services, and to the clients that are cut off.
     pub losses: Vec<String>,
     /// The cause of the worst outage, if there is an outage and its cause was found.
     pub reason: Option<Reason>,
@@ -150,14 +150,14 @@ pub struct Outcome {
     /// The result with the best owner or luck, such as `no outage if b runs sales`, if that is better.
     pub at_best: Option<String>,
     /// The reservations about this outcome.
-    pub caveats: Vec<Caveat>,
+    pub caveats: Vec<RowCaveat>,
     /// Whether an invariant was violated for which the real product is not known to be to blame.
     pub has_bug: bool,
 }
 
 /// A reservation about an [`Outcome`].
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
-pub struct Caveat {
+pub struct RowCaveat {
     /// What is at stake.
     pub kind: CaveatKind,
     /// A sentence.

@@ -5,6 +5,7 @@
 //! becomes a fixed time, and a swarm's faults are either removed or written out as they were drawn.
 
 use crate::run::RunOptions;
+use crate::studies::ALL_INVARIANTS;
 use crate::studies::results::search::{AddedFault, Reproduction};
 use crate::studies::runner::{TrialError, TrialRunner};
 use crate::studies::shrink::{NodeForm, ScenarioNode, fault_entry, inline, time_form, toml_of};
@@ -19,8 +20,6 @@ use winstorm_language::tables::{
 };
 use winstorm_scenario::actions::INVARIANTS_HOLD;
 use winstorm_scenario::{DrawnActions, Loader, Plan, SweepPlan, Trigger};
-
-const ALL_INVARIANTS: &str = r#"{ always = "all invariants hold", invariants_hold = true }"#;
 
 /// An error that prevents a search from starting or continuing.
 #[derive(Debug, thiserror::Error)]

@@ -18,6 +18,9 @@ use winstorm_base::{SortedMap, sort_by_key};
 use winstorm_scenario::metrics::CaveatKind;
 use winstorm_scenario::{AssumptionKind, Plan, Remedy, Variation};
 
+/// The number of survived pairs after which the gain of a remedy is examined again.
+const BATCH_SIZE: usize = 32;
+
 /// A change that is worth trying.
 struct Candidate {
     variation: Variation,
@@ -27,6 +30,7 @@ struct Candidate {
 }
 
 /// A case of the scenario with a remedy.
+#[derive(Clone)]
 struct Comparison<'a> {
     case: Case,
     title: String,
@@ -185,9 +189,15 @@ fn try_remedy(
     advice.effects = effects(&comparisons, &results, table);
     // What cures one pair often breaks its mirror image, which may be any of those that were survived.
     if Merit::of(&advice.effects, table).is_some_and(|merit| merit.pairs_cured > 0) {
-        results.extend(try_briefly(&further)?);
-        comparisons.extend(further);
-        advice.effects = effects(&comparisons, &results, table);
+        // These pairs cannot be cured, so they cannot give back a net gain that they have taken.
+        for batch in further.chunks(BATCH_SIZE) {
+            results.extend(try_briefly(batch)?);
+            comparisons.extend_from_slice(batch);
+            advice.effects = effects(&comparisons, &results, table);
+            if Merit::of(&advice.effects, table).is_none() {
+                break;
+            }
+        }
     }
     if Merit::of(&advice.effects, table).is_none() {
         return Ok(());

@@ -13,7 +13,7 @@ use crate::run::RunOptions;
 use crate::run::results::investigation::Investigation;
 use crate::run::snapshots::Snapshots;
 use crate::studies::comparison::{MATERIAL_DIFFERENCE, Outage};
-use crate::studies::results::survival::{Case, Caveat, ColumnKind, Outcome, Survival};
+use crate::studies::results::survival::{Case, ColumnKind, Outcome, RowCaveat, Survival};
 use crate::studies::runner::{TrialError, TrialRunner, lock};
 use serde::{Deserialize, Serialize};
 use std::sync::{Arc, Mutex};
@@ -317,13 +317,13 @@ impl Bench {
         let mut caveats = helped.outcome.caveats;
         if helped.has_cut_off_clients {
             let text = "Some clients are still cut off from the service.".into();
-            caveats.push(Caveat { kind: CaveatKind::WorseFigure, text });
+            caveats.push(RowCaveat { kind: CaveatKind::WorseFigure, text });
         }
         caveats.retain(|caveat| !outcome.caveats.contains(caveat));
-        for Caveat { kind, text } in caveats {
+        for RowCaveat { kind, text } in caveats {
             outcome
                 .caveats
-                .push(Caveat { kind, text: format!("After the operator has acted: {text}") });
+                .push(RowCaveat { kind, text: format!("After the operator has acted: {text}") });
         }
         // The run has not waited for the clients, but the row's scenario must show them come back.
         let rest = if self.setting.clients.is_empty() {
@@ -354,7 +354,7 @@ impl Bench {
         };
         let mut previous = None;
         loop {
-            let mut next = wanted_snapshot(&plan, until, runner);
+            let mut next = wanted_snapshot(until, setting);
             let options = stage(until, previous.as_ref().unwrap_or(trunk), &mut next, setting);
             let mut seen = observe(&plan, setting, reference, since, options, runner)?;
             seen.last_change = seen.last_change.max(last_entry);
@@ -393,7 +393,7 @@ impl Trunk {
         setting: &Setting,
         runner: &TrialRunner<'_>,
     ) -> Result<(Trunk, RunResult), TrialError> {
-        let mut snapshot = wanted_snapshot(plan, at, runner);
+        let mut snapshot = wanted_snapshot(at, setting);
         let mut pins = Vec::new();
         let mut roles = SortedMap::new();
         let mut at_end = |world: &World| {
@@ -438,9 +438,8 @@ fn role_of(host: HostId, digest: u64, plan: &Plan, setting: &Setting) -> Option<
 }
 
 /// Asks for a snapshot at the time `at`, if the memory allows that.
-fn wanted_snapshot(plan: &Plan, at: SimTime, runner: &TrialRunner<'_>) -> Snapshots {
-    Snapshots::at((runner.snapshots_max(plan) > 0).then_some(at), FAULTS_MAX)
-        .with_spare_steps(STEPS_MAX)
+fn wanted_snapshot(at: SimTime, setting: &Setting) -> Snapshots {
+    Snapshots::at(setting.takes_snapshots.then_some(at), FAULTS_MAX).with_spare_steps(STEPS_MAX)
 }
 
 /// Returns the options of a run that resumes from `trunk`, ends at `until` and fills `snapshots`.

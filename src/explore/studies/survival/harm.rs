@@ -2,7 +2,7 @@
 
 use super::start::Remarks;
 use crate::run::RunOptions;
-use crate::run::results::lookups::{Lookups, effect_of};
+use crate::run::results::lookups::{HarmedLookups, Lookups, effect_of};
 use crate::studies::comparison::Outage;
 use crate::studies::results::survival::{Column, ColumnKind, Outcome};
 use crate::studies::runner::{TrialError, TrialRunner};
@@ -13,6 +13,9 @@ use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::lookups::{Harm, NOTICEABLE};
 use winstorm_scenario::metrics::{Interruptions, RunResult};
 use winstorm_scenario::{PerformsLookups, Plan, describe_hosts};
+
+/// A failure is said to slow lookups only if it slows over this many times as many as it speeds up.
+const LUCK_FACTOR: usize = 3;
 
 /// The run without a failure.
 pub(super) struct Reference {
@@ -98,9 +101,13 @@ impl Reference {
         let asking = asking.flat_map(|entry| &entry.workload.hosts);
         let clients =
             SortedSet::from_iter(asking.map(|host| plan.hosts[host.index()].computer.clone()));
-        let lost = after.lost_since_where(&before, |name, harm| {
+        let mut lost = after.lost_since_where(&before, |name, harm| {
             harm != Some(Harm::OwnerDown) || !clients.contains(&name.text_in(plan.code_page))
         });
+        // On a lossy line, any change of the traffic slows about as many lookups as it speeds up.
+        if slow_lookups(&lost) <= LUCK_FACTOR * slow_lookups(&before.lost_since(&after)) {
+            lost.retain(|harmed| harmed.effect != Harm::Slow);
+        }
         let mut losses = Vec::new();
         let mut hosts_without_names = SortedSet::new();
         for harmed in lost.into_iter().filter(|harmed| harmed.until > since) {
@@ -152,6 +159,10 @@ impl Reference {
         }
         enter(losses, outcome)
     }
+}
+
+fn slow_lookups(all: &[HarmedLookups]) -> usize {
+    all.iter().filter(|harmed| harmed.effect == Harm::Slow).map(|harmed| harmed.count).sum()
 }
 
 fn other_services(result: &RunResult) -> impl Iterator<Item = &Interruptions> {

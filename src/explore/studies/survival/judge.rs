@@ -5,7 +5,7 @@
 
 use super::bench::{Bench, Trial};
 use crate::studies::comparison::Outage;
-use crate::studies::results::survival::{Case, Caveat, Outcome, Survival};
+use crate::studies::results::survival::{Case, Outcome, RowCaveat, Survival};
 use crate::studies::runner::{TrialError, TrialRunner, lock};
 use crate::studies::weighing::{Weighed, weigh};
 use serde::{Deserialize, Serialize};
@@ -73,6 +73,8 @@ pub(super) struct Judge<'a> {
     pub common: Vec<Assumption>,
     /// The benches of the alternatives, by their edits.
     variants: Mutex<SortedMap<Vec<Edit>, Result<Arc<Bench>, TrialError>>>,
+    /// The trials of single failures, by their alternatives. A remedy has them judged twice.
+    singles: Mutex<SortedMap<(Case, Vec<Variation>), Trial>>,
 }
 
 /// Returns whether assumptions of this `kind` are guesses, rather than owners or luck.
@@ -101,7 +103,14 @@ impl<'a> Judge<'a> {
         edits: Vec<Edit>,
         common: Vec<Assumption>,
     ) -> Judge<'a> {
-        Judge { context, bench, edits, common, variants: Mutex::default() }
+        Judge {
+            context,
+            bench,
+            edits,
+            common,
+            variants: Mutex::default(),
+            singles: Mutex::default(),
+        }
     }
 
     /// Judges `case` under the alternatives `given`, and weighs its assumptions of the listed `kinds`.
@@ -211,7 +220,9 @@ impl<'a> Judge<'a> {
             let known = by_subject.entry(&weighed.assumption.subject).or_insert(found.clone());
             *known = found.max(known.clone());
         }
-        shown.caveats.extend(by_subject.into_values().map(|(_, kind, text)| Caveat { kind, text }));
+        shown
+            .caveats
+            .extend(by_subject.into_values().map(|(_, kind, text)| RowCaveat { kind, text }));
         // A split brain counts whichever owner has it, but one of them is enough to warn of it.
         for other in routine {
             let has_warning =
@@ -285,6 +296,10 @@ impl<'a> Judge<'a> {
     }
 
     fn try_case(&self, case: Case, given: &[Variation]) -> Result<Trial, TrialError> {
+        let key = (case, given.to_vec());
+        if let Some(known) = lock(&self.singles).get(&key) {
+            return Ok(known.clone());
+        }
         let bench = if given.is_empty() {
             self.bench.clone()
         } else {
@@ -294,6 +309,9 @@ impl<'a> Judge<'a> {
         let case = case.ok_or_else(|| InvalidEdit("a part that fails is then missing".into()))?;
         let mut trial = bench.try_case(case, self.context.runner)?;
         trial.outcome.worst_if = given.to_vec();
+        if case.second().is_none() {
+            lock(&self.singles).insert(key, trial.clone());
+        }
         Ok(trial)
     }
 

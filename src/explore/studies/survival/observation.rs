@@ -5,7 +5,7 @@ use super::setting::{JudgedKind, Setting, invariant_violations, same_clients, sa
 use crate::run::RunOptions;
 use crate::run::results::investigation::Investigation;
 use crate::studies::comparison::Outage;
-use crate::studies::results::survival::{Caveat, ColumnKind, Outcome, Reason, Survival};
+use crate::studies::results::survival::{ColumnKind, Outcome, Reason, RowCaveat, Survival};
 use crate::studies::runner::{TrialError, TrialRunner};
 use std::sync::Arc;
 use winstorm_base::figures::abbreviate_list;
@@ -136,12 +136,7 @@ pub(super) fn observe(
             _ => Outage::NotMeasured,
         });
     }
-    // No cluster can help these clients, so they decide no verdict. A row must still name them.
-    let downtimes = services.iter().flat_map(|service| &service.by_client);
-    let apart = downtimes.filter(|clients| clients.is_apart && clients.is_lower_bound);
-    for who in unique_in_order(apart.map(|clients| clients.who())) {
-        outcome.losses.push(format!("not counted: {who}, whose site is lost or cut off"));
-    }
+    outcome.losses.extend(cut_off_clients(&services));
     outcome.verdict = Survival::of(&outages, &setting.columns);
     outcome.outages = outages;
 
@@ -153,7 +148,7 @@ pub(super) fn observe(
     }
     outcome
         .caveats
-        .extend(caveats.into_iter().map(|text| Caveat { kind: CaveatKind::Integrity, text }));
+        .extend(caveats.into_iter().map(|text| RowCaveat { kind: CaveatKind::Integrity, text }));
     outcome.caveats.extend(not_simulated(&services));
     outcome.has_bug = violations.iter().any(|violation| violation.excuse.is_none());
     Ok(Observation {
@@ -168,14 +163,34 @@ pub(super) fn observe(
     })
 }
 
+/// Returns clauses about the clients that are still out, although their service runs.
+fn cut_off_clients(services: &[&ClusteredService]) -> Vec<String> {
+    let mut clauses = Vec::new();
+    for service in services {
+        let is_running = service.outages.last().is_some_and(|last| last.online.is_some());
+        for clients in
+            service.by_client.iter().filter(|own| own.is_lower_bound && own.longest_ns > 0)
+        {
+            // No cluster can help those in a lost site, so they decide no verdict.
+            if clients.is_apart {
+                clauses
+                    .push(format!("not counted: {}, whose site is lost or cut off", clients.who()));
+            } else if is_running {
+                clauses.push(format!("cut off: {}", clients.who()));
+            }
+        }
+    }
+    unique_in_order(clauses.into_iter())
+}
+
 /// Returns a caveat if one of `services` runs although its simulation is incomplete.
-fn not_simulated(services: &[&ClusteredService]) -> Option<Caveat> {
+fn not_simulated(services: &[&ClusteredService]) -> Option<RowCaveat> {
     let running = services.iter().filter(|service| service.served_by.is_some());
     let missing = running.flat_map(|service| &service.not_simulated).map(String::as_str);
     let missing = unique_in_order(missing).join(", ");
     let text =
         format!("The real service may still fail, because this is not simulated: {missing}.");
-    (!missing.is_empty()).then_some(Caveat { kind: CaveatKind::WorseVerdict, text })
+    (!missing.is_empty()).then_some(RowCaveat { kind: CaveatKind::WorseVerdict, text })
 }
 
 fn running_clients(plan: &Plan, setting: &Setting, world: &World, now: SimTime) -> RunningClients {

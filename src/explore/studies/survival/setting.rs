@@ -40,6 +40,8 @@ pub(super) struct Setting {
     pub clients_fail_late: bool,
     /// The time for which lookups and other services are watched after the first failure, if they are.
     pub watch: Option<SimDuration>,
+    /// Whether the memory suffices for snapshots. Otherwise each stage starts at time zero.
+    pub takes_snapshots: bool,
     /// The services, the clients, their new connections, and then the rest. Empty if nothing can be judged.
     pub columns: Vec<Column>,
     /// The judged services, as they are before any failure.
@@ -117,6 +119,7 @@ impl Setting {
         }
         Ok(Setting {
             watch,
+            takes_snapshots: runner.snapshots_max(plan) > 0,
             columns,
             fails_at,
             reaction_time,

@@ -1,5 +1,6 @@
 //! The state from which every case starts: the scenario without its own events, but with its defects.
 
+use crate::studies::ALL_INVARIANTS;
 use crate::studies::shrink::flattened;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
@@ -10,7 +11,6 @@ use winstorm_scenario::{
 
 /// The time that is added to the scenario's duration, so that no run reaches its end.
 const EXTRA_DURATION: SimDuration = SimDuration::from_days(4);
-const ALL_INVARIANTS: &str = r#"[{ always = "all invariants hold", invariants_hold = true }]"#;
 /// The name of the workload that a scenario gets if it has nothing else to judge.
 const ASSUMED_LOOKUPS: &str = "assumed-lookups";
 
@@ -72,7 +72,7 @@ pub(super) fn quiet_plan(
         remarks.warnings.push(warning.into());
     }
     // The expectation is an error in a scenario to which no invariant applies.
-    Ok(quiet.varied(&[Edit::set(Keys::EXPECT, ALL_INVARIANTS)]).unwrap_or(quiet))
+    Ok(quiet.varied(&[Edit::set(Keys::EXPECT, format!("[{ALL_INVARIANTS}]"))]).unwrap_or(quiet))
 }
 
 /// Returns what is not in order in the `quiet` plan.

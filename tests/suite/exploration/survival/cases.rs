@@ -9,16 +9,16 @@ use std::collections::BTreeSet;
 /// The only line to the cloud witness ends in the first hall.
 const HALLS: &str = r#"title = "two halls"
 duration = "10min"
-subnet = { first = "10.1.0.0/24", second = "10.2.0.0/24", desks = "10.3.0.0/24", net = "192.0.2.0/24" }
+subnet = { first = "10.1.0.0/24", second = "10.2.0.0/24", users = "10.3.0.0/24", net = "192.0.2.0/24" }
 link.between.joins = ["first", "second"]
-link.to-first.joins = ["desks", "first"]
-link.to-second.joins = ["desks", "second"]
+link.to-first.joins = ["users", "first"]
+link.to-second.joins = ["users", "second"]
 link.uplink.joins = ["first", "net"]
 [host]
 a = { on = "first", profile = "w2019", dns = { servers = ["dc"], domain = "corp.example" } }
 b = { on = "second", profile = "w2019", dns = { servers = ["dc"], domain = "corp.example" } }
-dc = { on = "desks", profile = "w2019", dns_server.zones = [{ name = "corp.example" }] }
-pc = { on = "desks", profile = "w11", dns = { servers = ["dc"], domain = "corp.example" } }
+dc = { on = "users", profile = "w2019", dns_server.zones = [{ name = "corp.example" }] }
+pc = { on = "users", profile = "w11", dns = { servers = ["dc"], domain = "corp.example" } }
 cloud = { on = "net", profile = "w2022" }
 [cluster.prod]
 nodes = ["a", "b"]
@@ -243,4 +243,29 @@ fn a_row_names_the_clients_that_are_cut_off_with_their_site() {
     let table = Table::of(&with_scenario(&scenario), "case.toml --weigh none");
     assert_eq!(table.verdict("site second cut off"), "survives");
     assert_contains(&table.alone("site second cut off")["losses"].to_string(), &["not counted"]);
+    assert_contains(&table.alone("router users-router")["losses"].to_string(), &["cut off: users"]);
+}
+
+#[test]
+fn an_operator_moves_an_application_that_cannot_start_even_if_that_loses_data() {
+    let replicated = "resource.ag = { type = 'availability-group', \
+                      replica.b.availability_mode = 'asynchronous-commit' }, clients =";
+    let table = Table::of(
+        &with_scenario(&ROOMS.replace("clients =", replicated)),
+        "case.toml --weigh none",
+    );
+    assert_eq!(table.verdict("application ag cannot start"), "needs-operator");
+}
+
+#[test]
+fn a_lookup_that_is_slow_by_chance_is_charged_to_no_part() {
+    let lossy = "link.line.loss = '5%'\n\
+                 host.spare = { on = 'branch', wins = { partners = ['wins'], pull_interval = '1min' } }\n";
+    let uncached = BRANCH.replace("every =", "cache = false, every =");
+    let table = Table::of(&with_scenario(&(uncached + lossy)), "case.toml --weigh none");
+    assert!(
+        !table.alone("spare")["losses"].to_string().contains("slow"),
+        "{}",
+        table.alone("spare")
+    );
 }
