@@ -75,7 +75,7 @@ enum Kind {
     Guesses,
     /// The owners of the groups and of the witness at the start.
     Owners,
-    /// The next owner of a group, and other seeds.
+    /// The next owner of a group, the age of cached names, and other seeds.
     Chance,
     /// Nothing: each case is run once.
     None,
@@ -154,7 +154,7 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SurviveArguments) -> Result
     let folder = Folder::open(&dir).map_err(output_failure)?;
     let (journal, finished) = header.resume(&folder).map_err(output_failure)?;
     if !finished.is_empty() {
-        noteln!("resuming after {}", pluralize(finished.len() as u64, "case"));
+        noteln!("resuming with {}", pluralize(finished.len() as u64, "saved trial"));
     }
     let journal = Mutex::new(journal);
     let has_warned = OnceLock::new();

@@ -6,7 +6,7 @@ use super::grammar::Kind;
 use crate::expand::{expand_first, matches};
 use crate::grammar::Vocabulary;
 use crate::host_templates::{HostTemplates, enclosing_template};
-use crate::tables::{FaultKeys, HostKeys, ProbeKeys, ScenarioKeys};
+use crate::tables::{FaultKeys, HostKeys, ProbeKeys, ScenarioKeys, SubnetKeys};
 use std::iter::successors;
 
 /// A segment of a path, with its source location.
@@ -300,6 +300,15 @@ pub fn set(
         // A member of a template gets an entry of its own when one of its keys is first set.
         let entry = Item { span: *span, value: Toml::Table(Table::default()) };
         set_in(root, &path[..2], entry, 2)?;
+    }
+    if let [(subnets, _), (name, span), _, ..] = path
+        && subnets == ScenarioKeys::SUBNET
+        && let Some(prefix) = root.inner(subnets).get(name).filter(|item| item.text().is_some())
+    {
+        // A bare prefix is shorthand for a table; expand it so that a key can be added.
+        let mut table = Table::default();
+        table.or_insert(SubnetKeys::NETWORK, prefix.span, prefix.value.clone());
+        set_in(root, &path[..2], Item { span: *span, value: Toml::Table(table) }, 2)?;
     }
     // A named entry must already exist before keys inside it can be set.
     let top = path.first().and_then(|(key, _)| ScenarioKeys::SPEC.find(vocabulary, key));

@@ -64,8 +64,9 @@ pub use observation::invariant::{Checking, Invariant, InvariantLog, InvariantSet
 pub use plan::entry::EntryRef;
 pub use plan::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 pub use plan::facts::{
-    AffectedPart, Boots, DependsOnHistory, Edits, Facts, Moves, NamesWanted, NeedsFixedAddress,
-    ObservesPackets, PerformsLookups, PropagationDelay, RelaysRequests, SetsClocks,
+    AffectedPart, Boots, ConnectsToHost, DependsOnHistory, Edits, Facts, Moves, NamesWanted,
+    NeedsFixedAddress, ObservesPackets, PerformsLookups, PropagationDelay, RelaysRequests,
+    SetsClocks,
 };
 pub use plan::failover::{
     ConnectsTo, FailoverSet, NodesAndWitness, VirtualServer, VirtualServerRef, VirtualServerState,

@@ -80,6 +80,7 @@ const BROWSERS: Plugin = Plugin {
         name_reader: state::name_reader,
         lane: state::lane,
         approximations: setup::approximations,
+        resilience: setup::resilience,
         ..Reporting::EMPTY
     },
     ..Plugin::named("browser")

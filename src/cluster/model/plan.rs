@@ -12,10 +12,12 @@ use crate::{
     ResourceKind, StartSwitches,
 };
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SortedSet, index_type};
+use winstorm_base::{SimDuration, SimTime, SortedSet, index_type};
 use winstorm_language::document::{quoted, quoted_key};
 use winstorm_netbios::wins::model::plan::WinsPlan;
-use winstorm_scenario::{Approximation, DurationRange, Edit, ParameterOverride, Plan, WorldPlan};
+use winstorm_scenario::{
+    Approximation, Boot, DurationRange, Edit, ParameterOverride, Plan, WorldPlan,
+};
 use winstorm_sim::HostId;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
@@ -143,6 +145,16 @@ impl ClusterPlan {
         let of_nodes =
             plan.sites.iter().find(|site| self.hosts.iter().all(|&host| site.has_host(host)));
         self.disks[index].site.as_ref().or(of_nodes.map(|site| &site.name))
+    }
+
+    /// Returns the earliest time at which a node can boot, unless only steps and workloads boot them.
+    pub(super) fn first_boot(&self, plan: &WorldPlan) -> Option<SimTime> {
+        let earliest = |host: &HostId| match plan.hosts[host.index()].boot {
+            Boot::Unspecified => Some(SimTime::ZERO),
+            Boot::Between { low, .. } => Some(low),
+            Boot::ByWorkload(_) | Boot::Off => None,
+        };
+        self.hosts.iter().filter_map(earliest).min()
     }
 
     /// Returns the path of one of the cluster's keys in the scenario.

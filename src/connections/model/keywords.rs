@@ -14,8 +14,8 @@ use winstorm_language::tables::ScenarioKeys;
 use winstorm_language::{Keys, Spanned};
 use winstorm_netbios::nbt::model::targets::lookup_target;
 use winstorm_scenario::{
-    ActionContext, ConnectsTo, Keyword, NextWork, PlanBuilder, Step, View, Workload, amounts,
-    keyword, table_keyword, unavailable_reason,
+    ActionContext, ConnectsTo, ConnectsToHost, Keyword, NextWork, PlanBuilder, Step, View,
+    Workload, amounts, keyword, table_keyword, unavailable_reason,
 };
 use winstorm_sim::HostId;
 
@@ -133,10 +133,13 @@ fn connections(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload>
         NextWork { returns_at: None, after }
     };
     let mut workload = Workload::new(description, plan.hosts.clone(), first, Some(Box::new(work)));
-    if let Server::Clustered(server) = server {
-        let unanswered =
-            Box::new(move |host, now, view: &View<'_>| unanswered(index, host, now, view));
-        workload.facts.add(ConnectsTo { server, port: crate::PORT, unanswered });
+    match server {
+        Server::Clustered(server) => {
+            let unanswered =
+                Box::new(move |host, now, view: &View<'_>| unanswered(index, host, now, view));
+            workload.facts.add(ConnectsTo { server, port: crate::PORT, unanswered });
+        }
+        Server::Host(host) => workload.facts.add(ConnectsToHost(host)),
     }
     builder.plan.parts.of_mut().push(plan);
     Some(workload)

@@ -3,12 +3,10 @@
 
 use super::keywords::{CONNECTIONS, ConnectionsKeys};
 use super::plan::{ConnectionsPlan, Server, workloads};
+use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_base::{SimDuration, SortedSet};
 use winstorm_language::document::{quoted, quoted_list};
 use winstorm_language::tables::ScenarioKeys;
-use winstorm_netbios::nbt::model::plan::NbtPlanExt;
-use winstorm_netbios::nbt::model::resolver::ResolverHook;
 use winstorm_scenario::{Edit, Plan, Remedy, Resilience, Variation, path_of};
 
 /// The time by which TCP has given up a dead connection, and the driver a connect call or two. Linux
@@ -17,7 +15,7 @@ const TIMEOUTS_MAX: SimDuration = SimDuration::from_mins(20);
 
 /// Returns what the workloads of `plan` contribute to its survival table.
 pub(super) fn resilience(plan: &Plan) -> Resilience {
-    let mut all = Resilience { client_steps: cache_flushes(plan), ..Resilience::default() };
+    let mut all = Resilience::default();
     let mut without_option = Vec::new();
     for workload in workloads(plan) {
         let usage = workload.usage;
@@ -26,6 +24,7 @@ pub(super) fn resilience(plan: &Plan) -> Resilience {
         let delay = TIMEOUTS_MAX + workload.behavior.cache_life + usage.retry_after;
         all.client_delay = all.client_delay.max(delay);
         all.clients_fail_late |= !usage.keeps_connection;
+        all.cache_fills.push(lookup_of_server(workload, plan));
         if usage.keeps_connection {
             all.reconnections.push(format!("reconnect = {}", quoted(&workload.name)));
         }
@@ -60,26 +59,11 @@ pub(super) fn resilience(plan: &Plan) -> Resilience {
     all
 }
 
-/// Returns the steps that empty the name caches of the programs' hosts. A program that has kept its
-/// connection for long has no cached name, and fetches the old address while its service is failing over.
-fn cache_flushes(plan: &Plan) -> Vec<String> {
-    let mut with_resolver = SortedSet::new();
-    let mut with_netbios = SortedSet::new();
-    for &host in workloads(plan).iter().flat_map(|workload| &workload.hosts) {
-        if plan.part_of_group::<ResolverHook>(host).is_some() {
-            with_resolver.insert(plan.name_of(host));
-        }
-        if plan.nbt_of(host).is_some() {
-            with_netbios.insert(plan.name_of(host));
-        }
-    }
-    let mut steps = Vec::new();
-    for (step, hosts) in [("flush_dns", with_resolver), ("reload_cache", with_netbios)] {
-        if !hosts.is_empty() {
-            steps.push(format!("{step} = {}", quoted_list(hosts)));
-        }
-    }
-    steps
+/// Returns the step in which the hosts of `workload` look up its server, as their programs do.
+fn lookup_of_server(workload: &ConnectionsPlan, plan: &Plan) -> String {
+    let hosts = quoted_list(workload.hosts.iter().map(|&host| plan.name_of(host)));
+    let name = quoted(&workload.server_name.to_string());
+    format!("lookup = {{ on = {hosts}, name = {name} }}")
 }
 
 /// Returns the path of one of the keys of `workload`.

@@ -53,6 +53,7 @@ const DNS: Plugin = Plugin {
         name_reader: state::name_reader,
         lane: state::lane,
         topology: state::topology,
+        resilience: steps::resilience,
         ..Reporting::EMPTY
     },
     ..Plugin::named("dns")

@@ -1,10 +1,12 @@
 //! The steps of the DNS plugin.
 
 use super::client::ResolverService;
+use super::plan::DnsPlanExt;
 use super::server::DnsService;
 use super::zones::SET_ZONE;
+use winstorm_language::document::quoted_list;
 use winstorm_language::grammar::{Kind, key};
-use winstorm_scenario::{Keyword, Step, keyword, unavailable_reason};
+use winstorm_scenario::{Keyword, Plan, Resilience, Step, keyword, unavailable_reason};
 use winstorm_sim::World;
 
 pub(super) const STEPS: &[Keyword<Step>] = &[
@@ -41,3 +43,15 @@ pub(super) const STEPS: &[Keyword<Step>] = &[
         },
     ),
 ];
+
+/// Returns the step that empties the DNS caches of the users and of the servers, for a survival table.
+pub(super) fn resilience(plan: &Plan) -> Resilience {
+    let mut hosts = plan.users();
+    hosts.retain(|&host| plan.resolver_of(host).is_some());
+    if hosts.is_empty() {
+        return Resilience::default();
+    }
+    hosts.extend(plan.dns_servers().map(|(host, _)| host));
+    let names = quoted_list(hosts.iter().map(|&host| plan.name_of(host)));
+    Resilience { cache_flushes: vec![format!("flush_dns = {names}")], ..Resilience::default() }
+}

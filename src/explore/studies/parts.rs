@@ -2,12 +2,14 @@
 
 mod omissions;
 
-use super::servers::{Actor, actors};
+use super::servers::{Actor, actors, workstation_names};
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_language::document::quoted;
 use winstorm_scenario::metrics::{Equipment, EquipmentPlace};
-use winstorm_scenario::{FailureDomain, FailureDomainKind, NamesWanted, NodesAndWitness, Plan};
+use winstorm_scenario::{
+    ConnectsToHost, FailureDomain, FailureDomainKind, NamesWanted, NodesAndWitness, Plan,
+};
 use winstorm_sim::HostId;
 use winstorm_sim::net::{Carrier, LinkId, RouterId, SubnetId};
 
@@ -187,6 +189,7 @@ pub(crate) fn inventory(plan: &Plan) -> Inventory {
             Vec::from_iter(needed.all.iter().copied().filter(|&host| is_on(subnet, host, plan)));
         let is_transit = is_transit(subnet, plan);
         if users.is_empty() && !is_transit {
+            unpaired.push(Part::Subnet(subnet));
             continue;
         }
         subnets.push(subnet);
@@ -276,35 +279,31 @@ struct NeededHosts {
 /// to `omissions` about those that are not tried.
 fn needed_hosts(plan: &Plan, omissions: &mut Vec<String>) -> NeededHosts {
     let mut wanted = SortedSet::new();
-    let mut has_lookups = SortedSet::new();
-    for entry in &plan.workloads {
-        for NamesWanted(names) in entry.workload.facts.of() {
-            wanted.extend(names.iter().map(|name| name.text_in(plan.code_page)));
-            has_lookups.extend(entry.workload.hosts.iter().copied());
-        }
+    for (_, NamesWanted(names)) in plan.facts() {
+        wanted.extend(names.iter().map(|name| name.text_in(plan.code_page)));
     }
-
-    let mut tried = SortedSet::new();
+    let workstations = workstation_names(plan);
+    let mut tried = SortedSet::from_iter(plan.facts().map(|(_, &ConnectsToHost(host))| host));
     for NodesAndWitness(hosts) in plan.parts.of() {
         tried.extend(hosts.iter().copied());
     }
-    // The hosts that are also clients come last, so that they are the first to be left out.
+    // Workstations come last, so that they are the first to be left out.
     let mut alike = SortedMap::<_, Vec<HostId>>::new();
     for (id, actor) in plan.host_refs().zip(actors(plan)) {
         let host = &plan.hosts[id.index()];
         if matches!(actor, Actor::Server(_)) || plan.runs_program(id) {
             tried.insert(id);
         } else if actor == Actor::Peer || wanted.contains(&host.computer) {
-            let is_client = has_lookups.contains(&id);
-            alike.entry((is_client, host.group, host.subnet)).or_default().push(id);
+            let is_workstation = workstations.contains(&host.computer);
+            alike.entry((is_workstation, host.group, host.subnet)).or_default().push(id);
         }
     }
 
     let mut all = tried.clone();
     let mut chosen = Vec::new();
-    for (&(is_client, ..), hosts) in alike.iter() {
+    for (&(is_workstation, ..), hosts) in alike.iter() {
         all.extend(hosts.iter().copied());
-        let count = if is_client || hosts.len() > LIKE_HOSTS_MAX { 1 } else { hosts.len() };
+        let count = if is_workstation || hosts.len() > LIKE_HOSTS_MAX { 1 } else { hosts.len() };
         chosen.extend_from_slice(&hosts[..count]);
     }
     tried.extend(chosen.into_iter().take(OTHER_HOSTS_MAX));

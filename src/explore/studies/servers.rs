@@ -2,7 +2,7 @@
 
 use winstorm_base::SortedSet;
 use winstorm_scenario::observation::serving::is_server;
-use winstorm_scenario::{Plan, RelaysRequests, ServiceRole};
+use winstorm_scenario::{NamesWanted, Plan, RelaysRequests, ServiceRole};
 use winstorm_sim::HostId;
 
 /// The largest number of hosts with a role on their subnet that are treated as individual servers.
@@ -58,4 +58,29 @@ pub(crate) fn serving_hosts(plan: &Plan) -> SortedSet<HostId> {
         }
     }
     servers
+}
+
+/// Returns the computer names that are wanted only in workloads whose hosts mostly look up each other. A file
+/// server is no workstation, even if it looks up names too.
+pub(crate) fn workstation_names(plan: &Plan) -> SortedSet<String> {
+    let mut workstations = SortedSet::new();
+    let mut others = SortedSet::new();
+    for workload in plan.workloads.iter().map(|entry| &entry.workload) {
+        let asking = SortedSet::from_iter(
+            workload.hosts.iter().map(|host| &plan.hosts[host.index()].computer),
+        );
+        let names = workload.facts.of().flat_map(|NamesWanted(names)| names);
+        let wanted = SortedSet::from_iter(names.map(|name| name.text_in(plan.code_page)));
+        let is_mutual =
+            2 * wanted.iter().filter(|name| asking.contains(name)).count() > asking.len();
+        for name in wanted {
+            if is_mutual && asking.contains(&&name) {
+                workstations.insert(name);
+            } else {
+                others.insert(name);
+            }
+        }
+    }
+    workstations.retain(|name| !others.contains(name));
+    workstations
 }

@@ -41,6 +41,9 @@ pub(super) fn append(out: &mut Document, report: &SurvivalReport, limits: Limits
 fn remedy(number: usize, advice: &Advice, report: &SurvivalReport, limits: Limits) -> Vec<Row> {
     let shown = if limits.verbose { usize::MAX } else { EFFECTS_MAX };
     let mut rows = vec![row![format!("{number}."), Paint::Strong.text(&advice.description)]];
+    if !advice.restores.is_empty() {
+        rows.push(row!["", Paint::Dim.text("restores"), advice.restores.join(", ")]);
+    }
     for effects in advice.effects.chunk_by(|a, b| a.change == b.change) {
         let change = effects[0].change;
         let (described, rest) = effects.split_at(effects.len().min(shown));

@@ -19,7 +19,7 @@ const CASES_MAX: usize = 12;
 /// The verdict of `--fail-if` on a table.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SurvivalGate {
-    /// Inconclusive if only a caveat says that a case may break the limit.
+    /// Inconclusive if only a caveat says that a case may break the limit, or if something is out anyway.
     pub verdict: Verdict,
     /// A clause that names those cases.
     pub statement: String,
@@ -39,15 +39,21 @@ impl SurvivalGate {
             if failures.any(|index| accepted.contains(&table.failures[index].title)) {
                 continue;
             }
-            let outcome = &result.outcome;
-            let is_long =
-                outage_max.is_some_and(|limit| outcome.longest_outage() > Outage::of(limit));
+            let (title, outcome) = (result.case.title(&table.failures), &result.outcome);
+            let longest =
+                outcome.longest_outage().max(outcome.longest_otherwise.unwrap_or(Outage::None));
+            let exceeds_limit = |outage| outage_max.is_some_and(|limit| outage > Outage::of(limit));
             let may_be_longer =
                 outcome.caveats.iter().any(|caveat| caveat.kind == CaveatKind::WorseFigure);
-            if outcome.verdict != Survival::Survives || outcome.has_bug || is_long {
-                failed.push(result.case.title(&table.failures));
+            if outcome.verdict != Survival::Survives
+                || outcome.has_bug
+                || exceeds_limit(outcome.longest_outage())
+            {
+                failed.push(title);
+            } else if exceeds_limit(longest) {
+                failed.push(format!("{title}, which can take {longest}"));
             } else if outcome.is_doubtful() || outage_max.is_some() && may_be_longer {
-                doubtful.push(result.case.title(&table.failures));
+                doubtful.push(title);
             }
         }
         let exceptions = if accepted.is_empty() { "" } else { " that is not accepted" };
@@ -55,6 +61,8 @@ impl SurvivalGate {
             (Verdict::Fail, format!("--fail-if applies to {}", abbreviate_list(failed)))
         } else if !doubtful.is_empty() {
             (Verdict::Inconclusive, format!("--fail-if may apply to {}", abbreviate_list(doubtful)))
+        } else if !table.already_out.is_empty() {
+            (Verdict::Inconclusive, "--fail-if cannot judge what is out without a failure".into())
         } else {
             (Verdict::Pass, format!("--fail-if applies to no case{exceptions}"))
         };
@@ -65,7 +73,8 @@ impl SurvivalGate {
 /// The differences between two survival tables.
 #[derive(Debug, Serialize)]
 pub struct SurvivalComparison {
-    /// A failure if some case is worse. Inconclusive if one may be, or if a column could not be compared.
+    /// A failure if some case is worse, or more is out without a failure. Inconclusive if a case may be worse,
+    /// or if the newer table has fewer columns or more warnings.
     pub verdict: Verdict,
     /// The folders of the older and of the newer table.
     folders: [String; 2],
@@ -89,9 +98,12 @@ impl SurvivalComparison {
         warnings.extend(
             new.warnings.iter().filter(|warning| !base.warnings.contains(warning)).cloned(),
         );
-        let verdict = if changes.effects.iter().any(|effect| effect.change.is_harm()) {
+        let verdict = if !changes.newly_out.is_empty()
+            || changes.effects.iter().any(|effect| effect.change.is_harm())
+        {
             Verdict::Fail
         } else if changes.compared == 0
+            || new.warnings.len() > base.warnings.len()
             || !changes.missing_columns.is_empty()
             || !changes.doubtful_cases.is_empty()
         {
@@ -125,6 +137,7 @@ impl SurvivalComparison {
             out.paragraph(Paint::Open.text(format!("warning: {warning}")));
         }
         for (label, titles) in [
+            ("now out without a failure", &changes.newly_out),
             ("now in doubt", &changes.doubtful_cases),
             ("no longer measured", &changes.missing_columns),
             ("in only one table", &changes.missing_cases),

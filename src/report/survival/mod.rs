@@ -18,6 +18,7 @@ use crate::sections::summary::{SummaryExtras, files};
 use crate::style::Style;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
+use winstorm_base::hash_bytes;
 use winstorm_explore::studies::results::survival::{Advice, CaseResult, SurvivalTable};
 
 /// A survival table, and how it was made.
@@ -105,9 +106,19 @@ impl SurvivalReport {
         let mut words = vec![path_argument(Path::new(&self.scenario))];
         words.extend_from_slice(&self.options);
         for assignment in &advice.overrides {
-            words.extend(["--set".into(), assignment.clone()]);
+            // No key may be set twice.
+            let (path, _) = assignment.split_once('=').expect("an override is `path=value`");
+            match words.iter_mut().find(|word| word.starts_with(&format!("{path}="))) {
+                Some(earlier) => earlier.clone_from(assignment),
+                None => words.extend(["--set".into(), assignment.clone()]),
+            }
         }
-        words.extend(["--out".into(), format!("out/remedy-{number}")]);
+        // This table may be that of an earlier remedy, which must not be replaced.
+        let mut folder = format!("out/remedy-{number}");
+        if self.options.iter().any(|word| word == "--set") {
+            folder += &format!("-{:04x}", hash_bytes(self.options.concat().as_bytes()) as u16);
+        }
+        words.extend(["--out".into(), folder]);
         command_line("survive", &words)
     }
 

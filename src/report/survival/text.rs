@@ -85,23 +85,31 @@ pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
     if !table.defects.is_empty() {
         statements.push(format!("before any failure: {}", table.defects.join("; ")));
     }
-    let doubtful = Vec::from_iter(
-        survived.into_iter().filter(|result| result.outcome.is_doubtful()).map(title),
-    );
+    if !table.already_out.is_empty() {
+        statements
+            .push(format!("out even without a failure: {}", abbreviate_list(&table.already_out)));
+    }
+    let survived_where = |test: fn(&Outcome) -> bool| {
+        abbreviate_list(survived.iter().copied().filter(|result| test(&result.outcome)).map(title))
+    };
+    let doubtful = survived_where(Outcome::is_doubtful);
+    let partial = survived_where(|outcome| outcome.has_clients_apart);
     statements.push(if has_fatal_single {
         let named =
             Vec::from_iter(lost.iter().take(FATAL_NAMED_MAX).map(|result| title(result).as_str()));
         let rest = if named.len() < lost.len() { ", ..." } else { "" };
         format!("not survived: {} of {all} ({}{rest})", lost.len(), named.join(", "))
-    } else if doubtful.is_empty() && table.warnings.is_empty() {
+    } else if doubtful.is_empty() && partial.is_empty() && table.warnings.is_empty() {
         format!("all {all} are survived")
     } else {
         format!("the {all} that were tried are survived, with these reservations")
     });
     if !doubtful.is_empty() {
+        statements.push(format!("may not be survived, as the caveats explain: {doubtful}"));
+    }
+    if !partial.is_empty() {
         statements.push(format!(
-            "may not be survived, as the caveats explain: {}",
-            abbreviate_list(doubtful)
+            "survived, but not for the clients in a site that is lost or cut off: {partial}"
         ));
     }
     let fatal = patched.into_iter().filter(is_fatal);
@@ -126,7 +134,7 @@ pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
             effect.change == Change::Cures
                 && effect.row.is_some_and(|row| table.rows[row].section == Section::Singles)
         });
-        let opening = if has_fatal_single && !cures_a_single {
+        let opening = if has_fatal_single && !cures_a_single && best.restores.is_empty() {
             "no remedy cures a single failure; the best is"
         } else {
             "the best remedy that was tried"
@@ -180,8 +188,14 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
             ColumnKind::OpenConnections => "the outage of",
             ColumnKind::Lookups => "the time from the first to the last added failure among",
             ColumnKind::OtherServices => "the longest added interruption:",
+            ColumnKind::NewLeases => {
+                "the time without an address once the present leases have ended, for"
+            }
         };
         sentences.push(format!("\"{}\" is {meaning} {}.", column.name, column.description));
+    }
+    if of_kind(ColumnKind::Lookups).next().is_some() {
+        sentences.push("A lookup succeeds even if the host that it finds is out of reach.".into());
     }
     if of_kind(ColumnKind::NewConnections).next().is_some() {
         let new = "\"new\" is the longest unusual wait of a program that connects, with empty caches, once \

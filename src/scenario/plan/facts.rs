@@ -59,6 +59,9 @@ pub struct RelaysRequests;
 /// A marker on a workload that lists the names that its hosts look up repeatedly.
 pub struct NamesWanted(pub Vec<winstorm_wire::NetbiosName>);
 
+/// The fact that the hosts of a workload run programs that connect to this host.
+pub struct ConnectsToHost(pub HostId);
+
 /// The fact that a step's change may take up to this long to reach all hosts.
 pub struct PropagationDelay(pub winstorm_base::SimDuration);
 

@@ -6,13 +6,14 @@
 
 use super::assumption::ImpactGuess;
 use super::expectation::ExpectPlan;
-use super::facts::PerformsLookups;
+use super::facts::{ConnectsToHost, PerformsLookups};
+use super::failover::ConnectsTo;
 use super::fault::FaultPlan;
 use super::installed::InstalledPlan;
 use super::step::StepPlan;
 use super::swarm::SwarmPlan;
 use super::types::{BundlePlan, KbPlan, VaryPlan};
-use super::workload::{ProbePlan, WorkloadPlan};
+use super::workload::{ProbePlan, Workload, WorkloadPlan};
 use super::world_plan::WorldPlan;
 use crate::loading::source::ScenarioSource;
 use crate::metrics::impact::Unread;
@@ -21,7 +22,8 @@ use crate::plugin::list::Plugins;
 use std::any::Any;
 use std::path::PathBuf;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_sim::HostId;
 
 /// A scenario, fully expanded and checked.
 #[derive(Default, Debug)]
@@ -130,6 +132,20 @@ impl Plan {
     /// Returns `true` if any workload, step or probe performs lookups.
     pub fn has_lookups(&self) -> bool {
         self.facts::<PerformsLookups>().next().is_some()
+    }
+
+    /// Returns the hosts whose workloads look up names or connect to a server.
+    pub fn users(&self) -> SortedSet<HostId> {
+        let mut users = SortedSet::new();
+        for Workload { facts, hosts, .. } in self.workloads.iter().map(|entry| &entry.workload) {
+            if facts.has::<PerformsLookups>()
+                || facts.has::<ConnectsTo>()
+                || facts.has::<ConnectsToHost>()
+            {
+                users.extend(hosts.iter().copied());
+            }
+        }
+        users
     }
 
     /// Returns the facts of type `T` declared by workloads, steps and probes, in that order. Each

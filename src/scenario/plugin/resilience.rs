@@ -13,6 +13,8 @@ use winstorm_sim::{HostId, World};
 pub struct Resilience {
     /// The changes without which the scenario could not be judged. Each label is a sentence for the user.
     pub adjustments: Vec<Variation>,
+    /// Sentences about the services of this protocol that the table does not judge.
+    pub omissions: Vec<String>,
     /// The longest time for which a failure can go without an effect, because of this protocol's timers.
     /// The times of all plugins add up.
     pub reaction_time: SimDuration,
@@ -21,11 +23,14 @@ pub struct Resilience {
     pub client_delay: SimDuration,
     /// Whether clients can work for all of that delay and only then fail, because a cache has expired.
     pub clients_fail_late: bool,
-    /// The steps, as keys and values in TOML, that make clients behave as if they had been running for
-    /// long. They are performed just before the first failure.
-    pub client_steps: Vec<String>,
+    /// The steps, as keys and values in TOML, that empty the name caches on which the [users](Plan::users)
+    /// rely. They come just before a failure, so that no long TTL hides it.
+    pub cache_flushes: Vec<String>,
+    /// The steps that then put the names of the programs' servers into those caches. An old address thus
+    /// stays for its whole TTL, which is the worst case of a failover.
+    pub cache_fills: Vec<String>,
     /// The steps that make the programs give up their connections and open new ones. They follow the
-    /// `client_steps` of all plugins once a failure has been dealt with.
+    /// `cache_flushes` of all plugins once a failure has been dealt with.
     pub reconnections: Vec<String>,
     /// What is not in order at the start, apart from faults and from hosts that are off.
     pub defects: Vec<Defect>,

@@ -150,8 +150,10 @@ fn without_dns_open_connections_go_on_and_new_ones_fail() {
             let outages = result.clients.iter().filter_map(|kind| kind.longest_outage(at));
             Vec::from_iter(outages.map(|outage| outage.from == at && outage.is_open))
         };
-        let all = [&own.client_steps[..], &own.reconnections].concat();
-        assert!(outages_after("5min", &own.client_steps).is_empty());
+        let plugins = plan.plugins.iter().map(|plugin| (plugin.reporting.resilience)(&plan));
+        let flushes = Vec::from_iter(plugins.flat_map(|plugin| plugin.cache_flushes));
+        let all = [&flushes[..], &own.reconnections].concat();
+        assert!(outages_after("5min", &flushes).is_empty());
         assert!(outages_after("150s", &all).is_empty());
         assert_eq!(outages_after("5min", &all), [true; 3]);
     }

@@ -257,7 +257,9 @@ impl Claims {
         let mut wait_ns = patience_ns;
         if self.network.has_programs {
             wait_ns = client_patience_ns;
-            // The table speaks for programs whose cached names have expired.
+        }
+        // The table speaks for programs with and without a cached name.
+        if self.network.has_programs && self.network.seed % 5 < 2 {
             for step in ["flush_dns", "reload_cache"] {
                 text += &format!("[[step]]\nat = '{}s'\n{step} = 'pc'\n", at - 1);
             }
@@ -377,6 +379,7 @@ fn a_remedy_with_a_hidden_side_effect_or_a_false_cure_is_refuted() {
     claims.table.advice = vec![Advice {
         description: "tolerate more lost heartbeats".into(),
         overrides: vec!["cluster.prod.same_subnet_threshold=60".into()],
+        restores: Vec::new(),
         drawback: None,
         caveats: Vec::new(),
         effects: vec![effect(Change::Lengthens, "node-1 (runs sales)")],

@@ -142,6 +142,9 @@ impl Network {
         for link in &plan.links {
             all.push(Part::new(format!("link {}", link.name), "link_down", &link.name));
         }
+        for subnet in &plan.subnets {
+            all.push(Part::new(format!("subnet {}", subnet.name), "subnet_down", &subnet.name));
+        }
         for disk in &self.disks {
             all.push(Part::new(format!("shared disk {disk}"), "disk_failed", disk));
         }

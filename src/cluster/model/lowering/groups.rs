@@ -2,6 +2,7 @@
 //! program creates.
 
 use super::draft::{CLUSTER_GROUP_KEY, CLUSTER_GROUP_NAME, Draft, DraftGroup, DraftResource};
+use crate::config::FIRST_OWNER_WAIT;
 use crate::model::grammar::{GroupKeys, ResourceKeys};
 use crate::model::lowering::{node_list, node_of};
 use crate::{Failback, GroupConfig, GroupId, NodeId, ResourceId, ResourceType};
@@ -9,8 +10,8 @@ use winstorm_base::{SimDuration, SortedMap, unique_in_order};
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_language::document::{Entry, Item};
 use winstorm_language::{Keys, Spanned, values};
-use winstorm_scenario::PlanBuilder;
 use winstorm_scenario::metrics::definition::slug;
+use winstorm_scenario::{Boot, PlanBuilder};
 
 /// The maximum number of groups in one cluster, and also the maximum number of resources. The limit
 /// is far above that of any real product, and small enough for the 16-bit IDs.
@@ -115,7 +116,7 @@ fn group_config(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, place: usize) 
     GroupConfig {
         name: name.to_string(),
         preferred_owners,
-        starts_on: keys.starts_on.and_then(|item| read_node(builder, draft, item)),
+        starts_on: keys.starts_on.and_then(|item| read_first_owner(builder, draft, item)),
         failover_threshold: Some(
             keys.failover_threshold.unwrap_or(draft.config().default_failover_threshold()),
         ),
@@ -123,6 +124,24 @@ fn group_config(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, place: usize) 
         failback,
         online_at_start: keys.online_at_start,
     }
+}
+
+/// Reads `starts_on`, and warns if the cluster may have started the group by the time that node joins.
+fn read_first_owner(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    item: &Item,
+) -> Option<NodeId> {
+    let node = read_node(builder, draft, item)?;
+    let host = &builder.plan.hosts[draft.plan.host(node).index()];
+    if let Boot::Between { low, .. } = host.boot
+        && draft.plan.first_boot(&builder.plan).is_some_and(|first| low >= first + FIRST_OWNER_WAIT)
+    {
+        let message =
+            format!("`{}` boots late, and a group waits only {FIRST_OWNER_WAIT} for it", host.name);
+        builder.out.warn(Diagnostic::new(item.span, message));
+    }
+    Some(node)
 }
 
 /// Reads the name of one of the cluster's nodes.

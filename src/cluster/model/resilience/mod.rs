@@ -8,12 +8,16 @@ mod remedies;
 use super::grammar::ClusterKeys;
 use super::plan::{ClusterPlan, ClusterPlanExt};
 use super::resources::can_crash;
+use crate::config::FIRST_OWNER_WAIT;
 use crate::membership::HeartbeatTiming;
 use crate::{ClusterVersion, GroupId, HostRecord, ResourceConfig, ResourceKind};
-use winstorm_base::{SimDuration, SortedMap};
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_language::document::{quoted, quoted_list};
+use winstorm_language::tables::{HostKeys, ScenarioKeys};
 use winstorm_scenario::{
-    ApplicationFailure, Defect, Edit, Maintenance, Plan, Resilience, TimedStep, Variation,
+    ApplicationFailure, Boot, Defect, Edit, Maintenance, Plan, Resilience, TimedStep, Variation,
+    path_of,
 };
 use winstorm_sim::HostId;
 
@@ -23,8 +27,8 @@ const DRAIN_TIME: SimDuration = SimDuration::from_mins(1);
 /// The time that is added to the timeouts for the messages and restarts between them.
 const REACTION_MARGIN: SimDuration = SimDuration::from_secs(15);
 
-/// The number of like applications in a group above which only the first is made to fail.
-const LIKE_APPLICATIONS_MAX: usize = 3;
+/// The number of like file shares in a group above which only the first is made to fail.
+const LIKE_SHARES_MAX: usize = 3;
 
 /// The causes that permanent failures lead to, those that tell the most first.
 const REASONS: &[(&str, &str)] = &[
@@ -125,6 +129,7 @@ pub(super) fn resilience(plan: &Plan) -> Resilience {
                 "A cluster without resources is given the group `assumed`, with one application.";
             all.adjustments.push(Variation::new(note, [Edit::set(resource, keys)]));
         }
+        all.adjustments.extend(early_boots(plan, cluster));
         all.reaction_time = all.reaction_time.max(reaction_time(cluster));
         all.client_delay = all.client_delay.max(longest_ttl(cluster));
         all.maintenance.extend(cluster.hosts.iter().map(|&host| maintenance(plan, cluster, host)));
@@ -162,6 +167,25 @@ fn longest_ttl(cluster: &ClusterPlan) -> SimDuration {
         }
     }
     SimDuration::from_secs(seconds.into())
+}
+
+/// Returns the change that lets every node join in time to be the first owner of a group.
+fn early_boots(plan: &Plan, cluster: &ClusterPlan) -> Option<Variation> {
+    let latest = cluster.first_boot(plan)? + FIRST_OWNER_WAIT / 2;
+    let mut names = Vec::new();
+    let mut edits = Vec::new();
+    for host in cluster.hosts.iter().map(|host| &plan.hosts[host.index()]) {
+        if matches!(host.boot, Boot::Between { high, .. } if high > latest) {
+            let path = path_of(&[ScenarioKeys::HOST, &host.name, HostKeys::BOOT].map(String::from));
+            edits.push(Edit::set(path, latest.since(SimTime::ZERO).to_exact_string()));
+            names.push(&host.name);
+        }
+    }
+    let note = format!(
+        "The boot of {} is moved to {latest}, so that each node can be tried as the owner.",
+        abbreviate_list(names)
+    );
+    (!edits.is_empty()).then(|| Variation::new(note, edits))
 }
 
 fn maintenance(plan: &Plan, cluster: &ClusterPlan, host: HostId) -> Maintenance {
@@ -211,7 +235,7 @@ fn application_failures(plan: &Plan, cluster: &ClusterPlan) -> Vec<ApplicationFa
 
     let mut failures = Vec::new();
     for mut class in by_group.into_values().flatten() {
-        if class.len() > LIKE_APPLICATIONS_MAX {
+        if class.len() > LIKE_SHARES_MAX {
             class.truncate(1);
         }
         for resource in class {
@@ -234,9 +258,12 @@ fn application_failures(plan: &Plan, cluster: &ClusterPlan) -> Vec<ApplicationFa
     failures
 }
 
-/// Returns `true` if two resources have the same type, dependencies and policies.
+/// Returns `true` if two resources are file shares with the same dependencies and policies. Programs and
+/// services differ in more than their resources show.
 fn are_alike(first: &ResourceConfig, second: &ResourceConfig) -> bool {
     let renamed =
         ResourceConfig { name: first.name.clone(), kind: first.kind.clone(), ..second.clone() };
-    std::mem::discriminant(&first.kind) == std::mem::discriminant(&second.kind) && renamed == *first
+    let is_share =
+        |resource: &ResourceConfig| matches!(resource.kind, ResourceKind::FileShare { .. });
+    is_share(first) && is_share(second) && renamed == *first
 }

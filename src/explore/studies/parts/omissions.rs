@@ -24,6 +24,14 @@ pub(super) fn about_sites(
 ) -> Vec<String> {
     let mut sentences = Vec::new();
     if plan.sites.is_empty() {
+        let subnet_of = |host: HostId| plan.hosts[host.index()].subnet;
+        let mut neighbors =
+            plan.failover_sets().iter().flat_map(|cluster| cluster.hosts.windows(2));
+        if neighbors.any(|pair| subnet_of(pair[0]) != subnet_of(pair[1])) {
+            sentences.push(
+                "The nodes are in several subnets, but have no `site`, so no site is lost.".into(),
+            );
+        }
         return sentences;
     }
     let unplaced = unplaced(plan, hosts, subnets, equipment);
@@ -79,12 +87,6 @@ fn unplaced(
             all.push(Unplaced { title: format!("{kind} {name}"), key: key.clone() });
         }
     }
-    for &host in hosts {
-        if !plan.is_cloud_service(host) && !plan.sites.iter().any(|site| site.has_host(host)) {
-            all.push(part("host", plan.name_of(host)));
-        }
-    }
-
     // A router that a link implies has no keys. It is placed with its subnet, unless that is stretched.
     let mut subnets = SortedSet::from_iter(subnets.iter().copied());
     for router in plan.routers.iter().filter(|router| router.site.is_none()) {
@@ -116,5 +118,12 @@ fn unplaced(
             all.push(part("subnet", &subnet.name));
         }
     }
+    // Hosts come last, because most of them are placed with their subnet.
+    for &host in hosts {
+        if !plan.is_cloud_service(host) && !plan.sites.iter().any(|site| site.has_host(host)) {
+            all.push(part("host", plan.name_of(host)));
+        }
+    }
+
     all
 }

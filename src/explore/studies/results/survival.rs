@@ -23,6 +23,9 @@ pub struct SurvivalTable {
     pub client_patience_ns: u64,
     /// Clauses about what is not in order before any failure, such as `node-2 is paused`.
     pub defects: Vec<String>,
+    /// The names of the services, workloads and columns that are out even without a failure, so that the rows
+    /// say little or nothing about them. The `warnings` have the details.
+    pub already_out: Vec<String>,
     /// The things that can happen, to which a [`Case`] refers by index.
     pub failures: Vec<Failure>,
     /// What is judged, in the order of [`Outcome::outages`].
@@ -82,6 +85,8 @@ pub enum ColumnKind {
     Lookups,
     /// The interruption of anything else, such as leases or master browsers.
     OtherServices,
+    /// Whether hosts still get a new lease. A lease can outlast any run, but not a permanent failure.
+    NewLeases,
 }
 
 /// One or two failures, as indices into [`SurvivalTable::failures`].
@@ -141,6 +146,8 @@ pub struct Outcome {
     pub hosts_without_names: u64,
     /// Clauses about the harm to lookups, to other services, and to the clients that are cut off.
     pub losses: Vec<String>,
+    /// Whether some clients stay out, but do not count because their site is lost or cut off.
+    pub has_clients_apart: bool,
     /// The cause of the worst outage, if there is an outage and its cause was found.
     pub reason: Option<Reason>,
     /// What the operator did to bring the services back, in order. Empty for other verdicts.
@@ -149,6 +156,8 @@ pub struct Outcome {
     pub worst_if: Vec<Variation>,
     /// The result with the best owner or luck, such as `no outage if b runs sales`, if that is better.
     pub at_best: Option<String>,
+    /// The longest outage with any other owner or luck. It may exceed `outages` by less than is material.
+    pub longest_otherwise: Option<Outage>,
     /// The reservations about this outcome.
     pub caveats: Vec<RowCaveat>,
     /// Whether an invariant was violated for which the real product is not known to be to blame.
@@ -201,6 +210,8 @@ pub struct Advice {
     pub description: String,
     /// The `path=value` overrides that make the change.
     pub overrides: Vec<String>,
+    /// The items of [`SurvivalTable::already_out`] that work with the change.
+    pub restores: Vec<String>,
     /// A sentence about a cost that no simulated failure shows.
     pub drawback: Option<String>,
     /// Sentences about the guesses, split brains and slow clients that matter only with the change, the most
@@ -255,6 +266,8 @@ pub struct TableChanges {
     pub compared: u64,
     /// The titles of the cases that were survived for certain, and are now in doubt.
     pub doubtful_cases: Vec<String>,
+    /// The items of [`SurvivalTable::already_out`] that only the newer table has.
+    pub newly_out: Vec<String>,
     /// The titles of the columns that only the older table has.
     pub missing_columns: Vec<String>,
     /// The titles of the cases that could not be compared, because only one table has them.
@@ -329,6 +342,12 @@ impl SurvivalTable {
             ));
         }
         changes.missing_cases.extend(known.values().map(|old| old.case.title(&base.failures)));
+        // What is out from the start cannot be harmed, which is no gain.
+        changes.newly_out = self.already_out.clone();
+        changes.newly_out.retain(|name| !base.already_out.contains(name));
+        if !changes.newly_out.is_empty() || !changes.missing_columns.is_empty() {
+            changes.effects.retain(|effect| effect.change.is_harm());
+        }
         sort_by_key(&mut changes.effects, Effect::rank);
         changes
     }
@@ -395,7 +414,9 @@ impl Survival {
         let endless = columns.iter().zip(outages).filter(|&(_, &outage)| outage == Outage::Endless);
         let verdicts = endless.map(|(column, _)| match column.kind {
             ColumnKind::Service => Survival::StaysDown,
-            ColumnKind::OpenConnections | ColumnKind::OtherServices => Survival::ClientsStayOut,
+            ColumnKind::OpenConnections | ColumnKind::OtherServices | ColumnKind::NewLeases => {
+                Survival::ClientsStayOut
+            }
             ColumnKind::Lookups => Survival::NamesAreLost,
             ColumnKind::NewConnections => Survival::NewConnectionsFail,
         });

@@ -6,9 +6,10 @@
 use super::bench::Bench;
 use super::judge::{Judge, Judged};
 use super::rows::Fold;
-use super::start::{contributions, defects, overrides_in};
+use super::setting::Setting;
+use super::start::{Remarks, contributions, defects, overrides_in};
 use crate::studies::results::survival::{
-    Advice, Case, Change, Effect, Outcome, Section, Survival, SurvivalTable,
+    Advice, Case, Change, Effect, Outcome, Section, Survival, SurvivalRow, SurvivalTable,
 };
 use crate::studies::runner::TrialError;
 use std::cmp::Reverse;
@@ -60,6 +61,7 @@ pub(super) fn try_remedies(
             overrides: overrides_in(original, &variation),
             description: variation.label,
             drawback: drawback.map(String::from),
+            restores: Vec::new(),
             caveats: Vec::new(),
             effects: Vec::new(),
         };
@@ -85,7 +87,19 @@ pub(super) fn try_remedies(
             }
             tried => tried?,
         }
-        match Merit::of(&advice.effects, table) {
+        if is_repair && !table.already_out.is_empty() {
+            let repaired = Arc::new(context.quiet.varied(&variation.edits)?);
+            let mut remarks = Remarks::default();
+            Setting::find(&repaired, original.duration, &mut remarks, context.runner)?;
+            advice.restores = table.already_out.clone();
+            advice.restores.retain(|name| !remarks.already_out.contains(name));
+        }
+        // What works again can fail again, so no row counts against that.
+        let restoring = Merit { restored: advice.restores.len(), ..Merit::default() };
+        match Some(restoring)
+            .filter(|merit| merit.restored > 0)
+            .or(Merit::of(&advice.effects, &table.rows))
+        {
             Some(merit) => offered.push((Merit { is_repair, ..merit }, advice)),
             None => table.rejected.push(advice),
         }
@@ -188,18 +202,18 @@ fn try_remedy(
     let mut results = try_briefly(&comparisons)?;
     advice.effects = effects(&comparisons, &results, table);
     // What cures one pair often breaks its mirror image, which may be any of those that were survived.
-    if Merit::of(&advice.effects, table).is_some_and(|merit| merit.pairs_cured > 0) {
+    if Merit::of(&advice.effects, &table.rows).is_some_and(|merit| merit.pairs_cured > 0) {
         // These pairs cannot be cured, so they cannot give back a net gain that they have taken.
         for batch in further.chunks(BATCH_SIZE) {
             results.extend(try_briefly(batch)?);
             comparisons.extend_from_slice(batch);
             advice.effects = effects(&comparisons, &results, table);
-            if Merit::of(&advice.effects, table).is_none() {
+            if Merit::of(&advice.effects, &table.rows).is_none() {
                 break;
             }
         }
     }
-    if Merit::of(&advice.effects, table).is_none() {
+    if Merit::of(&advice.effects, &table.rows).is_none() {
         return Ok(());
     }
 
@@ -233,6 +247,9 @@ fn effects(
             harm.retain(|new| {
                 new.change.is_harm() && effects.iter().all(|known| known.change > new.change)
             });
+            for effect in &mut harm {
+                effect.after += " as the scenario stands";
+            }
             effects.extend(harm);
         }
         all.extend(effects);
@@ -267,6 +284,8 @@ fn new_caveats(comparisons: &[Comparison<'_>], results: &[Judged]) -> Vec<String
 /// failures come first, because they are far more likely than pairs.
 #[derive(Copy, Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
 struct Merit {
+    /// The length of [`Advice::restores`].
+    restored: usize,
     /// A defect is repaired before anything is redesigned.
     is_repair: bool,
     singles_cured: i64,
@@ -279,14 +298,12 @@ struct Merit {
 impl Merit {
     /// Returns the worth of `effects`, or `None` if they have no net gain. A single failure that becomes
     /// fatal is outweighed only by more that are cured, and no fatal case is by any number of seconds.
-    fn of(effects: &[Effect], table: &SurvivalTable) -> Option<Merit> {
+    fn of(effects: &[Effect], rows: &[SurvivalRow]) -> Option<Merit> {
         let mut merit = Merit::default();
         let (mut breaks_single, mut breaks_pair) = (false, false);
         for effect in effects {
-            let pairs = effect
-                .row
-                .map(|row| &table.rows[row])
-                .filter(|row| row.section != Section::Singles);
+            let pairs =
+                effect.row.map(|row| &rows[row]).filter(|row| row.section != Section::Singles);
             let sign = if effect.change.is_harm() { -1 } else { 1 };
             let saved_ns = effect.difference_ns.map(|nanos| i128::from(nanos) * i128::from(sign));
             match (pairs, saved_ns) {
@@ -313,5 +330,26 @@ impl Merit {
             merit > Merit::default()
         };
         has_net_gain.then_some(merit)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn no_number_of_seconds_outweighs_a_failure_that_becomes_fatal() {
+        let effect = |change, difference_ns| {
+            let (row, case, of, before, after) = Default::default();
+            Effect { change, row, case, of, before, after, difference_ns }
+        };
+        let mut effects = vec![effect(Change::Shortens, Some(u64::MAX))];
+        assert!(Merit::of(&effects, &[]).is_some());
+        for (change, is_offered) in
+            [(Change::Breaks, false), (Change::Cures, false), (Change::Cures, true)]
+        {
+            effects.push(effect(change, None));
+            assert_eq!(Merit::of(&effects, &[]).is_some(), is_offered);
+        }
     }
 }

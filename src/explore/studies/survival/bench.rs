@@ -6,6 +6,7 @@
 
 use super::failures::{PlannedFailure, failures, length_of, step_edits};
 use super::harm::{Reference, with_lookups};
+use super::leases::{Renewal, renew};
 use super::observation::{Observation, observe};
 use super::setting::{STAGE_MIN, START_MAX, Setting, next_minute, slow_clients};
 use super::start::contributions;
@@ -22,13 +23,16 @@ use winstorm_language::document::write_value;
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::CaveatKind;
 use winstorm_scenario::metrics::RunResult;
-use winstorm_scenario::{Assumption, Edit, InvalidEdit, Plan, Procedure, ServiceRole, path_of};
+use winstorm_scenario::{
+    Alternative, Assumption, AssumptionKind, Edit, InvalidEdit, Plan, Procedure, ServiceRole,
+    Variation, describe_hosts, path_of,
+};
 use winstorm_sim::{HostId, World};
 
-/// The time from the plugins' `client_steps` to the first failure.
-const CLIENT_STEPS_AHEAD: SimDuration = SimDuration::from_secs(1);
+/// The time by which the name caches are prepared before a failure. It suffices for a lookup.
+const CACHES_AHEAD: SimDuration = SimDuration::from_secs(2);
 /// The numbers of faults and steps that a case can add to a snapshot. One with more starts at time zero.
-const FAULTS_MAX: u32 = 2;
+const FAULTS_MAX: u32 = 3;
 const STEPS_MAX: u32 = 256;
 
 /// A scenario without events of its own.
@@ -43,12 +47,22 @@ pub(super) struct Bench {
     /// Sentences about the judged clients that have to wait even in that run.
     pub slow_clients: Vec<String>,
     reference: Option<Reference>,
-    /// The keys of the steps by which the programs make new connections.
-    reconnections: Vec<String>,
+    client_steps: ClientSteps,
+    /// The hosts that get no new lease even without a failure.
+    usually_refused: Vec<HostId>,
     /// For each kind of client, the wait for a new connection without a failure.
     usual_waits: Vec<Outage>,
     /// The latest runs with a first failure, by that failure and the time of the second.
     trunks: Mutex<Vec<((usize, SimTime), Arc<Trunk>)>>,
+}
+
+/// The keys of the steps that all plugins have contributed for the clients; see
+/// [`Resilience`](winstorm_scenario::Resilience).
+#[derive(Default)]
+struct ClientSteps {
+    cache_flushes: Vec<String>,
+    cache_fills: Vec<String>,
+    reconnections: Vec<String>,
 }
 
 /// A run at the moment of a failure.
@@ -102,17 +116,10 @@ impl Bench {
         runner: &TrialRunner<'_>,
     ) -> Result<Bench, TrialError> {
         let varied = quiet.varied(edits)?;
-        let mut client_steps = Vec::new();
-        let mut reconnections = Vec::new();
-        for plugin in contributions(&varied).into_iter().filter(|_| !setting.clients.is_empty()) {
-            client_steps.extend(plugin.client_steps);
-            reconnections.extend(plugin.reconnections);
-        }
-
+        let client_steps = ClientSteps::of(&varied);
         let latest = setting.fails_at + START_MAX;
         let (steps, plan, healthy, result) = loop {
-            let steps_at = SimTime(setting.fails_at.nanos() - CLIENT_STEPS_AHEAD.nanos());
-            let steps = Vec::from_iter(client_steps.iter().map(|keys| Edit::step(steps_at, keys)));
+            let steps = client_steps.before_failure(setting.fails_at);
             let plan = Arc::new(varied.varied(&steps)?);
             let (trunk, result) =
                 Trunk::of(&plan, setting.fails_at, &Snapshots::default(), &setting, runner)?;
@@ -133,7 +140,8 @@ impl Bench {
             healthy: Arc::new(healthy),
             slow_clients: slow_clients(&result, &setting),
             reference: reference.transpose()?,
-            reconnections: [client_steps, reconnections].concat(),
+            client_steps,
+            usually_refused: Vec::new(),
             usual_waits: Vec::new(),
             trunks: Mutex::default(),
             plan,
@@ -144,7 +152,25 @@ impl Bench {
                 bench.reconnect(&[], bench.setting.fails_at, &bench.healthy.snapshot, runner)?;
             bench.usual_waits = bench.client_outages(&seen.outcome);
         }
+        if bench.lease_column().is_some() {
+            let Bench { plan, setting, healthy, .. } = &bench;
+            bench.usually_refused =
+                renew(plan, &[], setting.fails_at, &healthy.snapshot, runner)?.refused;
+        }
         Ok(bench)
+    }
+
+    /// Returns the assumption that the programs have just looked up their server when the first failure occurs.
+    pub(super) fn cached_names(&self) -> Assumption {
+        let flushes = self.client_steps.cache_flushes.iter();
+        let edits = flushes.map(|keys| Edit::step(self.setting.fails_at, keys));
+        let variation = Variation::new("the clients have no cached name", edits);
+        Assumption {
+            kind: AssumptionKind::Chance,
+            subject: "the age of the cached names".into(),
+            settled_by: None,
+            alternatives: vec![Alternative { variation, host: None, is_routine: true }],
+        }
     }
 
     /// Returns the case of this bench that has the same failures as `case` of `original`, or `None` if
@@ -184,8 +210,7 @@ impl Bench {
         if let Some((_, trunk)) = lock(&self.trunks).iter().find(|(key, _)| *key == (first, at)) {
             return Ok(trunk.clone());
         }
-        let plan =
-            Arc::new(self.plan.varied(&(self.failures[first].edits)(self.setting.fails_at))?);
+        let plan = Arc::new(self.plan.varied(&self.edits_before(first, at))?);
         let (trunk, _) = Trunk::of(&plan, at, &self.healthy.snapshot, &self.setting, runner)?;
         let trunk = Arc::new(trunk);
         let mut trunks = lock(&self.trunks);
@@ -194,8 +219,17 @@ impl Bench {
         Ok(trunk)
     }
 
-    /// Runs `case` until it has settled. Then the programs make new connections, and an operator acts if a
-    /// service stays down.
+    /// Returns the edits of the failure `first`, and those that prepare for a further one at the time `at`.
+    fn edits_before(&self, first: usize, at: SimTime) -> Vec<Edit> {
+        let mut edits = (self.failures[first].edits)(self.setting.fails_at);
+        if at > self.setting.fails_at && !self.setting.clients.is_empty() {
+            edits.extend(self.client_steps.before_failure(at));
+        }
+        edits
+    }
+
+    /// Runs `case` until it has settled. Then the programs make new connections, the hosts ask for new leases,
+    /// and an operator acts if a service stays down.
     pub(super) fn try_case(
         &self,
         case: Case,
@@ -209,7 +243,7 @@ impl Bench {
             }
         };
         let first = &self.failures[case.first()];
-        let mut edits = (first.edits)(fails_at);
+        let mut edits = self.edits_before(case.first(), since);
         edits.extend(
             case.second().into_iter().flat_map(|second| (self.failures[second].edits)(since)),
         );
@@ -219,13 +253,17 @@ impl Bench {
 
         let mut trial = Trial {
             outcome: seen.outcome,
-            edits,
+            edits: edits.clone(),
             ended_ns: seen.ended.nanos(),
             settles_in_ns: seen.last_change.since(fails_at).nanos(),
             assumptions: seen.assumptions,
         };
         if self.reconnects() {
             self.try_new_connections(&mut trial, seen.can_connect, &settled, runner)?;
+        }
+        if let Some(column) = self.lease_column() {
+            let renewal = renew(&self.plan, &edits, seen.ended, &settled, runner)?;
+            self.enter_renewal(renewal, column, &mut trial);
         }
         for procedure in seen.procedures {
             if trial.outcome.verdict == Survival::StaysDown {
@@ -234,6 +272,31 @@ impl Bench {
         }
         trial.edits = [&self.edits[..], &trial.edits].concat();
         Ok(trial)
+    }
+
+    fn lease_column(&self) -> Option<usize> {
+        self.setting.columns_of(ColumnKind::NewLeases).next()
+    }
+
+    /// Fills the `column` of new leases. If that decides the verdict, the row's scenario shows the `renewal`.
+    fn enter_renewal(&self, mut renewal: Renewal, column: usize, trial: &mut Trial) {
+        let outcome = &mut trial.outcome;
+        // If a scope is too small anyway, chance decides who is refused.
+        if renewal.refused.len() <= self.usually_refused.len() {
+            outcome.outages[column] = Outage::None;
+            return;
+        }
+        outcome.outages[column] = Outage::Endless;
+        renewal.refused.retain(|host| self.usually_refused.binary_search(host).is_err());
+        outcome
+            .losses
+            .push(format!("{}: no new lease", describe_hosts(&self.plan, &renewal.refused)));
+        let verdict = Survival::of(&outcome.outages, &self.setting.columns);
+        if verdict > outcome.verdict {
+            outcome.verdict = verdict;
+            trial.edits = renewal.edits;
+            trial.ended_ns = renewal.ended.nanos();
+        }
     }
 
     fn reconnects(&self) -> bool {
@@ -256,7 +319,8 @@ impl Bench {
         runner: &TrialRunner<'_>,
     ) -> Result<(Vec<Edit>, Observation), TrialError> {
         let mut edits = edits.to_vec();
-        edits.extend(self.reconnections.iter().map(|keys| Edit::step(at, keys)));
+        let ClientSteps { cache_flushes, reconnections, .. } = &self.client_steps;
+        edits.extend(cache_flushes.iter().chain(reconnections).map(|keys| Edit::step(at, keys)));
         let leg = Leg { edits: &edits, since: at, last_entry: at, wait: Wait::NewConnections };
         let (seen, _) = self.follow(&leg, trunk, runner)?;
         Ok((edits, seen))
@@ -381,6 +445,28 @@ impl Bench {
             until = deadline.min(next_minute(until + STAGE_MIN.max(until.since(last_entry) / 4)));
             previous = Some(next);
         }
+    }
+}
+
+impl ClientSteps {
+    fn of(plan: &Plan) -> ClientSteps {
+        let mut steps = ClientSteps::default();
+        for plugin in contributions(plan) {
+            steps.cache_flushes.extend(plugin.cache_flushes);
+            steps.cache_fills.extend(plugin.cache_fills);
+            steps.reconnections.extend(plugin.reconnections);
+        }
+        steps
+    }
+
+    /// Returns the edits that prepare the name caches for a failure at the time `at`.
+    fn before_failure(&self, at: SimTime) -> Vec<Edit> {
+        let earlier = SimTime(at.nanos() - CACHES_AHEAD.nanos());
+        self.cache_flushes
+            .iter()
+            .chain(&self.cache_fills)
+            .map(|keys| Edit::step(earlier, keys))
+            .collect()
     }
 }
 

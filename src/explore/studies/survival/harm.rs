@@ -6,21 +6,25 @@ use crate::run::results::lookups::{HarmedLookups, Lookups, effect_of};
 use crate::studies::comparison::Outage;
 use crate::studies::results::survival::{Column, ColumnKind, Outcome};
 use crate::studies::runner::{TrialError, TrialRunner};
+use crate::studies::servers::workstation_names;
 use std::cmp::Reverse;
 use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, grouped, pluralize};
 use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::lookups::{Harm, NOTICEABLE};
 use winstorm_scenario::metrics::{Interruptions, RunResult};
-use winstorm_scenario::{PerformsLookups, Plan, describe_hosts};
+use winstorm_scenario::{Plan, describe_hosts};
 
 /// A failure is said to slow lookups only if it slows over this many times as many as it speeds up.
 const LUCK_FACTOR: usize = 3;
+/// The share of failed lookups from which name resolution counts as out even without a failure.
+const OUT_PERCENT: usize = 10;
 
 /// The run without a failure.
 pub(super) struct Reference {
     plan: Arc<Plan>,
     result: RunResult,
+    workstations: SortedSet<String>,
 }
 
 /// Returns the options of a run that records every lookup, if that `is_wanted`.
@@ -35,7 +39,7 @@ impl Reference {
         runner: &TrialRunner<'_>,
     ) -> Result<Reference, TrialError> {
         let result = runner.run("", plan, RunOptions { until: Some(end), ..with_lookups(true) })?;
-        Ok(Reference { plan: plan.clone(), result })
+        Ok(Reference { plan: plan.clone(), result, workstations: workstation_names(plan) })
     }
 
     /// Returns the columns for what can be measured after the time `since`, and warns of the rest.
@@ -56,6 +60,9 @@ impl Reference {
                 .warnings
                 .push(format!("No name is looked up after {since}, so lookups are left out."));
         } else if failed > 0 {
+            if failed * 100 >= later.len() * OUT_PERCENT {
+                remarks.already_out.push("lookups".into());
+            }
             let failed = grouped(failed as u64);
             remarks
                 .warnings
@@ -96,13 +103,9 @@ impl Reference {
             return Outage::NotMeasured;
         };
         // The name of a lost workstation says nothing about the network.
-        let asking =
-            plan.workloads.iter().filter(|entry| entry.workload.facts.has::<PerformsLookups>());
-        let asking = asking.flat_map(|entry| &entry.workload.hosts);
-        let clients =
-            SortedSet::from_iter(asking.map(|host| plan.hosts[host.index()].computer.clone()));
         let mut lost = after.lost_since_where(&before, |name, harm| {
-            harm != Some(Harm::OwnerDown) || !clients.contains(&name.text_in(plan.code_page))
+            harm != Some(Harm::OwnerDown)
+                || !self.workstations.contains(&name.text_in(plan.code_page))
         });
         // On a lossy line, any change of the traffic slows about as many lookups as it speeds up.
         if slow_lookups(&lost) <= LUCK_FACTOR * slow_lookups(&before.lost_since(&after)) {

@@ -5,7 +5,7 @@
 
 use super::bench::{Bench, Trial};
 use crate::studies::comparison::Outage;
-use crate::studies::results::survival::{Case, Outcome, RowCaveat, Survival};
+use crate::studies::results::survival::{Case, ColumnKind, Outcome, RowCaveat, Survival};
 use crate::studies::runner::{TrialError, TrialRunner, lock};
 use crate::studies::weighing::{Weighed, weigh};
 use serde::{Deserialize, Serialize};
@@ -189,6 +189,7 @@ impl<'a> Judge<'a> {
         let others = tried.iter().filter(|other| other.alternative.is_routine);
         let routine =
             Vec::from_iter([plain].into_iter().chain(others.map(|other| &other.outcome.outcome)));
+        shown.longest_otherwise = routine.iter().map(|other| other.longest_outage()).max();
         let better = routine.iter().filter(|other| shown.is_worse_than(other));
         if let Some(best) = better.min_by_key(|other| other.severity()) {
             let condition = best.condition().unwrap_or_else(|| "as the scenario stands".into());
@@ -265,6 +266,13 @@ impl<'a> Judge<'a> {
         let mut all = [&trial.assumptions[..], &self.common].concat();
         if case.second().is_none() {
             all.push(timing(self.context.quiet.seed));
+            // A program that keeps its connection does not use the cache.
+            let mut programs = self.bench.setting.columns_of(ColumnKind::OpenConnections);
+            if programs.any(|column| matches!(trial.outcome.outages[column], Outage::Ended { .. }))
+                || self.bench.setting.clients_fail_late
+            {
+                all.push(self.bench.cached_names());
+            }
         }
         all.retain(|assumption| kinds.contains(&assumption.kind));
         if self.context.is_exhaustive {

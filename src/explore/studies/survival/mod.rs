@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | remove the scenario's own events, and find what there is to judge | [`start`], [`setting`] |
 //! | list the failures | [`failures`] |
-//! | run a case until it has settled, and read its outcome | [`bench`], [`observation`], [`harm`] |
+//! | run a case until it has settled, and read its outcome | [`bench`], [`observation`], [`harm`], [`leases`] |
 //! | repeat it with other owners, luck and guesses | [`judge`] |
 //! | do so for pairs, and fold like cases into rows | [`pairs`], [`rows`] |
 //! | try the remedies | [`advice`] |
@@ -14,6 +14,7 @@ mod bench;
 mod failures;
 mod harm;
 mod judge;
+mod leases;
 mod observation;
 mod pairs;
 mod rows;
@@ -115,7 +116,8 @@ impl SurvivalOptions {
         }
         if self.tries_pairs {
             remarks.notes.push(
-                "Applications, cables and subnets that have only nodes fail only alone.".into(),
+                "Applications, cables and subnets with only nodes or only clients fail only alone."
+                    .into(),
             );
         }
         if self.tries_pairs && !self.is_exhaustive {
@@ -186,6 +188,7 @@ impl SurvivalStudy {
             patience_ns: setting.patience.nanos(),
             client_patience_ns: setting.client_patience.nanos(),
             defects: start::defects(&quiet).into_iter().map(|defect| defect.description).collect(),
+            already_out: remarks.already_out,
             failures,
             columns: setting.columns.clone(),
             rows: folds.iter().map(rows::Fold::to_row).collect(),

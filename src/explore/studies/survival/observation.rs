@@ -137,6 +137,8 @@ pub(super) fn observe(
         });
     }
     outcome.losses.extend(cut_off_clients(&services));
+    let mut downtimes = services.iter().flat_map(|service| &service.by_client);
+    outcome.has_clients_apart = downtimes.any(|clients| clients.is_apart && clients.is_lower_bound);
     outcome.verdict = Survival::of(&outages, &setting.columns);
     outcome.outages = outages;
 

@@ -2,6 +2,7 @@
 //! when they are up.
 
 use super::harm::{Reference, with_lookups};
+use super::leases;
 use super::start::{Remarks, contributions};
 use crate::run::RunOptions;
 use crate::run::execution::agenda::last_start;
@@ -99,6 +100,8 @@ impl Setting {
 
         let services = services_to_judge(&healthy);
         remarks.warnings.extend(describe_missing(plan, &healthy, started + START_MAX, runner)?);
+        let missing = healthy.services.iter().filter(|service| is_missing(service));
+        remarks.already_out.extend(missing.map(|service| service.name.clone()));
         let clients = clients_to_judge(&healthy, &services, remarks);
         let known_violations = unique_in_order(invariant_violations(&healthy).map(Violation::code));
         for name in &known_violations {
@@ -116,6 +119,9 @@ impl Setting {
         if let Some(watch) = watch {
             let reference = Reference::run(plan, fails_at + watch, runner)?;
             columns.extend(reference.columns(fails_at, remarks));
+        }
+        if !columns.is_empty() {
+            columns.extend(leases::column(plan));
         }
         Ok(Setting {
             watch,
@@ -342,6 +348,7 @@ fn clients_to_judge(
                 let warning =
                     format!("`{name}` gets no answer even without a failure, and is left out.");
                 remarks.warnings.push(warning);
+                remarks.already_out.push(name.clone());
             }
             service => judged.push(JudgedKind { kind: kind.clone(), service }),
         }

@@ -17,6 +17,7 @@ const ASSUMED_LOOKUPS: &str = "assumed-lookups";
 /// The sentences that accompany a table; see its fields of the same names.
 #[derive(Clone, Default)]
 pub(super) struct Remarks {
+    pub already_out: Vec<String>,
     pub warnings: Vec<String>,
     pub notes: Vec<String>,
 }
@@ -51,6 +52,8 @@ pub(super) fn quiet_plan(
     }
     let plugins = contributions(&flat);
     let has_services = plugins.iter().any(|plugin| !plugin.reaction_time.is_zero());
+    remarks.warnings.extend(plugins.iter().flat_map(|plugin| plugin.omissions.clone()));
+    remarks.warnings.extend(ending_lookups(&flat));
     for adjustment in plugins.into_iter().flat_map(|plugin| plugin.adjustments) {
         edits.extend(adjustment.edits);
         remarks.notes.push(adjustment.label);
@@ -73,6 +76,20 @@ pub(super) fn quiet_plan(
     }
     // The expectation is an error in a scenario to which no invariant applies.
     Ok(quiet.varied(&[Edit::set(Keys::EXPECT, format!("[{ALL_INVARIANTS}]"))]).unwrap_or(quiet))
+}
+
+/// Returns a sentence about the workloads of lookups that have an `until`. They are not prolonged, because
+/// they may be a burst.
+fn ending_lookups(plan: &Plan) -> Option<String> {
+    let mut names = Vec::new();
+    for entry in &plan.workloads {
+        let path =
+            path_of(&[ScenarioKeys::WORKLOAD, &entry.name, "lookups", "until"].map(String::from));
+        names.extend(plan.source.get(&path).map(|_| &entry.name));
+    }
+    let names = abbreviate_list(names);
+    (!names.is_empty())
+        .then(|| format!("The lookups of {names} have an `until`, after which no harm shows."))
 }
 
 /// Returns what is not in order in the `quiet` plan.

@@ -64,6 +64,7 @@ const NBT: Plugin = Plugin {
         state: state::state,
         name_reader: state::name_reader,
         lane: state::lane,
+        resilience: steps::resilience,
         ..Reporting::EMPTY
     },
     ..Plugin::named("nbt")

@@ -244,6 +244,7 @@ fn a_row_names_the_clients_that_are_cut_off_with_their_site() {
     assert_eq!(table.verdict("site second cut off"), "survives");
     assert_contains(&table.alone("site second cut off")["losses"].to_string(), &["not counted"]);
     assert_contains(&table.alone("router users-router")["losses"].to_string(), &["cut off: users"]);
+    assert_contains(&table.0["statements"].to_string(), &["survived, but not for the clients"]);
 }
 
 #[test]
@@ -268,4 +269,108 @@ fn a_lookup_that_is_slow_by_chance_is_charged_to_no_part() {
         "{}",
         table.alone("spare")
     );
+}
+
+#[test]
+fn a_programs_server_and_a_subnet_of_clients_are_parts() {
+    let program = "host.db = { on = 'head', boot = '1min', nbt.servers = ['wins'] }\n\
+                   workload.app.connections = { hosts = 'pc-1', to = 'db', client = 'windows-odbc' }";
+    let table = Table::of(&with_scenario(&format!("{BRANCH}{program}")), "case.toml --weigh none");
+    assert_eq!([table.verdict("db"), table.verdict("subnet branch")], ["clients-stay-out"; 2]);
+}
+
+#[test]
+fn a_server_that_looks_up_names_itself_is_still_missed() {
+    let everybody = BRANCH.replace(r#"hosts = "pc-*""#, r#"hosts = "*""#);
+    let table = Table::of(&with_scenario(&everybody), "case.toml --weigh none");
+    assert_eq!(table.verdict("mail"), "names-are-lost");
+}
+
+#[test]
+fn a_cache_that_outlasts_the_lookups_hides_no_failure() {
+    let brief = BRANCH.replace("from =", "until = '12min', from =");
+    let table = Table::of(&with_scenario(&brief), "case.toml --weigh none");
+    assert_eq!(table.verdict("wins"), "names-are-lost");
+    assert_contains(&table.0["warnings"].to_string(), &["day have an `until`"]);
+}
+
+#[test]
+fn a_lease_that_outlasts_the_run_hides_no_failure() {
+    let server = |name, range| {
+        format!(
+            "host.{name} = {{ on = 'lan', dhcp_server.scopes = [{{ subnet = 'lan', range = '{range}' }}] }}\n"
+        )
+    };
+    let here = one_subnet("w2019", 1, false);
+    let add =
+        |text: &str| here.edit("case.toml", "[cluster.prod]", &format!("{text}[cluster.prod]"));
+    add("host.pc = { on = 'lan', dhcp = true, boot = '30s' }\n");
+    add(&server("first", "10.1.0.100..10.1.0.149"));
+    assert_eq!(Table::of(&here, "case.toml --weigh none").verdict("first"), "clients-stay-out");
+    add(&server("second", "10.1.0.150..10.1.0.199"));
+    let table = Table::of(&here, "case.toml --weigh none");
+    assert_eq!([table.verdict("first"), table.verdict("second")], ["survives"; 2]);
+}
+
+#[test]
+fn a_quick_failover_does_not_hide_the_cached_address() {
+    let here = with_scenario(&HALLS.replace(
+        r#"name = "SHOP","#,
+        r#"name = "SHOP", register_all_providers_ip = false, host_record_ttl = "5min","#,
+    ));
+    here.edit(
+        "case.toml",
+        "cloud_witness",
+        "cross_site_threshold = 3\ngroup.cluster-group.starts_on = 'b'\ncloud_witness",
+    );
+    here.edit(
+        "case.toml",
+        "type = \"availability-group\"",
+        "type = 'generic-application', command = 'shop.exe'",
+    );
+    let table = Table::of(&here, "case.toml --weigh none");
+    let of_tills = &table.alone("a")["outages"][1];
+    assert!(of_tills["duration_ns"].as_u64() > Some(290_000_000_000), "{of_tills}");
+}
+
+#[test]
+fn a_node_that_boots_late_is_tried_as_the_owner() {
+    let here = one_subnet("w2019", 2, true);
+    let late = "case.toml --set duration=10min --set host.node-2.boot=5min";
+    let table = Table::of(&here, &format!("{late} --weigh owners"));
+    assert_contains(&table.alone("node-2")["worst_if"].to_string(), &["node-2 runs"]);
+    let check = format!("check {late} --set cluster.prod.group.cluster-group.starts_on=node-2");
+    assert_contains(&here.run(0, &check).stderr, &["boots late"]);
+}
+
+#[test]
+fn every_program_of_a_group_is_tried() {
+    let here = one_subnet("w2019", 1, false);
+    for name in ["a", "b", "c", "d"] {
+        let keys = format!("type = 'generic-application', command = '{name}.exe'");
+        here.edit(
+            "case.toml",
+            "networks",
+            &format!("group.shop.resource.{name} = {{ {keys} }}\nnetworks"),
+        );
+    }
+    let table = Table::of(&here, "case.toml --weigh none");
+    assert_eq!(
+        table.cases().filter(|case| table.failures(case)[0].ends_with("crashes")).count(),
+        4
+    );
+}
+
+#[test]
+fn the_first_lines_name_a_paused_node_and_what_is_not_tried() {
+    let here = one_subnet("w2019", 2, true);
+    here.edit(
+        "case.toml",
+        "[cluster.prod]",
+        "host.'pc-{1..9}' = { on = 'lan', browser = true }\n[cluster.prod]",
+    );
+    let summary =
+        here.run(0, "survive case.toml --weigh none --set cluster.prod.paused=node-2").stdout;
+    let (opening, _) = summary.split_once("\nsingle failures").expect("a table");
+    assert_contains(opening, &["before any failure: node-2 is paused", "8 hosts", "browse lists"]);
 }

@@ -73,7 +73,7 @@ fn an_interrupted_table_resumes_and_keeps_other_work_out() {
     }
     assert_contains(
         &here.run(0, "survive case.toml --out cut").stderr,
-        &["resuming after 4 cases"],
+        &["resuming with 4 saved trials"],
     );
     here.run(0, "survive case.toml --out whole --jobs 1");
     assert_eq!(here.read("cut/survival.json"), here.read("whole/survival.json"));
@@ -97,4 +97,45 @@ fn the_values_of_an_assumption_that_were_left_out_are_named() {
     }
     let table = Table::of(&with_scenario(&scenario), "case.toml");
     assert_contains(&table.0["warnings"].to_string(), &["not tried", "it is 17 ms", "it is 18 ms"]);
+}
+
+#[test]
+fn a_limit_holds_for_every_owner_however_small_the_difference() {
+    let here = one_subnet("w2019", 2, true);
+    here.edit("case.toml", "\"w2019\" }", "\"w2019\", service.Shop.starts_in = '60s' }");
+    let group = "group.shop = { starts_on = 'node-2', resource.app = { type = 'generic-service', service = 'Shop' } }";
+    here.edit("case.toml", "networks", &format!("{group}\nnetworks"));
+    // The failover takes 12 s besides the start, and 6 s more if the witness has to move too.
+    let command =
+        "survive case.toml --fail-if outage>75s --accept cluster~network~lan --accept subnet~lan";
+    here.run(0, &format!("{command} --weigh none"));
+    assert_contains(&here.run(1, &format!("{command} --weigh owners")).stdout, &["which can take"]);
+}
+
+#[test]
+fn what_is_out_from_the_start_passes_no_gate_and_its_repair_is_the_first_advice() {
+    let local = "workload.local.lookups = { hosts = 'pc-1', names = ['pc-2'], every = '5min', from = '4min' }";
+    let here = with_scenario(&format!("{BRANCH}{local}"));
+    here.run(0, "survive case.toml --weigh none --out base");
+    let broken = "case.toml --weigh none --out new --set host.mail.boot=off";
+    let table = Table::of(&here, broken);
+    assert_eq!(table.0["statements"][1], "out even without a failure: lookups");
+    assert_eq!(table.advice(), ["start mail"]);
+    assert_contains(
+        &here.run(1, "compare base new").stdout,
+        &["0 better", "now out without a failure"],
+    );
+    here.run(
+        5,
+        &format!("survive {broken} --fail-if not-survived --accept pc-2 --accept subnet~branch"),
+    );
+}
+
+#[test]
+fn the_key_that_a_warning_suggests_can_be_set() {
+    let here = with_scenario(BRANCH);
+    let placed = "case.toml --weigh none --set host.wins.site=town";
+    assert_contains(&Table::of(&here, placed).0["warnings"].to_string(), &["`subnet.branch.site`"]);
+    let table = Table::of(&here, &format!("{placed} --set subnet.branch.site=village"));
+    assert_eq!(table.0["warnings"].to_string().matches("site").count(), 0);
 }
