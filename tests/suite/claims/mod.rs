@@ -131,7 +131,7 @@ impl Claims {
                 None if self.warns_of(&part) => continue,
                 None => "all: the loss is fatal, but is not in the table",
             };
-            let run = self.run(&part.pieces, &[]);
+            let run = self.run(&part.pieces, &[], self.network.has_programs);
             if run.is_fatal() {
                 found.push(run.refutation(&part, problem.into()));
             }
@@ -147,7 +147,14 @@ impl Claims {
             let case = self.case_of(&part).filter(|case| case.outcome.caveats.is_empty());
             let Some(CaseResult { outcome, .. }) = case else { continue };
             for alternative in sample(&self.network.alternatives, ALTERNATIVES_MAX, random) {
-                let run = self.run(slice::from_ref(&part.fault), slice::from_ref(alternative));
+                // A row promises no figure for a fatal loss, and a rare seed can be kind.
+                if alternative.starts_with("seed=")
+                    && outcome.verdict > Survival::NewConnectionsFail
+                {
+                    continue;
+                }
+                let run = self.settle(slice::from_ref(&part.fault), slice::from_ref(alternative));
+
                 if let Some(problem) = self.contradiction(outcome, &run) {
                     let problem = format!("survives: with {alternative}, {problem}");
                     found.push(run.refutation(&part, problem));
@@ -177,9 +184,12 @@ impl Claims {
                     advice.effects.iter().any(|own| own.case == title && own.change == change)
                 };
                 let fault = slice::from_ref(&part.fault);
-                let after = self.run(fault, &overrides);
+                let after = self.settle(fault, &overrides);
+                if !after.is_fatal() && after.outages.iter().all(|&(_, length)| length == 0) {
+                    continue;
+                }
                 let is_new = old_parts.iter().all(|old| old.title != part.title);
-                let before = self.run(if is_new { &[] } else { fault }, &[]);
+                let before = self.settle(if is_new { &[] } else { fault }, &[]);
 
                 let becomes_fatal = after.is_fatal() && !before.is_fatal();
                 let problem = if names(Change::Cures) && after.is_fatal() {
@@ -245,8 +255,23 @@ impl Claims {
         pins
     }
 
-    /// Runs the network with permanent `faults`, for as long as the table promises to wait.
-    fn run(&self, faults: &[String], overrides: &[String]) -> PlainRun {
+    /// Like [`Claims::run`], but waits for programs only if they are missing a service that runs, or can still
+    /// come to need a name.
+    fn settle(&self, faults: &[String], overrides: &[String]) -> PlainRun {
+        let brief = self.run(faults, overrides, false);
+        match brief.outages[..] {
+            [(_, service), (_, programs)]
+                if service != ENDLESS && (programs == ENDLESS || self.network.reconnects) =>
+            {
+                self.run(faults, overrides, true)
+            }
+            _ => brief,
+        }
+    }
+
+    /// Runs the network with permanent `faults`, for as long as the table promises to wait for the service or,
+    /// if it `awaits_programs`, for those.
+    fn run(&self, faults: &[String], overrides: &[String], awaits_programs: bool) -> PlainRun {
         let SurvivalTable { fails_at_ns, patience_ns, client_patience_ns, .. } = self.table;
         assert_eq!(fails_at_ns % SECOND_NS, 0);
         let at = fails_at_ns / SECOND_NS;
@@ -254,10 +279,7 @@ impl Claims {
         for fault in faults {
             text += &format!("[[fault]]\nat = '{at}s'\n{fault}\n");
         }
-        let mut wait_ns = patience_ns;
-        if self.network.has_programs {
-            wait_ns = client_patience_ns;
-        }
+        let wait_ns = if awaits_programs { client_patience_ns } else { patience_ns };
         // The table speaks for programs with and without a cached name.
         if self.network.has_programs && self.network.seed % 5 < 2 {
             for step in ["flush_dns", "reload_cache"] {

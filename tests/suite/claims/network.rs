@@ -8,6 +8,7 @@ use winstorm_scenario::Plan;
 
 const USES_DNS: &str = "dns = { servers = ['dc'], domain = 'corp.example' }";
 const USES_WINS: &str = "nbt.servers = ['dc']";
+const RECONNECTING: &str = "client = 'windows-odbc', keeps_connection = false";
 /// The versions whose nodes must all be on one subnet, and which always have a quorum disk.
 const SERVER_CLUSTERS: &[&str] = &["nt40", "w2k", "w2k3"];
 const EARLY_FAILOVER_CLUSTERS: &[&str] = &["w2008r2", "w2012", "w2012r2"];
@@ -25,6 +26,8 @@ pub(super) struct Network {
     /// Whether groups have the key `starts_on`.
     pub is_failover_cluster: bool,
     pub has_programs: bool,
+    /// Whether the programs make a connection for each request.
+    pub reconnects: bool,
     sites: u64,
     /// Whether `room1` is the only room, and spans all sites.
     is_stretched: bool,
@@ -108,7 +111,7 @@ impl Network {
         let programs = [
             "client = 'windows-odbc', multi_subnet_failover = true",
             "client = 'windows-sqlclient'",
-            "client = 'windows-odbc', keeps_connection = false",
+            RECONNECTING,
         ];
         network.add_client((random.below(2) == 0).then(|| pick(&programs, random)));
         network
@@ -314,6 +317,7 @@ impl Network {
     /// Adds the client of the group. `program` has the keys of its workload of connections, if it has one.
     fn add_client(&mut self, program: Option<&str>) {
         self.has_programs = program.is_some();
+        self.reconnects = program == Some(RECONNECTING);
         self.add(format!(
             "host.pc = {{ on = 'office', profile = 'w11', {USES_DNS}, {USES_WINS} }}"
         ));

@@ -24,8 +24,8 @@ use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::CaveatKind;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{
-    Alternative, Assumption, AssumptionKind, Edit, InvalidEdit, Plan, Procedure, ServiceRole,
-    Variation, describe_hosts, path_of,
+    Alternative, Assumption, AssumptionKind, Edit, InvalidEdit, Plan, Procedure, Resilience,
+    ServiceRole, Variation, describe_hosts, path_of,
 };
 use winstorm_sim::{HostId, World};
 
@@ -56,8 +56,7 @@ pub(super) struct Bench {
     trunks: Mutex<Vec<((usize, SimTime), Arc<Trunk>)>>,
 }
 
-/// The keys of the steps that all plugins have contributed for the clients; see
-/// [`Resilience`](winstorm_scenario::Resilience).
+/// The keys of the steps that all plugins have contributed for the clients; see [`Resilience`].
 #[derive(Default)]
 struct ClientSteps {
     cache_flushes: Vec<String>,
@@ -116,7 +115,9 @@ impl Bench {
         runner: &TrialRunner<'_>,
     ) -> Result<Bench, TrialError> {
         let varied = quiet.varied(edits)?;
-        let client_steps = ClientSteps::of(&varied);
+        let plugins = contributions(&varied);
+        setting.allow_for(&plugins);
+        let client_steps = ClientSteps::of(plugins);
         let latest = setting.fails_at + START_MAX;
         let (steps, plan, healthy, result) = loop {
             let steps = client_steps.before_failure(setting.fails_at);
@@ -449,9 +450,9 @@ impl Bench {
 }
 
 impl ClientSteps {
-    fn of(plan: &Plan) -> ClientSteps {
+    fn of(plugins: Vec<Resilience>) -> ClientSteps {
         let mut steps = ClientSteps::default();
-        for plugin in contributions(plan) {
+        for plugin in plugins {
             steps.cache_flushes.extend(plugin.cache_flushes);
             steps.cache_fills.extend(plugin.cache_fills);
             steps.reconnections.extend(plugin.reconnections);

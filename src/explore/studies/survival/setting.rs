@@ -25,7 +25,7 @@ pub(super) const START_MAX: SimDuration = SimDuration::from_mins(30);
 /// The shortest stage, and the time for which a service must have been back before a run ends.
 pub(super) const STAGE_MIN: SimDuration = SimDuration::from_mins(1);
 
-/// What is judged, and when. The variants of a scenario differ only in [`Setting::fails_at`], so that their
+/// What is judged, and when. The variants of a scenario differ only in the times, so that their
 /// outcomes compare.
 #[derive(Clone)]
 pub(super) struct Setting {
@@ -73,11 +73,7 @@ impl Setting {
         runner: &TrialRunner<'_>,
     ) -> Result<Setting, TrialError> {
         let plugins = contributions(plan);
-        let sum = |time: fn(&Resilience) -> SimDuration| {
-            plugins.iter().map(time).fold(SimDuration::ZERO, |sum, time| sum + time).min(WAIT_MAX)
-        };
-        let reaction_time = sum(|plugin| plugin.reaction_time).max(STAGE_MIN);
-        let client_delay = sum(|plugin| plugin.client_delay);
+        let (reaction_time, client_delay) = timeouts(&plugins);
 
         let boots = plan.groups.iter().map(|group| group.boot_takes.high);
         let booted = SimTime::ZERO + boots.fold(SimDuration::ZERO, SimDuration::max);
@@ -140,6 +136,17 @@ impl Setting {
         })
     }
 
+    /// Waits longer if the plugins have longer timeouts in a variant, as a cluster has with another witness.
+    pub(super) fn allow_for(&mut self, plugins: &[Resilience]) {
+        let (reaction_time, client_delay) = timeouts(plugins);
+        let client_delay = client_delay.max(self.client_patience - self.patience);
+        let added = reaction_time.saturating_sub(self.reaction_time);
+        self.reaction_time += added;
+        self.patience += added * 2;
+        self.client_patience = self.patience + client_delay;
+        self.clients_fail_late |= plugins.iter().any(|plugin| plugin.clients_fail_late);
+    }
+
     /// Returns the positions of the columns of one `kind`.
     pub(super) fn columns_of(&self, kind: ColumnKind) -> impl Iterator<Item = usize> {
         (0..self.columns.len()).filter(move |&index| self.columns[index].kind == kind)
@@ -157,6 +164,14 @@ impl Setting {
             .find(|kind| same_clients(kind, result).is_none_or(gets_no_answer))
             .map(|kind| &*kind.workload)
     }
+}
+
+/// Returns the [`Resilience::reaction_time`] and the [`Resilience::client_delay`] of all `plugins` together.
+fn timeouts(plugins: &[Resilience]) -> (SimDuration, SimDuration) {
+    let sum = |time: fn(&Resilience) -> SimDuration| {
+        plugins.iter().map(time).fold(SimDuration::ZERO, |sum, time| sum + time).min(WAIT_MAX)
+    };
+    (sum(|plugin| plugin.reaction_time).max(STAGE_MIN), sum(|plugin| plugin.client_delay))
 }
 
 /// Returns the counterpart in `result` of the service of another run.

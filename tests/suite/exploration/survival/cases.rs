@@ -374,3 +374,14 @@ fn the_first_lines_name_a_paused_node_and_what_is_not_tried() {
     let (opening, _) = summary.split_once("\nsingle failures").expect("a table");
     assert_contains(opening, &["before any failure: node-2 is paused", "8 hosts", "browse lists"]);
 }
+
+#[test]
+fn a_remedy_with_longer_timeouts_is_watched_for_longer() {
+    let disk = "disk_witness = 'votes'\ndisk.votes.letter = 'Q'\ngroup.shop.clients = 'pc'";
+    let (network, _) = HALLS.split_once("ag =").expect("an application");
+    let here = with_scenario(&network.replace(r#"cloud_witness = "cloud""#, disk));
+    // With a share as its witness, the owner keeps serving for 90 s before it gives up, instead of 20 s.
+    let effects =
+        Table::of(&here, "case.toml --weigh none").effects("move the witness to site second");
+    assert!(effects.contains(&"breaks: router second-router".into()), "{effects:?}");
+}
