@@ -105,6 +105,7 @@ fn client_kind(
         virtual_server,
         caveat: (!caveat.is_empty()).then_some(caveat),
         outage_metric: OUTAGE.named(&[&plan.metric_part()]),
+        has_had_answer: workload.answers > 0,
         outages,
         is_all_apart: hosts_apart.len() == entry.workload.hosts.len(),
     }

@@ -189,7 +189,7 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
             ColumnKind::Lookups => "the time from the first to the last added failure among",
             ColumnKind::OtherServices => "the longest added interruption:",
             ColumnKind::NewLeases => {
-                "the time without an address once the present leases have ended, for"
+                "the time without a working lease once the present ones have ended, for"
             }
         };
         sentences.push(format!("\"{}\" is {meaning} {}.", column.name, column.description));

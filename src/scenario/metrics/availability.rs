@@ -120,6 +120,8 @@ pub struct ClientKind {
     pub caveat: Option<String>,
     /// The name of the metric that has the lengths of the counted outages.
     pub outage_metric: String,
+    /// Whether any request has been answered. A program that never starts has no outage either.
+    pub has_had_answer: bool,
     /// The outages of all hosts of the workload, in order of their start.
     pub outages: Vec<ClientOutage>,
     /// Whether every host has had an outage that is [apart](ClientOutage::is_apart).

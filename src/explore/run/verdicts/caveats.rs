@@ -25,7 +25,7 @@ pub(crate) fn mark_lookup_metrics(
     }
 }
 
-/// Returns the assumptions that the plugins make about the hosts of `plan`.
+/// Returns the approximations that the plugins make for the hosts of `plan`.
 pub(crate) fn approximations(plan: &Plan) -> Vec<Approximation> {
     let all = plan.plugins.iter().flat_map(|plugin| (plugin.reporting.approximations)(plan));
     all.filter(|approximation| !approximation.hosts.is_empty()).collect()

@@ -48,8 +48,8 @@ pub(super) struct Bench {
     pub slow_clients: Vec<String>,
     reference: Option<Reference>,
     client_steps: ClientSteps,
-    /// The hosts that get no new lease even without a failure.
-    usually_refused: Vec<HostId>,
+    /// The new leases without a failure, if hosts need any.
+    usual_renewal: Option<Renewal>,
     /// For each kind of client, the wait for a new connection without a failure.
     usual_waits: Vec<Outage>,
     /// The latest runs with a first failure, by that failure and the time of the second.
@@ -142,7 +142,7 @@ impl Bench {
             slow_clients: slow_clients(&result, &setting),
             reference: reference.transpose()?,
             client_steps,
-            usually_refused: Vec::new(),
+            usual_renewal: None,
             usual_waits: Vec::new(),
             trunks: Mutex::default(),
             plan,
@@ -155,8 +155,8 @@ impl Bench {
         }
         if bench.lease_column().is_some() {
             let Bench { plan, setting, healthy, .. } = &bench;
-            bench.usually_refused =
-                renew(plan, &[], setting.fails_at, &healthy.snapshot, runner)?.refused;
+            bench.usual_renewal =
+                Some(renew(plan, &[], setting.fails_at, &healthy.snapshot, None, setting, runner)?);
         }
         Ok(bench)
     }
@@ -262,9 +262,17 @@ impl Bench {
         if self.reconnects() {
             self.try_new_connections(&mut trial, seen.can_connect, &settled, runner)?;
         }
-        if let Some(column) = self.lease_column() {
-            let renewal = renew(&self.plan, &edits, seen.ended, &settled, runner)?;
-            self.enter_renewal(renewal, column, &mut trial);
+        if let Some(usual) = &self.usual_renewal {
+            let renewal = renew(
+                &self.plan,
+                &edits,
+                seen.ended,
+                &settled,
+                Some(usual),
+                &self.setting,
+                runner,
+            )?;
+            self.enter_renewal(renewal, usual, &mut trial);
         }
         for procedure in seen.procedures {
             if trial.outcome.verdict == Survival::StaysDown {
@@ -279,19 +287,19 @@ impl Bench {
         self.setting.columns_of(ColumnKind::NewLeases).next()
     }
 
-    /// Fills the `column` of new leases. If that decides the verdict, the row's scenario shows the `renewal`.
-    fn enter_renewal(&self, mut renewal: Renewal, column: usize, trial: &mut Trial) {
+    /// Fills the column of new leases. If that decides the verdict, the row's scenario shows the `renewal`.
+    fn enter_renewal(&self, renewal: Renewal, usual: &Renewal, trial: &mut Trial) {
+        let column = self.lease_column().expect("leases have been renewed");
         let outcome = &mut trial.outcome;
-        // If a scope is too small anyway, chance decides who is refused.
-        if renewal.refused.len() <= self.usually_refused.len() {
+        let harmed = renewal.harmed(usual);
+        if harmed.is_empty() {
             outcome.outages[column] = Outage::None;
             return;
         }
         outcome.outages[column] = Outage::Endless;
-        renewal.refused.retain(|host| self.usually_refused.binary_search(host).is_err());
         outcome
             .losses
-            .push(format!("{}: no new lease", describe_hosts(&self.plan, &renewal.refused)));
+            .push(format!("{}: no new lease that works", describe_hosts(&self.plan, &harmed)));
         let verdict = Survival::of(&outcome.outages, &self.setting.columns);
         if verdict > outcome.verdict {
             outcome.verdict = verdict;

@@ -1,20 +1,26 @@
-//! Finds the hosts that get no new lease after a failure. A lease can last for weeks, so instead of waiting
-//! for its end, the hosts lose their disks and start again.
+//! Finds the hosts that get no usable lease after a failure. A lease can last for weeks, so instead of
+//! waiting for its end, the hosts lose their disks and start again.
 
+use super::harm::with_lookups;
+use super::setting::Setting;
 use crate::run::RunOptions;
+use crate::run::results::lookups::effect_of;
 use crate::run::snapshots::Snapshots;
 use crate::studies::results::survival::{Column, ColumnKind};
 use crate::studies::runner::{TrialError, TrialRunner};
+use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_language::document::quoted_list;
+use winstorm_scenario::metrics::RunResult;
+use winstorm_scenario::metrics::lookups::Harm;
 use winstorm_scenario::observation::serving::is_server;
 use winstorm_scenario::{Edit, Plan};
 use winstorm_sim::{HostId, HostState, World};
 
 /// The times after their start at which the hosts are examined. The second one allows for two more attempts,
-/// and is needed only if some host has failed.
+/// and is needed only if some host does not have its usual address.
 const WAITS: [SimDuration; 2] = [SimDuration::from_mins(1), SimDuration::from_mins(15)];
 
 /// A run in which the hosts have asked for new leases.
@@ -22,8 +28,32 @@ pub(super) struct Renewal {
     /// The edits of the run, including the fault that takes the leases away.
     pub edits: Vec<Edit>,
     pub ended: SimTime,
-    /// The hosts that are on, but have got no lease.
-    pub refused: Vec<HostId>,
+    /// The address of each host that is on, or `None` if it has got no lease.
+    leases: SortedMap<HostId, Option<Ipv4Addr>>,
+    /// The hosts whose program has had no answer since, or whose lookups have all failed.
+    unserved: SortedSet<HostId>,
+}
+
+impl Renewal {
+    /// Returns the hosts that fare worse than in the `usual` renewal: they have no lease, or another one with
+    /// which they cannot work, as from a server that lacks the options.
+    pub(super) fn harmed(&self, usual: &Renewal) -> Vec<HostId> {
+        let refused =
+            |renewal: &Renewal| renewal.leases.values().filter(|lease| lease.is_none()).count();
+        // If a scope is too small anyway, chance decides who is refused.
+        let refuses_more = refused(self) > refused(usual);
+        let is_harmed = |host: &HostId| match self.leases[host] {
+            None => refuses_more,
+            Some(_) => self.unserved.contains(host) && !usual.unserved.contains(host),
+        };
+        self.changed(usual).filter(is_harmed).collect()
+    }
+
+    fn changed(&self, usual: &Renewal) -> impl Iterator<Item = HostId> {
+        let changed =
+            self.leases.iter().filter(|&(host, lease)| usual.leases.get(host) != Some(lease));
+        changed.map(|(&host, _)| host)
+    }
 }
 
 /// Returns the column of new leases, if `plan` has hosts that need one.
@@ -33,35 +63,43 @@ pub(super) fn column(plan: &Plan) -> Option<Column> {
     (count > 0).then(|| Column { kind: ColumnKind::NewLeases, name: "leases".into(), description })
 }
 
-/// Continues the run of `plan` with `edits` from its `snapshot` at the time `at`, with hosts that have no lease.
+/// Continues the run of `plan` with `edits` from its `snapshot` at the time `at`, with hosts that have no
+/// lease. `usual` is the renewal without a failure, unless this is the one.
 pub(super) fn renew(
     plan: &Plan,
     edits: &[Edit],
     at: SimTime,
     snapshot: &Snapshots,
+    usual: Option<&Renewal>,
+    setting: &Setting,
     runner: &TrialRunner<'_>,
 ) -> Result<Renewal, TrialError> {
     let hosts = lessees(plan);
     let names = quoted_list(hosts.iter().map(|&host| plan.name_of(host)));
     let wipe = Edit::fault(at, &format!("label = \"new-leases\", wipe = {names}, lasts = \"1s\""));
-    let mut renewal = Renewal { edits: [edits, &[wipe]].concat(), ended: at, refused: Vec::new() };
+    let mut renewal = Renewal {
+        edits: [edits, &[wipe]].concat(),
+        ended: at,
+        leases: SortedMap::new(),
+        unserved: SortedSet::new(),
+    };
     let varied = Arc::new(plan.varied(&renewal.edits)?);
     let boot =
         hosts.iter().map(|&host| plan.group_of(host).boot_takes.high).max().unwrap_or_default();
     for wait in WAITS {
         renewal.ended = at + boot + wait;
         let mut at_end = |world: &World| {
-            renewal.refused =
-                hosts.iter().copied().filter(|&host| lacks_lease(host, world)).collect();
+            let on = hosts.iter().filter(|&&host| world.host(host).state() != HostState::Off);
+            renewal.leases = on.map(|&host| (host, leased_address(host, world))).collect();
         };
         let options = RunOptions {
             until: Some(renewal.ended),
             resumes_from: Some(snapshot),
             at_end: Some(&mut at_end),
-            ..RunOptions::default()
+            ..with_lookups(setting.watch.is_some())
         };
-        runner.run("", &varied, options)?;
-        if renewal.refused.is_empty() {
+        renewal.unserved = unserved(&runner.run("", &varied, options)?, at + boot + WAITS[0]);
+        if usual.is_some_and(|usual| renewal.changed(usual).next().is_none()) {
             break;
         }
     }
@@ -74,8 +112,22 @@ fn lessees(plan: &Plan) -> Vec<HostId> {
     all.filter(|(_, host)| host.obtains_address && !is_server(host)).map(|(id, _)| id).collect()
 }
 
-fn lacks_lease(host: HostId, world: &World) -> bool {
-    let host = world.host(host);
-    host.state() != HostState::Off
-        && (host.address().is_unspecified() || host.address().is_link_local())
+fn leased_address(host: HostId, world: &World) -> Option<Ipv4Addr> {
+    Some(world.host(host).address())
+        .filter(|address| !address.is_unspecified() && !address.is_link_local())
+}
+
+/// Returns [`Renewal::unserved`] for the time from `since` on.
+fn unserved(result: &RunResult, since: SimTime) -> SortedSet<HostId> {
+    let mut always_fails = SortedMap::new();
+    for entry @ (_, lookup) in result.activity.lookup_log.iter().flatten() {
+        if lookup.started >= since {
+            *always_fails.entry(lookup.client).or_insert(true) &=
+                effect_of(entry) == Some(Harm::Failed);
+        }
+    }
+    always_fails.retain(|_, fails| *fails);
+    let outages = result.clients.iter().flat_map(|kind| &kind.outages);
+    let lasting = outages.filter(|outage| outage.is_open && outage.from < since);
+    lasting.map(|outage| outage.host).chain(always_fails.into_keys()).collect()
 }

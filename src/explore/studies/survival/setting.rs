@@ -78,12 +78,12 @@ impl Setting {
         let boots = plan.groups.iter().map(|group| group.boot_takes.high);
         let booted = SimTime::ZERO + boots.fold(SimDuration::ZERO, SimDuration::max);
         let mut started = last_start(plan).max(booted);
+        let hosts_up = started.min(SimTime::ZERO + planned / 2).max(booted);
         let has_services = plugins.iter().any(|plugin| !plugin.reaction_time.is_zero());
         let is_watched = plan.has_lookups() || !has_services;
         if is_watched {
-            // Some host may begin to look up names very late, and servers need time to replicate.
-            let settled = quarter_of_lookups(plan, planned, runner)?;
-            started = started.min(SimTime::ZERO + planned / 2).max(settled).max(booted);
+            // Some host may begin to look up names very late.
+            started = hosts_up.max(quarter_of_lookups(plan, planned, runner)?);
         }
         let mut result = run_until(plan, started + reaction_time, runner)?;
         if result.services.iter().any(is_missing) {
@@ -91,7 +91,10 @@ impl Setting {
         }
         let first_served = result.services.iter().filter_map(|service| service.first_served);
         let all_served = first_served.max().unwrap_or(SimTime::ZERO);
-        let earliest = next_minute(started.max(all_served) + reaction_time);
+        let replication_time =
+            plugins.iter().map(|plugin| plugin.replication_time).max().unwrap_or_default();
+        let replicated = hosts_up.max(all_served) + replication_time.min(WAIT_MAX);
+        let earliest = next_minute(started.max(replicated) + reaction_time);
         let (fails_at, healthy) = wait_for_clients(plan, earliest, runner)?;
 
         let services = services_to_judge(&healthy);
@@ -249,7 +252,10 @@ fn wait_for_clients(
     runner: &TrialRunner<'_>,
 ) -> Result<(SimTime, RunResult), TrialError> {
     let result = run_until(plan, earliest, runner)?;
-    if !result.clients.iter().any(gets_no_answer) {
+    let is_waiting = |kind: &ClientKind| {
+        !kind.has_had_answer || kind.outages.iter().any(|outage| outage.is_open)
+    };
+    if !result.clients.iter().any(is_waiting) {
         return Ok((earliest, result));
     }
     let later = run_until(plan, earliest + START_MAX, runner)?;
@@ -377,7 +383,8 @@ fn is_missing(service: &ClusteredService) -> bool {
 }
 
 fn gets_no_answer(kind: &ClientKind) -> bool {
-    kind.outages.iter().any(|outage| outage.is_open && outage.length() >= STAGE_MIN)
+    !kind.has_had_answer
+        || kind.outages.iter().any(|outage| outage.is_open && outage.length() >= STAGE_MIN)
 }
 
 fn is_client_of(kind: &ClientKind, service: &ClusteredService) -> bool {

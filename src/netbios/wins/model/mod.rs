@@ -93,6 +93,7 @@ const WINS: Plugin = Plugin {
         lane: state::lane,
         topology: state::topology,
         approximations: plan::approximations,
+        resilience: plan::resilience,
         ..Reporting::EMPTY
     },
     ..Plugin::named("wins")

@@ -11,7 +11,8 @@ use std::fmt;
 use std::net::Ipv4Addr;
 use winstorm_base::{EnumNames, SimDuration, keyword_of};
 use winstorm_scenario::{
-    Approximation, HostProfile, ParameterOverride, Plan, ServiceDescription, ServiceRole, WorldPlan,
+    Approximation, HostProfile, ParameterOverride, Plan, Resilience, ServiceDescription,
+    ServiceRole, WorldPlan,
 };
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
@@ -307,7 +308,18 @@ pub(super) fn approximations(plan: &Plan) -> Vec<Approximation> {
     modeled.chain([proxies]).chain(super::samba::clock_approximation(plan)).collect()
 }
 
-/// Returns an assumption that marks the results about the databases of the servers `hosts`.
+/// Returns the time that a survival table must allow for the first replication.
+pub(super) fn resilience(plan: &Plan) -> Resilience {
+    /// The number of pulls from a spoke over two hubs to another spoke.
+    const HOPS_MAX: u64 = 3;
+    let servers = Vec::from_iter(plan.host_refs().filter_map(|host| plan.wins_of(host)));
+    let pulls = servers.iter().flat_map(|server| &server.pull_from);
+    let interval = pulls.filter_map(|pull| pull.settings.interval).max().unwrap_or_default();
+    let hops = (servers.len() as u64).saturating_sub(1).min(HOPS_MAX);
+    Resilience { replication_time: interval * hops, ..Resilience::default() }
+}
+
+/// Returns an approximation that marks the results about the databases of the servers `hosts`.
 fn server_approximation(plan: &Plan, hosts: Vec<HostId>, reason: &'static str) -> Approximation {
     let shared = ["wins.", "replication.", "databases.", "fault.LABEL.convergence_time"];
     let own = hosts.iter().map(|&server| format!("server.{}.", plan.server_name(server)));

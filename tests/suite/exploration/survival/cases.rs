@@ -385,3 +385,43 @@ fn a_remedy_with_longer_timeouts_is_watched_for_longer() {
         Table::of(&here, "case.toml --weigh none").effects("move the witness to site second");
     assert!(effects.contains(&"breaks: router second-router".into()), "{effects:?}");
 }
+
+/// Returns [`BRANCH`] with a program in place of its lookups, and with `more` lines.
+fn branch_with_program(more: &str) -> Workspace {
+    let (network, _) = BRANCH.split_once("workload").expect("a workload");
+    let program = "workload.app.connections = { hosts = 'pc-1', to = 'mail', client = 'windows-odbc', every = '20s' }";
+    with_scenario(&format!("{network}{program}\n{more}"))
+}
+
+#[test]
+fn a_program_that_never_starts_survives_nothing() {
+    let here = branch_with_program("");
+    for host in ["mail", "pc-1"] {
+        let output = here.run(2, &format!("survive case.toml --set host.{host}.boot=off"));
+        assert_contains(&output.stderr, &["`app` gets no answer"]);
+    }
+}
+
+#[test]
+fn no_part_fails_before_the_servers_have_replicated() {
+    let here = branch_with_program("host.spare = { on = 'branch', wins.partners = ['wins'] }");
+    let pair = "--set host.wins.wins.partners=spare --set host.pc-*.nbt.servers=['wins','spare']";
+    assert_eq!(
+        Table::of(&here, &format!("case.toml --weigh none {pair}")).verdict("wins"),
+        "survives"
+    );
+}
+
+#[test]
+fn a_lease_without_the_name_servers_is_no_substitute() {
+    let servers = "host.relay = { on = 'branch', dhcp_relay = ['far'] }\nhost.near.on = 'branch'\nhost.far.on = 'head'\n\
+                   host.near.dhcp_server.wins = ['wins']\n\
+                   host.near.dhcp_server.scopes = [{ subnet = 'branch', range = '10.2.0.100..10.2.0.149' }]\n\
+                   host.far.dhcp_server.scopes = [{ subnet = 'branch', range = '10.2.0.150..10.2.0.199' }]";
+    for here in [branch_with_program(servers), with_scenario(&format!("{BRANCH}{servers}"))] {
+        here.edit("case.toml", r#""2min", nbt.servers = ["wins"]"#, "'2min', dhcp = true");
+        assert_eq!(Table::of(&here, "case.toml --weigh none").verdict("near"), "clients-stay-out");
+        let complete = "case.toml --weigh none --set host.far.dhcp_server.wins=['wins']";
+        assert_eq!(Table::of(&here, complete).verdict("near"), "survives");
+    }
+}
