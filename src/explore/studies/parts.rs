@@ -164,6 +164,8 @@ pub(crate) struct Loss {
     pub includes: Vec<Part>,
     /// Whether the loss is also tried together with others.
     pub is_paired: bool,
+    /// Whether the part is a subnet on which only its own clients depend.
+    pub has_only_clients: bool,
 }
 
 /// All that can fail in a plan.
@@ -218,7 +220,15 @@ pub(crate) fn inventory(plan: &Plan) -> Inventory {
             _ => format!("{kind} {name}"),
         };
         let hosts = hosts_of(part, plan);
-        let mut loss = Loss { part, title, hosts, includes: Vec::new(), is_paired: index < paired };
+        let has_only_clients = matches!(part, Part::Subnet(subnet) if !subnets.contains(&subnet));
+        let mut loss = Loss {
+            part,
+            title,
+            hosts,
+            has_only_clients,
+            includes: Vec::new(),
+            is_paired: index < paired,
+        };
         for &other in &all {
             if other != part && loss.takes_out(other, &equipment, plan) {
                 loss.includes.push(other);

@@ -73,8 +73,8 @@ impl SurvivalGate {
 /// The differences between two survival tables.
 #[derive(Debug, Serialize)]
 pub struct SurvivalComparison {
-    /// A failure if some case is worse, or more is out without a failure. Inconclusive if a case may be worse,
-    /// or if the newer table has fewer columns or more warnings.
+    /// A failure if some case is worse, or more is out without a failure. Inconclusive if a case may be
+    /// worse, or if the newer table has fewer columns or more warnings.
     pub verdict: Verdict,
     /// The folders of the older and of the newer table.
     folders: [String; 2],

@@ -15,8 +15,8 @@ pub struct Resilience {
     pub adjustments: Vec<Variation>,
     /// Sentences about the services of this protocol that the table does not judge.
     pub omissions: Vec<String>,
-    /// The time from the start of a host or service until the servers have replicated its names. No part fails
-    /// before that.
+    /// The time from the start of a host or service until the servers have replicated its names. No part
+    /// fails before that.
     pub replication_time: SimDuration,
     /// The longest time for which a failure can go without an effect, because of this protocol's timers.
     /// The times of all plugins add up.

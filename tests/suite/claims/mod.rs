@@ -255,8 +255,8 @@ impl Claims {
         pins
     }
 
-    /// Like [`Claims::run`], but waits for programs only if they are missing a service that runs, or can still
-    /// come to need a name.
+    /// Like [`Claims::run`], but waits for programs only if they are missing a service that runs, or can
+    /// still come to need a name.
     fn settle(&self, faults: &[String], overrides: &[String]) -> PlainRun {
         let brief = self.run(faults, overrides, false);
         match brief.outages[..] {
@@ -269,8 +269,8 @@ impl Claims {
         }
     }
 
-    /// Runs the network with permanent `faults`, for as long as the table promises to wait for the service or,
-    /// if it `awaits_programs`, for those.
+    /// Runs the network with permanent `faults`, for as long as the table promises to wait for the service
+    /// or, if it `awaits_programs`, for those.
     fn run(&self, faults: &[String], overrides: &[String], awaits_programs: bool) -> PlainRun {
         let SurvivalTable { fails_at_ns, patience_ns, client_patience_ns, .. } = self.table;
         assert_eq!(fails_at_ns % SECOND_NS, 0);

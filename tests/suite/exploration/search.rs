@@ -421,7 +421,10 @@ cluster.prod.sites.east = 'node-1'
     ];
     assert_eq!(Vec::from_iter(permanent.map(|class| &class.description)), expected);
     let notes = search.outline().notes.concat();
-    assert!(notes.contains("never lost with one: host node-2, host files, subnet lan"), "{notes}");
+    assert!(
+        notes.contains("never lost with one: subnet lan, subnet heart, subnet floor"),
+        "{notes}"
+    );
     let results = results_until(&search, |results| results.jobs == expected.len() as u64);
     assert_eq!(results.failed_runs, 0, "{:?}", results.findings);
 }

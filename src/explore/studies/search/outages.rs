@@ -14,7 +14,8 @@ pub(super) fn add_permanent_failures(
     classes: &mut Classes,
 ) {
     let mut all = SortedMap::from_iter(parts(plan));
-    for loss in losses {
+    // A search tests the servers, so no client fails.
+    for loss in losses.iter().filter(|loss| !loss.has_only_clients) {
         all.entry(loss.part).or_insert(loss.part);
     }
     for (part, like) in all {

@@ -161,7 +161,7 @@ impl Bench {
         Ok(bench)
     }
 
-    /// Returns the assumption that the programs have just looked up their server when the first failure occurs.
+    /// Returns the assumption that the programs have just looked up their server at the first failure.
     pub(super) fn cached_names(&self) -> Assumption {
         let flushes = self.client_steps.cache_flushes.iter();
         let edits = flushes.map(|keys| Edit::step(self.setting.fails_at, keys));
@@ -229,7 +229,7 @@ impl Bench {
         edits
     }
 
-    /// Runs `case` until it has settled. Then the programs make new connections, the hosts ask for new leases,
+    /// Runs `case` until it has settled. Then the programs make new connections, hosts ask for new leases,
     /// and an operator acts if a service stays down.
     pub(super) fn try_case(
         &self,

@@ -81,7 +81,7 @@ impl PlannedFailure {
 }
 
 fn loss_of(loss: Loss, plan: &Plan, services: &[ClusteredService]) -> PlannedFailure {
-    let Loss { part, title, hosts, includes, is_paired } = loss;
+    let Loss { part, title, hosts, includes, is_paired, .. } = loss;
     let (kind, name) = part.named(plan);
     let mut label =
         Failure { kind: kind.into(), name, title, role: None, is_patching: false, is_paired };

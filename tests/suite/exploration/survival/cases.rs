@@ -404,8 +404,11 @@ fn a_program_that_never_starts_survives_nothing() {
 
 #[test]
 fn no_part_fails_before_the_servers_have_replicated() {
-    let here = branch_with_program("host.spare = { on = 'branch', wins.partners = ['wins'] }");
-    let pair = "--set host.wins.wins.partners=spare --set host.pc-*.nbt.servers=['wins','spare']";
+    let here = branch_with_program(
+        "host.spare = { on = 'branch', boot = '0s', wins.partners = ['wins'] }",
+    );
+    let pair = "--set host.wins.wins={partners='spare',push_after_changes=1000} \
+                --set host.pc-*.nbt.servers=['wins','spare']";
     assert_eq!(
         Table::of(&here, &format!("case.toml --weigh none {pair}")).verdict("wins"),
         "survives"
