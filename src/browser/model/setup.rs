@@ -251,7 +251,7 @@ fn profile_of(host: HostProfile, role: DomainRole) -> BrowserProfile {
 /// Returns what a survival table must say about the browsers of `plan`.
 pub(super) fn resilience(plan: &Plan) -> Resilience {
     let omission =
-        "Each subnet is checked for a master browser, but the browse lists are not judged.";
+        "The table checks that each subnet has a master browser, but not its browse lists.";
     let omissions = Vec::from_iter(plan.browsers().next().map(|_| omission.into()));
     Resilience { omissions, ..Resilience::default() }
 }

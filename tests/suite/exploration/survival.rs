@@ -280,7 +280,7 @@ fn clients_and_remedies_in_two_sites() {
     assert_eq!(failover["reason"]["code"], "clients.old-address");
     assert_contains(
         &here.read("out/case-survive/rows/1.toml"),
-        &[r#"flush_dns = ["desk", "kiosk"]"#],
+        &[r#"flush_dns = ["dc", "desk", "kiosk"]"#],
     );
 
     let lost = table.alone("site west");

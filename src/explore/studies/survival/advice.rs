@@ -94,12 +94,13 @@ pub(super) fn try_remedies(
             advice.restores = table.already_out.clone();
             advice.restores.retain(|name| !remarks.already_out.contains(name));
         }
-        // What works again can fail again, so no row counts against that.
-        let restoring = Merit { restored: advice.restores.len(), ..Merit::default() };
-        match Some(restoring)
-            .filter(|merit| merit.restored > 0)
-            .or(Merit::of(&advice.effects, &table.rows))
-        {
+        let merit = if advice.restores.is_empty() {
+            Merit::of(&advice.effects, &table.rows)
+        } else {
+            // What works again can fail again, so no row counts against that.
+            Some(Merit { restored: advice.restores.len(), ..Merit::default() })
+        };
+        match merit {
             Some(merit) => offered.push((Merit { is_repair, ..merit }, advice)),
             None => table.rejected.push(advice),
         }

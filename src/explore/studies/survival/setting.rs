@@ -25,8 +25,8 @@ pub(super) const START_MAX: SimDuration = SimDuration::from_mins(30);
 /// The shortest stage, and the time for which a service must have been back before a run ends.
 pub(super) const STAGE_MIN: SimDuration = SimDuration::from_mins(1);
 
-/// What is judged, and when. The variants of a scenario differ only in the times, so that their
-/// outcomes compare.
+/// The columns of a table, and the times of its runs. The variants of a scenario differ only in the times, so
+/// that their outcomes compare.
 #[derive(Clone)]
 pub(super) struct Setting {
     /// The time of the first failure, by which the services and their clients are up.
