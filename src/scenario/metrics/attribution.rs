@@ -27,7 +27,7 @@ pub struct Interruptions {
     /// Whether the service is also reported as a [`ClusteredService`](super::ClusteredService).
     pub is_clustered: bool,
     /// The parts of the periods that are charged to each fault, by the fault's index.
-    charges: SortedMap<usize, Vec<Period>>,
+    pub(super) charges: SortedMap<usize, Vec<Period>>,
 }
 
 impl Interruptions {

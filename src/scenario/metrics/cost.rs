@@ -54,9 +54,7 @@ impl RunResult {
     /// Returns the index and cost of each fault, costliest first. Among faults of equal cost, those
     /// that affected more packets come first, and then the earlier ones.
     pub fn faults_by_cost(&self) -> Vec<(usize, FaultCost)> {
-        let all = self.faults.iter().zip(self.fault_metrics());
-        let costs = all.map(|(fault, metrics)| self.cost_of(fault, &metrics)).enumerate();
-        winstorm_base::sorted_by_key(costs, |&(index, cost)| {
+        winstorm_base::sorted_by_key(self.costs().into_iter().enumerate(), |&(index, cost)| {
             let fault = &self.faults[index];
             (Reverse(cost), is_idle(fault), Reverse(fault.packets.map(|hit| hit.count)))
         })
@@ -81,15 +79,25 @@ impl RunResult {
         ranking.iter().find(explains).map_or(first, |&(index, _)| index)
     }
 
-    fn cost_of(&self, fault: &FaultSpan, metrics: &[&Metric]) -> FaultCost {
-        let periods =
-            self.interruptions.iter().flat_map(|service| service.caused_by(fault, &self.faults));
-        FaultCost {
-            harmed_lookups: fault.harmed_lookups,
-            interrupted: periods.map(|period| u128::from(self.length_of(&period).0)).sum(),
-            stale_answers: value_of(&STALE_ANSWERS, metrics) as u64,
-            convergence_ms: (value_of(&CONVERGENCE_TIME, metrics) * 1e3) as u64,
+    /// Returns the cost of each fault in [`RunResult::faults`].
+    fn costs(&self) -> Vec<FaultCost> {
+        let mut costs = Vec::new();
+        for (fault, metrics) in self.faults.iter().zip(self.fault_metrics()) {
+            costs.push(FaultCost {
+                harmed_lookups: fault.harmed_lookups,
+                interrupted: 0,
+                stale_answers: value_of(&STALE_ANSWERS, &metrics) as u64,
+                convergence_ms: (value_of(&CONVERGENCE_TIME, &metrics) * 1e3) as u64,
+            });
         }
+        for service in &self.interruptions {
+            for (&fault, periods) in service.charges.iter() {
+                for period in periods {
+                    costs[fault].interrupted += u128::from(self.length_of(period).0);
+                }
+            }
+        }
+        costs
     }
 }
 
