@@ -16,6 +16,9 @@ pub struct SubnetKeys<'a> {
     /// Default: the sites of its hosts.
     #[key(kind = Either(&[Text, List(&Text)]))]
     pub site: &'a [Item],
+    /// Whether a cluster group that names no clients is assumed to have some on this subnet.
+    #[key(default = true)]
+    pub assumed_clients: bool,
     /// The response to a connection request for an address that no running host has: none (`silent`),
     /// the router's ICMP error after 3 s (`unreachable`), or a firewall's reset (`refusing`).
     #[key(default = "silent")]

@@ -93,7 +93,8 @@ impl PlanBuilder<'_> {
             let arp = ArpConfig { offline_addresses, drops_announcements: !keys.gratuitous_arp };
             let sites = keys.site.iter().filter_map(Item::text);
             let sites = unique_in_order(sites.map(|name| self.declare_site(name)));
-            let subnet = SubnetPlan { name: entry.key.clone(), prefix, medium, arp, sites };
+            let (name, assumed_clients) = (entry.key.clone(), keys.assumed_clients);
+            let subnet = SubnetPlan { name, prefix, medium, arp, sites, assumed_clients };
             detector.add(prefix);
             if detector.has_overlap
                 && cidr.is_some()

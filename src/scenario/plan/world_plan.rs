@@ -98,6 +98,8 @@ pub struct SubnetPlan {
     pub arp: winstorm_sim::net::ArpConfig,
     /// The sites of the subnet: none if they are unknown, and several if it is stretched.
     pub sites: Vec<String>,
+    /// Whether a cluster group that names no clients is assumed to have some on this subnet.
+    pub assumed_clients: bool,
 }
 
 /// A router between subnets and links.

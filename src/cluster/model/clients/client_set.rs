@@ -74,6 +74,12 @@ pub(super) fn client_sets(
     (client_sets, indices)
 }
 
+/// Returns `true` if the scenario names no client for some group of `cluster`.
+pub(in crate::model) fn assumes_clients(cluster: &ClusterPlan, plan: &Plan) -> bool {
+    let all = sources_by_group(cluster, plan);
+    all.iter().any(|sources| named_clients(sources, cluster, plan).is_empty())
+}
+
 impl Client {
     /// Returns the subnet on which the plan puts the client, unless it follows the owner.
     pub(in crate::model) fn subnet(self, plan: &Plan) -> Option<SubnetId> {
@@ -202,7 +208,8 @@ fn assumed_clients(
         let has_route = |network: &NetworkId| {
             world.net.is_reachable_without_faults(subnet, cluster.subnets[usize::from(network.0)])
         };
-        if !excluded.contains(&subnet) && networks.iter().any(has_route) {
+        let is_wanted = plan.subnets[subnet.index()].assumed_clients && !excluded.contains(&subnet);
+        if is_wanted && networks.iter().any(has_route) {
             clients.push(Client::Assumed(subnet));
         }
     }

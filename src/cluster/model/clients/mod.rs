@@ -7,5 +7,5 @@ mod needs;
 mod peers;
 
 pub(super) use access::{Access, Cohort, Path, update_access};
-pub(super) use client_set::{Client, ClientSet};
+pub(super) use client_set::{Client, ClientSet, assumes_clients};
 pub(super) use needs::auxiliary_resources;

@@ -4,6 +4,7 @@
 //! A remedy is only a candidate. The survival table simulates it, and reports what it does.
 
 use crate::membership::{HeartbeatTiming, RouteScope};
+use crate::model::clients::assumes_clients;
 use crate::model::grammar::{ClusterKeys, PropertyKeys, VotingKeys};
 use crate::model::lowering::availability::AvailabilityKeys;
 use crate::model::plan::{ClusterPlan, ClusterPlanExt};
@@ -12,6 +13,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration, unique_in_order};
 use winstorm_language::document::{Item, quoted, quoted_key, quoted_list};
 use winstorm_language::expand;
+use winstorm_language::tables::{RouterKeys, SubnetKeys};
 use winstorm_scenario::{Edit, Plan, Remedy, Variation};
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
@@ -121,7 +123,11 @@ impl Advisor<'_> {
             let subnet = &self.plan.subnets[subnet.index()];
             ends.push(if router.implied { &subnet.name } else { &router.name });
         }
-        let mut edits = vec![Edit::set(format!("subnet.{name}"), prefix)];
+        let mut keys = prefix.to_string();
+        if assumes_clients(self.cluster, self.plan) {
+            keys = format!("{{ network = \"{prefix}\", {} = false }}", SubnetKeys::ASSUMED_CLIENTS);
+        }
+        let mut edits = vec![Edit::set(format!("subnet.{name}"), keys)];
         for end in unique_in_order(ends.into_iter()) {
             let link = quoted_key(&format!("{name}-to-{end}"));
             let keys = format!("{{ joins = {} }}", quoted_list([name, end]));
@@ -151,6 +157,35 @@ impl Advisor<'_> {
             }
         }
         edits.push(Edit::set(self.cluster.path_of(VotingKeys::FILE_SHARE_WITNESS), host));
+        edits.extend(self.keep_place_of_witness());
+        edits
+    }
+
+    /// Returns the edits that write down what only the witness tells about its subnet. Without them, moving
+    /// the witness would also change which clients count, and which routers are lost with a site.
+    fn keep_place_of_witness(&self) -> Vec<Edit> {
+        let plan = self.plan;
+        let Some(witness) = self.cluster.witness else { return Vec::new() };
+        let id = self.subnet_of(witness);
+        if self.node_subnets().contains(&id) {
+            return Vec::new();
+        }
+        let mut edits = Vec::new();
+        let is_alone = plan.hosts.iter().filter(|host| host.subnet == id).count() == 1;
+        let is_own_site = is_alone && plan.failure_domains.site_of(witness).is_some();
+        if (is_own_site || plan.is_cloud_service(witness)) && assumes_clients(self.cluster, plan) {
+            let subnet = quoted_key(&plan.subnets[id.index()].name);
+            edits
+                .push(Edit::set(format!("subnet.{subnet}.{}", SubnetKeys::ASSUMED_CLIENTS), false));
+        }
+        if plan.is_internet(id) {
+            for router in plan.routers_on(id).map(|router| &plan.routers[router.index()]) {
+                let path = format!("router.{}.{}", quoted_key(&router.name), RouterKeys::SITE);
+                if let (Some(site), None) = (&router.site, plan.source.get(&path)) {
+                    edits.push(Edit::set(path, quoted(site)));
+                }
+            }
+        }
         edits
     }
 

@@ -428,3 +428,20 @@ fn a_lease_without_the_name_servers_is_no_substitute() {
         assert_eq!(Table::of(&here, complete).verdict("near"), "survives");
     }
 }
+
+#[test]
+fn moving_the_witness_does_not_change_which_clients_count() {
+    let (in_cloud, _) = HALLS.split_once("ag =").expect("an application");
+    let in_site = in_cloud
+        .replace("cloud_witness", "file_share_witness")
+        .replace(r#"on = "net""#, "on = 'net', site = 'annex'");
+    let without_sites = in_cloud.replace(r#"sites = { first = "a", second = "b" }"#, "");
+    for scenario in [in_cloud, &in_site, &without_sites] {
+        let table = Table::of(&with_scenario(scenario), "case.toml --weigh none");
+        let effects = table.effects("move the witness to a third site").join("\n");
+        assert!(
+            effects.contains("cures: router first") && !effects.contains("breaks"),
+            "{effects}"
+        );
+    }
+}
