@@ -220,6 +220,19 @@ impl DhcpConfig {
         }
     }
 
+    /// Returns the errors in the options of the scope of `subnet`, or else in those of the server. Unlike
+    /// [`DhcpConfig::check`], this does not compare every pair of scopes.
+    pub(super) fn check_options_of(&self, subnet: Option<ScopeSubnet>) -> Vec<ConfigError> {
+        let mut errors = Vec::new();
+        match self.scopes.iter().find(|scope| Some(scope.served_subnet()) == subnet) {
+            Some(scope) => {
+                check_options(OptionLevel::Scope(scope.subnet), &scope.options, &mut errors)
+            }
+            None => check_options(OptionLevel::Server, &self.options, &mut errors),
+        }
+        errors
+    }
+
     /// Checks one scope by itself and against the scopes before it.
     fn check_scope(&self, index: usize, errors: &mut Vec<ConfigError>) {
         let scope = &self.scopes[index];

@@ -155,7 +155,7 @@ impl DhcpServer {
     /// of [`DhcpServer::configure`], without the cost of rebuilding the pools.
     pub(crate) fn change_options(&mut self, options: &Options, subnet: Option<ScopeSubnet>) {
         self.config.change_options(options, subnet);
-        assert_eq!(self.config.check(), []);
+        assert_eq!(self.config.check_options_of(subnet), []);
         self.probing.clear();
         for scope in 0..self.pools.len() {
             self.pools.update(scope, |pool| pool.withdraw_offers(SimTime::MAX));
