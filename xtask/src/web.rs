@@ -1,4 +1,4 @@
-//! The front end in `src/web`, its tests in a browser, and `playground.html`.
+//! The front end in `src/tools/web`, its tests in a browser, and `playground.html`.
 
 use std::path::Path;
 
@@ -13,9 +13,9 @@ const WASM: &str = "wasm32-unknown-unknown";
 /// target for every version.
 const CONDA_RUST: &str = "1.96.0";
 
-/// Installs the locked packages and runs a script of `src/web/package.json`.
+/// Installs the locked packages and runs a script of `src/tools/web/package.json`.
 pub(crate) fn npm(sh: &Shell, script: &str) -> Result<()> {
-    let _web = sh.push_dir("src/web");
+    let _web = sh.push_dir("src/tools/web");
     cmd!(sh, "npm ci --ignore-scripts --no-audit --no-fund")
         .run()
         .context("the front end needs Node.js 20 or later")?;
@@ -63,7 +63,7 @@ pub(crate) fn build_playground(sh: &Shell, page: &Path) -> Result<()> {
     let packed = cmd!(sh, "gzip -9 --no-name --stdout {module}").output()?.stdout;
     let module = cmd!(sh, "base64 --wrap=0").stdin(packed).read()?;
 
-    let read = |name: &str| sh.read_file(format!("src/view/generated/{name}"));
+    let read = |name: &str| sh.read_file(format!("src/tools/view/generated/{name}"));
     let (style, script, worker) = (read("view.css")?, read("view.js")?, read("worker.js")?);
     let policy = "default-src 'none'; script-src 'unsafe-inline' 'wasm-unsafe-eval'; worker-src blob:; \
                   style-src 'unsafe-inline'; img-src data:";
@@ -74,7 +74,7 @@ pub(crate) fn build_playground(sh: &Shell, page: &Path) -> Result<()> {
         "<script id=\"module\" type=\"text/plain\">{module}</script>\n\
          <script id=\"worker\" type=\"text/plain\">{worker}</script>\n<script>{script}</script>"
     );
-    let mut html = sh.read_file("src/view/index.html")?;
+    let mut html = sh.read_file("src/tools/view/index.html")?;
     for (tag, inline) in [
         (r#"<link rel="stylesheet" href="view.css">"#, head),
         (r#"<script src="view.js"></script>"#, scripts),

@@ -132,9 +132,9 @@ fn why_names_three_quarters_in_its_three_lines() {
 #[test]
 fn checkers_diagnosis_and_server_do_not_refer_to_them() {
     let blind = [
-        "src/explore/",
-        "src/serve/",
-        "src/wins",
+        "src/core/explore/",
+        "src/tools/serve/",
+        "src/tools/wins",
         "formatter",
         "oracle",
         "/invariants",

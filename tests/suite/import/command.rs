@@ -1,4 +1,4 @@
-//! Tests the arguments of `import`. The tests with a live server are in `src/wins/tests`.
+//! Tests the arguments of `import`. The tests with a live server are in `src/tools/wins/tests`.
 
 use crate::support::program::output_of;
 use winstorm_import_fixtures::scenarios::assert_contains_all;

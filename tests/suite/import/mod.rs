@@ -1,5 +1,5 @@
 //! Tests of `winstorm import` and `winstorm audit` that need the program. The importers
-//! themselves are tested in `src/import/tests/integration`.
+//! themselves are tested in `src/tools/import/tests/integration`.
 
 mod anonymous;
 mod audit;

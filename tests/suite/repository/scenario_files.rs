@@ -49,7 +49,7 @@ fn quoted_articles(text: &str) -> SortedSet<&str> {
 #[test]
 fn violations_are_excused_only_by_articles_that_invariants_name() {
     let rules = ["invariant", "history/invariants", "history/checkpoint_invariants"]
-        .map(|file| read_file(format!("src/cluster/model/{file}.rs")))
+        .map(|file| read_file(format!("src/protocols/cluster/model/{file}.rs")))
         .concat();
     let named = quoted_articles(&rules);
     assert!(named.len() >= 4, "the invariants name {named:?}");

@@ -74,7 +74,7 @@ fn reports_name_no_protocol_metric_or_chart() {
         ["[\"server.\"]", "\"queue\" => 1", "port == 137", "\"of WINS\""].into_iter().all(knows)
     );
     let mut problems = Vec::new();
-    for (file, text) in sources("src/report") {
+    for (file, text) in sources("src/tools/report") {
         let lines = text.lines().filter(|line| knows(line));
         problems.extend(lines.map(|line| format!("{file}: get this from the catalog: {line}")));
     }
@@ -99,21 +99,21 @@ fn unix_only_code_is_guarded_and_has_an_alternative() {
     let (mut problems, mut guarded) = (Vec::new(), 0);
     // These modules are not part of the Windows build.
     const UNIX_ONLY: [&str; 4] = [
-        "wins/server/admin.rs",
-        "serve/database/backups.rs",
-        "serve/control/socket.rs",
-        "serve/monitoring/hook.rs",
+        "tools/wins/server/admin.rs",
+        "tools/serve/database/backups.rs",
+        "tools/serve/control/socket.rs",
+        "tools/serve/monitoring/hook.rs",
     ];
     for (file, text) in sources("src") {
-        if UNIX_ONLY.contains(&file.as_str()) || file.starts_with("external/linux/") {
+        if UNIX_ONLY.contains(&file.as_str()) || file.starts_with("protocols/external/linux/") {
             continue;
         }
         let has_alternative = text.contains("#[cfg(windows)]") || text.contains("#[cfg(not(");
         // Only `serve` uses these files, and it works without the paths that they try. The import
         // crate opens no files; its paths are those of the imported computers.
-        let may_try = ["serve/network/sockets.rs", "wins-common/settings.rs"]
+        let may_try = ["tools/serve/network/sockets.rs", "tools/wins-common/settings.rs"]
             .contains(&file.as_str())
-            || file.starts_with("import/");
+            || file.starts_with("tools/import/");
         let mut is_guarded = false;
         for line in text.lines() {
             is_guarded |= has_alternative
@@ -175,9 +175,9 @@ fn tests_follow_one_layout() {
         let is_extra_program = match Vec::from_iter(file.split('/'))[..] {
             ["tests", _] => true,
             ["tests", program, "main.rs"] => !["suite", "memory"].contains(&program),
-            ["src", _, "tests", program, "main.rs"] => program != "integration",
+            ["src", _, _, "tests", program, "main.rs"] => program != "integration",
             // Cargo takes each file of a crate root's `mod tests` for a program by default.
-            ["src", name, "tests", _] => fs::read_to_string(format!("src/{name}/Cargo.toml"))
+            ["src", group, name, "tests", _] => fs::read_to_string(format!("src/{group}/{name}/Cargo.toml"))
                 .is_ok_and(|manifest| !manifest.contains("autotests = false")),
             _ => false,
         };

@@ -127,7 +127,7 @@ pub(super) fn run_with_state(commands: &str) -> String {
     let (_folder, input) = temp_file("commands.ps1", commands);
     let output = Command::new("pwsh")
         .args(["-NoProfile", "-NonInteractive", "-File"])
-        .args(["src/import/retire/commands/tests/stand_ins.ps1", "-KeepState"])
+        .args(["src/tools/import/retire/commands/tests/stand_ins.ps1", "-KeepState"])
         .stdin(File::open(input).unwrap())
         .output()
         .expect("pwsh is installed");
