@@ -24,7 +24,7 @@
 //! # Adding a protocol
 //!
 //! A protocol is a [`plugin::Plugin`]. Pass it to `cli::main_with` for a program with all of
-//! winstorm's commands, or to [`Plugins::with`] for tests. See `docs/plugins.md` and
+//! winstorm's commands, or to [`Plugins::with`] for tests. See `docs/development/plugins.md` and
 //! `examples/ntp`.
 //!
 //! ```

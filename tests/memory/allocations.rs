@@ -22,7 +22,7 @@ fn shipped(name: &str, overrides: &[&str]) -> Arc<Plan> {
 /// Returns the plan that stops the WINS servers of an imported site.
 fn retirement() -> Arc<Plan> {
     let mut import = Command::new(env!("CARGO_BIN_EXE_winstorm"));
-    let output = import.args(["import", "docs/retire"]).output().expect("the program starts");
+    let output = import.args(["import", "docs/guide/retire"]).output().expect("the program starts");
     let site = lab::plan(std::str::from_utf8(&output.stdout).expect("a scenario"));
     Arc::new(site.with_overrides(&["vary.plan=switch-off".into()]).expect("a plan of the site"))
 }

@@ -85,7 +85,7 @@ if len(PROGRAMS) > 1:
 print("| scenario | click to changes | tables at the end of the run | one move of the slider |\n|---|---|---|---|")
 with tempfile.TemporaryDirectory() as folder:
     # A newer program reads the files of an older one.
-    measure("the factory of `docs/retire`, 24 hosts", factory(folder, PROGRAMS[-1]), "wins-b")
+    measure("the factory of `docs/guide/retire`, 24 hosts", factory(folder, PROGRAMS[-1]), "wins-b")
     measure("`cluster/failover`", "scenarios/cluster/failover.toml", "node-1")
     measure("`wins/primary-failover`, 216 hosts (the main job)", "scenarios/wins/primary-failover.toml", "wins-b")
     with open(f"{folder}/hub.toml", "w") as hub:

@@ -74,7 +74,7 @@ const WORKLOADS: &[(&str, Job)] = &[
     ("idle-cluster", Run(Shipped("scenarios/cluster/quiet-day.toml"))),
     ("monday-morning", Run(Shipped("scenarios/storms/monday-morning.toml"))),
     ("storm-100000", Run(Resized(MILLION, "{1..125000}", "{1..12500}"))),
-    ("retirement", Sweep(Exports("docs/retire"), "1..5")),
+    ("retirement", Sweep(Exports("docs/guide/retire"), "1..5")),
     ("site-500", Sweep(Site(500), "1")),
     ("site-5000", Sweep(Site(LARGE_SITE), "1")),
     ("site-5000-run", Run(Site(LARGE_SITE))),

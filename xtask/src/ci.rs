@@ -286,7 +286,7 @@ fn view(sh: &Shell) -> Result<()> {
     Ok(web::browser_script(sh, "view", &crate::winstorm(sh, "release")?).run()?)
 }
 
-/// Runs the queries of `docs/tables.md` in DuckDB and polars.
+/// Runs the queries of `docs/reference/tables.md` in DuckDB and polars.
 fn tables(sh: &Shell) -> Result<()> {
     let winstorm = crate::winstorm(sh, "release")?;
     let read = cmd!(sh, "python3 tests/scripts/tables/read.py {winstorm}");

@@ -1,4 +1,4 @@
-//! Checks of the dependency rules in `docs/architecture.md`.
+//! Checks of the dependency rules in `docs/development/architecture.md`.
 //!
 //! Cargo rejects cycles, but it would accept a new dependency that breaks one of these rules.
 

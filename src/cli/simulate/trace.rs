@@ -1,5 +1,5 @@
 //! `--trace`: writes every dispatched event, with its cause and content, as a line of JSON and as a
-//! Perfetto trace. The formats are documented in `docs/trace.md`.
+//! Perfetto trace. The formats are documented in `docs/reference/trace.md`.
 
 use serde::Serialize;
 use serde_json::{Value, json};

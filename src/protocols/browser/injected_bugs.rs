@@ -1,5 +1,5 @@
 //! Bugs that a scenario can inject into a browser to show that the invariants catch them. See
-//! `docs/injected-bugs.md`.
+//! `docs/development/injected-bugs.md`.
 
 /// An injected browser bug. No profile has one by default.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

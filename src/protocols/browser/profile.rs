@@ -379,7 +379,7 @@ profile! {
     #[key(kind = Interval)]
     master_check: SimDuration = mins(5);
 
-    /// The bugs to inject, to test that the invariants detect them (see docs/injected-bugs.md).
+    /// The bugs to inject, to test that the invariants detect them (see docs/development/injected-bugs.md).
     injected_bugs: Vec<InjectedBug> = Vec::new();
 
     /// The flags in datagram headers. If `None`, they are derived from the node type.

@@ -95,7 +95,7 @@ profile! {
     #[key(skip = "set by the cluster's `profile`, or that of its hosts")]
     service_pack: u8 = service_pack;
 
-    /// The bugs to inject, to test that the invariants detect them (see docs/injected-bugs.md).
+    /// The bugs to inject, to test that the invariants detect them (see docs/development/injected-bugs.md).
     injected_bugs: ClusterInjectedBugs = ClusterInjectedBugs::default();
 
     /// The maximum number of nodes that the version supports.
@@ -467,7 +467,7 @@ profile! {
     /// NT 4.0 loads whatever it can read.
     checkpoint_checked: bool = from(W2k, 0);
 
-    // The rest applies only to failover clusters. docs/failover-clusters.md has the sources.
+    // The rest applies only to failover clusters. docs/protocols/failover-clusters.md has the sources.
     /// The interval between heartbeats on a route within one subnet, from 250ms to 2s.
     #[key(kind = Interval)]
     same_subnet_delay: SimDuration = SimDuration::from_secs(1);

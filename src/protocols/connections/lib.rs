@@ -2,7 +2,7 @@
 //! connect again.
 //!
 //! [`Client`] is one sans-IO state machine for all programs. A [`Behavior`] holds its parameters, and a
-//! [`Preset`] those of one real driver. `docs/connections.md` lists the measurements and sources.
+//! [`Preset`] those of one real driver. `docs/protocols/connections.md` lists the measurements and sources.
 //!
 //! ```
 //! use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, WallTime};

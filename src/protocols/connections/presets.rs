@@ -1,6 +1,6 @@
 //! The behavior of real drivers with their default settings.
 //!
-//! `docs/connections.md` describes the measurements and names the documents.
+//! `docs/protocols/connections.md` describes the measurements and names the documents.
 
 use crate::{AddressOrder, Behavior, KeepaliveTimes, Retries};
 use winstorm_base::{SimDuration, enum_names};

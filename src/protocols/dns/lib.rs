@@ -7,7 +7,7 @@
 //! through an output.
 //!
 //! [`DnsServer`] supports zones, dynamic update, forwarders, the GlobalNames zone and WINS lookup
-//! records. Both are sans-IO state machines; `docs/dns.md` lists the sources.
+//! records. Both are sans-IO state machines; `docs/protocols/dns.md` lists the sources.
 //!
 //! No packet causes a panic. Only `model` depends on the simulator.
 //!

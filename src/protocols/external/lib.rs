@@ -5,7 +5,7 @@
 //! the invariants that need only packets, and therefore apply to any implementation of a protocol.
 //!
 //! Programs run only on Linux on x86-64. The scenario keys and the invariants exist on every platform.
-//! See `docs/programs.md`.
+//! See `docs/guide/programs.md`.
 //!
 //! This crate is internal to winstorm and promises no stability.
 

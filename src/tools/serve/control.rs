@@ -1,7 +1,7 @@
 //! The control protocol, through which `winstorm-wins admin` operates a running server.
 //!
 //! A client sends a [`Request`] as one line of JSON. The server answers with any number of
-//! [`ExportLine`]s, followed by one [`Outcome`] line. docs/admin.md describes the commands.
+//! [`ExportLine`]s, followed by one [`Outcome`] line. docs/guide/admin.md describes the commands.
 //!
 //! | module | purpose |
 //! | --- | --- |

@@ -1,4 +1,4 @@
-//! Tests every DNS cache against the table in `docs/dns.md`, and the race between the sources of
+//! Tests every DNS cache against the table in `docs/protocols/dns.md`, and the race between the sources of
 //! systemd-resolved.
 
 use crate::dns::{found, lookup_step, step};

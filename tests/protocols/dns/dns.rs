@@ -1,5 +1,5 @@
 //! Tests how each OS version resolves short names, against documentation and measurements
-//! (`docs/dns.md`), and the part that DNS servers play.
+//! (`docs/protocols/dns.md`), and the part that DNS servers play.
 
 use crate::lab::{figure, plan, run};
 use proptest::prelude::*;

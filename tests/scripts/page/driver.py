@@ -32,8 +32,8 @@ def digest_of(file, *options):
 
 
 def factory(folder, program=WINSTORM):
-    """Imports the factory of docs/retire, and returns the scenario's path."""
-    file, exports = pathlib.Path(folder, "factory.toml"), sorted(pathlib.Path("docs/retire").glob("*.txt"))
+    """Imports the factory of docs/guide/retire, and returns the scenario's path."""
+    file, exports = pathlib.Path(folder, "factory.toml"), sorted(pathlib.Path("docs/guide/retire").glob("*.txt"))
     subprocess.run([program, "import", *exports, "--out", file], check=True, capture_output=True)
     return file
 

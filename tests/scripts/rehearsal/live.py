@@ -3,7 +3,7 @@
 For each seed, the script:
 
 1. builds a site, captures on its servers, and lets every client look up every name;
-2. collects the files that docs/retire.md asks for, imports them, and runs `winstorm retire`;
+2. collects the files that docs/guide/retire.md asks for, imports them, and runs `winstorm retire`;
 3. stops WINS, repeats the lookups, and compares the results with the prediction;
 4. starts WINS again, executes the checklist's commands unchanged, and repeats the lookups;
 5. executes the commands that undo the checklist, and repeats the lookups.

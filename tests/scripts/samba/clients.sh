@@ -4,7 +4,7 @@
 #     tests/scripts/samba/clients.sh
 #
 # nbtscan, nmap's script nbstat, jcifs, impacket and Net::NBName read the node status and resolve names, a list of 25
-# addresses, a group and an unregistered name, as far as each of them can. docs/clients.md tells users the same.
+# addresses, a group and an unregistered name, as far as each of them can. docs/guide/clients.md tells users the same.
 #
 # Prints a line for every check. Exit code 0: all pass. 1: a check fails. 2: setup error. Prints SKIPPED and ends
 # with 0 where root or namespaces are missing, and reports and skips any program that is not installed;

@@ -1,4 +1,4 @@
-"""Runs the commands and queries of docs/tables.md, and compares the answers with the output of each run.
+"""Runs the commands and queries of docs/reference/tables.md, and compares the answers with the output of each run.
 
     PYTHONPATH=target/tables python3 tests/scripts/tables/read.py target/release/winstorm
 
@@ -22,7 +22,7 @@ import junitparser
 import polars as pl
 
 ROOT = Path(__file__).resolve().parents[3]
-PAGE = (ROOT / "docs/tables.md").read_text()
+PAGE = (ROOT / "docs/reference/tables.md").read_text()
 WINSTORM = os.path.abspath(sys.argv[1])
 TABLES = re.findall(r"^## (\w+)\.csv$", PAGE, re.M)
 KEY = ["scenario", "setting", "seed"]

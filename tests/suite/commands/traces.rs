@@ -1,4 +1,4 @@
-//! Checks that the output of `--trace` conforms to `docs/trace.md` and to Perfetto's rules, and
+//! Checks that the output of `--trace` conforms to `docs/reference/trace.md` and to Perfetto's rules, and
 //! that the page shows what actually happened.
 
 use crate::lab::{self, plan_of, run_plan, stop_at};
@@ -64,7 +64,7 @@ fn documented(events: &[Value]) {
         let inner = value.as_array().into_iter().flatten().filter_map(Value::as_object).flatten();
         keys.extend(inner.map(|(inner, _)| format!("{key}[].{inner}")).chain([key.clone()]));
     }
-    let docs = read_file("docs/trace.md");
+    let docs = read_file("docs/reference/trace.md");
     let cells = docs.lines().filter_map(|line| line.strip_prefix("| ")?.split(" |").next());
     assert_eq!(
         keys,

@@ -157,7 +157,7 @@ fn other_commands_do_not_write_through_links() {
     let folder = temp_dir();
     let here = folder.path();
     symlink("x", here.join("winstorm.1")).expect("a link");
-    write(here, "wins.txt", &read_file("docs/retire/wins.txt"));
+    write(here, "wins.txt", &read_file("docs/guide/retire/wins.txt"));
     assert_contains(&run(here, 2, "manpages ."), &["is a symbolic link"]);
     insta::assert_snapshot!(
         run(here, 2, "import wins.txt --out winstorm.1"),
@@ -170,7 +170,7 @@ fn other_commands_do_not_write_through_links() {
 fn an_imported_interval_that_is_out_of_range_is_limited() {
     let folder = temp_dir();
     let here = folder.path();
-    let export = read_file("docs/retire/wins.txt").replace("interval=1800", "interval=4294967295");
+    let export = read_file("docs/guide/retire/wins.txt").replace("interval=1800", "interval=4294967295");
     write(here, "wins.txt", &export);
     run(here, 0, "import wins.txt --out a.toml");
     assert_contains(&read_file(here.join("a.toml")), &["every 999d (the limit)"]);

@@ -1,7 +1,7 @@
 //! Tests the catalog of injected bugs, `tests/injected_bugs.toml`: it lists every switch, each bug is
 //! caught by its invariant, and `why` identifies most bugs without knowing about them.
 //!
-//! `docs/injected-bugs.md` is generated from the catalog by `cargo xtask regenerate`. Seeds and timings
+//! `docs/development/injected-bugs.md` is generated from the catalog by `cargo xtask regenerate`. Seeds and timings
 //! are in `results/injected-bugs`.
 
 use crate::lab::{self, plan_of, run_plan, with_seed};
@@ -19,7 +19,7 @@ use winstorm_test_support::digests::on_two_threads;
 use winstorm_test_support::generated;
 
 const PROTOCOLS: [&str; 5] = ["WINS", "NetBT", "DHCP", "browsers", "clusters"];
-const PAGE: &str = "docs/injected-bugs.md";
+const PAGE: &str = "docs/development/injected-bugs.md";
 /// The marker below which the page is generated.
 const MARK: &str = "<!-- tests/suite/exploration/injected_bugs.rs generates the rest from tests/injected_bugs.toml. -->\n";
 

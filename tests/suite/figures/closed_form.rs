@@ -1,6 +1,6 @@
 //! Compares the headline metrics with distributions that are derived from the timers alone.
 //!
-//! `docs/closed-form.md` has the derivations. No constant in this file comes from the simulator's
+//! `docs/protocols/closed-form.md` has the derivations. No constant in this file comes from the simulator's
 //! code. The seeds are fixed, so the tests are deterministic. Run them with `--nocapture` to print
 //! the measured values of that page.
 

@@ -85,7 +85,7 @@ fn unknown_or_inapplicable_invariants_are_rejected() {
 
 #[test]
 fn every_invariant_is_documented() {
-    let page = include_str!("../../../docs/invariants.md");
+    let page = include_str!("../../../docs/protocols/invariants.md");
     let sets = winstorm::plugins().iter().flat_map(|plugin| plugin.instrumentation.invariant_sets);
     for rule in sets.flat_map(|catalog| catalog.invariants) {
         assert!(page.contains(&format!("| `{}` | {} |", rule.name, rule.description)), "{rule:?}");

@@ -1,4 +1,4 @@
-//! Examples of the rules in `docs/results.md` for the metrics of lookups, WINS and packets.
+//! Examples of the rules in `docs/guide/results.md` for the metrics of lookups, WINS and packets.
 
 use crate::lab::{figure, run, verdict};
 use crate::support::{assert_contains, summary_of};

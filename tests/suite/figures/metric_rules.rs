@@ -1,4 +1,4 @@
-//! Examples of the rules that all metrics and conditions follow (see `docs/results.md`).
+//! Examples of the rules that all metrics and conditions follow (see `docs/guide/results.md`).
 
 use crate::lab::{figure, file_plan, run, run_default, verdict};
 use crate::support::assert_contains;

@@ -145,6 +145,6 @@ fn the_recommended_filter_passes_tagged_frames() {
     let ports = "udp port 137 or 138 or 53 or 67 or 5353 or 5355 or tcp port 42";
     let filter = format!("({ports}) or (vlan and ({ports}))");
     let output = on_folder("audit", 1, &[("a", SyntheticCapture::default().pcap())]);
-    let pages = [read_file("docs/audit.md"), read_file("docs/retire.md")];
+    let pages = [read_file("docs/guide/audit.md"), read_file("docs/guide/retire.md")];
     pages.iter().chain([&output]).for_each(|text| assert_contains(text, &[&filter]));
 }

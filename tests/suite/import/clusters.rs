@@ -85,7 +85,7 @@ fn what_is_not_simulated_puts_a_caveat_on_the_downtime() {
 /// Imports the guide's example, in which `old` is replaced by `new`.
 #[track_caller]
 fn import_example_with(old: &str, new: &str) -> String {
-    let example = read_file("docs/your-cluster/cluster.json");
+    let example = read_file("docs/guide/your-cluster/cluster.json");
     assert!(example.contains(old));
     import_text(0, &example.replacen(old, new, 1), &[])
 }

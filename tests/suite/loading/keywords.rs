@@ -6,7 +6,7 @@ use crate::support::files::read_file;
 use winstorm_scenario::{KeywordSelector, reference};
 use winstorm_test_support::generated;
 
-const PAGE: &str = "docs/reference.md";
+const PAGE: &str = "docs/reference/keys.md";
 
 /// The tests that run scenarios and check the results. Tests of error messages do not count.
 const RUN: &[&str] = &[

@@ -1,7 +1,7 @@
 //! The preset `dhcpd`.
 //!
 //! The expected lease times and states were measured without winstorm, on two ISC dhcpd 4.4.3-P1 in
-//! network namespaces. `docs/programs.md` lists them.
+//! network namespaces. `docs/guide/programs.md` lists them.
 
 use super::support::{Workspace, load, output, printed};
 use etherparse::{SlicedPacket, TransportSlice};

@@ -143,7 +143,7 @@ fn a_missing_package_or_domain_comes_with_the_command_that_provides_it() {
 #[test]
 #[ignore = "needs Samba and a provisioned domain"]
 fn generated_conformance_table_is_current() {
-    const PAGE: &str = "docs/programs.md";
+    const PAGE: &str = "docs/guide/programs.md";
     const MARKER: &str = "<!-- tests/suite/programs/presets.rs generates the rest. -->\n";
     const SERVERS: [(&str, &str); 5] = [
         ("winstorm", "host.wins.wins.software=windows"),

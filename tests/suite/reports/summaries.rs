@@ -234,7 +234,7 @@ fn verbose_prints_what_the_short_summary_omits() {
 #[ignore = "needs many runs"]
 fn the_retirement_sweep_names_hosts_and_names_in_a_short_summary() {
     let folder = temp_dir();
-    let exports = files_in(&["docs/retire"], &["txt"]);
+    let exports = files_in(&["docs/guide/retire"], &["txt"]);
     let mut import = winstorm(&["import", "--out", "f.toml"]);
     import.args(exports.iter().map(|export| winstorm_test_support::root().join(export)));
     import.current_dir(&folder).finish().expect_code(0);

@@ -5,7 +5,7 @@
 //! affected side and its `harm` to the other side; each must make expectations fail, and not the
 //! same ones.
 //!
-//! `cargo xtask regenerate` writes `docs/gallery.md` from the files and `gallery.txt`.
+//! `cargo xtask regenerate` writes `docs/reference/gallery.md` from the files and `gallery.txt`.
 
 use crate::lab::{self, run_default};
 use crate::support::assert_no_problems;
@@ -20,7 +20,7 @@ use winstorm_test_support::digests::on_two_threads;
 use winstorm_test_support::generated;
 
 const FOLDER: &str = "scenarios/kb";
-const GALLERY: &str = "docs/gallery.md";
+const GALLERY: &str = "docs/reference/gallery.md";
 const SECTIONS: &str = "scenarios/kb/gallery.txt";
 /// Maximum number of events per run, so that every file runs quickly.
 const EVENTS_MAX: u64 = 400_000;

@@ -4,9 +4,9 @@
 //! The WINS rules are in `tests/wins_rules.txt`. A test names the rules that it covers in a comment
 //! directly above it, `// rule: id, id` or `// rule: prefix/*`; a scenario file uses `# rule: id`.
 //! A pattern is for tests that cover every rule with that prefix. The result is written to
-//! `docs/wins-rules.md` by `cargo xtask regenerate`.
+//! `docs/development/wins-rules.md` by `cargo xtask regenerate`.
 //!
-//! Clusters use `tests/cluster_rules.txt`, `cluster rule: id` and `docs/cluster-rules.md`, and
+//! Clusters use `tests/cluster_rules.txt`, `cluster rule: id` and `docs/development/cluster-rules.md`, and
 //! browsers follow the same scheme.
 
 use crate::support::assert_no_problems;
@@ -35,7 +35,7 @@ struct RuleCatalog {
 const CATALOGS: [RuleCatalog; 3] = [
     RuleCatalog {
         rules: "tests/wins_rules.txt",
-        listing: "docs/wins-rules.md",
+        listing: "docs/development/wins-rules.md",
         protocol: "WINS server",
         legend: "WINS is the Windows Internet Name Service. Numbers such as 3.5 and 4.0 are \
                  Windows NT versions, and codes such as 00 and 1C are NetBIOS name suffixes. An \
@@ -55,7 +55,7 @@ const CATALOGS: [RuleCatalog; 3] = [
     },
     RuleCatalog {
         rules: "tests/cluster_rules.txt",
-        listing: "docs/cluster-rules.md",
+        listing: "docs/development/cluster-rules.md",
         protocol: "Cluster service",
         legend: "Among the sources, Q and KB numbers are Microsoft Knowledge Base articles, SDK \
                  is the cluster documentation in the Windows SDK, US numbers are patents, and \
@@ -67,7 +67,7 @@ const CATALOGS: [RuleCatalog; 3] = [
     },
     RuleCatalog {
         rules: "tests/browser_rules.txt",
-        listing: "docs/browser-rules.md",
+        listing: "docs/development/browser-rules.md",
         protocol: "Computer Browser service",
         legend: "Among the sources, Q numbers are Microsoft Knowledge Base articles, \"seen\" \
                  means observed in captures of real networks, and \"measured\" means observed in \

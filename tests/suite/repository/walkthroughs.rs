@@ -28,12 +28,12 @@ use winstorm_test_support::generated;
 
 const COMMAND_PREFIXES: [&str; 2] = ["winstorm ", "cargo run --release -- "];
 /// The one chapter of the tutorial that needs more than winstorm.
-const PROGRAM_CHAPTER: &str = "docs/tutorial/9-own-server.md";
+const PROGRAM_CHAPTER: &str = "docs/guide/tutorial/9-own-server.md";
 
 /// Returns a temporary folder with the files of the checkout that pages refer to.
 fn checkout() -> TempDir {
     let folder = temp_dir();
-    let folders = ["scenarios", "docs/retire", "docs/your-cluster", "examples/python-name-server"];
+    let folders = ["scenarios", "docs/guide/retire", "docs/guide/your-cluster", "examples/python-name-server"];
     for path in files_in(&folders, &[""]) {
         let copy = folder.path().join(&path);
         fs::create_dir_all(copy.parent().expect("a parent")).expect("the folder is writable");
@@ -172,13 +172,13 @@ fn check_pages(pages: &[PathBuf], folder: &TempDir) {
 #[ignore = "needs hundreds of runs"]
 fn generated_readme_shows_what_its_commands_print() {
     check_pages(&["README.md".into()], &checkout());
-    check_pages(&["docs/jobs.md".into(), "docs/ci.md".into()], &temp_dir());
+    check_pages(&["docs/guide/jobs.md".into(), "docs/guide/ci.md".into()], &temp_dir());
 }
 
 #[test]
 #[ignore = "needs hundreds of runs"]
 fn generated_tutorial_works_in_an_empty_folder() {
-    let mut pages = files_in(&["docs/tutorial"], &[".md"]);
+    let mut pages = files_in(&["docs/guide/tutorial"], &[".md"]);
     pages.retain(|page| page != Path::new(PROGRAM_CHAPTER));
     check_pages(&pages, &temp_dir());
 }
@@ -192,8 +192,8 @@ fn generated_chapter_on_programs_works_in_a_checkout() {
 #[test]
 #[ignore = "needs hundreds of runs"]
 fn generated_walkthroughs_show_what_their_commands_print() {
-    check_pages(&files_in(&["docs/stories"], &[".md"]), &checkout());
-    check_pages(&["docs/your-cluster.md".into()], &checkout());
+    check_pages(&files_in(&["docs/guide/stories"], &[".md"]), &checkout());
+    check_pages(&["docs/guide/your-cluster.md".into()], &checkout());
 }
 
 #[test]

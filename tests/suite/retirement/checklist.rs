@@ -452,7 +452,7 @@ fn the_undo_restores_an_imported_wins_record_with_its_replication() {
 #[test]
 #[ignore = "slow"]
 fn an_imported_network_ends_with_its_fix() {
-    let (folder, file) = imported(&["docs/retire"]);
+    let (folder, file) = imported(&["docs/guide/retire"]);
     let out = folder.path().join("fix");
     let text = output_of(5, &["retire", &file, "--runs", "1", "--out", arg(&out)]);
     assert!(!text.contains("zone.txt"), "the zone's WINS record is simulated: {text}");
@@ -485,7 +485,7 @@ fn imported_plans_avoid_global_names_and_underscores_on_other_servers() {
     let zone = "$ORIGIN factory.example.\n@ SOA ns admin 1 1h 1h 1w 1h\n@ NS ns\nns A 10.20.1.53\n";
     let (_zone_folder, zone) = temp_file("factory.zone", zone);
     let (_folder, file) =
-        imported(&["docs/retire/records.txt", "docs/retire/wins.txt", arg(&zone)]);
+        imported(&["docs/guide/retire/records.txt", "docs/guide/retire/wins.txt", arg(&zone)]);
     let text = read_file(file);
     assert!(!text.contains("GlobalNames"), "{text}");
     assert_contains(&text, &["records.erp = ", "[vary.plan.netbios-llmnr-off]", "llmnr_off"]);

@@ -1,5 +1,5 @@
 //! Runs random scenarios. None may panic or be nondeterministic, and their metrics must follow the
-//! rules in `docs/results.md`.
+//! rules in `docs/guide/results.md`.
 //!
 //! `WINSTORM_RANDOM_SCENARIOS=500` sets the number of scenarios for each test. A failure prints the
 //! scenario, which `winstorm run --seed 1` repeats.

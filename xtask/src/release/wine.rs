@@ -151,7 +151,7 @@ fn digest_of(sh: &Shell, line: &str) -> Result<String> {
 
 fn wildcards(sh: &Shell) -> Result<()> {
     expect(sh, r"winstorm check scenarios\basics\*.TOML", 0, r"basics\two-hosts.toml")?;
-    expect(sh, "winstorm import docs/retire/*.txt --out imported.toml", 0, "imported.toml")?;
+    expect(sh, "winstorm import docs/guide/retire/*.txt --out imported.toml", 0, "imported.toml")?;
     expect(sh, "winstorm audit *.pcap", 2, "no file matches")
 }
 

@@ -47,7 +47,7 @@ pub(super) const CONDITIONS: &[Keyword<Condition>] = &[
              checks the named ones. The name `packets` stands for the invariants that need only \
              packets, which `true` includes only if a host has a `program`.",
         ),
-        "Servers and clients keep their guarantees, whatever fails around them. See docs/invariants.md \
+        "Servers and clients keep their guarantees, whatever fails around them. See docs/protocols/invariants.md \
          for the invariants.",
         super::invariants::invariants_hold,
     ),

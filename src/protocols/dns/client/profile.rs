@@ -1,4 +1,4 @@
-//! The differences between the resolvers of operating systems, as data. `docs/dns.md` compares
+//! The differences between the resolvers of operating systems, as data. `docs/protocols/dns.md` compares
 //! them.
 
 use NameSource::*;

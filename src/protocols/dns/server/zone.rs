@@ -6,7 +6,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap};
 use winstorm_wire::CodePage;
 
-/// The program that serves DNS. `docs/dns.md` lists the measurements behind the differences.
+/// The program that serves DNS. `docs/protocols/dns.md` lists the measurements behind the differences.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum DnsSoftware {
     /// Microsoft's server, the only one with GlobalNames and WINS lookup.

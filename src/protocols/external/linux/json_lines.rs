@@ -1,7 +1,7 @@
 //! Runs a program that exchanges lines of JSON with the simulator, in lock step.
 //!
 //! winstorm writes one event to the program's standard input, and reads one reply from its standard
-//! output. `docs/programs.md` defines the messages.
+//! output. `docs/guide/programs.md` defines the messages.
 
 use super::folder::{Folder, printable};
 use super::network::send_datagram;

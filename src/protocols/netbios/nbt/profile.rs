@@ -505,7 +505,7 @@ impl NbtProfile {
     }
 
     /// Returns the profile of Samba 4.17, as measured on nmbd and, for lookups by programs, on
-    /// smbclient (`docs/appendix.md`).
+    /// smbclient (`docs/reference/appendix.md`).
     pub fn samba() -> NbtProfile {
         let dead_time = SimDuration::from_mins(10);
         let round = SimDuration::from_mins(20);

@@ -2,7 +2,7 @@
 //! to do first.
 //!
 //! The number of queries proves nothing, because a client queries WINS for every short name. Each
-//! query is instead evaluated by what else could answer it; `docs/audit.md` has the rules. Reports
+//! query is instead evaluated by what else could answer it; `docs/guide/audit.md` has the rules. Reports
 //! are written one client at a time, so that none is held in memory whole.
 
 mod clients;

@@ -91,7 +91,7 @@ impl FormatError {
             }
             FormatError::Unreadable => "the file cannot be opened or read; check its permissions",
             FormatError::Unknown => {
-                "unknown file format; docs/formats.md lists the formats and how to obtain each"
+                "unknown file format; docs/reference/formats.md lists the formats and how to obtain each"
             }
         }
     }

@@ -1,4 +1,4 @@
-//! Parsers that read user-supplied files into [facts](super::facts). `docs/formats.md` lists the
+//! Parsers that read user-supplied files into [facts](super::facts). `docs/reference/formats.md` lists the
 //! formats.
 //!
 //! The format is detected from the content. Every line becomes a fact or a warning, unless it is

@@ -70,7 +70,7 @@ impl OutputError {
 /// Renders all output files and writes them into `dir`, creating it if necessary. Returns the paths
 /// written.
 ///
-/// The files are `summary.json`, `report.html`, `timeline.txt`, the tables of `docs/tables.md`,
+/// The files are `summary.json`, `report.html`, `timeline.txt`, the tables of `docs/reference/tables.md`,
 /// `rows.jsonl` (which `winstorm compare` compares) and, for each chart, `charts/NAME.svg` and
 /// `charts/NAME.png`. `wall_s` is the wall time of the run in seconds.
 ///

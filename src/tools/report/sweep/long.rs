@@ -1,4 +1,4 @@
-//! The long-format tables of `docs/tables.md`, for DuckDB, polars and similar tools.
+//! The long-format tables of `docs/reference/tables.md`, for DuckDB, polars and similar tools.
 //!
 //! The columns are fixed, and each table is written even if it is empty, so the files of any runs,
 //! sweeps and shards can be read together. Every row identifies its run, so shards have no row in

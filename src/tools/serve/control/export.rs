@@ -1,6 +1,6 @@
 //! The export format: a database as lines of JSON, independent of the database file's format.
 //!
-//! A file has one header, the owners, the records, and an end line. docs/appendix.md defines the
+//! A file has one header, the owners, the records, and an end line. docs/reference/appendix.md defines the
 //! fields. Later versions of the program must continue to read every released version of the format.
 
 use clap::ValueEnum;

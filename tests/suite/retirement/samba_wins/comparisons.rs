@@ -1,4 +1,4 @@
-//! Repeats the experiments of `docs/samba.md` in the simulator, and compares the results with those
+//! Repeats the experiments of `docs/protocols/samba.md` in the simulator, and compares the results with those
 //! of live Samba 4.17. Run with `--nocapture` to print the simulated values.
 
 use super::{ServerProbe, claim, partners, probe_at};

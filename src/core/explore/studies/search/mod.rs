@@ -2,7 +2,7 @@
 //!
 //! The scenario is run once as a *baseline*, and every message and disk write of that run yields
 //! *points*: faults that could occur at that moment. Each point is tried in a run of its own.
-//! The user guide is `docs/search.md`.
+//! The user guide is `docs/guide/search.md`.
 
 mod baseline;
 mod branch_times;

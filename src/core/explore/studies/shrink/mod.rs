@@ -2,7 +2,7 @@
 //!
 //! Shrinking works on the document, guided by the kinds of the grammar. Every candidate is loaded
 //! from the exact text that would be written. The submodules define the order of the reductions,
-//! generate candidates, search through them, and test each one. The user guide is `docs/causes.md`.
+//! generate candidates, search through them, and test each one. The user guide is `docs/guide/causes.md`.
 
 mod candidate;
 mod causes;

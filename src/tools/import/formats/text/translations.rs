@@ -1,7 +1,7 @@
 //! The translated values in the output of Windows commands, and the code pages that they reveal.
 //!
 //! The lists need not be complete, because callers report a word that is missing and keep the
-//! default. Few of the words were checked against real output; see `docs/formats.md`.
+//! default. Few of the words were checked against real output; see `docs/reference/formats.md`.
 
 use super::fields::{contains_any, is_among};
 use encoding_rs::{BIG5, EUC_KR, GBK, SHIFT_JIS};

@@ -185,9 +185,9 @@ fn the_report_matches_the_example_in_the_documentation() {
         100,
         &mut |line| text.push_str(line),
     );
-    let page = include_str!("../../../../../docs/audit.md");
+    let page = include_str!("../../../../../docs/guide/audit.md");
     assert!(
         page.contains(&format!("made-up\n{text}```")),
-        "docs/audit.md does not show this report:\n{text}END"
+        "docs/guide/audit.md does not show this report:\n{text}END"
     );
 }

@@ -52,7 +52,7 @@ fn factory(but: &str) -> Vec<Export> {
 }
 
 fn of_factory(name: &str) -> String {
-    read_file(format!("docs/retire/{name}"))
+    read_file(format!("docs/guide/retire/{name}"))
 }
 
 #[test]

@@ -405,7 +405,7 @@ fn errors_for_unreadable_files_give_advice() {
         (b"PK\x03\x04", FormatError::Packed, "extract it"),
         (&tdb(0, b"a", b"b"), FormatError::OtherTdb, "ldbsearch"),
         (b"# nothing\r\n", FormatError::Empty, "only comments"),
-        (b"Dear all,\nWINS goes on Monday.\n", FormatError::Unknown, "docs/formats.md"),
+        (b"Dear all,\nWINS goes on Monday.\n", FormatError::Unknown, "docs/reference/formats.md"),
     ] {
         assert_eq!(read("file", bytes, CodePage::DEFAULT), Err(why));
         assert!(why.to_string().contains(advice));

@@ -854,11 +854,11 @@ fn records_and_messages_are_limited() {
     });
 }
 
-/// Runs the session in `docs/tools.md`, changing only the port.
+/// Runs the session in `docs/guide/tools.md`, changing only the port.
 #[test]
 #[cfg_attr(not(target_os = "linux"), ignore = "`serve` needs Linux")]
 fn the_session_in_the_book_prints_what_it_shows() {
-    let text = read_file("docs/tools.md");
+    let text = read_file("docs/guide/tools.md");
     let (_, text) = text.split_once("```console\n$ winstorm-wins ").expect("a session");
     let (session, _) = text.split_once("```").expect("the end of the block");
     let server = Server::start();
