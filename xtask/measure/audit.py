@@ -3,7 +3,7 @@
 
     cargo xtask measure audit [MEGABYTES [ROUNDS]]
 
-Needs tshark, GNU time, and room for the largest file in TMPDIR. results/audit/README.md says what the files hold.
+Needs tshark, GNU time, and room for the largest file in TMPDIR. results/comparisons/audit/README.md says what the files hold.
 """
 import json
 import os

@@ -1,4 +1,4 @@
-"""Prints the table of results/programs/models.md: Samba's programs and their models on the same scenarios and seeds.
+"""Prints the table of results/comparisons/programs/models.md: Samba's programs and their models on the same scenarios and seeds.
 
 Every figure is measured from packets. The script fails if a program in the simulation disagrees with what was
 measured on a real network, or if a model differs from its program in a row that is not marked with KNOWN. It also fails

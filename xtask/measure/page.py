@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
-"""Prints results/page/README.md: what --out costs, how large the page is, and how soon Chromium shows it.
+"""Prints results/development/page/README.md: what --out costs, how large the page is, and how soon Chromium shows it.
 
-    cargo xtask measure page > results/page/README.md
+    cargo xtask measure page > results/development/page/README.md
 
 From the repository's folder, on a quiet machine, with what .ci/run installs. WINSTORM names another program.
 """

@@ -1,4 +1,4 @@
-"""Prints the tables of results/programs/README.md: the cost of external programs, and whether they repeat.
+"""Prints the tables of results/comparisons/programs/README.md: the cost of external programs, and whether they repeat.
 
 With the argument `twice`, runs 20 seeds twice each, four at a time so that the machine is overloaded.
 With `against OLD`, compares the cost of nmbd as a WINS server with that under the winstorm executable OLD.

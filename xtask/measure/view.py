@@ -1,4 +1,4 @@
-"""Prints the table of results/view/README.md: how soon the page of `winstorm view` responds.
+"""Prints the table of results/development/view/README.md: how soon the page of `winstorm view` responds.
 
     view.py [OLD]
 

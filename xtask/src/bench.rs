@@ -23,7 +23,7 @@ use crate::target_dir;
 
 /// The commit to which [`TABLE`] refers. Older ones may lack the commands and keys of the workloads.
 const REFERENCE: &str = "34ee4d9b";
-const TABLE: &str = "results/speed/table.md";
+const TABLE: &str = "results/development/speed/table.md";
 /// A comparison is repeated until it has used this many seconds, or [`ROUNDS_MAX`] rounds. The round
 /// with the median ratio is reported.
 const SECONDS: f64 = 15.0;

@@ -3,7 +3,7 @@
 //! Runs must not depend on hash order, so the workspace has ordered maps of some 300 different
 //! types. The compiler generates the whole B-tree algorithm for each type, which made up almost a
 //! third of all generated code. The types here have the same interface and iteration order, but
-//! store their entries in short sorted vectors. See `results/build` for the measurements.
+//! store their entries in short sorted vectors. See `results/development/build` for the measurements.
 
 use serde::{Serialize, Serializer};
 use std::borrow::Borrow;

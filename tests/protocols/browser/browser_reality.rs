@@ -1,7 +1,7 @@
 //! Compares simulated browsers with real ones: measurements of nmbd 4.17, and Microsoft's
 //! documentation of NT.
 //!
-//! At full size, the test runs 100 seeds and keeps `results/browsers/reality.md` up to date. A small
+//! At full size, the test runs 100 seeds and keeps `results/comparisons/browsers/reality.md` up to date. A small
 //! test runs a few seeds, for the rows that do not depend on randomness.
 
 mod laboratory;
@@ -11,7 +11,7 @@ mod nt;
 use winstorm_test_size::{is_full_size, sized};
 use winstorm_test_support::generated;
 
-const PAGE: &str = "results/browsers/reality.md";
+const PAGE: &str = "results/comparisons/browsers/reality.md";
 
 fn seed_count() -> u64 {
     sized(100, 7)

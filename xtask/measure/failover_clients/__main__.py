@@ -1,4 +1,4 @@
-"""The blind check of results/failover-clients: the outages that winstorm predicts, against real SQL clients.
+"""The blind check of results/comparisons/failover-clients: the outages that winstorm predicts, against real SQL clients.
 
 Usage: cargo xtask measure failover-clients SEED [TRIAL..]
 

@@ -94,7 +94,7 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
     Ok(())
 }
 
-/// Prints the tables of `results/real-traffic/tables.md`.
+/// Prints the tables of `results/comparisons/real-traffic/tables.md`.
 fn real_traffic(sh: &Shell, captures: PathBuf) -> Result<()> {
     sh.set_var("WINSTORM_CAPTURES", captures);
     for (title, test) in [("What was read", "every_packet"), ("What systems send", "profiles_send")]

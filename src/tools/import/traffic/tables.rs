@@ -10,7 +10,7 @@ use winstorm_wire::{NetbiosName, SniffedPacket, is_host_address};
 /// The size limit of a table of observations from captured traffic, as
 /// `(table description, maximum number of rows)`.
 ///
-/// See `results/audit` for a measurement taken with all the large tables full.
+/// See `results/comparisons/audit` for a measurement taken with all the large tables full.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) struct TableBound(pub &'static str, pub usize);
 
