@@ -146,18 +146,18 @@ pub mod metrics {
 /// The order of the list is the order in which services are installed, so digests depend on it.
 pub fn plugins() -> Plugins {
     Plugins::new(&[
-        winstorm_netbios::wins::model::plugin(),
-        winstorm_netbios::nbt::model::plugin(),
-        winstorm_netbios::nameserver::model::scenario::plugin(),
+        winstorm_netbios::wins_plugin(),
+        winstorm_netbios::nbt_plugin(),
+        winstorm_netbios::names_plugin(),
         winstorm_scenario::actions::common_plugin(),
         winstorm_scenario::actions::registries_plugin(),
-        winstorm_cluster::model::plugin(),
-        winstorm_cluster::model::repairs_plugin(),
-        winstorm_dhcp::model::plugin(),
-        winstorm_browser::model::mailslots::plugin(),
-        winstorm_browser::model::plugin(),
-        winstorm_dns::model::plugin(),
-        winstorm_connections::model::plugin(),
+        winstorm_cluster::plugin(),
+        winstorm_cluster::repairs_plugin(),
+        winstorm_dhcp::plugin(),
+        winstorm_browser::mailslots_plugin(),
+        winstorm_browser::plugin(),
+        winstorm_dns::plugin(),
+        winstorm_connections::plugin(),
         winstorm_external::plugin(),
     ])
     .expect("the built-in plugins do not conflict")

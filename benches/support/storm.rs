@@ -5,10 +5,10 @@
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Event, Prefix, RngFactory, Scheduler, SimDuration, SimTime};
+use winstorm_netbios::host::install_names;
+use winstorm_netbios::host::operations::{NetbiosHostExt, NetbiosWorldExt};
+use winstorm_netbios::host::wins_events::WinsProtocolEvent;
 use winstorm_netbios::nameserver::WinsInstall;
-use winstorm_netbios::nameserver::model::install_names;
-use winstorm_netbios::nameserver::model::operations::{NetbiosHostExt, NetbiosWorldExt};
-use winstorm_netbios::wins::model::WinsProtocolEvent;
 use winstorm_netbios::wins::{
     CommitMode, Observation, OperatorAction, WinsConfig, WinsProfile, WinsServer, WinsVersion,
 };

@@ -2,7 +2,7 @@
 
 use crate::{counting, exclusive, lab};
 use winstorm_explore::{RunOptions, run};
-use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
+use winstorm_netbios::host::operations::NetbiosHostExt;
 use winstorm_sim::World;
 
 /// Maximum number of bytes per replica, including its indexes and all instrumentation. A record

@@ -28,7 +28,7 @@ use std::marker::PhantomData;
 /// If keys set parts of a field, the field has one `#[part(...)]` for each key instead. A part has
 /// the attributes above, a `name`, a `help` text, and a place such as `at = version[0]`.
 ///
-/// With `#[profile(feature = "model")]` on the struct, this trait is implemented only if the crate
+/// With `#[profile(feature = "simulator")]` on the struct, this trait is implemented only if the crate
 /// has that feature. The constants always exist.
 ///
 /// # Example

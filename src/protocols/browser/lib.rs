@@ -19,32 +19,32 @@
 //! This crate is internal to winstorm and promises no stability.
 
 // Some helpers of the state machines are used only by the plugin.
-#![cfg_attr(not(feature = "model"), allow(dead_code, unused_imports))]
+#![cfg_attr(not(feature = "simulator"), allow(dead_code, unused_imports))]
 
-pub mod datagram;
-mod describe;
-mod endpoint;
-pub mod fetch;
+#[cfg(feature = "simulator")]
+mod explain;
+#[cfg(feature = "simulator")]
+mod history;
+#[cfg(feature = "simulator")]
 mod host;
-mod injected_bugs;
-mod io;
-mod list;
-#[cfg(feature = "model")]
-pub mod model;
-mod profile;
-mod topics;
-pub mod wire;
+#[cfg(feature = "simulator")]
+pub mod keys;
+mod machines;
+#[cfg(feature = "simulator")]
+mod plugin;
 
-pub use describe::{describe_election_cause, describe_election_step};
-pub use host::BrowserHost;
-pub(crate) use injected_bugs::InjectedBug;
-pub use io::{
+pub use machines::describe::{describe_election_cause, describe_election_step};
+pub use machines::host::BrowserHost;
+pub(crate) use machines::injected_bugs::InjectedBug;
+pub use machines::io::{
     BrowseFailure, BrowserEvent, BrowserInput, BrowserObservation, BrowserOutput, BrowserRole,
     ElectionCause, ElectionGround, ElectionStep, ListKind,
 };
-pub use list::{BrowseEntries, BrowseEntry, BrowseList, EntrySource};
-pub use profile::{BrowserConfig, BrowserProfile, BrowserVersion, DomainRole, MaintainServerList};
-pub use topics::topic_of;
-
-#[cfg(test)]
-mod tests;
+pub use machines::list::{BrowseEntries, BrowseEntry, BrowseList, EntrySource};
+pub use machines::profile::{
+    BrowserConfig, BrowserProfile, BrowserVersion, DomainRole, MaintainServerList,
+};
+pub use machines::topics::topic_of;
+pub use machines::{datagram, fetch, wire};
+#[cfg(feature = "simulator")]
+pub use plugin::{mailslots::mailslots_plugin, plugin};

@@ -21,68 +21,56 @@
 //! | `node` | start, join, form and stop; routing of notices |
 //!
 //! *Server clusters* (up to Server 2003) keep quorum with `election` and `quorum`. *Failover clusters*
-//! (from Server 2008 R2) use `witness` and `node::majority` instead, and share all other parts.
+//! (from Server 2008 R2) use `witness` and `machines::node::majority` instead, and share all other parts.
 //!
 //! Sources: Q174070, Q217147, KB 309186, MS-CMRP, the SDK pages on server clusters, FTCS-28 (1998)
 //! on the design, US6163855 (global updates), US6449734 (duplicate sequence numbers in the log) and
-//! US6279032 (arbitration). The wire format between nodes was never published, so [`crate::wire`]
+//! US6279032 (arbitration). The wire format between nodes was never published, so [`crate::machines::wire`]
 //! is winstorm's own.
 //!
 //! This crate is internal to winstorm and promises no stability.
 
 // Some helpers of the state machines are used only by the plugin.
-#![cfg_attr(not(feature = "model"), allow(dead_code, unused_imports))]
+#![cfg_attr(not(feature = "simulator"), allow(dead_code, unused_imports))]
 
-mod availability;
-mod checkpoint;
-mod checkpoint_slots;
-mod config;
-mod context;
-mod database;
-mod disks;
-mod election;
-mod events;
-mod failover;
-mod global_update;
-mod io;
-mod membership;
-#[cfg(feature = "model")]
-pub mod model;
-mod node;
-mod profile;
-mod quorum;
-mod resource_type;
-mod votes;
+#[cfg(feature = "simulator")]
+mod explain;
+#[cfg(feature = "simulator")]
+mod history;
+#[cfg(feature = "simulator")]
+pub mod host;
+#[cfg(feature = "simulator")]
+pub mod keys;
+mod machines;
+#[cfg(feature = "simulator")]
+mod plugin;
 
-pub mod wire;
-mod witness;
-
-pub use crate::wire::{
-    ClusterError, DbChange, DbData, DiskId, GroupId, NetworkId, NodeId, NodeSet, OwnerChange,
-    ResourceId, Update,
-};
-pub use availability::{AvailabilityGroup, ReplicaRecord, ReplicaState};
-pub(crate) use config::FAILOVER_PERIOD;
-pub use config::{
+pub use machines::availability::{AvailabilityGroup, ReplicaRecord, ReplicaState};
+pub(crate) use machines::config::FAILOVER_PERIOD;
+pub use machines::config::{
     ClusterConfig, DiskConfig, Failback, GroupConfig, HostRecord, NetworkConfig, NetworkRole,
     NodeConfig, QuorumKind, ResourceConfig, ResourceKind, RestartAction, Voting, WitnessKind,
 };
-pub use database::{Database, RegistryCheckpoint};
-pub use events::ClusterEvent;
-pub(crate) use io::CLUSDB;
-pub use io::{
+pub use machines::database::{Database, RegistryCheckpoint};
+pub use machines::events::ClusterEvent;
+pub(crate) use machines::io::CLUSDB;
+pub use machines::io::{
     ClusterInput, ClusterObservation, ClusterOutput, Control, FailureCause, FileLocation,
     FileOperation, FileResult, GiveUpReason, HaltReason, Inaction, Part, RegistryAction,
     RegistryReply, ResourceCall, ResourceEvent, ResourceState, SaveCause, ScsiCommand, ScsiResult,
     ShareHost, StartSwitches, StoredHive, Ticket,
 };
-pub use node::{ClusterNode, PORT};
-pub use profile::ClusterProfile;
-pub(crate) use profile::{
+pub use machines::node::{ClusterNode, PORT};
+pub use machines::profile::ClusterProfile;
+pub(crate) use machines::profile::{
     BadLogPolicy, ClusterInjectedBugs, ClusterVersion, IdOrder, PruningRule, SurvivalRule,
 };
-pub(crate) use resource_type::ResourceType;
-pub use votes::VoteRule;
-
-#[cfg(test)]
-mod tests;
+pub(crate) use machines::resource_type::ResourceType;
+pub use machines::votes::VoteRule;
+pub use machines::wire;
+pub use machines::wire::{
+    ClusterError, DbChange, DbData, DiskId, GroupId, NetworkId, NodeId, NodeSet, OwnerChange,
+    ResourceId, Update,
+};
+#[cfg(feature = "simulator")]
+pub use plugin::{plugin, repairs_plugin};

@@ -21,15 +21,23 @@
 //!
 //! Only `model` depends on the simulator. This crate is internal to winstorm and promises no stability.
 
-mod behavior;
-mod client;
-#[cfg(feature = "model")]
-pub mod model;
-mod presets;
+#[cfg(feature = "simulator")]
+mod explain;
+#[cfg(feature = "simulator")]
+mod history;
+#[cfg(feature = "simulator")]
+mod host;
+#[cfg(feature = "simulator")]
+mod keys;
+mod machines;
+#[cfg(feature = "simulator")]
+mod plugin;
 
-pub use behavior::{AddressOrder, Behavior, KeepaliveTimes, Retries, Usage};
-pub use client::{Client, ClientEvent, ClientInput, ClientOutput, Failure, OperationId};
-pub use presets::{Driver, Evidence, Preset};
+pub use machines::behavior::{AddressOrder, Behavior, KeepaliveTimes, Retries, Usage};
+pub use machines::client::{Client, ClientEvent, ClientInput, ClientOutput, Failure, OperationId};
+pub use machines::presets::{Driver, Evidence, Preset};
+#[cfg(feature = "simulator")]
+pub use plugin::plugin;
 
 /// The port to which simulated programs connect. Their requests are those of the echo protocol (RFC 862).
 pub const PORT: u16 = 7;

@@ -14,37 +14,37 @@
 //! This crate is internal to winstorm and promises no stability.
 
 // Some helpers of the state machines are used only by the plugin.
-#![cfg_attr(not(feature = "model"), allow(dead_code, unused_imports))]
+#![cfg_attr(not(feature = "simulator"), allow(dead_code, unused_imports))]
 
-mod client;
-mod client_id;
-mod destination;
-mod injected_bugs;
-mod message;
-#[cfg(feature = "model")]
-pub mod model;
-mod options;
-mod relay;
-mod server;
+#[cfg(feature = "simulator")]
+mod explain;
+#[cfg(feature = "simulator")]
+mod history;
+#[cfg(feature = "simulator")]
+mod host;
+#[cfg(feature = "simulator")]
+pub mod keys;
+mod machines;
+#[cfg(feature = "simulator")]
+mod plugin;
 
-pub use client::{
+pub use dhcproto::v4::{MessageType, OptionCode};
+pub use machines::client::{
     ClientInput, ClientOutput, ClientProfile, DhcpClient, HOST_NAME_MAX, Lease, LeaseOptions,
     LeaseOrigin, LossReason, SharedOptions,
 };
-pub use client_id::ClientId;
-pub use destination::Destination;
-pub use dhcproto::v4::{MessageType, OptionCode};
-pub use injected_bugs::{DhcpClientInjectedBug, DhcpServerInjectedBug};
-pub use message::{
+pub use machines::client_id::ClientId;
+pub use machines::destination::Destination;
+pub use machines::injected_bugs::{DhcpClientInjectedBug, DhcpServerInjectedBug};
+pub use machines::message::{
     CLIENT_PORT, DhcpMessage, HardwareAddress, MESSAGE_MIN, MessageError, SERVER_PORT,
 };
-pub use options::{OptionError, Options};
-pub use relay::{RelayAgent, RelayConfig, RelayInput, RelayOutput};
-pub use server::{
+pub use machines::options::{OptionError, Options};
+pub use machines::relay::{RelayAgent, RelayConfig, RelayInput, RelayOutput};
+pub use machines::server::{
     AddressRange, ConfigError, DhcpConfig, DhcpProfile, DhcpServer, Holder, LeaseFile, OptionLevel,
     Refusal, Reservation, ScopeConfig, ScopeSubnet, ServerEvent, ServerInput, ServerOutput,
     StoredLease,
 };
-
-#[cfg(test)]
-mod tests;
+#[cfg(feature = "simulator")]
+pub use plugin::plugin;

@@ -14,26 +14,32 @@
 //! This crate is internal to winstorm and promises no stability.
 
 // Some accessors of the state machines are used only by the plugin.
-#![cfg_attr(not(feature = "model"), allow(dead_code))]
+#![cfg_attr(not(feature = "simulator"), allow(dead_code))]
 
-mod cache;
-mod client;
-mod message;
-#[cfg(feature = "model")]
-pub mod model;
-mod name;
-mod server;
+#[cfg(feature = "simulator")]
+mod explain;
+#[cfg(feature = "simulator")]
+mod history;
+#[cfg(feature = "simulator")]
+mod host;
+#[cfg(feature = "simulator")]
+pub mod keys;
+mod machines;
+#[cfg(feature = "simulator")]
+mod plugin;
 
-pub use client::{
+pub use machines::client::{
     CallerKind, NameSource, PreferredServer, QueryStep, Resolver, ResolverConfig, ResolverInput,
     ResolverOutput, ResolverProfile, RetrySchedule, Servers, SourceOrder,
 };
-pub use message::{DnsAnswer, DnsBody, DnsMessage, DnsStatus};
-pub use name::{BadDnsName, CONTROLLERS, DnsName};
-pub use server::{
+pub use machines::message::{DnsAnswer, DnsBody, DnsMessage, DnsStatus};
+pub use machines::name::{BadDnsName, CONTROLLERS, DnsName};
+pub use machines::server::{
     DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, DnsSoftware, RecordOrder,
     UpdateRefusal, WinsLookup, Zone, ZoneData, ZoneList,
 };
+#[cfg(feature = "simulator")]
+pub use plugin::plugin;
 
 /// The port on which DNS servers listen (RFC 1035 4.2).
 pub const PORT: u16 = 53;

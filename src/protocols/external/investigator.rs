@@ -7,8 +7,8 @@ use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SimTime, SortedMap, SortedSet, unique_in_order};
 use winstorm_dhcp::SERVER_PORT;
-use winstorm_netbios::nbt::model::plan::NbtPlanExt;
-use winstorm_netbios::wins::model::plan::WinsPlanExt;
+use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
+use winstorm_netbios::keys::wins::plan::WinsPlanExt;
 use winstorm_netbios::wire::replication;
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::{

@@ -5,7 +5,7 @@ use std::net::Ipv4Addr;
 use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use winstorm_base::SimDuration;
-use winstorm_netbios::wins::model::plan::WinsPlanExt;
+use winstorm_netbios::keys::wins::plan::WinsPlanExt;
 use winstorm_scenario::WorldPlan;
 use winstorm_sim::HostId;
 

@@ -14,18 +14,18 @@ use crate::plan::{InitialFile, ProgramPlan, SERVICE, program_of, programs, pull_
 use crate::presets::{Configuration, Preset};
 use std::sync::Arc;
 use winstorm_base::{ActorId, sorted_by_key};
-use winstorm_browser::model::BrowserHostKeys;
-use winstorm_dhcp::model::keys::SERVER_KEY;
+use winstorm_browser::keys::keywords::BrowserHostKeys;
+use winstorm_dhcp::keys::server::SERVER_KEY;
 use winstorm_language::document::{Item, Toml};
 use winstorm_language::grammar::ContributedKeys;
 use winstorm_language::tables::HostKeys;
-use winstorm_netbios::nameserver::model::scenario::NetbiosKeys;
+use winstorm_netbios::keys::nbt::client_config::HostNameKeys;
+use winstorm_netbios::keys::nbt::plan::{NbtPlan, NbtPlanExt};
+use winstorm_netbios::keys::nbt::possible_holders::{Assignee, NameAssignment};
+use winstorm_netbios::keys::setup::NetbiosKeys;
+use winstorm_netbios::keys::wins::keywords::ServerKeys;
+use winstorm_netbios::keys::wins::plan::{WinsPlan, WinsPlanExt};
 use winstorm_netbios::nbt::NameUse;
-use winstorm_netbios::nbt::model::client_config::HostNameKeys;
-use winstorm_netbios::nbt::model::plan::{NbtPlan, NbtPlanExt};
-use winstorm_netbios::nbt::model::possible_holders::{Assignee, NameAssignment};
-use winstorm_netbios::wins::model::keywords::ServerKeys;
-use winstorm_netbios::wins::model::plan::{WinsPlan, WinsPlanExt};
 use winstorm_scenario::metrics::{ProgramIdentity, Topology};
 use winstorm_scenario::{
     Approximation, Diagnostic, ExplainSections, InputFile, MemoryUse, Plan, PlanBuilder, ReadPass,

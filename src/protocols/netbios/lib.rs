@@ -11,9 +11,20 @@
 //! This crate is internal to winstorm and promises no stability.
 
 // Some helpers of the state machines are used only by the plugin.
-#![cfg_attr(not(feature = "model"), allow(dead_code, unused_imports))]
+#![cfg_attr(not(feature = "simulator"), allow(dead_code, unused_imports))]
 
-pub mod nameserver;
-pub mod nbt;
-pub mod wins;
-pub mod wire;
+#[cfg(feature = "simulator")]
+mod explain;
+#[cfg(feature = "simulator")]
+pub mod history;
+#[cfg(feature = "simulator")]
+pub mod host;
+#[cfg(feature = "simulator")]
+pub mod keys;
+mod machines;
+#[cfg(feature = "simulator")]
+mod plugin;
+
+pub use machines::{nameserver, nbt, wins, wire};
+#[cfg(feature = "simulator")]
+pub use plugin::{names::names_plugin, nbt::nbt_plugin, wins::wins_plugin};

@@ -14,13 +14,13 @@ pub use cluster::{
 };
 pub use host_file::{HostFile, HostFileKind, HostSettings};
 pub use origin::{Origin, StatementFact};
-pub use winstorm_dhcp::model::{OptionSyntax, OriginLevel, VpnKind};
+pub use winstorm_dhcp::keys::origins::{OptionSyntax, OriginLevel, VpnKind};
 
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Prefix, SimDuration, SortedMap, WallTime};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 use winstorm_dns::DnsSoftware;
 use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;

@@ -9,7 +9,7 @@ use crate::audit::{NameVerdict, is_through_dns};
 use crate::traffic::{SeenHost, SeenLease, SeenTraffic, is_host_name, short_name};
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet, WallTime};
-use winstorm_netbios::wins::model::keywords::PullKeys;
+use winstorm_netbios::keys::wins::keywords::PullKeys;
 use winstorm_netbios::wins::replication::from_wire;
 use winstorm_netbios::wins::{NameKind, Owner, WinsProfile, WinsVersion};
 use winstorm_netbios::wire::replication::ReplicaRecord;

@@ -182,7 +182,7 @@ fn a_listener_registers_all_addresses_by_default() {
         group.g.resource.name = {{ type = 'network-name', name = 'SQL', depends_on = 'ip' }}"
     );
     let mut sections = winstorm_scenario::ExplainSections::default();
-    winstorm_cluster::model::plugin().setup.unwrap().explain(&lab::plan(&text), &mut sections);
+    winstorm_cluster::plugin().setup.unwrap().explain(&lab::plan(&text), &mut sections);
     let expanded = format!("{:?}", sections.after_hosts);
     assert!(expanded.contains("Name SQL, all addresses"), "{expanded}");
     assert!(expanded.contains("Name C, online addresses"), "{expanded}");

@@ -4,9 +4,10 @@ use crate::cluster_support::{
     APP, APP_ADDRESS, APP_DISK, APP_GROUP, CLUSTER_GROUP, Lab, config_with_wins, large, wins,
 };
 use winstorm_base::SimDuration;
-use winstorm_cluster::model::{ClusterProtocolEvent, ClusterWorld, ClusteredHost};
+use winstorm_cluster::host::admin::{ClusterWorld, ClusteredHost};
+use winstorm_cluster::host::events::ClusterProtocolEvent;
 use winstorm_cluster::{ClusterObservation, Control, GroupId, NodeId, ResourceId, ResourceState};
-use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
+use winstorm_netbios::host::operations::NetbiosHostExt;
 use winstorm_netbios::nbt::NameState;
 use winstorm_sim::shared::{BusFault, MediaError, SharedBus, SharedDiskSpec, Signature};
 use winstorm_sim::{HostEventKind, HostId, StopKind};

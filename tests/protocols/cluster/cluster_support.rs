@@ -3,13 +3,16 @@
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, Prefix, RngFactory, Scheduler, SimDuration};
-use winstorm_cluster::model::{ClusterProtocolEvent, ClusterSpec, ClusterWorld, current};
+use winstorm_cluster::host::admin::ClusterWorld;
+use winstorm_cluster::host::current;
+use winstorm_cluster::host::events::ClusterProtocolEvent;
+use winstorm_cluster::host::site::ClusterSpec;
 use winstorm_cluster::{
     ClusterConfig, ClusterNode, ClusterProfile, Control, DiskConfig, DiskId, GroupConfig, GroupId,
     NetworkConfig, NetworkId, NetworkRole, NodeConfig, NodeId, QuorumKind, ResourceConfig,
     ResourceId, ResourceKind, ResourceState, StartSwitches,
 };
-use winstorm_netbios::nameserver::model::{install_clustered_wins, install_names, open_ports};
+use winstorm_netbios::host::{install_clustered_wins, install_names, open_ports};
 use winstorm_netbios::nameserver::{NbtInstall, WinsInstall};
 use winstorm_netbios::nbt::{Identity, NbtConfig, NbtProfile, Role};
 use winstorm_netbios::wins::{WinsConfig, WinsProfile, WinsVersion};

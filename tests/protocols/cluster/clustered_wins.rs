@@ -4,9 +4,9 @@
 
 use crate::lab::{self, figure};
 use std::net::Ipv4Addr;
-use winstorm_cluster::model::plan::ClusterPlanExt;
-use winstorm_netbios::nbt::model::plan::NbtPlanExt;
-use winstorm_netbios::wins::model::plan::{WinsPlan, WinsPlanExt};
+use winstorm_cluster::keys::plan::ClusterPlanExt;
+use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
+use winstorm_netbios::keys::wins::plan::{WinsPlan, WinsPlanExt};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, load};
 

@@ -22,13 +22,13 @@ mod votes;
 
 winstorm_test_support::lab!(
     Plugins::new(&[
-        winstorm_netbios::wins::model::plugin(),
-        winstorm_netbios::nbt::model::plugin(),
-        winstorm_netbios::nameserver::model::scenario::plugin(),
+        winstorm_netbios::wins_plugin(),
+        winstorm_netbios::nbt_plugin(),
+        winstorm_netbios::names_plugin(),
         winstorm_scenario::actions::common_plugin(),
         winstorm_scenario::actions::registries_plugin(),
-        winstorm_cluster::model::plugin(),
-        winstorm_cluster::model::repairs_plugin(),
+        winstorm_cluster::plugin(),
+        winstorm_cluster::repairs_plugin(),
     ])
     .expect("the plugins do not conflict")
 );

@@ -50,7 +50,7 @@ fn alternatives(plan: &Arc<Plan>, kind: AssumptionKind) -> Vec<Alternative> {
 }
 
 fn resilience(plan: &Plan) -> Resilience {
-    (winstorm_cluster::model::plugin().reporting.resilience)(plan)
+    (winstorm_cluster::plugin().reporting.resilience)(plan)
 }
 
 fn placement(plan: &Arc<Plan>) -> Placement {

@@ -4,7 +4,7 @@
 use crate::lab;
 use std::net::Ipv4Addr;
 use winstorm_base::{Machine, Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, WallTime};
-use winstorm_netbios::nameserver::model::SimulatedStore;
+use winstorm_netbios::host::SimulatedStore;
 use winstorm_netbios::wins::*;
 use winstorm_sim::disk::{Disk, DiskLoss, DiskParams};
 use winstorm_wire::ScopeId;

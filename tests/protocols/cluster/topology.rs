@@ -1,7 +1,7 @@
 //! Tests the description of clusters for network diagrams.
 
 use crate::lab;
-use winstorm_cluster::model::plugin;
+use winstorm_cluster::plugin;
 use winstorm_scenario::metrics::{EntryKind, HostComposite};
 
 /// Returns the text of a scenario in `scenarios/cluster`.

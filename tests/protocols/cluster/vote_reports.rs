@@ -4,7 +4,7 @@ use crate::lab;
 use std::fmt::Write;
 use std::sync::Arc;
 use winstorm_base::SimTime;
-use winstorm_cluster::model::plugin;
+use winstorm_cluster::plugin;
 use winstorm_explore::{
     Diagnosis, RunOptions, TrialRunner, run_keeping_world, state, weigh_assumptions,
 };

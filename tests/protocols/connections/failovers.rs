@@ -142,7 +142,7 @@ fn without_dns_open_connections_go_on_and_new_ones_fail() {
     let clustered = scenario("fault = [{ at = '3min', lasts = '6min', power_cut = 'dns' }]");
     for text in [clustered.replace("to = \"SALES\"", "to = 'node-1'"), clustered] {
         let plan = lab::plan(&text);
-        let own = (winstorm_connections::model::plugin().reporting.resilience)(&plan);
+        let own = (winstorm_connections::plugin().reporting.resilience)(&plan);
         let outages_after = |time, steps: &[String]| {
             let at = lab::time_at(time);
             let edits = Vec::from_iter(steps.iter().map(|keys| Edit::step(at, keys)));

@@ -8,14 +8,14 @@ mod support;
 
 winstorm_test_support::lab!(
     Plugins::new(&[
-        winstorm_netbios::wins::model::plugin(),
-        winstorm_netbios::nbt::model::plugin(),
-        winstorm_netbios::nameserver::model::scenario::plugin(),
+        winstorm_netbios::wins_plugin(),
+        winstorm_netbios::nbt_plugin(),
+        winstorm_netbios::names_plugin(),
         winstorm_scenario::actions::common_plugin(),
         winstorm_scenario::actions::registries_plugin(),
-        winstorm_cluster::model::plugin(),
-        winstorm_dns::model::plugin(),
-        winstorm_connections::model::plugin(),
+        winstorm_cluster::plugin(),
+        winstorm_dns::plugin(),
+        winstorm_connections::plugin(),
     ])
     .expect("the plugins do not conflict")
 );

@@ -6,14 +6,14 @@ mod packet_fields;
 
 winstorm_test_support::lab!(
     Plugins::new(&[
-        winstorm_netbios::wins::model::plugin(),
-        winstorm_netbios::nbt::model::plugin(),
-        winstorm_netbios::nameserver::model::scenario::plugin(),
+        winstorm_netbios::wins_plugin(),
+        winstorm_netbios::nbt_plugin(),
+        winstorm_netbios::names_plugin(),
         winstorm_scenario::actions::common_plugin(),
         winstorm_scenario::actions::registries_plugin(),
-        winstorm_cluster::model::plugin(),
-        winstorm_cluster::model::repairs_plugin(),
-        winstorm_dhcp::model::plugin(),
+        winstorm_cluster::plugin(),
+        winstorm_cluster::repairs_plugin(),
+        winstorm_dhcp::plugin(),
     ])
     .expect("the plugins do not conflict")
 );

@@ -5,7 +5,7 @@ use crate::lab::{figure, plan, run};
 use proptest::prelude::*;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Machine, Now, Outbox, RngFactory, SimTime, WallTime};
-use winstorm_dns::model::plan::DnsPlanExt;
+use winstorm_dns::keys::plan::DnsPlanExt;
 use winstorm_dns::*;
 use winstorm_scenario::LaterWindows;
 use winstorm_scenario::metrics::RunResult;

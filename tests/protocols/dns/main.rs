@@ -6,15 +6,15 @@ mod packet_fields;
 
 winstorm_test_support::lab!(
     Plugins::new(&[
-        winstorm_netbios::wins::model::plugin(),
-        winstorm_netbios::nbt::model::plugin(),
-        winstorm_netbios::nameserver::model::scenario::plugin(),
+        winstorm_netbios::wins_plugin(),
+        winstorm_netbios::nbt_plugin(),
+        winstorm_netbios::names_plugin(),
         winstorm_scenario::actions::common_plugin(),
         winstorm_scenario::actions::registries_plugin(),
-        winstorm_dhcp::model::plugin(),
-        winstorm_browser::model::mailslots::plugin(),
-        winstorm_browser::model::plugin(),
-        winstorm_dns::model::plugin(),
+        winstorm_dhcp::plugin(),
+        winstorm_browser::mailslots_plugin(),
+        winstorm_browser::plugin(),
+        winstorm_dns::plugin(),
     ])
     .expect("the plugins do not conflict")
 );

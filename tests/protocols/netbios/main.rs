@@ -14,9 +14,9 @@ mod wire_properties;
 
 winstorm_test_support::lab!(
     Plugins::new(&[
-        winstorm_netbios::wins::model::plugin(),
-        winstorm_netbios::nbt::model::plugin(),
-        winstorm_netbios::nameserver::model::scenario::plugin(),
+        winstorm_netbios::wins_plugin(),
+        winstorm_netbios::nbt_plugin(),
+        winstorm_netbios::names_plugin(),
         winstorm_scenario::actions::common_plugin(),
         winstorm_scenario::actions::registries_plugin(),
     ])

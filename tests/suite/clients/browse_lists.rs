@@ -14,10 +14,11 @@ use winstorm::plugin::{InstalledPlan, InstalledService};
 use winstorm::sim::{CpuWork, HostContext, Received, Service, StopKind};
 use winstorm_base::Outbox;
 use winstorm_browser::fetch::{
-    FetchFailure, FetchRequest, ListQuestion, ListResponse, ListSessions, ListSource, NOT_ACCEPTED,
-    SessionEvent, SessionOutput, SessionProfile,
+    FetchFailure, FetchRequest, ListQuestion, ListSessions, ListSource, SessionEvent,
+    SessionOutput, SessionProfile,
 };
 use winstorm_browser::wire::browse::ServerType;
+use winstorm_browser::wire::smb::rap::{ListResponse, NOT_ACCEPTED};
 use winstorm_explore::RunOptions;
 use winstorm_sim::net::{StreamEvent, TcpConfig, TcpStreamId};
 use winstorm_test_size::sized;

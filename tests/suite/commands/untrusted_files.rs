@@ -170,7 +170,8 @@ fn other_commands_do_not_write_through_links() {
 fn an_imported_interval_that_is_out_of_range_is_limited() {
     let folder = temp_dir();
     let here = folder.path();
-    let export = read_file("docs/guide/retire/wins.txt").replace("interval=1800", "interval=4294967295");
+    let export =
+        read_file("docs/guide/retire/wins.txt").replace("interval=1800", "interval=4294967295");
     write(here, "wins.txt", &export);
     run(here, 0, "import wins.txt --out a.toml");
     assert_contains(&read_file(here.join("a.toml")), &["every 999d (the limit)"]);

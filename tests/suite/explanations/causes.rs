@@ -482,7 +482,8 @@ fn an_overload_precedes_the_registration_that_it_prevented() {
 #[test]
 fn a_fix_that_leaves_the_cause_alone_is_labeled() {
     for (trial, is_workaround) in [(10, true), (12, false), (13, true)] {
-        let why = output_of(0, &["why", &format!("results/development/blind-trials/3/{trial}.toml")]);
+        let why =
+            output_of(0, &["why", &format!("results/development/blind-trials/3/{trial}.toml")]);
         assert_eq!(why.contains("workaround"), is_workaround, "{why}");
     }
 }

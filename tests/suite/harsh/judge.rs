@@ -5,7 +5,8 @@ use super::network::Demand;
 use super::scenario::Scenario;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_cluster::model::{ClusterWorld, current};
+use winstorm_cluster::host::admin::ClusterWorld;
+use winstorm_cluster::host::current;
 use winstorm_explore::{
     Diagnosis, RunOptions, TrialRunner, catch_panic, is_documented, run_keeping_world,
 };

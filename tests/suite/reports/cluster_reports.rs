@@ -5,7 +5,7 @@
 use crate::lab::{self, plan_of, run_default};
 use crate::support::assert_contains;
 use crate::support::program::output_of;
-use winstorm_cluster::model::plan::ClusterPlanExt;
+use winstorm_cluster::keys::plan::ClusterPlanExt;
 use winstorm_scenario::metrics::{EventOrigin, ExpectationResult, RunResult, Verdict};
 
 /// A scenario with two NT 4.0 nodes and one service, whose key `Software\Inventory` has `Limit` =

@@ -177,8 +177,10 @@ fn tests_follow_one_layout() {
             ["tests", program, "main.rs"] => !["suite", "memory"].contains(&program),
             ["src", _, _, "tests", program, "main.rs"] => program != "integration",
             // Cargo takes each file of a crate root's `mod tests` for a program by default.
-            ["src", group, name, "tests", _] => fs::read_to_string(format!("src/{group}/{name}/Cargo.toml"))
-                .is_ok_and(|manifest| !manifest.contains("autotests = false")),
+            ["src", group, name, "tests", _] => {
+                fs::read_to_string(format!("src/{group}/{name}/Cargo.toml"))
+                    .is_ok_and(|manifest| !manifest.contains("autotests = false"))
+            }
             _ => false,
         };
         if is_extra_program {

@@ -33,7 +33,12 @@ const PROGRAM_CHAPTER: &str = "docs/guide/tutorial/9-own-server.md";
 /// Returns a temporary folder with the files of the checkout that pages refer to.
 fn checkout() -> TempDir {
     let folder = temp_dir();
-    let folders = ["scenarios", "docs/guide/retire", "docs/guide/your-cluster", "examples/python-name-server"];
+    let folders = [
+        "scenarios",
+        "docs/guide/retire",
+        "docs/guide/your-cluster",
+        "examples/python-name-server",
+    ];
     for path in files_in(&folders, &[""]) {
         let copy = folder.path().join(&path);
         fs::create_dir_all(copy.parent().expect("a parent")).expect("the folder is writable");

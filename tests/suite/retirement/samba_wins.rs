@@ -9,7 +9,7 @@ use crate::support::program::output_of;
 use std::sync::Arc;
 use winstorm_base::{Machine, Now, Outbox, SimTime};
 use winstorm_explore::RunOptions;
-use winstorm_netbios::nameserver::model::operations::NetbiosHostExt;
+use winstorm_netbios::host::operations::NetbiosHostExt;
 use winstorm_netbios::wins::{NameRecord, RecordState, WinsInput, WinsOutput};
 use winstorm_scenario::Plan;
 use winstorm_sim::{Host, World};

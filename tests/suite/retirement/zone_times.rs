@@ -94,7 +94,8 @@ fn the_records_of_a_router_are_marked_as_having_guessed_times() {
 fn long_ttls_leave_no_name_untested() {
     let zone = read_file("docs/guide/retire/zone.txt").replace("86400 3600", "86400 86400");
     let (_zone_folder, zone) = temp_file("zone.txt", &zone);
-    let (folder, file) = imported(&[arg(&zone), "docs/guide/retire/records.txt", "docs/guide/retire/wins.txt"]);
+    let (folder, file) =
+        imported(&[arg(&zone), "docs/guide/retire/records.txt", "docs/guide/retire/wins.txt"]);
     let out = folder.path().join("fix");
     let text = output_of(5, &["retire", &file, "--runs", "1", "--verbose", "--out", arg(&out)]);
     assert!(!text.to_lowercase().contains("untested"), "{text}");

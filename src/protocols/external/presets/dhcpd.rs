@@ -3,8 +3,8 @@
 use super::Configuration;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, sorted_by_key};
-use winstorm_dhcp::model::keys::SERVER_KEY;
-use winstorm_dhcp::model::replace_server;
+use winstorm_dhcp::keys::keywords::replace_server;
+use winstorm_dhcp::keys::server::SERVER_KEY;
 use winstorm_dhcp::{AddressRange, DhcpConfig, OptionCode, Options, ScopeConfig, ScopeSubnet};
 
 /// dhcpd does not start without a lease file.

@@ -3,7 +3,7 @@
 use super::{Citation, DhcpServerFact, OptionFacts};
 use std::net::Ipv4Addr;
 use winstorm_base::Prefix;
-use winstorm_dhcp::model::{OptionSyntax, OriginLevel, VpnKind};
+use winstorm_dhcp::keys::origins::{OptionSyntax, OriginLevel, VpnKind};
 
 /// A place in a server's configuration.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

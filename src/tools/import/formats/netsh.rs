@@ -16,7 +16,7 @@ use super::wins::netsh_show::WinsOutputParser;
 use super::wins::netsh_wins::WinsScript;
 use crate::facts::{Export, MachineRef};
 use std::net::Ipv4Addr;
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 const VERBS: &str = "add set delete show init initiate check dump reset";
 /// The prefixes of lines that carry no information.

@@ -7,7 +7,7 @@ use super::zones::is_dns_name;
 use crate::facts::{ClientFact, Export, OptionFacts, ScopeFact};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key, unique_in_order};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 use winstorm_dns::DnsSoftware;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, Suffix};

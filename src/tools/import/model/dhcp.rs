@@ -8,7 +8,7 @@ use crate::facts::{
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
-use winstorm_dhcp::model::{DhcpSoftware, Platform};
+use winstorm_dhcp::keys::software::{DhcpSoftware, Platform};
 
 /// The maximum number of DNS aliases that are followed to resolve one name.
 const ALIASES_MAX: usize = 8;

@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, SortedSet, sort_by_key};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 /// The maximum number of a subnet's servers that are simulated in place of the active one.
 pub(crate) const OTHER_SERVERS_MAX: usize = 8;

@@ -5,7 +5,7 @@ use std::fmt::Display;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 use winstorm_dns::DnsSoftware;
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;

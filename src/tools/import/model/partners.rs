@@ -6,7 +6,7 @@ use crate::facts::{NMBD, PartnerFact, SettingValue};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
-use winstorm_netbios::wins::model::keywords::{PartnerDefaultKeys, PullKeys, PushKeys};
+use winstorm_netbios::keys::wins::keywords::{PartnerDefaultKeys, PullKeys, PushKeys};
 use winstorm_netbios::wins::{PULL_INTERVAL, UPDATE_COUNT};
 
 /// The valid range of a push partner's `after_changes` setting, the number of changes after which

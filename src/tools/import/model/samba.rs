@@ -7,9 +7,9 @@ use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_dhcp::model::Platform;
+use winstorm_dhcp::keys::software::Platform;
+use winstorm_netbios::keys::wins::samba::SAMBA_PARTNER_KEYS;
 use winstorm_netbios::wins::WinsProfile;
-use winstorm_netbios::wins::model::samba::SAMBA_PARTNER_KEYS;
 
 /// The reason given for a profile that replaces the one that the sources show.
 pub(super) const SUBSTITUTED_PROFILE: &str =

@@ -11,7 +11,7 @@ use crate::facts::{Export, MachineRef, ZoneFact};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key, unique_in_order};
-use winstorm_dhcp::model::Platform;
+use winstorm_dhcp::keys::software::Platform;
 use winstorm_dns::DnsSoftware;
 
 /// The DNS servers that a source can show, beginning with the one that allows the fewest remedies.

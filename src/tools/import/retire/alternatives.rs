@@ -3,10 +3,9 @@
 use super::baseline::{Baseline, Pair, baseline};
 use super::changes::Changes;
 use super::rollout::client_settings;
-use super::site::guesses_path;
-use super::site::{Site, host_path};
+use super::site::{Site, guesses_path, host_path};
 use winstorm_base::{SortedMap, SortedSet, unique_in_order};
-use winstorm_dhcp::model::keys::{ScopeKeys, ServerKeys, server_key};
+use winstorm_dhcp::keys::server::{ScopeKeys, ServerKeys, server_key};
 use winstorm_language::document::{Entry, Item, Toml, override_value, write_value};
 use winstorm_language::tables::GuessKeys;
 use winstorm_scenario::metrics::impact::Impact;

@@ -16,8 +16,8 @@ use crate::model::is_placeholder_address;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key, unique_in_order};
-use winstorm_dhcp::model::DhcpSoftware;
-use winstorm_dhcp::model::keys::ServerKeys;
+use winstorm_dhcp::keys::server::ServerKeys;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 const P_NODE_NOTE: &str =
     "A P-node neither sends nor answers broadcasts, so it cannot do without WINS.";

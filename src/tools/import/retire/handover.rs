@@ -15,8 +15,8 @@ use super::site::{Scope, Site};
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
-use winstorm_netbios::nbt::model::plan::NbtPlanExt;
-use winstorm_netbios::wins::model::plan::WinsPlanExt;
+use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
+use winstorm_netbios::keys::wins::plan::WinsPlanExt;
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 

@@ -2,7 +2,7 @@
 
 use crate::facts::{OptionFacts, OptionSyntax, Origin};
 use std::net::Ipv4Addr;
-use winstorm_dhcp::model::OriginKeys;
+use winstorm_dhcp::keys::origins::OriginKeys;
 use winstorm_language::document::Item;
 use winstorm_wire::name_service::NodeType;
 

@@ -11,24 +11,24 @@ use super::changes::{
     Change, Changes, GLOBAL_NAMES, HostChange, Object, RecordData, ScopeChange, StatementChange,
 };
 use super::schedule::{LEASE_MAX, Phase, Schedule, TTL_MAX};
-use super::site::nbt_key;
-use super::site::{Goal, Host, Scope, Site, host_path, zones_path};
+use super::site::{Goal, Host, Scope, Site, host_path, nbt_key, zones_path};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, keyword_of, unique_in_order};
-use winstorm_dhcp::model::DhcpSoftware;
-use winstorm_dhcp::model::keys::{ScopeKeys, ServerKeys, server_key};
-use winstorm_dns::model::plan::DnsPlanExt;
-use winstorm_dns::model::{ResolverKeys, ZoneKeys, resolver_key};
+use winstorm_dhcp::keys::server::{ScopeKeys, ServerKeys, server_key};
+use winstorm_dhcp::keys::software::DhcpSoftware;
+use winstorm_dns::keys::keywords::resolver_key;
+use winstorm_dns::keys::plan::DnsPlanExt;
+use winstorm_dns::keys::resolver_config::ResolverKeys;
+use winstorm_dns::keys::zones::ZoneKeys;
 use winstorm_dns::{NameSource, ResolverProfile};
 use winstorm_language::Keys;
 use winstorm_language::document::{
     Entry, Item, Table, Toml, override_value, quoted, quoted_key, quoted_list, write_value,
 };
 use winstorm_language::expand::expand;
-use winstorm_language::tables::ScenarioKeys;
-use winstorm_language::tables::StepEntryKeys;
+use winstorm_language::tables::{ScenarioKeys, StepEntryKeys};
+use winstorm_netbios::keys::nbt::keywords::ClientKeys;
 use winstorm_netbios::nbt::NbtProfile;
-use winstorm_netbios::nbt::model::keywords::ClientKeys;
 
 /// The least time for which lookups are observed once the caches have settled.
 const OBSERVED: SimDuration = SimDuration::from_mins(100);

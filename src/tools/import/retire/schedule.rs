@@ -19,8 +19,8 @@ use super::site::{HostedZone, Site};
 use crate::model::FOREVER;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
 use winstorm_dns::ResolverProfile;
-use winstorm_dns::model::plan::DnsPlanExt;
-use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_dns::keys::plan::DnsPlanExt;
+use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
 
 /// The duration to which the simulation shortens longer leases.
 pub(super) const LEASE_MAX: SimDuration = SimDuration::from_mins(30);

@@ -10,23 +10,22 @@ use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{Prefix, SimDuration, SimTime, SortedMap, sorted_by_key, unique_in_order};
-use winstorm_dhcp::model::keys::{SERVER_KEY, ScopeKeys, ServerKeys, server_key};
-use winstorm_dhcp::model::{DhcpSoftware, OriginKeys, Platform};
-use winstorm_dns::model::ZoneKeys;
-use winstorm_dns::model::plan::DnsPlanExt;
+use winstorm_dhcp::keys::origins::OriginKeys;
+use winstorm_dhcp::keys::server::{SERVER_KEY, ScopeKeys, ServerKeys, server_key};
+use winstorm_dhcp::keys::software::{DhcpSoftware, Platform};
+use winstorm_dns::keys::plan::DnsPlanExt;
+use winstorm_dns::keys::zones::ZoneKeys;
 use winstorm_dns::{DnsName, DnsSoftware, ResolverConfig, Zone, ZoneData};
-use winstorm_language::document::Item;
-use winstorm_language::document::Table;
-use winstorm_language::tables::ImpactKeys;
-use winstorm_language::tables::ScenarioKeys;
+use winstorm_language::document::{Item, Table};
+use winstorm_language::tables::{ImpactKeys, ScenarioKeys};
 use winstorm_language::{Keys, Value};
-use winstorm_netbios::nameserver::model::scenario::NetbiosKeys;
-use winstorm_netbios::nbt::model::keywords::ClientKeys;
-use winstorm_netbios::nbt::model::plan::NbtPlanExt;
+use winstorm_netbios::keys::nbt::keywords::ClientKeys;
+use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
+use winstorm_netbios::keys::setup::NetbiosKeys;
+use winstorm_netbios::keys::wins::keywords::StaticKeys;
+use winstorm_netbios::keys::wins::plan::WinsPlanExt;
+use winstorm_netbios::keys::wins::steps::ServiceControl;
 use winstorm_netbios::wins::StaticType;
-use winstorm_netbios::wins::model::ServiceControl;
-use winstorm_netbios::wins::model::keywords::StaticKeys;
-use winstorm_netbios::wins::model::plan::WinsPlanExt;
 use winstorm_scenario::{HostProfile, Plan, path_of};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
@@ -396,7 +395,7 @@ impl Site {
         let statics_key = format!(
             "{}.{}",
             NetbiosKeys::WINS,
-            winstorm_netbios::wins::model::keywords::ServerKeys::STATICS
+            winstorm_netbios::keys::wins::keywords::ServerKeys::STATICS
         );
         let statics = self.wins_servers.keys().filter_map(|id| self.setting(id, &statics_key));
         for mapping in statics.flat_map(Item::items).map(Item::keys).map(StaticKeys::read) {
@@ -572,7 +571,10 @@ fn zones_of(plan: &Plan) -> Vec<HostedZone> {
 
 /// Returns the path of the list of zones of the DNS server `id`.
 pub(super) fn zones_path(id: &str) -> String {
-    host_path(id, &winstorm_dns::model::server_key(winstorm_dns::model::ServerKeys::ZONES))
+    host_path(
+        id,
+        &winstorm_dns::keys::keywords::server_key(winstorm_dns::keys::zones::ServerKeys::ZONES),
+    )
 }
 
 /// Returns the path of one of the [`ClientKeys`] within the entry of a host.

@@ -10,7 +10,7 @@ use crate::model::{ImportedNetwork, PlacedScope};
 use std::net::Ipv4Addr;
 use std::path::Path;
 use winstorm_base::{SortedMap, SortedSet, keyword_of};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 use winstorm_wire::name_service::NodeType;
 
 impl ImportedNetwork {

@@ -12,7 +12,7 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap, keyword_of, sorted_by_key};
 use winstorm_dns::{CONTROLLERS, DnsSoftware, Zone};
 use winstorm_language::document::quoted_key;
-use winstorm_netbios::wins::model::keywords::{PullKeys, ServerKeys};
+use winstorm_netbios::keys::wins::keywords::{PullKeys, ServerKeys};
 use winstorm_netbios::wins::{NameKind, WinsProfile};
 use winstorm_wire::{CodePage, Suffix};
 

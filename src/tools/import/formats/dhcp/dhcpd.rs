@@ -18,7 +18,7 @@ use crate::formats::text::keywords::is_listed;
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult, lines};
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 /// The maximum nesting depth of blocks.
 const NESTING_MAX: usize = 32;

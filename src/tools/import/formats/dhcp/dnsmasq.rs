@@ -25,7 +25,7 @@ use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 use winstorm_base::{Prefix, SortedMap, SortedSet};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 /// The address that means "the host running dnsmasq" in option values.
 const THIS_MACHINE: &str = "0.0.0.0";

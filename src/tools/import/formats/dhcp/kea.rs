@@ -19,7 +19,7 @@ use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use serde_json::Value;
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 pub(crate) const FORMAT: &str = "Kea configuration";
 /// The key under which [`to_json`] stores the line number in each object. Followed by another key

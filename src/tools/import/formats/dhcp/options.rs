@@ -10,7 +10,7 @@ use crate::formats::text::fields::number;
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult, find_or_insert};
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{ScopeId, is_host_address};
 

@@ -5,7 +5,7 @@ use crate::facts::{DhcpServerFact, Export, OptionFacts, Origin, OriginLevel};
 use crate::formats::text::fields;
 use crate::formats::text::fields::{address, before_comment, is_among};
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 const OPTIONS: [(&str, u16); 6] = [
     ("router", code::ROUTERS),

@@ -6,7 +6,7 @@ use crate::formats::text::fields;
 use crate::formats::text::fields::{address, number};
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use roxmltree::{Document, Node};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 /// The maximum nesting depth of elements, which bounds the parser's recursion. A real export has 10
 /// levels.

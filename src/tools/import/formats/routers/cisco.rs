@@ -20,7 +20,7 @@ use crate::formats::text::lines::{ExportLine, LineIssue, lines};
 use crate::model::merge_ranges;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedMap, SortedSet};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 /// The index of the section that holds the commands outside all blocks.
 const GLOBAL: usize = 0;

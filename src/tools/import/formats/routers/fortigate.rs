@@ -20,7 +20,7 @@ use crate::formats::dns::zone::UNUSED_TYPE;
 use crate::formats::text::fields::{address, number, starts_with_any};
 use crate::formats::text::lines::{LineIssue, lines};
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 /// The lease time of a DHCP server that sets none.
 const LEASE_HOURS: u64 = 7 * 24;

@@ -8,7 +8,7 @@ use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedSet, sorted_by_key};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 /// The stand-in for dnsmasq's 0.0.0.0, which means the router's address in the client's subnet.
 pub(super) const THIS_ROUTER: Ipv4Addr = Ipv4Addr::new(0, 0, 0, 1);

@@ -15,7 +15,7 @@ use crate::formats::text::fields::{is_among, number, starts_with_any};
 use crate::formats::text::lines::{LineIssue, lines};
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 const OPTIONS: [(&str, u16); 4] = [
     ("wins-server", WINS_SERVERS),

@@ -8,7 +8,7 @@ use crate::formats::dhcp::options::{DNS_SERVERS, DOMAIN, NETBIOS_SCOPE, NODE_TYP
 use crate::formats::text::fields::starts_with_any;
 use crate::formats::text::keywords::mentions_dhcp_or_dns;
 use crate::formats::text::lines::{ExportLine, LineIssue, lines};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 pub(super) const HARMLESS: Harmless = &[(
     "*",

@@ -16,7 +16,7 @@ use crate::formats::text::keywords::is_listed;
 use crate::formats::text::lines::{LineIssue, lines};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 /// The default lease time in hours.
 const LEASE_HOURS: u64 = 12;

@@ -15,7 +15,7 @@ use crate::formats::text::lines::{ExportLine, LineIssue};
 use data_encoding::BASE64;
 use roxmltree::{Document, Node};
 use winstorm_base::SortedMap;
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 const DHCP_OPTIONS: [(&str, u16); 5] = [
     ("winsserver", WINS_SERVERS),

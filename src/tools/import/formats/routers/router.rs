@@ -12,7 +12,7 @@ use crate::formats::text::keywords::is_listed;
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use std::net::{IpAddr, Ipv4Addr};
 use winstorm_base::{Prefix, SimDuration, SortedMap, SortedSet};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 use winstorm_wire::is_host_address;
 
 /// The longest prefix of a subnet with clients. Longer prefixes are links between routers.

@@ -7,7 +7,7 @@ use crate::formats::text::fields::{address, is_among, number, starts_with_any, t
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use chrono::NaiveDateTime;
 use winstorm_base::SortedMap;
-use winstorm_netbios::wins::model::keywords::{PullKeys, PushKeys};
+use winstorm_netbios::keys::wins::keywords::{PullKeys, PushKeys};
 use winstorm_netbios::wins::{NameKind, RecordState, WinsProfile};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{Suffix, is_host_address};

@@ -5,7 +5,7 @@ use crate::formats::text::fields;
 use crate::formats::text::fields::number;
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
 use winstorm_base::SortedMap;
-use winstorm_netbios::wins::model::keywords::{PartnerDefaultKeys, PullKeys, PushKeys};
+use winstorm_netbios::keys::wins::keywords::{PartnerDefaultKeys, PullKeys, PushKeys};
 use winstorm_netbios::wins::{NameKind, WinsProfile};
 use winstorm_wire::Suffix;
 

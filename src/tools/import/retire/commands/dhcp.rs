@@ -14,7 +14,7 @@ use crate::facts::{OptionSyntax, Origin, OriginLevel, VpnKind};
 use crate::retire::origins::Statement;
 use crate::retire::site::Scope;
 use std::fmt::{self, Display};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 pub(super) use files::restart_dnsmasq;
 

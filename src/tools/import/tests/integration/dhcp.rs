@@ -4,7 +4,7 @@
 use crate::lab::{run_default, try_load};
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 use winstorm_dns::DnsSoftware;
 use winstorm_import::anonymous::anonymize;
 use winstorm_import::facts::{Export, ExportWarningKind, OptionFacts};

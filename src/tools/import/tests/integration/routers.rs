@@ -1,7 +1,7 @@
 //! Tests the import of routers and VPN servers, of unknown files and of files with secrets.
 
 use winstorm_base::keyword_of;
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 use winstorm_import::ImportedScenario;
 use winstorm_import::facts::Export;
 use winstorm_import::facts::ExportWarningKind::{NotUnderstood, Warning};

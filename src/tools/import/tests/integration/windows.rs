@@ -3,7 +3,7 @@
 use crate::lab::try_load;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 use winstorm_dns::DnsSoftware;
 use winstorm_import::ImportedScenario;
 use winstorm_import::facts::ClientFact;

@@ -24,7 +24,7 @@
 //! generated configurations, and asks the real servers what they send.
 
 use crate::retire::commands::{Script, Shell, sh};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 /// The Perl statements for one program. Each works on the text of a whole file in `$_`.
 struct Dialect {

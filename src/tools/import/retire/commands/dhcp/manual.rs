@@ -6,7 +6,7 @@ use crate::facts::{OptionSyntax, Origin, OriginLevel, VpnKind};
 use crate::retire::commands::{Script, Shell, join};
 use std::fmt;
 use winstorm_base::text::one_line;
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 /// Returns the instructions for `edit` and for its undo.
 pub(super) fn script(software: DhcpSoftware, edit: &Edit) -> Script {

@@ -7,7 +7,7 @@ use super::DhcpOption::{Dns, Domain, NodeType, Wins};
 use super::{DEFAULT_POLICY, Edit, P_NODE, Value, is_plain};
 use crate::facts::{OptionSyntax, OriginLevel, VpnKind};
 use crate::retire::commands::{Script, Shell, join, sh};
-use winstorm_dhcp::model::DhcpSoftware;
+use winstorm_dhcp::keys::software::DhcpSoftware;
 
 /// Returns the commands for `edit` and for its undo.
 pub(super) fn script(software: DhcpSoftware, edit: &Edit) -> Option<Script> {

@@ -9,9 +9,8 @@ use std::io::Write;
 use std::net::Ipv4Addr;
 use std::process::Stdio;
 use winstorm_base::Prefix;
-use winstorm_dhcp::model::DhcpSoftware;
-use winstorm_dns::DnsSoftware;
-use winstorm_dns::{DnsName, WinsLookup, Zone};
+use winstorm_dhcp::keys::software::DhcpSoftware;
+use winstorm_dns::{DnsName, DnsSoftware, WinsLookup, Zone};
 use winstorm_scenario::{HostProfile, LaterWindows};
 use winstorm_sim::HostId;
 

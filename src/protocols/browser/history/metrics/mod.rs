@@ -1,0 +1,269 @@
+//! Browser metrics: who is master, the quality of the lists, the causes of elections, and the
+//! traffic sent.
+
+pub(crate) mod requests;
+
+use super::census::{BrowserCensus, ElectorateState};
+use super::gauge::ShareGauge;
+use super::propagation::{ChangeKind, Delay};
+use super::{BrowserHistory, invariants};
+use crate::explain::descriptions::describe_electorate;
+use crate::host::events::Electorate;
+use crate::keys::plan::{BrowserPlanExt, BrowsingHosts};
+use winstorm_base::{SimTime, keyword_of, sort_by_key};
+use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
+use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
+use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::{
+    Caption, Heading, Headline, LaneTone, ListUpdate, Metric, Readings, Subject, TimeLane,
+};
+use winstorm_scenario::{FaultPlan, Plan, View};
+
+metrics! {
+    COMPLETENESS = latest "browser.list_completeness", "Browse list completeness",
+        "%", More, has_lists, Headline,
+        "The percentage of the running servers of a domain that its master and backup browsers \
+         listed, averaged over time and subnets. For a workgroup, only the servers of the same \
+         subnet count. A subnet that has hosts but no list counts as 0 %. The list of a paused or \
+         isolated browser does not count, nor does that of a backup before its first fetch.";
+    STALENESS = latest "browser.list_staleness", "Stale browse list entries",
+        "%", Less, has_lists, Cost,
+        "The percentage of browse list entries whose servers were gone, averaged over time and \
+         subnets.";
+    LISTING_TIME = each "browser.listing_time", "Time until every browse list has a new server",
+        "s", Less, has_lists, Cost,
+        "The time from when a server started until all master and backup browsers of its domain \
+         listed it, and kept doing so for 15 minutes or until the run ended. For a workgroup, only \
+         the browsers of the same subnet count. A server that starts within 15 minutes of the first \
+         one of its domain has no value, nor has one that was still in every list.";
+    STALE_TIME = each "browser.stale_time", "Time a dead server stayed in a browse list",
+        "s", Less, has_lists, Cost,
+        "The time from when a server went down until the last master or backup browser dropped it \
+         for good, the server came back, or the run ended.";
+    VACANT = each "browser.time_without_master", "Time without a master browser",
+        "s", Less, has_lists, Cost,
+        "The length of each period in which a domain had hosts on a subnet but no master browser \
+         there, including the period after the start of the run. A paused or isolated master \
+         browser counts as absent.";
+    CONTESTED = each "browser.time_with_several_masters", "Time with several master browsers",
+        "s", Less, has_lists, Cost,
+        "The length of each period in which a domain had more than one master browser on a \
+         subnet.";
+    ELECTIONS = "browser.elections", "Browser elections", "1", Less, has_lists, Cost,
+        "The number of browser elections. An election request within 5 s of the last frame of an \
+         election counts as part of that election.";
+    BY_CAUSE = "browser.elections.CAUSE", "Browser elections by cause", "1", Less, has_lists,
+        "The number of browser elections that were started for this reason.";
+    FAILED_FETCHES = "browser.failed_fetches", "Failed browse list fetches", "1", Less, has_lists,
+        "The number of times that a browser could not fetch the lists of another browser.";
+    VIOLATIONS = "browser.violations", "Browser invariant violations", "1", Less, has_lists, Cost,
+        "The number of times that a browser invariant was violated, for example because two \
+         master browsers persisted or an election never ended.";
+    FRAMES = "browser.frames.FRAME", "Browser frames sent", "1", Neither, has_lists,
+        "The number of browser frames of this type that were sent.";
+    BYTES = "browser.bytes.FRAME", "Browser datagram traffic", "bytes", Less, has_lists,
+        "The size of the NetBIOS datagrams that carried frames of this type, excluding UDP and IP \
+         headers.";
+    FETCH_BYTES = "browser.fetch_bytes", "Browse list fetch traffic", "bytes", Less, has_lists,
+        "The traffic in both directions of the sessions that fetched browse lists, excluding TCP \
+         and IP headers.";
+    COMPLETENESS_ON = latest "browser.subnet.SUBNET.list_completeness", "Browse list completeness on {SUBNET}",
+        "%", More, has_lists,
+        "The value of `browser.list_completeness` for one subnet, averaged over time.";
+    STALENESS_ON = latest "browser.subnet.SUBNET.list_staleness", "Stale browse list entries on {SUBNET}",
+        "%", Less, has_lists,
+        "The value of `browser.list_staleness` for one subnet, averaged over time.";
+    VACANT_ON = each "browser.subnet.SUBNET.time_without_master", "Time without a master browser on {SUBNET}",
+        "s", Less, has_lists,
+        "The length of each period in which a domain had hosts on this subnet but no master \
+         browser there.";
+}
+
+fn has_lists(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
+    plan.browsers().next().is_none().then_some("no host has `browser`")
+}
+
+pub(crate) const CHARTS: [Caption; 3] = [
+    Caption {
+        id: "list-completeness",
+        title: "Browse list completeness",
+        axis: "of running servers listed",
+    },
+    Caption {
+        id: "list-staleness",
+        title: "Browse list staleness",
+        axis: "of listed servers no longer running",
+    },
+    Caption { id: "master-browsers", title: "Master browsers", axis: "subnet: master browser" },
+];
+
+/// Adds the metrics, charts and outages of a run that ended at `end`.
+pub(crate) fn add(history: &BrowserHistory, end: SimTime, view: &View<'_>, out: &mut Readings) {
+    let plan = view.plan;
+    let mut all = Vec::from_iter(&history.census.electorates);
+    // A client may have called an election on a subnet where the domain has no hosts.
+    all.retain(|electorate| electorate.mastership.has_had_members());
+    all.retain(|state| {
+        if state.has_external_browser {
+            out.warnings.push(format!(
+                "masters and browse lists of {} are not measured, because an external program \
+                 is a browser there",
+                describe_electorate(plan, &state.electorate)
+            ));
+        }
+        !state.has_external_browser
+    });
+    sort_by_key(&mut all, |electorate| &electorate.electorate);
+    draw(plan, &all, out);
+    for ElectorateState { electorate, mastership, .. } in &all {
+        let of = describe_electorate(plan, electorate);
+        let vacant = mastership.vacant.0.iter().copied().zip(mastership.vacated_by.clone());
+        out.interrupted(format!("No master browser for {of}"), vacant.collect());
+        let contested = mastership.contested.0.iter().copied().zip(mastership.rivals.clone());
+        out.interrupted(format!("Several master browsers for {of}"), contested.collect());
+    }
+    headlines(&history.census, end, plan, out);
+    overall(history, &all, end, view, out.under(Heading::NAMES));
+    for cause in history.elections.keys() {
+        let label = format!("Browser elections by cause ({})", cause.replace('-', " "));
+        out.labels.insert(BY_CAUSE.named(&[cause]), label);
+    }
+    traffic(history, out.under(Heading::NETWORK));
+    for on_subnet in all.chunk_by(|a, b| a.electorate.subnet == b.electorate.subnet) {
+        let name = &plan.subnets[on_subnet[0].electorate.subnet.index()].name;
+        let metrics = [&COMPLETENESS_ON, &STALENESS_ON, &VACANT_ON];
+        electorate_metrics(metrics, &[name], on_subnet, end, out.under(Heading::NETWORK));
+    }
+}
+
+/// Adds the times that starts and stops of servers took to reach every list.
+fn headlines(census: &BrowserCensus, end: SimTime, plan: &Plan, out: &mut Readings) {
+    let all = census.delays(end);
+    for (kind, definition) in [(ChangeKind::Start, &LISTING_TIME), (ChangeKind::Stop, &STALE_TIME)]
+    {
+        let delays = &all[kind as usize];
+        let Some(Delay { server, period, ref electorates, .. }) = delays.longest else { continue };
+        out.under(Heading::NAMES).extend(definition.summarize(&[], &delays.times));
+        let metric = definition.named(&[]);
+        let subject = Subject::Browsing;
+        out.headlines.push(Headline { subject, metric: metric.clone(), period: Some(period) });
+
+        let (from, _) = period;
+        let mut subnets = Vec::new();
+        for &(index, caught_up) in electorates {
+            let subnet = &plan.subnets[census.electorates[index].electorate.subnet.index()];
+            subnets.push((subnet.name.clone(), caught_up.map(|at| at.since(from))));
+        }
+        let server = census.names[server].text();
+        let is_start = kind == ChangeKind::Start;
+        out.list_updates.push(ListUpdate { metric, server, is_start, period, subnets });
+    }
+}
+
+fn overall(
+    history: &BrowserHistory,
+    all: &[&ElectorateState],
+    end: SimTime,
+    view: &View<'_>,
+    out: &mut Vec<Metric>,
+) {
+    if view.plan.facts::<BrowsingHosts>().next().is_some() {
+        requests::add(&history.requests, out);
+    }
+    electorate_metrics([&COMPLETENESS, &STALENESS, &VACANT], &[], all, end, out);
+    let contested = all.iter().flat_map(|state| &state.mastership.contested.0);
+    out.extend(CONTESTED.summarize(&[], &Distribution::of_periods(contested, end)));
+    out.push(ELECTIONS.count(&[], history.elections.values().sum::<u64>() as f64));
+    out.extend(history.elections.iter().map(|(cause, n)| BY_CAUSE.count(&[cause], *n as f64)));
+    out.push(FAILED_FETCHES.count(&[], history.fetches.failures as f64));
+    let violations = invariants::SET.invariants.iter().map(|&one| view.invariants.count(one));
+    out.push(VIOLATIONS.count(&[], violations.sum::<usize>() as f64));
+}
+
+fn traffic(history: &BrowserHistory, out: &mut Vec<Metric>) {
+    out.push(FETCH_BYTES.count(&[], history.fetches.bytes as f64));
+    for (&kind, sent) in &history.traffic {
+        out.push(FRAMES.count(&[keyword_of(kind)], sent.frames as f64));
+    }
+    for (&kind, sent) in &history.traffic {
+        out.push(BYTES.count(&[keyword_of(kind)], sent.bytes as f64));
+    }
+}
+
+/// Adds the series of the browser charts.
+fn draw(plan: &Plan, all: &[&ElectorateState], out: &mut Readings) {
+    let [completeness, staleness, masters] = CHARTS.map(|caption| caption.id);
+    let is_shared = all.windows(2).any(|two| two[0].electorate.subnet == two[1].electorate.subnet);
+    let name = |electorate: &Electorate| {
+        if is_shared {
+            describe_electorate(plan, electorate)
+        } else {
+            plan.subnets[electorate.subnet.index()].name.clone()
+        }
+    };
+    for state in all {
+        let line = name(&state.electorate);
+        let lists = &state.lists;
+        out.steps(completeness, &line, "%", lists.completeness.points.clone());
+        out.steps(staleness, &line, "%", lists.staleness.points.clone());
+    }
+    for state in all {
+        let terms = state.mastership.terms.iter();
+        let terms = terms.map(|(host, terms)| (plan.name_of(*host), terms));
+        out.lanes.extend(master_lane(
+            &name(&state.electorate),
+            terms.clone().map(|(who, terms)| (who, terms.points())),
+        ));
+        for (who, intervals) in terms.chain([(NONE_SERIES_SUFFIX, &state.mastership.vacant)]) {
+            let line = format!("{}: {who}", name(&state.electorate));
+            out.steps(masters, &line, YES_OR_NO, intervals.points());
+        }
+    }
+}
+
+/// Returns a lane that shows the master browsers of `subnet`, or `None` if it never had one. `terms`
+/// has a boolean series for each host that was a master browser.
+fn master_lane<'a>(
+    subnet: &str,
+    terms: impl Iterator<Item = (&'a str, Vec<(f64, f64)>)>,
+) -> Option<TimeLane> {
+    let mut changes = Vec::new();
+    for (who, points) in terms {
+        for (seconds, value) in points {
+            let at = SimTime((seconds * 1e9).round() as u64);
+            let is_master = value > 0.0;
+            changes.push((at, who, is_master));
+        }
+    }
+
+    let mut lane = TimeLane::new(format!("subnet \"{subnet}\""), None);
+    let mut masters = Vec::new();
+    for (at, who, is_master) in winstorm_base::sorted_by_key(changes, |&(at, ..)| at) {
+        masters.retain(|&other| other != who);
+        if is_master {
+            masters.push(who);
+        }
+        if masters.is_empty() {
+            lane.set(at, LaneTone::Off, "no master browser");
+        } else {
+            lane.set(at, LaneTone::Serving, &format!("master browser: {}", masters.join(" and ")));
+        }
+    }
+    (!lane.spans.is_empty()).then_some(lane)
+}
+
+fn electorate_metrics(
+    [completeness, staleness, vacant]: [&MetricDefinition; 3],
+    parts: &[&str],
+    all: &[&ElectorateState],
+    end: SimTime,
+    out: &mut Vec<Metric>,
+) {
+    let complete = ShareGauge::mean(all.iter().map(|state| &state.lists.completeness), end);
+    out.extend(complete.map(|share| completeness.count(parts, share)));
+    let stale = ShareGauge::mean(all.iter().map(|state| &state.lists.staleness), end);
+    out.extend(stale.map(|share| staleness.count(parts, share)));
+    let times =
+        Distribution::of_periods(all.iter().flat_map(|state| &state.mastership.vacant.0), end);
+    out.extend(vacant.summarize(parts, &times));
+}

@@ -1,0 +1,65 @@
+//! The browser plugin: the browser and datagram services of simulated hosts, with their scenario
+//! keywords, steps, expectations, metrics and invariants.
+
+pub(crate) mod mailslots;
+
+use crate::explain::{descriptions, packets, state};
+use crate::history;
+use crate::history::{conditions, invariants, metrics};
+use crate::keys::{setup, steps};
+use winstorm_scenario::metrics::{Heading, Rank};
+use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
+
+/// Returns the Computer Browser plugin.
+#[inline(never)]
+pub fn plugin() -> &'static Plugin {
+    &BROWSERS
+}
+
+const BROWSERS: Plugin = Plugin {
+    ports: &[Port::Tcp(crate::machines::wire::session::PORT)],
+    keywords: Keywords {
+        steps: steps::STEPS,
+        workloads: steps::WORKLOADS,
+        probes: steps::PROBES,
+        conditions: conditions::CONDITIONS,
+        aliases: &[
+            (&["local_master", "maintainserverlist", "browse_master"], &["maintain_server_list"]),
+            (&["isdomainmaster", "is_domain_master"], &["preferred_master"]),
+            (&["server_string", "srvcomment"], &["comment"]),
+            (&["net_view", "smbtree"], &["browse", "browsing"]),
+            (&["elect", "election"], &["force_election"]),
+            (&["ignores_other_masters"], &["injected_bugs"]),
+            (&["one_master"], &["master_browsers"]),
+        ],
+        ..Keywords::EMPTY
+    },
+    setup: Some(&setup::BrowserSetup),
+    instrumentation: Instrumentation {
+        history: history::history,
+        metrics: &[
+            (Heading::NAMES, metrics::requests::METRICS),
+            (Heading::NAMES, metrics::METRICS),
+        ],
+        invariant_sets: &[invariants::SET],
+        ..Instrumentation::EMPTY
+    },
+    reporting: Reporting {
+        ranks: &[
+            ("browser.subnet.", Rank::Detail(10)),
+            ("browser.frames.", Rank::Detail(30)),
+            ("browser.bytes.", Rank::Detail(30)),
+            ("browse", Rank::First(25)),
+        ],
+        charts: &metrics::CHARTS,
+        events: descriptions::events,
+        packets: packets::FORMAT,
+        state: state::state,
+        name_reader: state::name_reader,
+        lane: state::lane,
+        approximations: setup::approximations,
+        resilience: setup::resilience,
+        ..Reporting::EMPTY
+    },
+    ..Plugin::named("browser")
+};

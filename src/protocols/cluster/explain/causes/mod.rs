@@ -1,0 +1,284 @@
+//! Explains why a cluster lacks a member, why a group is not online where it should be, and why a
+//! registry change did not follow its resource.
+//!
+//! The path of a group leads through membership ([`nodes`]), the choice of an owner ([`owners`])
+//! and the start of each resource ([`groups`], [`failures`]). The path of a registry change is in
+//! [`checkpoints`]. A group may be online again by the time that an expectation fails, so most
+//! answers come from the recorded [`history`](crate::history). What only failover clusters have is in
+//! [`membership`] and [`quorum`].
+
+mod case;
+mod checkpoints;
+mod failures;
+mod groups;
+mod membership;
+mod names;
+mod nodes;
+mod owners;
+mod quorum;
+mod replicas;
+
+use crate::history::invariants::list;
+use crate::history::questions::{ClusterCheck, OwnerlessGroup, Subject};
+use crate::history::{NodeEventKind, ObservedCluster, Outage, metrics};
+use crate::host::current::{at_owner, name_of, resource};
+use crate::host::resources::program_of;
+use crate::keys::lowering::refs::group_key;
+use crate::keys::plan::{ClusterPlanExt, ClusterRef};
+use crate::{GroupId, NodeId, ResourceId, ResourceState};
+use case::{Case, Reported};
+use std::any::Any;
+use winstorm_base::SimDuration;
+use winstorm_netbios::history::nbt::questions::AddressWithoutNetbios;
+use winstorm_scenario::actions::{UnreplicatedValue, UnstartedService};
+use winstorm_scenario::metrics::definition::{MetricDefinition, slug};
+use winstorm_scenario::{
+    Bounds, ConditionEvaluation, FailedInvariant, FailedMetric, Inquiry, MissingName,
+    ServiceSelector, UnavailableService, UnexpectedEvent,
+};
+use winstorm_sim::same_program;
+
+/// The node to which a cause is attributed if it concerns no node in particular.
+const WHOLE_CLUSTER: NodeId = NodeId(1);
+
+/// The longest time from an administrator's request to its first effect on the group's owner.
+const REQUEST_TIME: SimDuration = SimDuration::from_secs(1);
+
+/// Answers `question` if it concerns `cluster`.
+pub(crate) fn answer(
+    cluster: ClusterRef,
+    observed: &ObservedCluster,
+    question: &dyn Any,
+    inquiry: &mut Inquiry<'_>,
+) {
+    Case::new(cluster, observed, inquiry).answer(question);
+}
+
+impl Case<'_, '_> {
+    fn answer(&mut self, question: &dyn Any) -> Option<Reported> {
+        let config = &self.plan.config;
+        if let Some(ClusterCheck(cluster, subject)) = question.downcast_ref() {
+            if *cluster == self.cluster { self.check(subject) } else { None }
+        } else if let Some(MissingName(name)) = question.downcast_ref() {
+            let (_, id, _) =
+                self.plan.network_names().find(|(own, ..)| own.base() == name.base())?;
+            self.resource_offline(id)
+        } else if let Some(unavailable) = question.downcast_ref() {
+            self.service_outage(unavailable)
+        } else if let Some(cached) = question.downcast_ref() {
+            self.cached_address(cached)
+        } else if let Some(&AddressWithoutNetbios(address)) = question.downcast_ref() {
+            self.netbios_disabled(address)
+        } else if let Some(value) = question.downcast_ref::<UnreplicatedValue>() {
+            self.unreplicated(value)
+        } else if let Some(UnstartedService { host, service }) = question.downcast_ref() {
+            let runs_service =
+                |kind| program_of(kind).is_some_and(|own| same_program(&own, service));
+            let group =
+                config.resources.iter().find(|resource| runs_service(&resource.kind))?.group;
+            self.group_online(group, Some(self.node_of(*host)?))
+        } else if let Some(&OwnerlessGroup { cluster, group }) = question.downcast_ref() {
+            if cluster == self.cluster { self.group_offline(group, None) } else { None }
+        } else if let Some(&UnexpectedEvent(id, ref hosts)) = question.downcast_ref() {
+            hosts.iter().find_map(|&host| self.logged(self.node_of(host)?, id.try_into().ok()?))
+        } else if let Some(FailedInvariant(name)) = question.downcast_ref() {
+            let splits = [list::ONE_OWNER, list::ONE_HOLDER, list::ONE_WRITER];
+            let scope = self.inquiry.violation.as_ref().and_then(|failed| failed.scope.as_ref());
+            let is_own = scope.is_none_or(|scope| *scope == self.plan.name);
+            let is_split = splits.iter().any(|split| split.name == *name);
+            if is_own && *name == list::NEWEST_IS_RESTORED.name && config.is_failover_cluster() {
+                return self.lost_change(None);
+            }
+            let excuse = self.inquiry.violation.as_ref().and_then(|failed| failed.excuse.as_ref());
+            if is_own && excuse == Some(&list::FORCED_QUORUM) {
+                return self.quorum_forced();
+            }
+            if is_own && is_split { self.split_brain() } else { None }
+        } else {
+            self.metric(&question.downcast_ref::<FailedMetric>()?.0)
+        }
+    }
+
+    /// Explains why a condition about `subject` did not have the wanted outcome.
+    fn check(&mut self, subject: &Subject) -> Option<Reported> {
+        match (subject, self.inquiry.is_wanted) {
+            (Subject::Online(groups, on), true) => {
+                groups.iter().find_map(|&group| self.group_online(group, *on))
+            }
+            (&Subject::Owner(group, node), true) => self.wrong_owner(group, node),
+            (Subject::Online(groups, Some(node)), false) => self.arrival(*groups.first()?, *node),
+            (&Subject::Owner(group, node), false) => self.arrival(group, node),
+            (&Subject::State(id, state), is_wanted) => {
+                if (state == ResourceState::Online) == is_wanted {
+                    self.resource_offline(id)
+                } else {
+                    self.still_online(resource(id, self.site, self.world)?.group)
+                }
+            }
+            (Subject::Members(nodes, range), true) => {
+                let members =
+                    self.plan.config.node_ids().filter(|&node| self.is_member(node)).count();
+                if range.at_most.is_some_and(|most| members as u64 > most) {
+                    return None;
+                }
+                self.missing_members(nodes)
+            }
+            (&Subject::Resources(group, range), true) => {
+                let online = at_owner(group, self.site, self.world)
+                    .map_or(0, |owner| owner.online_in(group));
+                let are_too_few = range.at_least.is_some_and(|least| (online as u64) < least);
+                if are_too_few { self.group_online(group, None) } else { None }
+            }
+            (Subject::Votes, _) => self.current_votes(),
+            (&Subject::Replica(id, node), _) => self.lagging_replica(id, node),
+            (Subject::OneOwner, true) => self.quorum_forced().or_else(|| self.split_brain()),
+            (&Subject::Checkpoint(id), true) => self.stale_checkpoint(id),
+            (&Subject::LostChanges(id, range), is_wanted) => {
+                if range.at_most.is_some() == is_wanted { self.lost_change(id) } else { None }
+            }
+            (&Subject::Downtime(group, range), _) => {
+                self.outage(self.failed_outage(group, range)?, None)
+            }
+            (Subject::Online(_, None) | Subject::Members(..) | Subject::Resources(..), false)
+            | (Subject::OneOwner | Subject::Checkpoint(_), false) => None,
+        }
+    }
+
+    fn service_outage(&mut self, question: &UnavailableService) -> Option<Reported> {
+        let UnavailableService { service, period } = question;
+        let group = self.selected_group(service)?;
+        let downtime = self.downtime(group);
+        if period.end >= self.now && downtime.server().is_none() {
+            return self.group_online(group, None);
+        }
+        let open = downtime.open_outage().filter(|_| period.end >= self.now);
+        let outage =
+            self.explicable(open.or_else(|| downtime.longest((period.start, period.end)))?);
+        self.outage(outage, None).or_else(|| self.trigger(outage))
+    }
+
+    /// Returns the group that `service` names, if it belongs to this cluster.
+    fn selected_group(&self, service: &ServiceSelector) -> Option<GroupId> {
+        match service {
+            ServiceSelector::Named { cluster, .. } if *cluster != self.plan.name => None,
+            ServiceSelector::Named { name, .. } => {
+                let mut groups = (0..).map(GroupId).zip(&self.plan.config.groups);
+                let (group, _) = groups.find(|(_, config)| group_key(&config.name) == *name)?;
+                Some(group)
+            }
+            ServiceSelector::Behind(server) => {
+                let name = self.inquiry.view.plan.virtual_servers()[server.index()].name;
+                let (_, resource, _) = self.plan.network_names().find(|(own, ..)| *own == name)?;
+                Some(self.plan.resource(resource).group)
+            }
+        }
+    }
+
+    /// Returns the outage that made a `downtime` condition fail.
+    fn failed_outage(&self, group: GroupId, range: Bounds<SimDuration>) -> Option<Outage> {
+        let mut outages = self.downtime(group).outages().into_iter();
+        let outage = if self.inquiry.is_wanted {
+            let since = self.inquiry.violation.as_ref()?.since;
+            outages.rfind(|outage| range.at_most.is_some() && outage.from == since)?
+        } else {
+            // The failure is dated at the moment at which an outage reaches the forbidden length.
+            let least = range.at_least?;
+            outages.rfind(|outage| outage.length(self.now) >= least)?
+        };
+        Some(self.explicable(outage))
+    }
+
+    /// Explains the event `id` by the failure that accompanies it, if `node` has just logged it.
+    fn logged(&mut self, node: NodeId, id: u16) -> Option<Reported> {
+        let history = self.history;
+        let now = self.now;
+        let mut instant = history.on(node).filter(|event| event.at == now);
+        if !instant.clone().any(|event| event.kind == NodeEventKind::Logged(id)) {
+            return None;
+        }
+        instant.find_map(|event| {
+            if event.is_failed_restore() {
+                self.failed_restore(event)
+            } else if event.ends_service() {
+                self.departure(event)
+            } else {
+                self.failure(event).or_else(|| self.obstacle(event))
+            }
+        })
+    }
+
+    fn resource_offline(&mut self, id: ResourceId) -> Option<Reported> {
+        let Some(config) = resource(id, self.site, self.world) else {
+            let summary = format!("A step has deleted {}.", name_of(id, self.site, self.world));
+            return self.event(WHOLE_CLUSTER, "cluster.resource-deleted", summary);
+        };
+        if self.state(id) == ResourceState::Online {
+            return None;
+        }
+        self.group_offline(config.group, Some(id))
+    }
+
+    /// Returns the longest failover that exceeds the limit of `metric`, if that is a failover time.
+    fn failover_that_exceeds(&self, metric: &str) -> Option<Outage> {
+        let all = self
+            .observed
+            .groups
+            .iter()
+            .flat_map(|group| self.downtime(group.id).failovers(self.site, &self.inquiry.view));
+        let too_long = all.filter(|outage| {
+            self.inquiry.is_failover_too_long(metric, outage.from, outage.until.unwrap_or(self.now))
+        });
+        too_long.max_by_key(|outage| outage.length(self.now))
+    }
+
+    /// Explains a metric that exceeds its upper limit by the worst or latest occurrence.
+    fn metric(&mut self, name: &str) -> Option<Reported> {
+        let mut expects = self.inquiry.view.plan.expects.iter();
+        let is_wanted = self.inquiry.is_wanted;
+        let has_upper_limit = expects.any(|expect| match &expect.condition.evaluation {
+            ConditionEvaluation::Metric(metric) => {
+                metric.name == name && metric.limit.at_most.is_some() == is_wanted
+            }
+            _ => false,
+        });
+        if !has_upper_limit {
+            return None;
+        }
+
+        let own = if self.inquiry.view.plan.clusters().len() > 1 { &self.plan.name } else { "" };
+        let is = |metric: &MetricDefinition| metric.named(&[own]) == name;
+        if is(&metrics::LOST_CHANGES) || is(&metrics::RECOVERY_POINT) {
+            self.lost_change(None)
+        } else if is(&metrics::CHECKPOINT_FAILURES) {
+            self.failed_restore(self.history.events().rfind(|event| event.is_failed_restore())?)
+        } else if is(&metrics::RESOURCE_FAILURES) {
+            self.failure(self.history.events().rfind(|event| event.failed().is_some())?)
+        } else if is(&metrics::DETECT) {
+            self.slow_detection(WHOLE_CLUSTER, "The cluster is slow to detect a node failure")
+        } else if is(&metrics::ARBITRATE) {
+            self.slow_arbitration(WHOLE_CLUSTER, "The quorum arbitration is slow")
+        } else if let Some(failover) = self.failover_that_exceeds(name) {
+            self.outage(failover, None)
+        } else {
+            let groups = (0..).map(GroupId).zip(&self.plan.config.groups).filter(|(_, group)| {
+                is(&metrics::DOWNTIME)
+                    || is(&metrics::ONLINE)
+                    || metrics::OF_GROUP_DOWNTIME
+                        .iter()
+                        .any(|metric| metric.named(&[own, &slug(&group.name)]) == name)
+            });
+            let mut outages: Vec<Outage> = Vec::new();
+            for (group, _) in groups {
+                let history = self.observed.group(group);
+                if is(&metrics::ONLINE) {
+                    outages.extend(&history.outages);
+                    outages.push(history.first_start());
+                } else {
+                    outages.extend(self.downtime(group).outages());
+                }
+            }
+            let longest = outages.into_iter().max_by_key(|outage| outage.length(self.now))?;
+            self.outage(self.explicable(longest), None)
+        }
+    }
+}

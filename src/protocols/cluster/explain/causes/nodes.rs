@@ -1,0 +1,554 @@
+//! Explains why a node is not a member, and why the members were slow to notice it.
+//!
+//! [`Case::unavailable`] starts from a node's current state, and [`Case::departure`] from the event
+//! by which the node left. Both try explanations in turn, and several may fit the same node. An
+//! explanation that returns [`Reported`] has added a cause to the inquiry and usually ends the
+//! search, so a new explanation must go before any more general one.
+
+use super::case::{Case, Reported};
+use crate::history::{NodeEvent, NodeEventKind, describe_halt};
+use crate::host::admin::ClusteredHost;
+use crate::host::current;
+use crate::host::events::ClusterProtocolEvent::{Down, HangTimedOut, Up};
+use crate::host::events::ENDED_WITH_ERROR;
+use crate::host::service::SERVICE;
+use crate::keys::grammar::ClusterKeys;
+use crate::machines::votes::{Partition, Verdict};
+use crate::machines::wire::SHARE_PORT;
+use crate::{ClusterObservation, ClusterProfile, HaltReason, NetworkRole, NodeId, NodeSet, PORT};
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_language::document::quoted_key;
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::{
+    CrashedService, HostUnavailable, Port, Suspect, Unreachable, amounts, unavailable_reason,
+};
+use winstorm_sim::StopKind;
+
+/// The events that report a damaged or missing quorum log or cluster database.
+const DAMAGED_FILES: [u16; 5] = [1015, 1016, 1019, CLUSDB_UNREADABLE, 1148];
+/// The event that reports that a node cannot read its own copy of the database.
+const CLUSDB_UNREADABLE: u16 = 1057;
+
+/// The event that reports a join that was denied access.
+const JOIN_DENIED: u16 = 1079;
+/// How long before a halt the network is examined. This covers the failure detection, the regroup
+/// and the arbitration with the default timers.
+const BEFORE_HALT: SimDuration = SimDuration::from_secs(30);
+
+/// A network that could have kept the nodes in contact if its role allowed heartbeats.
+struct SpareNetwork {
+    role: Suspect,
+    /// A sentence that ends in a space, to be put before the summary of a cause.
+    explanation: String,
+}
+
+impl Case<'_, '_> {
+    /// Explains why some of `nodes`, or of all nodes if it is empty, are not members.
+    pub(super) fn missing_members(&mut self, nodes: &[NodeId]) -> Option<Reported> {
+        let wanted =
+            self.plan.config.node_ids().filter(|node| nodes.is_empty() || nodes.contains(node));
+        let missing = Vec::from_iter(wanted.filter(|&node| !self.is_member(node)));
+        // A node that runs and still is no member says more than one that is switched off, and one
+        // whose service has halted says more than one that is still starting.
+        let mut running = missing.iter().copied().filter(|&node| self.is_on(node));
+        let halted = running.clone().find(|&node| self.has_halted(node));
+        if let Some(node) = halted.or(running.next()) {
+            let reported = self.unavailable(node);
+            let other = self.voter_without_database().filter(|&other| other != node);
+            return other.and_then(|other| self.unavailable(other)).or(reported);
+        }
+
+        // None of the missing nodes runs, so each gets a cause of its own.
+        let mut reported = None;
+        for node in missing.into_iter().rev() {
+            reported = self.unavailable(node).or(reported);
+        }
+        reported
+    }
+
+    /// Returns a node that has lost its database, if the others may be waiting for its vote.
+    fn voter_without_database(&self) -> Option<NodeId> {
+        if current::member(self.site, self.world).is_some() {
+            return None;
+        }
+        self.plan.config.node_ids().find(|&node| {
+            let start = self.last_start_or_stop(node, self.now);
+            start.is_some_and(|event| self.starts_without_database(event))
+        })
+    }
+
+    /// Returns `true` if the cluster service of `node` has halted since the node last booted.
+    fn has_halted(&self, node: NodeId) -> bool {
+        let events = self.history.on(node).rev();
+        let mut since_boot = events.take_while(|event| event.kind != NodeEventKind::Booted);
+        since_boot.any(NodeEvent::is_halt)
+    }
+
+    /// Explains why a node is not working for the cluster now.
+    pub(super) fn unavailable(&mut self, node: NodeId) -> Option<Reported> {
+        let host = self.plan.host(node);
+        let name = self.name(node);
+        let history = self.history;
+        let member = current::member_service(self.site, self.world);
+        if member.is_some_and(|service| service.evicted().contains(node)) {
+            let summary = format!("A step evicted {name}, so it can no longer join the cluster.");
+            return self.event(node, "cluster.node-evicted", summary);
+        }
+        if let Some(reason) = unavailable_reason(host, self.world) {
+            return match history.on(node).rfind(|event| event.is_departure()) {
+                Some(event) => self.departure(event),
+                None if self.inquiry.ask(&HostUnavailable(host)).is_some() => Some(Reported),
+                None => self.event(node, "cluster.node-not-started", format!("{name} {reason}.")),
+            };
+        }
+        if self.world.host(host).cluster()?.hung {
+            let summary = format!(
+                "A step made the cluster service on {name} hang. Its driver still sends \
+                 heartbeats, so no other node takes over (Q257901)."
+            );
+            return self.event(node, "cluster.service-hung", summary);
+        }
+        if self.is_member(node) {
+            return None;
+        }
+        self.not_joined(node)
+    }
+
+    /// Explains why a node whose host is running is not a member.
+    fn not_joined(&mut self, node: NodeId) -> Option<Reported> {
+        let name = self.name(node);
+        let history = self.history;
+        // The last of the exits that led to a quarantine is not why the node stays out.
+        if current::is_quarantined(node, self.now, self.site, self.world) {
+            return self.quarantined(node);
+        }
+        if self.arbitration_too_short(node).is_some() {
+            return Some(Reported);
+        }
+
+        let booted = history.on(node).rfind(|event| event.kind == NodeEventKind::Booted)?;
+        let since_boot = history.on(node).filter(|event| event.index > booted.index);
+        if let Some(event) = since_boot.clone().rfind(|event| event.ends_service()) {
+            let reported = self.departure(event);
+            return self.not_restarted(event).or_else(|| self.kept_out(node)).or(reported);
+        }
+        let started = since_boot.clone().rfind(|event| event.kind == NodeEventKind::Service(Up));
+        if started.is_none()
+            && let Some(event) = since_boot
+                .clone()
+                .rfind(|event| event.kind == NodeEventKind::Logged(ENDED_WITH_ERROR.id))
+        {
+            let summary = format!(
+                "The cluster service on {name} could not start at {}, because all of the node's \
+                 adapters were disconnected (Q171450).",
+                event.at
+            );
+            return self.event(node, "cluster.no-adapter", summary);
+        }
+        let obstacle = if self.plan.config.is_failover_cluster() {
+            self.kept_out(node)
+        } else {
+            self.no_majority(node, &format!("{name} cannot form the cluster"))
+        };
+        if obstacle.is_some() {
+            return Some(Reported);
+        }
+        self.late_start(node, booted.at, started.map(|event| event.at))
+    }
+
+    /// Reports that `node` has challenged for the quorum disk under timers that never let a
+    /// challenger win, if that is so.
+    fn arbitration_too_short(&mut self, node: NodeId) -> Option<Reported> {
+        let wait = self.plan.config.profile.challenge_wait;
+        let limit = self.plan.config.profile.arbitration_max;
+        let challenge = ClusterObservation::ArbitrationBegan { challenge: true };
+        if wait < limit || !self.history.on(node).any(|event| event.is(challenge)) {
+            return None;
+        }
+        let name = self.name(node);
+        let summary = format!(
+            "{name} cannot win the quorum disk: it must wait {wait} (`challenge_wait`), but an \
+             arbitration ends after {limit} (`arbitration_max`)."
+        );
+        let suspects = [
+            self.timer(ClusterProfile::CHALLENGE_WAIT, wait, "7s"),
+            self.timer(ClusterProfile::ARBITRATION_MAX, limit, &(wait * 2).to_exact_string()),
+        ];
+        self.report(node, Setting, "cluster.arbitration-too-short", summary, suspects)
+    }
+
+    /// Reports that Windows leaves a service stopped after the halt `end`, if that is so.
+    fn not_restarted(&mut self, end: NodeEvent) -> Option<Reported> {
+        let runs = current::service(self.plan.host(end.node), self.world).is_some();
+        if !end.is_halt() || runs || self.site.spec().restarts_after.is_some() {
+            return None;
+        }
+        let summary = format!(
+            "NT 4.0 does not restart a cluster service that has halted, so {} stays out until \
+             an administrator starts the service.",
+            self.name(end.node)
+        );
+        self.event(end.node, "cluster.not-restarted", summary)
+    }
+
+    /// Explains why a node that booted at `booted` was not a member sooner. `started` is the time
+    /// at which its cluster service started, if that start may still be waiting to join.
+    pub(super) fn late_start(
+        &mut self,
+        node: NodeId,
+        booted: SimTime,
+        started: Option<SimTime>,
+    ) -> Option<Reported> {
+        let delay = self.plan.starts_after;
+        let wait = self.plan.config.profile.join_wait;
+        if let Some(started) = started
+            && !self.is_member(node)
+            && self.isolation(node, started, self.now, "has not joined the cluster").is_some()
+        {
+            return Some(Reported);
+        }
+        let summary = format!(
+            "{} booted at {booted}. Its cluster service starts {} later (`starts_after`), and \
+             searches for a cluster for {wait} (`join_wait`) before it forms one.",
+            self.name(node),
+            amounts::drawn(delay)
+        );
+        let mut suspects =
+            vec![self.key(ClusterKeys::STARTS_AFTER, delay.high.to_exact_string(), "1s")];
+        let join_wait = self.timer(ClusterProfile::JOIN_WAIT, wait, "5s");
+        if self.is_set(&join_wait) {
+            suspects.push(join_wait);
+        }
+        self.report(node, Timer, "cluster.service-starting", summary, suspects)
+    }
+
+    /// Explains an event by which a node ceased to work for the cluster.
+    pub(super) fn departure(&mut self, event: NodeEvent) -> Option<Reported> {
+        let NodeEvent { node, at, .. } = event;
+        let host = self.plan.host(node);
+        let name = self.name(node);
+        // A service reports its own end just before its host stops, at the same instant.
+        let host_stop = self.history.on(node).find_map(|other| match other.kind {
+            NodeEventKind::Stopped(how) if other.at == at => Some(how),
+            _ => None,
+        });
+        let has_timed_out = self.history.on(node).any(|other| {
+            other.at == at && matches!(other.kind, NodeEventKind::Service(HangTimedOut))
+        });
+        let predicate = match (event.kind, host_stop) {
+            (NodeEventKind::Service(Down(Some(why))), _) => return self.halt(event, why),
+            (NodeEventKind::Paused, _) => "is paused",
+            (_, Some(how)) => how.description(),
+            (_, None)
+                if self.inquiry.ask(&CrashedService::new(host, SERVICE, (at, at))).is_some() =>
+            {
+                return Some(Reported);
+            }
+            (_, None) if has_timed_out => "ends its hung cluster service",
+            (_, None) if self.is_on(node) => {
+                let summary = format!("A step stopped the cluster service on {name} at {at}.");
+                return self.event(node, "cluster.service-stopped", summary);
+            }
+            (_, None) => "stops its cluster service",
+        };
+        if !self.is_on(node) && self.inquiry.ask(&HostUnavailable(host)).is_some() {
+            return Some(Reported);
+        }
+        self.event(node, "cluster.node-down", format!("{name} {predicate} at {at}."))
+    }
+
+    /// Explains why the cluster service halted in `event`.
+    fn halt(&mut self, event: NodeEvent, why: HaltReason) -> Option<Reported> {
+        let NodeEvent { node, at, .. } = event;
+        let halted = format!("The cluster service on {} halted at {at}", self.name(node));
+        if self.plan.config.is_failover_cluster() {
+            return self.member_halted(event, why, &halted);
+        }
+        if let Some(defect) = event.defect
+            && why != HaltReason::Evicted
+        {
+            let summary = format!("{halted}, because the quorum disk {}.", defect.description());
+            return self.event(node, "cluster.quorum-disk", summary);
+        }
+        if self.logged_halt(event, &halted).is_some() {
+            return Some(Reported);
+        }
+        if self.no_majority(node, &halted).is_some() {
+            return Some(Reported);
+        }
+        if why == HaltReason::LostReplicas {
+            return self.lost_replicas(node, at, &halted);
+        }
+        let since = SimTime(at.0.saturating_sub(BEFORE_HALT.0));
+        let outcome = format!("halted its cluster service at {at}");
+        if why != HaltReason::Evicted && self.isolation(node, since, at, &outcome).is_some() {
+            return Some(Reported);
+        }
+        self.other_halt(node, why, &halted)
+    }
+
+    /// Explains the halt `event` by what its node logged at the same instant. `halted` is a
+    /// sentence without a period.
+    fn logged_halt(&mut self, event: NodeEvent, halted: &str) -> Option<Reported> {
+        let node = event.node;
+        let is_abrupt_stop = |earlier: NodeEvent| {
+            matches!(earlier.kind, NodeEventKind::Stopped(StopKind::PowerCut | StopKind::Crash))
+        };
+        // This case comes first, because `DAMAGED_FILES` includes its event.
+        if !self.plan.config.profile.database_atomic
+            && self.history.logged_with(event, &[CLUSDB_UNREADABLE])
+            && self.history.on(node).any(is_abrupt_stop)
+        {
+            let summary = format!(
+                "{halted}, because its copy of the database is damaged. This version overwrites the \
+                 file in place, so a crash or power cut can tear it (Q216064)."
+            );
+            return self.event(node, "cluster.torn-database", summary);
+        }
+        if self.history.logged_with(event, &DAMAGED_FILES) {
+            let summary = format!(
+                "{halted}, because the quorum log or the cluster database is damaged or missing."
+            );
+            let reset = self.key(ClusterKeys::SWITCHES, "[]", r#"["resetquorumlog"]"#);
+            return self.report(node, Event, "cluster.damaged-files", summary, [reset]);
+        }
+        if self.history.logged_with(event, &[JOIN_DENIED]) {
+            let summary = format!(
+                "{halted}: its join was denied, because a step changed the password of the service \
+                 account after the other node had started (Q317232)."
+            );
+            return self.event(node, "cluster.join-denied", summary);
+        }
+        None
+    }
+
+    /// Reports a halt without a more specific cause, and suspects the timers that the scenario
+    /// sets. `halted` is a sentence without a period.
+    fn other_halt(&mut self, node: NodeId, why: HaltReason, halted: &str) -> Option<Reported> {
+        let profile = &self.plan.config.profile;
+        let timers = [
+            self.timer(ClusterProfile::RESERVATION_RENEWAL, profile.reservation_renewal, "3s"),
+            self.timer(ClusterProfile::CHALLENGE_WAIT, profile.challenge_wait, "7s"),
+            self.timer(ClusterProfile::HEARTBEAT, profile.heartbeat, "1200ms"),
+            self.parameter(ClusterProfile::NODE_LOST_AFTER, profile.node_lost_after, "6"),
+        ];
+        let timers = Vec::from_iter(timers.into_iter().filter(|timer| self.is_set(timer)));
+        let mut summary = format!("{halted}: {}", describe_halt(why));
+        for timer in &timers {
+            let key = timer.path.rsplit('.').next().unwrap_or_default();
+            summary += &format!("; `{key}` is {}", timer.value);
+        }
+        self.report(node, Event, "cluster.service-halted", summary + ".", timers)
+    }
+
+    /// Reports that too few voters run, if that is so. `outcome` is a sentence without a period.
+    fn no_majority(&mut self, node: NodeId, outcome: &str) -> Option<Reported> {
+        let votes = current::votes(self.site, self.world);
+        // A service that has halted is restarted by Windows, but one that was stopped is not.
+        let was_stopped = |voter| {
+            let mut events = self.history.on(voter).map(|event| event.kind);
+            let last = events.rfind(|kind| matches!(kind, NodeEventKind::Service(Up | Down(_))));
+            last == Some(NodeEventKind::Service(Down(None)))
+        };
+        let running: NodeSet =
+            votes.voters.iter().filter(|&voter| self.is_on(voter) && !was_stopped(voter)).collect();
+        if votes.decide(Partition::starting(running)) != Verdict::Stops {
+            return None;
+        }
+        let summary = format!(
+            "{outcome}: a majority node set needs {} of its {} nodes, and the number of running \
+             nodes is {}.",
+            votes.majority(),
+            votes.voters.len(),
+            running.len()
+        );
+        let force =
+            self.key(ClusterKeys::FORCE_QUORUM, "[]", self.list(Vec::from_iter(running.iter())));
+        self.report(node, Setting, "cluster.no-majority", summary, [force])
+    }
+
+    /// Explains why the quorum owner `node` could not write to enough shares by the time `until`.
+    fn lost_replicas(&mut self, node: NodeId, until: SimTime, outcome: &str) -> Option<Reported> {
+        let mut summary = format!("{outcome}: {}.", describe_halt(HaltReason::LostReplicas));
+        let from = self.plan.host(node);
+        let port = Port::Tcp(SHARE_PORT);
+        let since = SimTime(until.0.saturating_sub(BEFORE_HALT.0));
+        for peer in self.plan.config.node_ids().filter(|&peer| peer != node) {
+            let &to = self.plan.config.node(peer)?.addresses.iter().flatten().next()?;
+            if self.is_on(peer)
+                && let Some(cause) = self.inquiry.ask(&Unreachable { from, to, port, since, until })
+            {
+                cause.summary = format!("{summary} {}", cause.summary);
+                return Some(Reported);
+            }
+        }
+        let is_full = |peer: &NodeId| {
+            self.world.host(self.plan.host(*peer)).disk().is_some_and(|disk| disk.is_full())
+        };
+        let full =
+            Vec::from_iter(self.plan.config.node_ids().filter(is_full).map(|peer| self.name(peer)));
+        if !full.is_empty() {
+            summary += &format!(" The disk is full on {}.", full.join(", "));
+        }
+        self.event(node, "cluster.service-halted", summary)
+    }
+
+    /// Reports that `node` could not exchange heartbeats with a running node in the given period,
+    /// if that is so. `outcome` is a predicate that states the consequence for `node`.
+    fn isolation(
+        &mut self,
+        node: NodeId,
+        since: SimTime,
+        until: SimTime,
+        outcome: &str,
+    ) -> Option<Reported> {
+        let config = &self.plan.config;
+        let history = self.history;
+        let peer = config.node_ids().find(|&peer| peer != node && self.was_running(peer, until))?;
+        let name = self.name(node);
+        let peer_name = self.name(peer);
+
+        // Look the setting up now, because the cause below borrows the inquiry.
+        let spare = self.spare_network().map(|SpareNetwork { role, explanation }| {
+            let fix = format!("{}={}", role.path, role.remedy);
+            (self.inquiry.setting(role.path, Some(role.value), role.otherwise), fix, explanation)
+        });
+
+        let network = config.internal_networks().next()?;
+        let to = config.node(peer)?.addresses[usize::from(network.0)]?;
+        let from = self.plan.host(node);
+        let port = Port::Udp(PORT);
+        let lost_contact = |event: NodeEvent| match event.kind.observed() {
+            Some(ClusterObservation::Silent(silent)) => {
+                silent.contains(peer) && (since..=until).contains(&event.at)
+            }
+            _ => false,
+        };
+        let has_lost_contact = history.on(node).any(lost_contact);
+        let question = Unreachable { from, to, port, since, until };
+        if !has_lost_contact && self.inquiry.has_cause(&question) {
+            // One working network is enough for heartbeats.
+            for other in config.internal_networks().skip(1) {
+                if let Some(to) = config.node(peer)?.addresses[usize::from(other.0)]
+                    && !self.inquiry.has_cause(&Unreachable { to, ..question })
+                {
+                    return None;
+                }
+            }
+        }
+        let cause = match self.inquiry.ask(&question) {
+            Some(cause) => {
+                cause.summary =
+                    format!("{name} cannot reach {peer_name} and {outcome}. {}", cause.summary);
+                cause
+            }
+            None if has_lost_contact => {
+                let summary =
+                    format!("{name} received no heartbeats from {peer_name} and {outcome}.");
+                self.inquiry.stopped(from, Event, "cluster.heartbeats-lost", summary)
+            }
+            None => return None,
+        };
+        if let Some((setting, fix, explanation)) = spare {
+            cause.blame(setting).suggest([fix]).summary.insert_str(0, &explanation);
+        }
+        Some(Reported)
+    }
+
+    /// Returns the first network whose role excludes heartbeats.
+    fn spare_network(&self) -> Option<SpareNetwork> {
+        for network in &self.plan.config.networks {
+            let role = match network.role {
+                NetworkRole::Client => "client",
+                NetworkRole::None => "none",
+                NetworkRole::Internal | NetworkRole::All => continue,
+            };
+            let name = &network.name;
+            return Some(SpareNetwork {
+                role: self.key(&format!("networks.{}", quoted_key(name)), role, "all"),
+                explanation: format!("Network {name} carries no heartbeats: its role is {role}. "),
+            });
+        }
+        None
+    }
+
+    /// Returns `true` if the host of `node` was running just before the time `at`.
+    fn was_running(&self, node: NodeId, at: SimTime) -> bool {
+        let mut earlier = self.history.on(node).filter(|event| event.at < at);
+        let last =
+            earlier.rfind(|event| event.is_departure() || event.kind == NodeEventKind::Booted);
+        last.is_some_and(|event| {
+            !matches!(event.kind, NodeEventKind::Stopped(_) | NodeEventKind::Paused)
+        })
+    }
+
+    /// Blames the heartbeat timers. `effect` is a sentence without a period that states the delay.
+    pub(super) fn slow_detection(&mut self, node: NodeId, effect: &str) -> Option<Reported> {
+        if self.plan.config.is_failover_cluster() {
+            return self.slow_route(node, effect);
+        }
+        let every = self.plan.config.profile.heartbeat;
+        let missed = self.plan.config.profile.node_lost_after;
+        let summary = format!(
+            "{effect}: a node counts as down only after {missed} missed heartbeats \
+             (`node_lost_after`), which are sent every {every} (`heartbeat`)."
+        );
+        let suspects = [
+            self.timer(ClusterProfile::HEARTBEAT, every, "500ms"),
+            self.parameter(ClusterProfile::NODE_LOST_AFTER, missed, "3"),
+        ];
+        self.report(node, Timer, "cluster.slow-detection", summary, suspects)
+    }
+
+    /// Blames the arbitration timers. `effect` is a sentence without a period that states the
+    /// delay.
+    pub(super) fn slow_arbitration(&mut self, node: NodeId, effect: &str) -> Option<Reported> {
+        if self.plan.config.is_failover_cluster() {
+            return self.slow_witness(node, effect);
+        }
+        let profile = &self.plan.config.profile;
+        let wait = profile.challenge_wait;
+        let least = profile.arbitration_min;
+        let summary = format!(
+            "{effect}. That includes {wait} in which the node waits for the owner to defend the quorum \
+             disk (`challenge_wait`). No arbitration is shorter than {least} (`arbitration_min`)."
+        );
+        let suspects = [
+            self.timer(ClusterProfile::CHALLENGE_WAIT, wait, "4s"),
+            self.timer(ClusterProfile::ARBITRATION_MIN, least, "4s"),
+        ];
+        self.report(node, Timer, "cluster.slow-arbitration", summary, suspects)
+    }
+
+    /// Reports a setting that lets two nodes believe that they have the quorum.
+    pub(super) fn split_brain(&mut self) -> Option<Reported> {
+        let profile = &self.plan.config.profile;
+        let switches = self.plan.switches;
+        let wait = profile.challenge_wait;
+        let renewal = profile.reservation_renewal;
+        let mut events = self.history.events();
+        let taken = events.rfind(|event| {
+            matches!(event.kind.observed(), Some(ClusterObservation::GroupTaken(_)))
+        })?;
+        let (code, reason, suspects) = if switches.fix_quorum {
+            let reason = "the switch `fixquorum` lets a node form a cluster without the quorum";
+            let suspect = self.key(ClusterKeys::SWITCHES, r#"["fixquorum"]"#, "[]");
+            ("cluster.quorum-bypassed", reason.to_string(), vec![suspect])
+        } else if wait < renewal && self.plan.config.quorum_disk().is_some() {
+            let reason = format!(
+                "a challenger waits only {wait} (`challenge_wait`), but the owner renews its \
+                 reservation every {renewal} (`reservation_renewal`)"
+            );
+            let wait =
+                self.timer(ClusterProfile::CHALLENGE_WAIT, wait, &(renewal * 2).to_exact_string());
+            let renewal = self.timer(ClusterProfile::RESERVATION_RENEWAL, renewal, "3s");
+            ("cluster.challenge-too-short", reason, vec![wait, renewal])
+        } else {
+            return None;
+        };
+        let name = self.name(taken.node);
+        let at = taken.at;
+        let summary = format!("{name} took over at {at} although the owner was running: {reason}.");
+        self.report(taken.node, Setting, code, summary, suspects)
+    }
+}

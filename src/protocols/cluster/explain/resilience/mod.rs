@@ -1,0 +1,269 @@
+//! The clusters' part in a survival table: their timeouts, how a node is patched, what an operator does
+//! about a group that stays down ([`recovery`]), and the usual changes of configuration ([`remedies`]).
+
+mod placement;
+mod recovery;
+mod remedies;
+
+use crate::host::resources::can_crash;
+use crate::keys::grammar::ClusterKeys;
+use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
+use crate::machines::config::FIRST_OWNER_WAIT;
+use crate::machines::membership::HeartbeatTiming;
+use crate::{ClusterVersion, GroupId, HostRecord, ResourceConfig, ResourceKind};
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_language::document::{quoted, quoted_list};
+use winstorm_language::tables::{HostKeys, ScenarioKeys};
+use winstorm_scenario::{
+    ApplicationFailure, Boot, Defect, Edit, Maintenance, Plan, Resilience, TimedStep, Variation,
+    path_of,
+};
+use winstorm_sim::HostId;
+
+/// The time that a node gets to hand over its groups before it is shut down.
+const DRAIN_TIME: SimDuration = SimDuration::from_mins(1);
+
+/// The time that is added to the timeouts for the messages and restarts between them.
+const REACTION_MARGIN: SimDuration = SimDuration::from_secs(15);
+
+/// The number of like file shares in a group above which only the first is made to fail.
+const LIKE_SHARES_MAX: usize = 3;
+
+/// The causes that permanent failures lead to, those that tell the most first.
+const REASONS: &[(&str, &str)] = &[
+    (
+        "cluster.odd-vote",
+        "The cluster stops: with no witness to break a tie, the lost half had the deciding vote.",
+    ),
+    (
+        "cluster.too-few-votes",
+        "The cluster stops: the nodes that are left have no majority of the votes.",
+    ),
+    (
+        "cluster.fixed-votes",
+        "The cluster stops: the nodes that are left have no majority of the fixed votes.",
+    ),
+    ("cluster.no-majority", "The cluster stops: the nodes that are left are no majority."),
+    (
+        "cluster.waiting-for-voters",
+        "The cluster stops, and cannot form again without more of its last voters.",
+    ),
+    ("cluster.witness-unreachable", "The nodes need the vote of the witness, and cannot reach it."),
+    (
+        "cluster.witness-failed",
+        "The witness has failed. That stops its group, and the cluster if it needs that vote.",
+    ),
+    ("cluster.witness-taken", "The other side of the split wins the witness."),
+    (
+        "cluster.behind-witness",
+        "The witness refuses the node that is left, whose database is out of date.",
+    ),
+    ("cluster.quorum-disk", "The cluster stops, because no node can use the quorum disk."),
+    ("cluster.pruned", "The cluster removes nodes that cannot reach all other members."),
+    ("cluster.owner-unreachable", "Clients cannot reach the node that has the group."),
+    (
+        "cluster.interface-failed",
+        "The group's address fails on a node that reaches no other from its subnet.",
+    ),
+    ("cluster.adapter-down", "The group's address fails, because its network is disconnected."),
+    ("cluster.disk-failed", "The node that has the group cannot use its disk."),
+    (
+        "cluster.disk-lost",
+        "The new owner cannot take the disk, for example while the former one defends it.",
+    ),
+    (
+        "cluster.manual-failover",
+        "The replicas that are left are not set up for automatic failover.",
+    ),
+    ("cluster.replica-not-synchronized", "No replica that is left is known to be synchronized."),
+    ("cluster.not-possible-owner", "No node that is left is a possible owner of the group."),
+    ("cluster.node-paused", "The node that could take the group is paused."),
+    ("cluster.never-restarted", "The resource is set not to be restarted."),
+    ("cluster.group-not-affected", "The resource is set not to move its group when it fails."),
+    ("cluster.failover-threshold", "The group has used up its failovers, and is left failed."),
+    ("cluster.no-other-node", "The resource keeps failing, and no other node can take its group."),
+    (
+        "cluster.slow-detection",
+        "The group fails over; most of the time goes to noticing missed heartbeats.",
+    ),
+    (
+        "cluster.slow-regroup",
+        "The group fails over; most of the time goes to agreeing on the members.",
+    ),
+    (
+        "cluster.slow-arbitration",
+        "The group fails over; most of the time goes to deciding who has quorum.",
+    ),
+    ("cluster.service-halted", "The cluster service halts on a node that cannot go on."),
+    ("cluster.slow-start", "Most of the time goes to starting the group's resources."),
+    (
+        "cluster.slow-resource",
+        "Most of the time goes to starting or stopping the group's resources.",
+    ),
+    ("cluster.application-failed", "The group is down until the application has started again."),
+    ("cluster.restart-delay", "The cluster restarts the resource on the same node."),
+    ("cluster.heartbeats-lost", NO_CONTACT),
+    ("network.disconnected", NO_CONTACT),
+    ("network.link-down", NO_CONTACT),
+    ("network.partition", NO_CONTACT),
+    ("network.router-down", NO_CONTACT),
+];
+
+const NO_CONTACT: &str = "The nodes lose contact with each other.";
+
+/// Returns what the clusters of `plan` contribute to its survival table.
+pub(crate) fn resilience(plan: &Plan) -> Resilience {
+    let mut all = Resilience {
+        recoveries: Some(recovery::recoveries),
+        reasons: REASONS,
+        placement: Some(placement::placement),
+        ..Resilience::default()
+    };
+    for cluster in plan.clusters() {
+        let mut kinds = cluster.config.resources.iter().map(|resource| &resource.kind);
+        if kinds.all(|kind| matches!(kind, ResourceKind::Witness(_))) {
+            let resource = cluster.path_of("group.assumed.resource.app");
+            let keys = r#"{ type = "generic-application", command = "assumed.exe" }"#;
+            let note =
+                "A cluster without resources is given the group `assumed`, with one application.";
+            all.adjustments.push(Variation::new(note, [Edit::set(resource, keys)]));
+        }
+        all.adjustments.extend(early_boots(plan, cluster));
+        all.reaction_time = all.reaction_time.max(reaction_time(cluster));
+        all.client_delay = all.client_delay.max(longest_ttl(cluster));
+        all.maintenance.extend(cluster.hosts.iter().map(|&host| maintenance(plan, cluster, host)));
+        all.remedies.extend(remedies::remedies(plan, cluster));
+        all.defects.extend(paused_nodes(plan, cluster));
+        all.application_failures.extend(application_failures(plan, cluster));
+    }
+    all
+}
+
+/// Returns the longest time from a failure to the cluster's last reaction. A lost node shows when its
+/// heartbeats are missed, and a failed resource or witness at its next poll. The nodes may then compete
+/// for the witness, and a replica is of use only once it has caught up.
+fn reaction_time(cluster: &ClusterPlan) -> SimDuration {
+    let config = &cluster.config;
+    let profile = &config.profile;
+    let removals = config.node_ids().map(|node| HeartbeatTiming::removal_time(config, node));
+    let mut detection = removals.max().unwrap_or(SimDuration::ZERO);
+    let mut consequences = profile.arbitration_max.max(profile.quorum_arbitration_time_max);
+    for resource in &config.resources {
+        detection = detection.max(resource.is_alive.unwrap_or(profile.is_alive));
+        if let Some(group) = resource.availability_group() {
+            consequences = consequences.max(group.synchronizes_in);
+        }
+    }
+    detection + consequences + REACTION_MARGIN
+}
+
+/// Returns the longest time for which a client can keep an old address of one of the cluster's names.
+fn longest_ttl(cluster: &ClusterPlan) -> SimDuration {
+    let mut seconds = 0;
+    for resource in &cluster.config.resources {
+        if let ResourceKind::NetworkName { dns, .. } = resource.kind {
+            seconds = seconds.max(dns.unwrap_or(HostRecord::DEFAULT).ttl);
+        }
+    }
+    SimDuration::from_secs(seconds.into())
+}
+
+/// Returns the change that lets every node join in time to be the first owner of a group.
+fn early_boots(plan: &Plan, cluster: &ClusterPlan) -> Option<Variation> {
+    let latest = cluster.first_boot(plan)? + FIRST_OWNER_WAIT / 2;
+    let mut names = Vec::new();
+    let mut edits = Vec::new();
+    for host in cluster.hosts.iter().map(|host| &plan.hosts[host.index()]) {
+        if matches!(host.boot, Boot::Between { high, .. } if high > latest) {
+            let path = path_of(&[ScenarioKeys::HOST, &host.name, HostKeys::BOOT].map(String::from));
+            edits.push(Edit::set(path, latest.since(SimTime::ZERO).to_exact_string()));
+            names.push(&host.name);
+        }
+    }
+    let note = format!(
+        "The boot of {} is moved to {latest}, so that each node can be tried as the owner.",
+        abbreviate_list(names)
+    );
+    (!edits.is_empty()).then(|| Variation::new(note, edits))
+}
+
+fn maintenance(plan: &Plan, cluster: &ClusterPlan, host: HostId) -> Maintenance {
+    let node = quoted(plan.name_of(host));
+    let hand_over = if cluster.config.profile.version >= ClusterVersion::W2012 {
+        format!("pause_node = {{ node = {node}, drain = true }}")
+    } else {
+        format!("stop_cluster_service = {node}")
+    };
+    let steps = vec![
+        TimedStep { after: SimDuration::ZERO, keys: hand_over },
+        TimedStep { after: DRAIN_TIME, keys: format!("shut_down = {node}") },
+    ];
+    Maintenance { host, steps }
+}
+
+fn paused_nodes(plan: &Plan, cluster: &ClusterPlan) -> Vec<Defect> {
+    let name = |node| plan.name_of(cluster.host(node));
+    let mut defects = Vec::new();
+    for node in cluster.config.paused.iter() {
+        let path = cluster.path_of(ClusterKeys::PAUSED);
+        let others = cluster.config.paused.except(node);
+        let edit = if others.is_empty() {
+            Edit::remove(path)
+        } else {
+            Edit::set(path, quoted_list(others.iter().map(name)))
+        };
+        defects.push(Defect {
+            description: format!("{} is paused", name(node)),
+            repair: Variation::new(format!("resume {}", name(node)), [edit]),
+        });
+    }
+    defects
+}
+
+fn application_failures(plan: &Plan, cluster: &ClusterPlan) -> Vec<ApplicationFailure> {
+    let mut by_group: SortedMap<GroupId, Vec<Vec<&ResourceConfig>>> = SortedMap::new();
+    for resource in &cluster.config.resources {
+        if resource.group != GroupId(0) && can_crash(&resource.kind) {
+            let classes = by_group.entry(resource.group).or_default();
+            match classes.iter_mut().find(|class| are_alike(class[0], resource)) {
+                Some(class) => class.push(resource),
+                None => classes.push(vec![resource]),
+            }
+        }
+    }
+
+    let mut failures = Vec::new();
+    for mut class in by_group.into_values().flatten() {
+        if class.len() > LIKE_SHARES_MAX {
+            class.truncate(1);
+        }
+        for resource in class {
+            let name = match plan.clusters() {
+                [_] => resource.name.clone(),
+                _ => format!("{}/{}", cluster.name, resource.name),
+            };
+            for (fault, effect) in
+                [("application_crash", "crashes"), ("application_broken", "cannot start")]
+            {
+                let keys = format!("{fault} = {}", quoted(&name));
+                failures.push(ApplicationFailure {
+                    name: name.clone(),
+                    title: format!("application {name} {effect}"),
+                    edits: Box::new(move |at| vec![Edit::fault(at, &keys)]),
+                });
+            }
+        }
+    }
+    failures
+}
+
+/// Returns `true` if two resources are file shares with the same dependencies and policies. Programs and
+/// services differ in more than their resources show.
+fn are_alike(first: &ResourceConfig, second: &ResourceConfig) -> bool {
+    let renamed =
+        ResourceConfig { name: first.name.clone(), kind: first.kind.clone(), ..second.clone() };
+    let is_share =
+        |resource: &ResourceConfig| matches!(resource.kind, ResourceKind::FileShare { .. });
+    is_share(first) && is_share(second) && renamed == *first
+}

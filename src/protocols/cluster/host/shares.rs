@@ -1,0 +1,274 @@
+//! Carries the requests to quorum shares and witnesses over TCP: the file server, and its client side.
+
+use super::service::{ClusterHost, ScheduledWork};
+use super::storage::on_own_disk;
+use crate::machines::quorum::share;
+use crate::machines::wire::{
+    CLOUD_PORT, SHARE_PORT, ShareRequest, ShareResponse, frame, take_frame,
+};
+use crate::{ClusterInput, ShareHost};
+use std::collections::VecDeque;
+use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_sim::cpu::CpuWork;
+use winstorm_sim::net::{StreamEvent, TcpStreamId};
+use winstorm_sim::{Cloner, HostContext, Received, Service, StopKind};
+
+/// How long a node waits for a share that has a connection but does not respond. This is a guess: it
+/// is longer than the redirector's 45 s, because one request stands for several SMB operations.
+const RESPONSE_TIMEOUT: SimDuration = SimDuration::from_mins(2);
+
+/// The file server that offers a node's quorum share, or witnesses. It runs whenever the host does.
+#[derive(Clone, Debug, Default)]
+pub(super) struct ShareServer {
+    clients: SortedMap<TcpStreamId, Client>,
+    /// The responses that wait for the disk, in order.
+    responses: VecDeque<(TcpStreamId, Served)>,
+    /// The time at which the first response is due, on the host's clock.
+    deadline: Option<SimTime>,
+}
+
+#[derive(Clone, Debug)]
+struct Client {
+    address: Ipv4Addr,
+    received: Vec<u8>,
+}
+
+/// A response, and the simulation time at which the disk has finished the work for it.
+#[derive(Clone, Debug)]
+struct Served {
+    response: ShareResponse,
+    at: SimTime,
+}
+
+/// A node's connection to the share of one host.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct ShareSession {
+    /// One stream for each network while connecting, and then the one that connected first.
+    streams: Vec<TcpStreamId>,
+    /// The frame that waits for a connection.
+    unsent: Vec<u8>,
+    received: Vec<u8>,
+    /// The time at which the outstanding request fails, if there is one.
+    pub(crate) deadline: Option<SimTime>,
+}
+
+impl Service for ShareServer {
+    fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
+        Some(Box::new(self.clone()))
+    }
+
+    fn listens_on(&self, _port: u16) -> bool {
+        false
+    }
+
+    fn on_datagram(&mut self, _: &Received<'_>, _: &mut HostContext<'_>) -> Option<CpuWork> {
+        None
+    }
+
+    fn on_stream_event(
+        &mut self,
+        stream: TcpStreamId,
+        event: &StreamEvent,
+        cx: &mut HostContext<'_>,
+    ) {
+        match event {
+            StreamEvent::Opened(from, _) => {
+                // A node connects again only after it has given up, perhaps without telling.
+                let address = *from.ip();
+                for (old, _) in self.clients.extract_if(.., |_, other| other.address == address) {
+                    cx.stream_close(old);
+                }
+                self.clients.insert(stream, Client { address, received: Vec::new() });
+            }
+            StreamEvent::Data(bytes) => {
+                let Some(client) = self.clients.get_mut(&stream) else { return };
+                client.received.extend_from_slice(bytes);
+                match take_frame(&mut client.received) {
+                    Ok(Some(request)) => {
+                        self.responses.push_back((stream, serve(request, cx)));
+                        self.on_deadline(cx);
+                    }
+                    Ok(None) => {}
+                    Err(_) => {
+                        self.clients.remove(&stream);
+                        cx.stream_close(stream);
+                    }
+                }
+            }
+            _ => _ = self.clients.remove(&stream),
+        }
+    }
+
+    fn next_deadline(&self) -> Option<SimTime> {
+        self.deadline
+    }
+
+    fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
+        let now = cx.sim_time();
+        while let Some((stream, served)) = self.responses.pop_front_if(|(_, next)| next.at <= now) {
+            if self.clients.contains_key(&stream)
+                && !cx.stream_send(stream, &frame(&served.response))
+            {
+                self.clients.remove(&stream);
+            }
+        }
+        self.deadline = self.responses.front().map(|(_, next)| cx.deadline_at(next.at));
+    }
+
+    fn boot(&mut self, cx: &mut HostContext<'_>) {
+        cx.accept_streams(SHARE_PORT);
+        cx.accept_streams(CLOUD_PORT);
+    }
+
+    fn on_host_down(&mut self, _how: StopKind, _cx: &mut HostContext<'_>) {
+        *self = ShareServer::default();
+    }
+}
+
+/// The client side.
+impl ClusterHost {
+    /// Sends `request` to the share of `host`, and abandons the previous request to that share.
+    pub(super) fn request_share(
+        &mut self,
+        host: ShareHost,
+        request: ShareRequest,
+        cx: &mut HostContext<'_>,
+    ) {
+        let is_obsolete = |input: &ClusterInput<'_>| match input {
+            ClusterInput::Share { host: from, .. } => *from == host,
+            _ => false,
+        };
+        self.answers.retain(|answer| !is_obsolete(answer));
+        if self.is_own_share(host) {
+            self.due.retain(
+                |(_, work)| !matches!(work, ScheduledWork::Answer(answer) if is_obsolete(answer)),
+            );
+            let Served { response, at } = serve(request, cx);
+            let answer = ClusterInput::Share { host, response: Box::new(response) };
+            return self.later(at, ScheduledWork::Answer(answer), cx);
+        }
+        let mut session = self.sessions.remove(&host).unwrap_or_default();
+        if session.deadline.is_some() {
+            std::mem::take(&mut session).close(cx);
+        }
+        session.deadline = Some(cx.time() + RESPONSE_TIMEOUT);
+        let is_under_way = if let Some(&stream) = session.streams.first() {
+            cx.stream_send(stream, &frame(&request))
+        } else {
+            (session.streams, session.unsent) = (self.connect(host, cx), frame(&request));
+            !session.streams.is_empty()
+        };
+        self.sessions.insert(host, session);
+        if !is_under_way {
+            self.end_session(host, cx);
+        }
+    }
+
+    pub(super) fn on_session_event(
+        &mut self,
+        stream: TcpStreamId,
+        event: &StreamEvent,
+        cx: &mut HostContext<'_>,
+    ) {
+        let mut sessions = self.sessions.iter_mut();
+        let Some((&host, session)) = sessions.find(|(_, own)| own.streams.contains(&stream)) else {
+            return;
+        };
+        let stays_open = match event {
+            StreamEvent::Connected => {
+                for other in session.streams.extract_if(.., |other| *other != stream) {
+                    cx.stream_close(other);
+                }
+                cx.stream_send(stream, &std::mem::take(&mut session.unsent))
+            }
+            StreamEvent::Data(bytes) => {
+                session.received.extend_from_slice(bytes);
+                match take_frame(&mut session.received) {
+                    Ok(Some(response)) => {
+                        session.deadline = None;
+                        self.answers
+                            .push_back(ClusterInput::Share { host, response: Box::new(response) });
+                        // A witness is used so rarely that an open connection could go stale unnoticed.
+                        host != ShareHost::Witness
+                    }
+                    Ok(None) => true,
+                    Err(_) => false,
+                }
+            }
+            _ => {
+                session.streams.retain(|&other| other != stream);
+                !session.streams.is_empty()
+            }
+        };
+        if !stays_open {
+            self.end_session(host, cx);
+        }
+    }
+
+    /// Fails the requests that have waited for too long.
+    pub(super) fn time_out_sessions(&mut self, cx: &mut HostContext<'_>) {
+        let now = cx.time();
+        let is_late = |session: &ShareSession| session.deadline.is_some_and(|at| at <= now);
+        while let Some((&host, _)) = self.sessions.iter().find(|(_, session)| is_late(session)) {
+            self.end_session(host, cx);
+        }
+    }
+
+    /// Closes the connection to `host`, and fails the request that is outstanding on it.
+    fn end_session(&mut self, host: ShareHost, cx: &mut HostContext<'_>) {
+        let session = self.sessions.remove(&host).expect("the caller has found the session");
+        if session.deadline.is_some() {
+            let response = Box::new(ShareResponse::Failed);
+            self.answers.push_back(ClusterInput::Share { host, response });
+        }
+        session.close(cx);
+    }
+
+    fn is_own_share(&self, host: ShareHost) -> bool {
+        match host {
+            ShareHost::Node(node) => node == self.node,
+            ShareHost::Witness => self
+                .spec
+                .witness
+                .is_some_and(|server| server.host == self.spec.hosts[usize::from(self.node.0) - 1]),
+        }
+    }
+
+    /// Connects to `host` on all networks at once, so that a dead network costs no time.
+    fn connect(&self, host: ShareHost, cx: &mut HostContext<'_>) -> Vec<TcpStreamId> {
+        let mut streams = Vec::new();
+        for (network, card) in self.cards_of(self.node).iter().enumerate() {
+            let server = match host {
+                ShareHost::Node(node) => self.cards_of(node)[network]
+                    .map(|(_, address)| SocketAddrV4::new(address, SHARE_PORT)),
+                ShareHost::Witness => self.spec.witness.map(|server| server.address),
+            };
+            if let (&Some((_, own)), Some(server)) = (card, server) {
+                streams.extend(cx.connect(own, server));
+            }
+        }
+        streams
+    }
+}
+
+impl ShareSession {
+    pub(crate) fn close(self, cx: &mut HostContext<'_>) {
+        for stream in self.streams {
+            cx.stream_close(stream);
+        }
+    }
+}
+
+/// Carries out a request to the share of this host.
+fn serve(request: ShareRequest, cx: &HostContext<'_>) -> Served {
+    let disk = cx.disk().expect("the host of a share has a disk");
+    let now = cx.sim_time();
+    let mut at = now;
+    let response = share::serve(request, &mut |path, operation| {
+        let (result, done) = on_own_disk(disk, path, operation, now);
+        at = at.max(done);
+        result
+    });
+    Served { response, at }
+}

@@ -1,0 +1,256 @@
+//! Finds the clients of each group in the plan.
+
+use crate::keys::plan::ClusterPlan;
+use crate::{NetworkId, ResourceKind, WitnessKind};
+use winstorm_base::{SortedMap, SortedSet, unique_in_order};
+use winstorm_scenario::{ConnectsTo, HostPlan, NamesWanted, Plan};
+use winstorm_sim::net::SubnetId;
+use winstorm_sim::{HostId, World};
+
+/// A client of a group.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Client {
+    /// A host that the group's key `clients` or a workload names. `port` is the TCP port to which a
+    /// program on it connects, if it has one.
+    Named { host: HostId, port: Option<u16> },
+    /// The client that a group without named ones gets on each subnet which has a route to it, and has
+    /// neither a node nor a cloud witness.
+    Assumed(SubnetId),
+    /// The client that is assumed if there is no such subnet, or only that of a witness in a site. It is on
+    /// the client network of whichever node has the group.
+    BesideOwner,
+}
+
+/// The clients of one or more groups.
+#[derive(Debug)]
+pub(crate) struct ClientSet {
+    /// There is at least one client, and either all or none are named.
+    pub clients: Vec<Client>,
+    /// The indices of the workloads that name some of the clients.
+    pub workloads: Vec<usize>,
+    /// The sites that have clients.
+    pub(super) sites: Vec<Site>,
+}
+
+/// The parts of a site that matter to a group.
+#[derive(Debug)]
+pub(super) struct Site {
+    /// Indices into [`ClientSet::clients`].
+    pub clients: Vec<usize>,
+    pub nodes: crate::NodeSet,
+}
+
+/// Everything that the clients of a group follow from. A cluster may have thousands of groups, most of
+/// which agree in this.
+#[derive(Clone, Default, PartialEq, Eq, PartialOrd, Ord)]
+struct Sources {
+    listed: Vec<HostId>,
+    workloads: Vec<usize>,
+    /// The networks of the group's addresses.
+    networks: Vec<NetworkId>,
+}
+
+/// Returns the distinct client sets of `cluster`, and for each group the index of its client set.
+pub(super) fn client_sets(
+    cluster: &ClusterPlan,
+    plan: &Plan,
+    world: &World,
+) -> (Vec<ClientSet>, Vec<usize>) {
+    let mut client_sets = Vec::new();
+    let mut known = SortedMap::new();
+    let mut indices = Vec::new();
+    for sources in sources_by_group(cluster, plan) {
+        let index = *known.entry(sources.clone()).or_insert(client_sets.len());
+        if index == client_sets.len() {
+            let mut clients = named_clients(&sources, cluster, plan);
+            if clients.is_empty() {
+                clients = assumed_clients(&sources, cluster, plan, world);
+            }
+            let sites = sites(&clients, cluster, plan);
+            client_sets.push(ClientSet { clients, workloads: sources.workloads, sites });
+        }
+        indices.push(index);
+    }
+    (client_sets, indices)
+}
+
+/// Returns `true` if the scenario names no client for some group of `cluster`.
+pub(crate) fn assumes_clients(cluster: &ClusterPlan, plan: &Plan) -> bool {
+    let all = sources_by_group(cluster, plan);
+    all.iter().any(|sources| named_clients(sources, cluster, plan).is_empty())
+}
+
+impl Client {
+    /// Returns the subnet on which the plan puts the client, unless it follows the owner.
+    pub(crate) fn subnet(self, plan: &Plan) -> Option<SubnetId> {
+        match self {
+            Client::Named { host, .. } => Some(plan.hosts[host.index()].subnet),
+            Client::Assumed(subnet) => Some(subnet),
+            Client::BesideOwner => None,
+        }
+    }
+}
+
+impl ClientSet {
+    /// Returns `true` if the scenario names none of the clients.
+    pub(crate) fn is_assumed(&self) -> bool {
+        !matches!(self.clients[0], Client::Named { .. })
+    }
+
+    /// Returns the names of the clients at `indices`. The name of a subnet stands for all of its clients.
+    pub(crate) fn names(&self, indices: &[usize], plan: &Plan) -> Vec<String> {
+        let selected = SortedSet::from_iter(indices.iter().copied());
+        let mut has_others = SortedSet::new();
+        for (index, client) in self.clients.iter().enumerate() {
+            if !selected.contains(&index) {
+                has_others.extend(client.subnet(plan));
+            }
+        }
+        let mut names = Vec::new();
+        for &index in &selected {
+            let client = self.clients[index];
+            names.push(match (client, client.subnet(plan)) {
+                (Client::Named { host, .. }, Some(subnet)) if has_others.contains(&subnet) => {
+                    plan.name_of(host)
+                }
+                (_, Some(subnet)) => &plan.subnets[subnet.index()].name,
+                (_, None) => "the owner's subnet",
+            });
+        }
+        unique_in_order(names.into_iter().map(String::from))
+    }
+}
+
+fn sources_by_group(cluster: &ClusterPlan, plan: &Plan) -> Vec<Sources> {
+    let mut all = Vec::new();
+    for listed in &cluster.listed_clients {
+        all.push(Sources { listed: listed.clone(), ..Sources::default() });
+    }
+    for resource in &cluster.config.resources {
+        if let ResourceKind::IpAddress { network, .. } = resource.kind {
+            all[usize::from(resource.group.0)].networks.push(network);
+        }
+    }
+
+    let mut groups_by_name = SortedMap::new();
+    for (name, resource, _) in cluster.network_names() {
+        groups_by_name
+            .insert(name.base().to_vec(), usize::from(cluster.resource(resource).group.0));
+    }
+    for (index, entry) in plan.workloads.iter().enumerate() {
+        let facts = &entry.workload.facts;
+        let looked_up = facts.of().flat_map(|NamesWanted(names)| names);
+        let connected =
+            facts.of().map(|to: &ConnectsTo| &plan.virtual_servers()[to.server.index()].name);
+        for name in looked_up.chain(connected) {
+            if let Some(&group) = groups_by_name.get(&name.base().to_vec()) {
+                all[group].workloads.push(index);
+            }
+        }
+    }
+
+    // The administrators, who use the Cluster Group, are assumed to be where the other clients are.
+    let (own, others) = all.split_first_mut().expect("the Cluster Group comes first");
+    if own.listed.is_empty() && own.workloads.is_empty() {
+        let mut hosts = SortedSet::new();
+        for other in others {
+            hosts.extend(ports_by_host(other, cluster, plan).into_keys());
+        }
+        own.listed = hosts.into_iter().collect();
+    }
+    all
+}
+
+fn named_clients(sources: &Sources, cluster: &ClusterPlan, plan: &Plan) -> Vec<Client> {
+    let ports = ports_by_host(sources, cluster, plan);
+    ports.into_iter().map(|(host, port)| Client::Named { host, port }).collect()
+}
+
+/// Returns the hosts that `sources` name, each with the port to which it connects, if it does.
+fn ports_by_host(
+    sources: &Sources,
+    cluster: &ClusterPlan,
+    plan: &Plan,
+) -> SortedMap<HostId, Option<u16>> {
+    let mut ports = SortedMap::from_iter(sources.listed.iter().map(|&host| (host, None)));
+    for &index in &sources.workloads {
+        let workload = &plan.workloads[index].workload;
+        let port = workload.facts.of().next().map(|to: &ConnectsTo| to.port);
+        for &host in &workload.hosts {
+            // Lookups are often given to all hosts, which does not make a node a user of its own groups.
+            if port.is_some() || !cluster.hosts.contains(&host) {
+                let known = ports.entry(host).or_default();
+                *known = port.or(*known);
+            }
+        }
+    }
+    ports
+}
+
+fn assumed_clients(
+    sources: &Sources,
+    cluster: &ClusterPlan,
+    plan: &Plan,
+    world: &World,
+) -> Vec<Client> {
+    let is_cloud = cluster.config.witness_kind() == Some(WitnessKind::Cloud);
+    let mut excluded = SortedSet::new();
+    for host in cluster.hosts.iter().copied().chain(cluster.witness.filter(|_| is_cloud)) {
+        excluded.extend(subnets_of(&plan.hosts[host.index()]));
+    }
+    let mut networks = sources.networks.clone();
+    if networks.is_empty() {
+        networks = cluster.config.client_networks();
+    }
+
+    let mut clients = Vec::new();
+    for subnet in (0..plan.subnets.len() as u32).map(SubnetId) {
+        let has_route = |network: &NetworkId| {
+            world.net.is_reachable_without_faults(subnet, cluster.subnets[usize::from(network.0)])
+        };
+        let is_wanted = plan.subnets[subnet.index()].assumed_clients && !excluded.contains(&subnet);
+        if is_wanted && networks.iter().any(has_route) {
+            clients.push(Client::Assumed(subnet));
+        }
+    }
+    // The loss of a site that is known only for its witness must not count as the loss of all clients.
+    let in_sites: usize =
+        sites(&clients, cluster, plan).iter().map(|site| site.clients.len()).sum();
+    if in_sites == clients.len() {
+        clients.push(Client::BesideOwner);
+    }
+    clients
+}
+
+/// Groups `clients` by site. A client without a site of its own is in the site of the nodes and the witness
+/// on its subnet, if they agree. The site of any other host is ignored, because that host may be a bystander.
+fn sites(clients: &[Client], cluster: &ClusterPlan, plan: &Plan) -> Vec<Site> {
+    let site_of = |host| plan.failure_domains.site_of(host);
+    let mut site_of_subnet = SortedMap::new();
+    for host in cluster.hosts.iter().copied().chain(cluster.witness) {
+        let Some(site) = site_of(host) else { continue };
+        for subnet in subnets_of(&plan.hosts[host.index()]) {
+            let known = site_of_subnet.entry(subnet).or_insert(Some(site));
+            known.take_if(|known| *known != site);
+        }
+    }
+
+    let mut by_name = SortedMap::<&str, Vec<usize>>::new();
+    for (index, &client) in clients.iter().enumerate() {
+        let own = if let Client::Named { host, .. } = client { site_of(host) } else { None };
+        if let Some(site) = own.or_else(|| *site_of_subnet.get(&client.subnet(plan)?)?) {
+            by_name.entry(site).or_default().push(index);
+        }
+    }
+    let mut sites = Vec::new();
+    for (name, clients) in by_name {
+        let nodes =
+            cluster.config.node_ids().filter(|&node| site_of(cluster.host(node)) == Some(name));
+        sites.push(Site { clients, nodes: nodes.collect() });
+    }
+    sites
+}
+
+fn subnets_of(host: &HostPlan) -> impl Iterator<Item = SubnetId> {
+    host.interfaces.iter().map(|adapter| adapter.subnet).chain([host.subnet])
+}

@@ -1,0 +1,174 @@
+//! Lowers the properties of an availability group.
+
+use super::draft::Draft;
+use super::features::require_version;
+use super::node_list;
+use crate::machines::membership::HeartbeatTiming;
+use crate::{AvailabilityGroup, ClusterVersion, NodeId, NodeSet, ReplicaRecord, ResourceId};
+use winstorm_base::SimDuration;
+use winstorm_language::diagnose::Diagnostic;
+use winstorm_language::document::{Item, Span, Table, text_node};
+use winstorm_language::parameters::keyword_enum;
+use winstorm_language::{Keys, Spanned};
+use winstorm_scenario::PlanBuilder;
+
+/// The longest of the times of an availability group. The database stores them as 32-bit milliseconds.
+const TIME_MAX: SimDuration = SimDuration::from_hours(24);
+
+/// The keys of an `availability-group` resource.
+#[derive(Keys, Copy, Clone)]
+pub(crate) struct AvailabilityKeys<'a> {
+    /// The timeout of the lease between the primary of an `availability-group` and its cluster service. See
+    /// also the cluster's `lease_lasts_half`.
+    #[key(default = "20s")]
+    pub lease_timeout: Spanned<'a, SimDuration>,
+    /// The time without a health report after which an `availability-group` fails.
+    #[key(default = "30s")]
+    pub health_check_timeout: Spanned<'a, SimDuration>,
+    /// The silence after which the primary of an `availability-group` disconnects a secondary.
+    #[key(default = "10s")]
+    pub session_timeout: Spanned<'a, SimDuration>,
+    /// The time that an `availability-group` takes to come online. It depends on the installation.
+    #[key(default = "5s")]
+    pub starts_in: Spanned<'a, SimDuration>,
+    /// The time that a secondary of an `availability-group` takes to catch up after it has reconnected. It
+    /// depends on the installation.
+    #[key(default = "10s")]
+    pub synchronizes_in: Spanned<'a, SimDuration>,
+    /// The modes of the replicas of an `availability-group`, by node. Every possible owner has a replica.
+    /// Default: synchronous commit and automatic failover.
+    #[key(kind = Named("host", &Table(ReplicaKeys::SPEC)))]
+    pub replica: &'a Table,
+}
+
+#[derive(Keys)]
+#[keys(table = "an availability replica")]
+struct ReplicaKeys<'a> {
+    /// Whether the primary waits for this replica. Only a replica with synchronous commit is ever
+    /// synchronized.
+    #[key(default = "synchronous-commit")]
+    availability_mode: AvailabilityMode,
+    /// Whether the cluster may fail over to and from this replica by itself. Default: "automatic" with
+    /// synchronous commit, otherwise "manual".
+    failover_mode: Spanned<'a, Option<FailoverMode>>,
+}
+
+#[derive(Copy, Clone, PartialEq)]
+enum AvailabilityMode {
+    Synchronous,
+    Asynchronous,
+}
+
+#[derive(Copy, Clone, PartialEq)]
+enum FailoverMode {
+    Automatic,
+    Manual,
+}
+
+keyword_enum! { AvailabilityMode {
+    "synchronous-commit" => Synchronous,
+    "asynchronous-commit" => Asynchronous,
+} }
+keyword_enum! { FailoverMode { "automatic" => Automatic, "manual" => Manual } }
+
+/// Reads an availability group whose `type` is at `span`. An empty list of `owners` means all nodes.
+pub(super) fn availability_group(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    keys: &AvailabilityKeys<'_>,
+    owners: &[NodeId],
+    span: Span,
+) -> AvailabilityGroup {
+    let config = draft.config();
+    if draft.is_version_known {
+        require_version(
+            builder,
+            span,
+            "availability-group",
+            ClusterVersion::W2008R2,
+            config.profile.version,
+        );
+    }
+    let replicas: NodeSet =
+        config.node_ids().filter(|node| owners.is_empty() || owners.contains(node)).collect();
+    let mut time = |key: &Spanned<'_, SimDuration>, min_seconds| {
+        let min = SimDuration::from_secs(min_seconds);
+        if !(min..=TIME_MAX).contains(&key.value) {
+            builder.out.refuse(
+                key.span(),
+                "this time is out of range",
+                format!("use {min} to {TIME_MAX}"),
+            );
+        }
+        key.value
+    };
+    let mut group = AvailabilityGroup {
+        lease_timeout: time(&keys.lease_timeout, 5),
+        health_check_timeout: time(&keys.health_check_timeout, 15),
+        session_timeout: time(&keys.session_timeout, 5),
+        starts_in: time(&keys.starts_in, 0),
+        synchronizes_in: time(&keys.synchronizes_in, 0),
+        synchronous: replicas,
+        automatic: replicas,
+        record: ReplicaRecord::default(),
+    };
+    for entry in &keys.replica.entries {
+        let nodes = NodeSet::from_iter(node_list(
+            builder,
+            &draft.plan,
+            &text_node(&entry.key, entry.key_span),
+        ));
+        if !replicas.is_superset(nodes) {
+            let message = format!("`{}` has no replica", entry.key);
+            builder.out.refuse(entry.key_span, message, "add the node to `possible_owners`");
+        }
+        read_modes(builder, &entry.node, nodes, &mut group);
+    }
+    group
+}
+
+fn read_modes(
+    builder: &mut PlanBuilder<'_>,
+    item: &Item,
+    nodes: NodeSet,
+    group: &mut AvailabilityGroup,
+) {
+    let ReplicaKeys { availability_mode, failover_mode } = ReplicaKeys::read(item.keys());
+    let is_asynchronous = availability_mode == AvailabilityMode::Asynchronous;
+    if is_asynchronous {
+        group.synchronous = group.synchronous.without(nodes);
+        if failover_mode.value == Some(FailoverMode::Automatic) {
+            let message = "automatic failover needs synchronous commit";
+            builder.out.refuse(
+                failover_mode.span(),
+                message,
+                "remove this key or `availability_mode`",
+            );
+        }
+    }
+    if is_asynchronous || failover_mode.value == Some(FailoverMode::Manual) {
+        group.automatic = group.automatic.without(nodes);
+    }
+}
+
+/// Warns if `id` is an availability group whose lease outlasts failure detection. The sites must have been
+/// read, because they have thresholds of their own.
+pub(super) fn warn_of_long_lease(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId) {
+    let Some(group) = draft.plan.resource(id).availability_group() else { return };
+    if !draft.config().is_failover_cluster() {
+        return;
+    }
+    let span = draft.span_of(id, AvailabilityKeys::LEASE_TIMEOUT);
+    let lease = group.lease(&draft.config().profile);
+    let timeouts = HeartbeatTiming::of_all_routes(draft.config()).map(HeartbeatTiming::timeout);
+    if let Some(detection) = timeouts.min()
+        && lease >= detection
+    {
+        let message =
+            format!("the lease lasts {lease}, but a silent node is removed after {detection}");
+        let warning = Diagnostic::new(span, message)
+            .hint("lower `lease_timeout`, or raise the heartbeat thresholds")
+            .note("a primary that was frozen can still accept writes after another replica has taken over");
+        builder.out.warn(warning);
+    }
+}

@@ -1,0 +1,41 @@
+//! Draining a node for maintenance, and moving its groups back afterwards (Server 2012 and later).
+//!
+//! Each is a single attempt: a group that has no other node to go to stays where it is.
+
+use super::Failover;
+use super::group::Activity;
+use crate::machines::context::Context;
+use crate::{ClusterObservation, GroupId, NodeId, OwnerChange};
+
+impl Failover {
+    /// Moves the groups of this node to other nodes.
+    pub(super) fn drain(&mut self, cx: &mut Context<'_>) {
+        for id in self.steady_groups(cx.me) {
+            match self.successor(&self.groups[&id], cx.me, cx.config) {
+                Some(to) => self.leave(id, to, OwnerChange::Drained),
+                None => cx.observe(ClusterObservation::NotDrained(id)),
+            }
+        }
+    }
+
+    /// Hands back the groups that this node received from the drain of `node`.
+    pub(super) fn return_drained_groups(&mut self, node: NodeId, cx: &Context<'_>) {
+        for id in self.steady_groups(cx.me) {
+            let group = &self.groups[&id];
+            if group.drained_from == Some(node) && self.can_take(group, node) {
+                self.leave(id, node, OwnerChange::Moved);
+            }
+        }
+    }
+
+    /// Returns the groups that `owner` has and is not already moving.
+    fn steady_groups(&self, owner: NodeId) -> Vec<GroupId> {
+        let mut steady = Vec::new();
+        for (&id, group) in &self.groups {
+            if group.is_owned_by(owner) && group.activity == Activity::Steady {
+                steady.push(id);
+            }
+        }
+        steady
+    }
+}

@@ -1,0 +1,61 @@
+//! Manual and forced failovers of availability groups.
+//!
+//! The target of such a failover is not among the group's possible owners. The owner therefore first names
+//! it in the database, and then moves the group as usual.
+
+use super::group::{Activity, Group};
+use super::{Failover, Purpose, Requester};
+use crate::machines::context::Context;
+use crate::machines::database::set_failover_target;
+use crate::{Control, GroupId, NodeId, OwnerChange, Update};
+
+impl Failover {
+    /// Returns the latest primary of the availability group in `group`, if there is one.
+    pub(super) fn last_primary(&self, group: &Group) -> Option<NodeId> {
+        group
+            .resources
+            .iter()
+            .find_map(|id| self.resources[id].config.availability_group()?.record.primary)
+    }
+
+    /// Proposes the target of `control`, if that is a move which only an administrator may make. Returns
+    /// `false` if the request is to be carried out or refused like any other.
+    pub(super) fn propose_target(
+        &mut self,
+        origin: Requester,
+        control: &Control,
+        cx: &mut Context<'_>,
+    ) -> bool {
+        let (group, to, allows_data_loss) = match *control {
+            Control::MoveGroup { group, to: Some(to) } => (group, to, false),
+            Control::ForceFailover { group, to } => (group, to, true),
+            _ => return false,
+        };
+        if self.groups[&group].can_run_on(to) || !self.available_members().contains(to) {
+            return false;
+        }
+        let mut changes = Vec::new();
+        for id in &self.groups[&group].resources {
+            let resource = &self.resources[id];
+            if resource.is_pending() || !resource.config.listed_owners().contains(to) {
+                return false;
+            }
+            if let Some(availability) = resource.config.availability_group() {
+                if !allows_data_loss && !availability.record.synchronized.contains(to) {
+                    return false;
+                }
+                changes.push(set_failover_target(&resource.guid, to));
+            }
+        }
+        self.propose(Update::Database(changes.into()), Purpose::Target { group, to, origin }, cx);
+        true
+    }
+
+    /// Moves a group to the target that the database now names. A group that was offline has already left.
+    pub(super) fn move_to_target(&mut self, id: GroupId, to: NodeId, me: NodeId) {
+        let Some(group) = self.groups.get(&id) else { return };
+        if to != me && group.is_owned_by(me) && group.activity == Activity::Steady {
+            self.leave(id, to, OwnerChange::Moved);
+        }
+    }
+}

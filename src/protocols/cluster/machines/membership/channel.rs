@@ -1,0 +1,264 @@
+//! Reliable, ordered messages to one node, modelling the cluster's datagram protocol beneath RPC
+//! (KB 258750).
+//!
+//! A message is split into segments numbered from 1. The receiver sends cumulative and selective
+//! acknowledgements, either piggybacked on its own segments or alone after a short delay.
+//! Unacknowledged segments are retransmitted indefinitely with exponential back-off, because
+//! detecting dead nodes is left to the heartbeats. A channel lasts as long as the two incarnations
+//! that it connects are both members.
+
+use crate::ClusterProfile;
+use crate::machines::context::Buffers;
+use crate::machines::wire::{FRAGMENT_MAX, Segment};
+use std::collections::VecDeque;
+use winstorm_base::{SimTime, SortedMap, earliest};
+
+/// The maximum number of segments in flight, which is the range that one selective acknowledgement
+/// covers.
+const WINDOW: u64 = 64;
+/// The maximum number of bytes queued for one node. A database snapshot is about 200 KB, so a node
+/// with a longer queue has not answered for a long time and counts as lost.
+pub(super) const QUEUE_MAX: usize = 64 << 20;
+/// The maximum length of a received message in bytes. Longer messages are dropped.
+const MESSAGE_MAX: usize = 64 << 20;
+
+/// A reliable message channel to and from one node.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Channel {
+    /// The sequence number of the last segment created.
+    sent: u64,
+    unacked: VecDeque<SentSegment>,
+    queue: VecDeque<QueuedMessage>,
+    /// The number of bytes in `queue` and `unacked`.
+    queued: usize,
+    /// The sequence number up to which all segments have been received.
+    received: u64,
+    /// The segments that arrived before their predecessors, by sequence number.
+    early: SortedMap<u64, EarlySegment>,
+    partial: Vec<u8>,
+    /// Whether the incoming message is too long, so that the rest of it is dropped too.
+    too_long: bool,
+    ack_due: Option<SimTime>,
+    /// Whether a segment has arrived again, which suggests that its acknowledgement was lost.
+    owes_repeated_ack: bool,
+    /// The result of [`Channel::find_send_due`] when `unacked` last changed.
+    send_due: Option<SimTime>,
+}
+
+#[derive(Clone, Debug)]
+struct QueuedMessage {
+    kind: u8,
+    body: Vec<u8>,
+    /// The number of bytes of `body` that have already been split into segments.
+    offset: usize,
+}
+
+#[derive(Clone, Debug)]
+struct EarlySegment {
+    kind: u8,
+    flags: u8,
+    bytes: Vec<u8>,
+}
+
+/// A segment that is kept until the cumulative acknowledgement covers it.
+#[derive(Clone, Debug)]
+struct SentSegment {
+    sequence: u64,
+    kind: u8,
+    flags: u8,
+    bytes: Vec<u8>,
+    attempts: u32,
+    due: SimTime,
+    acked: bool,
+}
+
+impl Channel {
+    /// Queues a message. Returns `false`, and drops the message, if the queue is full.
+    pub(super) fn push(&mut self, kind: u8, body: Vec<u8>) -> bool {
+        if self.queued + body.len() > QUEUE_MAX {
+            return false;
+        }
+        self.queued += body.len();
+        self.queue.push_back(QueuedMessage { kind, body, offset: 0 });
+        true
+    }
+
+    /// Returns the time of the next retransmission or acknowledgement.
+    #[inline]
+    pub(super) fn next_deadline(&self) -> Option<SimTime> {
+        #[cfg(test)]
+        assert_eq!(self.send_due, self.find_send_due());
+        earliest(&[self.ack_due, self.send_due])
+    }
+
+    /// Returns `true` if [`Channel::poll`] may have something to send.
+    #[inline]
+    pub(super) fn is_due(&self, now: SimTime) -> bool {
+        !self.queue.is_empty() || self.next_deadline().is_some_and(|due| due <= now)
+    }
+
+    /// Returns `true` if [`Channel::poll`] would repeat the oldest segment, or an acknowledgement.
+    pub(super) fn is_repeating(&self, now: SimTime) -> bool {
+        self.owes_repeated_ack
+            || self.unacked.front().is_some_and(|piece| piece.attempts > 0 && piece.due <= now)
+    }
+
+    /// Returns the earliest time at which an unacknowledged segment is to be sent.
+    fn find_send_due(&self) -> Option<SimTime> {
+        let mut first = None;
+        for at in 0..self.unacked.len() {
+            let piece = &self.unacked[at];
+            first = earliest(&[first, (!piece.acked).then_some(piece.due)]);
+        }
+        first
+    }
+
+    /// Passes each segment or acknowledgement that is due to `send`.
+    pub(super) fn poll(
+        &mut self,
+        now: SimTime,
+        profile: &ClusterProfile,
+        mut send: impl FnMut(Segment<'_>),
+    ) {
+        self.fill(now);
+        let ack = self.received;
+        let selective_ack = self.selective_acks();
+        let mut has_sent = false;
+        for at in 0..self.unacked.len() {
+            let piece = &mut self.unacked[at];
+            if piece.acked || piece.due > now {
+                continue;
+            }
+            let doubled = profile.rpc_retransmit * (1 << piece.attempts.min(10));
+            piece.due = now + doubled.min(profile.rpc_retransmit_max);
+            piece.attempts += 1;
+            let SentSegment { sequence, kind, flags, .. } = *piece;
+            send(Segment { sequence, ack, selective_ack, kind, flags, bytes: &piece.bytes });
+            has_sent = true;
+        }
+        if !has_sent && self.ack_due.is_some_and(|due| due <= now) {
+            send(Segment { sequence: 0, ack, selective_ack, kind: 0, flags: 0, bytes: &[] });
+            has_sent = true;
+        }
+        if has_sent {
+            self.ack_due = None;
+            self.owes_repeated_ack = false;
+        }
+        self.send_due = self.find_send_due();
+    }
+
+    /// Handles a received segment and appends the messages that it completes to `complete`.
+    pub(super) fn receive(
+        &mut self,
+        segment: &Segment<'_>,
+        now: SimTime,
+        profile: &ClusterProfile,
+        complete: &mut Vec<(u8, Vec<u8>)>,
+        buffers: &mut Buffers,
+    ) {
+        self.acknowledged(segment, now, buffers);
+        self.send_due = self.find_send_due();
+        let Segment { sequence, kind, flags, bytes, .. } = *segment;
+        if sequence == 0 || sequence > self.received.saturating_add(WINDOW) {
+            return;
+        }
+        let in_order = sequence == self.received + 1;
+        // Acknowledge every second segment immediately, as well as any segment that reveals a loss.
+        let at_once = !in_order || self.ack_due.is_some() || !self.early.is_empty();
+        self.ack_due = Some(if at_once { now } else { now + profile.rpc_ack_delay });
+        if sequence <= self.received {
+            self.owes_repeated_ack = true;
+            return;
+        }
+        if in_order {
+            self.take(kind, flags, bytes, complete, buffers);
+            while !self.early.is_empty()
+                && let Some(piece) = self.early.remove(&(self.received + 1))
+            {
+                self.take(piece.kind, piece.flags, &piece.bytes, complete, buffers);
+            }
+        } else {
+            let early = || EarlySegment { kind, flags, bytes: bytes.to_vec() };
+            self.early.entry(sequence).or_insert_with(early);
+        }
+    }
+
+    fn take(
+        &mut self,
+        kind: u8,
+        flags: u8,
+        bytes: &[u8],
+        complete: &mut Vec<(u8, Vec<u8>)>,
+        buffers: &mut Buffers,
+    ) {
+        self.received += 1;
+        self.too_long |= self.partial.len() + bytes.len() > MESSAGE_MAX;
+        if !self.too_long {
+            self.partial.extend_from_slice(bytes);
+        }
+        if flags & 1 != 0 {
+            let message = std::mem::replace(&mut self.partial, buffers.take());
+            if !std::mem::take(&mut self.too_long) {
+                complete.push((kind, message));
+            }
+        }
+    }
+
+    fn acknowledged(&mut self, segment: &Segment<'_>, now: SimTime, buffers: &mut Buffers) {
+        if segment.ack > self.sent {
+            return;
+        }
+        while let Some(piece) = self.unacked.pop_front_if(|piece| piece.sequence <= segment.ack) {
+            self.queued -= piece.bytes.len();
+            buffers.put_back(piece.bytes);
+        }
+        let Some(highest) = segment.selective_ack.checked_ilog2() else { return };
+        let highest = segment.ack + 2 + u64::from(highest);
+        for piece in &mut self.unacked {
+            let place = piece.sequence.wrapping_sub(segment.ack + 2);
+            if place < 64 && segment.selective_ack >> place & 1 != 0 {
+                piece.acked = true;
+            } else if piece.sequence < highest && piece.attempts == 1 {
+                // Later segments have arrived, so this one was lost.
+                piece.due = now;
+            }
+        }
+    }
+
+    /// Splits queued messages into segments while the window has room.
+    fn fill(&mut self, now: SimTime) {
+        let first = self.unacked.front().map_or(self.sent + 1, |piece| piece.sequence);
+        while self.sent + 1 < first + WINDOW {
+            let Some(message) = self.queue.front_mut() else { return };
+            let end = message.body.len().min(message.offset + FRAGMENT_MAX);
+            let kind = message.kind;
+            let last = end == message.body.len();
+            let bytes = match message.offset {
+                0 if last => std::mem::take(&mut message.body),
+                offset => message.body[offset..end].to_vec(),
+            };
+            message.offset = end;
+            if last {
+                self.queue.pop_front();
+            }
+            self.sent += 1;
+            self.unacked.push_back(SentSegment {
+                sequence: self.sent,
+                kind,
+                flags: u8::from(last),
+                bytes,
+                attempts: 0,
+                due: now,
+                acked: false,
+            });
+        }
+    }
+
+    fn selective_acks(&self) -> u64 {
+        if self.early.is_empty() {
+            return 0;
+        }
+        let bit = |sequence: &u64| 1u64 << (sequence - self.received - 2);
+        self.early.keys().map(bit).fold(0, |sum, bit| sum | bit)
+    }
+}

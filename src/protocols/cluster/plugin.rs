@@ -1,0 +1,160 @@
+//! The binding of the cluster service to the simulator and the scenario language. The service
+//! itself depends on neither.
+
+use crate::explain::{exports, key_history, packets, resilience, state, topology};
+use crate::history;
+use crate::history::invariants::list;
+use crate::history::{conditions, metrics};
+use crate::host::events;
+use crate::keys::steps::{self, repairs};
+use crate::keys::{faults, plan, setup};
+use winstorm_scenario::metrics::{Caption, Heading, Rank};
+use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
+
+/// Returns the plugin that registers clusters with the simulator.
+#[inline(never)]
+pub fn plugin() -> &'static Plugin {
+    &CLUSTER
+}
+
+const CLUSTER: Plugin = Plugin {
+    ports: &[Port::Udp(crate::PORT)],
+    keywords: Keywords {
+        faults: faults::FAULTS,
+        steps: steps::STEPS,
+        conditions: conditions::CONDITIONS,
+        aliases: &[
+            (&["owner"], &["group_owner"]),
+            (&["online", "bring_online"], &["online_group", "group_online", "online_at_start"]),
+            (&["offline", "take_offline"], &["offline_group"]),
+            (&["members", "owners", "owner"], &["nodes", "preferred", "possible_owners"]),
+            (&["witness", "share_witness", "fsw"], &["file_share_witness"]),
+            (&["quorum_disk"], &["quorum"]),
+            (&["dependencies", "requires", "needs", "after"], &["depends_on"]),
+            // Microsoft's names for the properties whose keys are shorter.
+            (&["dependency_expression"], &["depends_on"]),
+            (&["retry_period_on_failure"], &["retry_period"]),
+            (&["looks_alive_poll_interval"], &["looks_alive"]),
+            (&["is_alive_poll_interval"], &["is_alive"]),
+            (&["restart_action"], &["restart"]),
+            (&["preferred_owners", "owner_nodes"], &["preferred", "possible_owners"]),
+            (
+                &["auto_failback_type", "failback_window_start", "failback_window_end"],
+                &["failback"],
+            ),
+            (&["persistent_state"], &["online_at_start"]),
+            (&["dns_name"], &["name"]),
+            (&["command_line"], &["command"]),
+            (&["drain", "drain_node", "suspend_node"], &["pause_node"]),
+            (&["kind"], &["type"]),
+            (&["type"], &["kind", "node_type"]),
+            (&["node", "nodetype", "mode"], &["node_type"]),
+            (&["disks", "storage", "volumes", "volume"], &["disk"]),
+            (&["failover", "move"], &["move_group", "roam", "roaming"]),
+        ],
+        ..Keywords::EMPTY
+    },
+    setup: Some(&setup::ClusterSetup),
+    instrumentation: Instrumentation {
+        history: history::history,
+        metrics: &[(Heading::FAILOVER, metrics::METRICS)],
+        invariant_sets: &[list::SET],
+        ..Instrumentation::EMPTY
+    },
+    reporting: Reporting {
+        documented_causes: &[
+            "cluster.behind-witness",
+            "cluster.failover-threshold",
+            "cluster.fixed-votes",
+            "cluster.group-not-affected",
+            "cluster.host-record-ttl",
+            "cluster.interface-failed",
+            "cluster.join-incomplete",
+            "cluster.left-failed",
+            "cluster.manual-failover",
+            "cluster.netbios-disabled",
+            "cluster.never-restarted",
+            "cluster.no-adapter",
+            "cluster.no-database",
+            "cluster.no-other-node",
+            "cluster.not-restarted",
+            "cluster.odd-vote",
+            "cluster.pruned",
+            "cluster.quarantined",
+            "cluster.quorum-prevented",
+            "cluster.replica-not-synchronized",
+            "cluster.too-few-votes",
+            "cluster.torn-database",
+            "cluster.waiting-for-voters",
+            "cluster.witness-empty",
+            "cluster.witness-taken",
+        ],
+        fault_effects: &[
+            "cluster.adapter-down",
+            "cluster.application-failed",
+            "cluster.disk-failed",
+            "cluster.forced-failure",
+            "cluster.health-check-timeout",
+            "cluster.heartbeats-lost",
+            "cluster.hung-service",
+            "cluster.lease-expired",
+            "cluster.monitor-died",
+            "cluster.node-down",
+            "cluster.node-evicted",
+            "cluster.node-not-started",
+            "cluster.node-paused",
+            "cluster.quorum-disk",
+            "cluster.resource-deadlock",
+            "cluster.service-hung",
+            "cluster.service-stopped",
+            "cluster.witness-failed",
+            "cluster.witness-unreachable",
+        ],
+        ranks: &[("cluster.", Rank::First(30))],
+        charts: &[Caption {
+            id: "owners-",
+            title: "Group owners in cluster ",
+            axis: "group: owner",
+        }],
+        events: events::events,
+        packets: packets::FORMAT,
+        write_kinds: &[
+            winstorm_scenario::WriteKind {
+                name: "quorum log",
+                has_file: |path| path.ends_with(crate::machines::quorum::LOG),
+            },
+            winstorm_scenario::WriteKind {
+                name: "registry checkpoint",
+                has_file: |path| path.ends_with(".CPT"),
+            },
+            winstorm_scenario::WriteKind {
+                name: "cluster database",
+                has_file: |path| path.ends_with(crate::machines::io::CLUSDB),
+            },
+            winstorm_scenario::WriteKind {
+                name: "other quorum file",
+                has_file: |path| path.contains("MSCS"),
+            },
+        ],
+        state: state::state,
+        name_reader: key_history::name_reader,
+        lane: state::lane,
+        topology: topology::topology,
+        approximations: plan::approximations,
+        resilience: resilience::resilience,
+        exports: exports::exports,
+        ..Reporting::EMPTY
+    },
+    ..Plugin::named("cluster")
+};
+
+/// Returns the plugin that registers the repair steps, which act on a cluster from outside.
+#[inline(never)]
+pub fn repairs_plugin() -> &'static Plugin {
+    &REPAIRS
+}
+
+const REPAIRS: Plugin = Plugin {
+    keywords: Keywords { steps: repairs::STEPS, ..Keywords::EMPTY },
+    ..Plugin::named("cluster-repairs")
+};

@@ -1,0 +1,5 @@
+//! TODO
+
+pub(crate) mod causes;
+pub(crate) mod packets;
+pub(crate) mod resilience;

@@ -1,0 +1,152 @@
+//! The stand-in for the application on a server. It answers requests while the service is online.
+
+use crate::PORT;
+use crate::explain::packets::decode_request;
+use std::any::Any;
+use std::net::Ipv4Addr;
+use winstorm_base::{SimTime, SortedMap};
+use winstorm_sim::cpu::CpuWork;
+use winstorm_sim::net::{StreamEvent, TcpStreamId};
+use winstorm_sim::{Cloner, Host, HostContext, HostNotice, Received, Service, StopKind};
+
+/// The most programs that a scenario may have. It leaves room in one server's table of TCP streams for
+/// a connection from each, and for one that each has abandoned.
+pub(crate) const CONNECTIONS_MAX: usize = 500;
+
+/// The listener of one host.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Listener {
+    /// Whether the host answers at its own addresses.
+    pub serves_own_name: bool,
+    /// Returns whether a cluster node answers at a virtual address. `None` on other hosts.
+    pub serves_at: Option<fn(&Host, Ipv4Addr) -> bool>,
+    /// The local address of each connection.
+    streams: SortedMap<TcpStreamId, Ipv4Addr>,
+    /// The requests that the server is working on. A connection has at most one.
+    requests: SortedMap<TcpStreamId, PendingRequest>,
+}
+
+#[derive(Clone, Debug)]
+struct PendingRequest {
+    due: SimTime,
+    bytes: Box<[u8]>,
+}
+
+impl Listener {
+    fn answers_at(&self, address: Ipv4Addr, host: &Host) -> bool {
+        self.serves_at.is_some_and(|serves_at| serves_at(host, address))
+            || self.serves_own_name && self.is_own(address, host)
+    }
+
+    /// Returns `true` unless `address`, which `host` has, may belong to a clustered service.
+    fn is_own(&self, address: Ipv4Addr, host: &Host) -> bool {
+        self.serves_at.is_none() || address == host.address()
+    }
+
+    /// Resets the connections of the services that have stopped, as the end of a process does.
+    fn reset_orphans(&mut self, cx: &mut HostContext<'_>) {
+        for (stream, address) in self.streams.clone() {
+            if !self.answers_at(address, cx.own_host()) {
+                self.reset(stream, cx);
+            }
+        }
+    }
+
+    fn reset(&mut self, stream: TcpStreamId, cx: &mut HostContext<'_>) {
+        self.forget(stream);
+        cx.stream_abort(stream);
+    }
+
+    fn forget(&mut self, stream: TcpStreamId) {
+        self.streams.remove(&stream);
+        self.requests.remove(&stream);
+    }
+
+    fn answer(&mut self, stream: TcpStreamId, request: &[u8], cx: &mut HostContext<'_>) {
+        let address = self.streams[&stream];
+        if !self.answers_at(address, cx.own_host()) || !cx.stream_send(stream, request) {
+            self.reset(stream, cx);
+        }
+    }
+}
+
+impl Service for Listener {
+    fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
+        Some(Box::new(self.clone()))
+    }
+
+    fn listens_on(&self, _: u16) -> bool {
+        false
+    }
+
+    fn on_datagram(&mut self, _: &Received<'_>, _: &mut HostContext<'_>) -> Option<CpuWork> {
+        None
+    }
+
+    fn refuses_connection(&self, port: u16, at: Ipv4Addr, host: &Host) -> bool {
+        port == PORT && !self.answers_at(at, host)
+    }
+
+    fn on_stream_event(
+        &mut self,
+        stream: TcpStreamId,
+        event: &StreamEvent,
+        cx: &mut HostContext<'_>,
+    ) {
+        match event {
+            StreamEvent::Opened(..) => {
+                self.streams.extend(cx.stream_address(stream).map(|address| (stream, address)));
+            }
+            StreamEvent::Data(bytes) if self.streams.contains_key(&stream) => {
+                match decode_request(bytes) {
+                    Some(takes) if !takes.is_zero() => {
+                        let request =
+                            PendingRequest { due: cx.time() + takes, bytes: bytes.clone() };
+                        self.requests.insert(stream, request);
+                    }
+                    _ => self.answer(stream, bytes, cx),
+                }
+            }
+            _ => self.forget(stream),
+        }
+    }
+
+    fn next_deadline(&self) -> Option<SimTime> {
+        self.requests.values().map(|request| request.due).min()
+    }
+
+    fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
+        let now = cx.time();
+        let due = Vec::from_iter(self.requests.extract_if(.., |_, request| request.due <= now));
+        for (stream, request) in due {
+            self.answer(stream, &request.bytes, cx);
+        }
+    }
+
+    fn boot(&mut self, cx: &mut HostContext<'_>) {
+        cx.accept_streams(PORT);
+    }
+
+    fn stop(&mut self, cx: &mut HostContext<'_>) -> bool {
+        // A clustered service runs on until the cluster takes it offline or moves it.
+        for (stream, address) in self.streams.clone() {
+            if self.is_own(address, cx.own_host()) {
+                self.reset(stream, cx);
+            }
+        }
+        true
+    }
+
+    fn on_host_down(&mut self, _: StopKind, _: &mut HostContext<'_>) {
+        self.streams.clear();
+        self.requests.clear();
+    }
+
+    fn notice(&mut self, notice: &dyn Any, cx: &mut HostContext<'_>) {
+        // An address is still usable while the notice of its end is delivered, so the resets get out.
+        // A host that has lost power sends nothing, although its services still clean up.
+        if notice.is::<HostNotice>() && cx.own_host().is_running() {
+            self.reset_orphans(cx);
+        }
+    }
+}

@@ -1,0 +1,5 @@
+//! TODO
+
+pub(crate) mod keywords;
+pub(crate) mod plan;
+pub(crate) mod setup;

@@ -1,0 +1,5 @@
+//! TODO
+
+pub(crate) mod behavior;
+pub(crate) mod client;
+pub(crate) mod presets;

@@ -1,0 +1,48 @@
+//! The binding of DHCP to the simulator and the scenario language: clients, servers and their
+//! scopes, and relay agents on hosts and routers.
+
+use crate::explain::{packets, state};
+use crate::history::{invariants, metrics};
+use crate::host::events;
+use crate::keys::{keywords, setup};
+use crate::{CLIENT_PORT, SERVER_PORT, history};
+use winstorm_scenario::metrics::{Heading, Rank};
+use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
+
+/// Returns the DHCP plugin.
+#[inline(never)]
+pub fn plugin() -> &'static Plugin {
+    &DHCP
+}
+
+const DHCP: Plugin = Plugin {
+    ports: &[Port::Udp(SERVER_PORT), Port::Udp(CLIENT_PORT)],
+    keywords: Keywords {
+        steps: keywords::STEPS,
+        hosts: keywords::HOSTS,
+        routers: keywords::ROUTERS,
+        ..Keywords::EMPTY
+    },
+    setup: Some(&setup::DhcpSetup),
+    instrumentation: Instrumentation {
+        history: history::history,
+        metrics: &[(Heading::NAMES, metrics::METRICS)],
+        invariant_sets: invariants::INVARIANT_SETS,
+        ..Instrumentation::EMPTY
+    },
+    reporting: Reporting {
+        ranks: &[("dhcp.", Rank::First(25))],
+        events: events::all,
+        packets: packets::FORMAT,
+        write_kinds: &[winstorm_scenario::WriteKind {
+            name: "DHCP database",
+            has_file: |path| path.to_lowercase().ends_with("dhcp.mdb"),
+        }],
+        state: state::state,
+        lane: state::lane,
+        topology: state::topology,
+        approximations: setup::approximations,
+        ..Reporting::EMPTY
+    },
+    ..Plugin::named("dhcp")
+};

@@ -1,0 +1,4 @@
+//! TODO
+
+pub(crate) mod client;
+pub(crate) mod server;

@@ -1,0 +1,48 @@
+//! The DNS plugin: host resolvers, and servers with their zones, in scenarios.
+
+use crate::explain::{packets, state};
+use crate::history::metrics;
+use crate::keys::keywords::DnsHostKeys;
+use crate::keys::resolver_config::ResolverKeys;
+use crate::keys::zones::ServerKeys;
+use crate::keys::{setup, steps};
+use crate::{CLIENT_PORT, LLMNR_PORT, MDNS_PORT, PORT, history};
+use winstorm_scenario::metrics::{Heading, Rank};
+use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
+
+/// Returns the DNS plugin.
+#[inline(never)]
+pub fn plugin() -> &'static Plugin {
+    &DNS
+}
+
+const DNS: Plugin = Plugin {
+    ports: &[Port::Udp(PORT), Port::Udp(LLMNR_PORT), Port::Udp(MDNS_PORT), Port::Udp(CLIENT_PORT)],
+    keywords: Keywords {
+        steps: steps::STEPS,
+        aliases: &[
+            (&["suffix", "dns_suffix", "primary_suffix"], &[ResolverKeys::DOMAIN]),
+            (&["search_list", "suffix_list"], &[ResolverKeys::SEARCH]),
+            (&["globalnames", "gnz"], &[ServerKeys::GLOBAL_NAMES]),
+            (&["resolver"], &[DnsHostKeys::DNS]),
+        ],
+        ..Keywords::EMPTY
+    },
+    setup: Some(&setup::DnsSetup),
+    instrumentation: Instrumentation {
+        history: history::history,
+        metrics: &[(Heading::SERVERS, metrics::METRICS)],
+        ..Instrumentation::EMPTY
+    },
+    reporting: Reporting {
+        ranks: &[("dns.", Rank::Middle)],
+        packets: packets::FORMAT,
+        state: state::state,
+        name_reader: state::name_reader,
+        lane: state::lane,
+        topology: state::topology,
+        resilience: steps::resilience,
+        ..Reporting::EMPTY
+    },
+    ..Plugin::named("dns")
+};

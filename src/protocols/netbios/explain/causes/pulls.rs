@@ -1,0 +1,327 @@
+//! Explains why a server has not pulled from a partner: the schedule, failures and suspensions.
+//!
+//! A [`Wait`] is a period in which the server `from` (the source) had a record that `to` (the
+//! puller) lacked. `not_pulled` blames the first of these that applies:
+//!
+//! 1. a failed pull that no successful one has followed;
+//! 2. the lack of a periodic pull;
+//! 3. a pull that is still in progress;
+//! 4. the start of the puller, or the start time of its schedule;
+//! 5. the pull interval, which always applies.
+//!
+//! A wait may have ended before the inquiry. The puller's current `PartnerStatus` then says nothing
+//! about it, so that status must be read only through `pull_progress`.
+
+use super::case::{Case, Reason, clock, reason};
+use crate::history::wins::details::{PullFailure, Wait};
+use crate::keys::wins::keywords::{PartnerDefaultKeys, PullKeys, PushKeys, ServerKeys};
+use crate::keys::wins::plan::WinsPlanExt;
+use crate::machines::wins::replication::REQUEST_TIMEOUT;
+use crate::machines::wins::{UPDATE_COUNT, WinsProfile};
+use std::net::Ipv4Addr;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_language::document::quoted;
+use winstorm_scenario::metrics::BlamedSetting;
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::{Port, Unreachable};
+use winstorm_sim::HostId;
+
+/// The pull intervals that are suggested as fixes, in seconds.
+const INTERVALS: [u64; 5] = [1800, 600, 120, 30, 5];
+
+/// The state of the pulls that could end a [`Wait`], in simulation time.
+struct PullProgress {
+    /// The pull that ended the wait, or else the next scheduled one.
+    next_pull: Option<SimTime>,
+    last_success: Option<SimTime>,
+    is_pulling: bool,
+}
+
+/// Returns " until TIME", or nothing if no pull is scheduled.
+fn until_clause(next_pull: Option<SimTime>) -> String {
+    next_pull.map_or(String::new(), |next| format!(" until {}", clock(next)))
+}
+
+impl Case<'_, '_> {
+    /// Returns the interval at which `to` pulls from `from`, if it does so periodically.
+    pub(super) fn pull_interval(&self, from: HostId, to: HostId) -> Option<SimDuration> {
+        self.partner(to, from)?.pull?.interval.filter(|interval| !interval.is_zero())
+    }
+
+    /// Returns the setting for the interval at which `to` pulls from `from`.
+    fn interval_setting(&self, from: HostId, to: HostId) -> BlamedSetting {
+        let path = self.entry_path(to, ServerKeys::PULL_FROM, from, PullKeys::INTERVAL);
+        let path = path.unwrap_or_else(|| self.wins_path(to, PartnerDefaultKeys::PULL_INTERVAL));
+        let is_set = |key| self.plan.source.get(&self.wins_path(to, key)).is_some();
+        let in_registry = !is_set(ServerKeys::PARTNERS)
+            && !is_set(ServerKeys::PULL_FROM)
+            && !self.plan.group_of(to).registry.is_empty();
+        let every = self.pull_interval(from, to);
+        self.setting(
+            path,
+            every.as_ref().map(|interval| interval as _),
+            in_registry.then_some("TimeInterval"),
+        )
+    }
+
+    /// Blames the pull interval for `wait`, and suggests shorter ones.
+    fn shorten(&self, cause: Reason, Wait { from, to, since, until, .. }: Wait) -> Reason {
+        let waited = until.unwrap_or(self.at).since(since);
+        let limit = self.pull_interval(from, to).map_or(waited, |every| every.min(waited)) / 2;
+        let shorter =
+            INTERVALS.map(SimDuration::from_secs).into_iter().filter(|interval| *interval < limit);
+        cause
+            .fix(self.interval_setting(from, to), shorter.take(3).map(SimDuration::to_exact_string))
+    }
+
+    /// Returns the question why a pull that ended at `until` could not get through.
+    pub(super) fn pull_question(&self, Wait { from, to, .. }: Wait, until: SimTime) -> Unreachable {
+        let since = if until == self.at {
+            until
+        } else {
+            SimTime(until.0.saturating_sub(REQUEST_TIMEOUT.0))
+        };
+        let port = Port::Tcp(crate::machines::wire::replication::PORT);
+        Unreachable { from: self.node(to), to: self.plan.server_address(from), port, since, until }
+    }
+
+    /// Reports why no pull delivered `subject` during `wait`. Always reports a cause.
+    pub(super) fn not_pulled(&mut self, wait: Wait, subject: &str) -> bool {
+        let Wait { from, to, since, .. } = wait;
+        let PullProgress { next_pull, last_success, is_pulling } = self.pull_progress(wait);
+        if let Some(failure) = wait.failure
+            && last_success.is_none_or(|at| at < failure.at)
+            && self.failed_pull(wait, failure, next_pull, subject)
+        {
+            return true;
+        }
+
+        let source = self.plan.server_name(from);
+        let puller = self.plan.server_name(to);
+        let arrival = format!("{source} got {subject} at {}", clock(since));
+        let Some(every) = self.pull_interval(from, to) else {
+            return self.report(self.no_periodic_pull(wait, &arrival));
+        };
+        if is_pulling {
+            let summary = format!(
+                "{puller} is still busy with a pull that has not yet delivered {subject}; \
+                 {arrival}."
+            );
+            return self.report(reason(to, Timer, "wins.pull-in-progress", summary));
+        }
+        self.first_pull_late(wait, every, next_pull, &arrival)
+            || self.report(self.pull_not_due(wait, every, next_pull, &arrival))
+    }
+
+    fn pull_progress(&self, Wait { from, to, until, .. }: Wait) -> PullProgress {
+        let address = self.plan.server_address(from);
+        if until.is_none()
+            && let Some(wins) = self.wins(to)
+            && let Some(status) = wins
+                .replication()
+                .partner_statuses()
+                .find(|status| status.partner.address == address)
+        {
+            let sim_time = |reading| self.sim_time(self.node(to), reading);
+            return PullProgress {
+                next_pull: status.next_pull.map(sim_time),
+                last_success: status.last_success.map(sim_time),
+                is_pulling: status.is_pulling,
+            };
+        }
+        PullProgress { next_pull: until, last_success: None, is_pulling: false }
+    }
+
+    /// Reports how `failure` has delayed `subject`, if it has.
+    fn failed_pull(
+        &mut self,
+        wait: Wait,
+        failure: PullFailure,
+        next_pull: Option<SimTime>,
+        subject: &str,
+    ) -> bool {
+        let Wait { from, to, since, .. } = wait;
+        let PullFailure { at, retries, suspended_until } = failure;
+        let source = self.plan.server_name(from);
+        let puller = self.plan.server_name(to);
+        let question = self.pull_question(wait, at);
+        if let Some(peer) = self.refused_other_address(from, to, question.since) {
+            let summary = format!(
+                "{source} refuses the pulls of {puller}, because they come from its other address \
+                 {peer}, which is not listed as a partner."
+            );
+            return self.report(reason(from, Setting, "wins.pull-from-other-address", summary));
+        }
+        // A suspension can reach into the wait even if the failure came before it.
+        if let Some(end) = suspended_until
+            && end > since
+        {
+            let summary = format!(
+                "{puller} suspended its pulls from {source} at {} after {retries} failed {}, until \
+                 {}, so {subject} had to wait.",
+                clock(at),
+                if retries == 1 { "retry" } else { "retries" },
+                clock(end)
+            );
+            let cause = reason(to, Timer, "wins.pulls-suspended", summary);
+            let setting = self.wins_setting(to, WinsProfile::PULL_RETRIES, Some(&retries));
+            return self.report(self.shorten(cause.fix(setting, [1000]), wait));
+        }
+        if at < since {
+            return false;
+        }
+
+        let backs_off = self.profile(to).pull_retry_step.is_some();
+        let retry = match (self.pull_interval(from, to), next_pull.map(clock)) {
+            (_, Some(next)) if backs_off => {
+                format!("is retried after a growing delay, at {next}")
+            }
+            (Some(every), Some(next)) => {
+                format!("is retried only with the next regular pull (every {every}), at {next}")
+            }
+            _ => "is not retried".into(),
+        };
+        let summary =
+            format!("The pull by {puller} from {source} failed at {} and {retry}.", clock(at));
+        let cause = self.shorten(reason(to, Timer, "wins.retry-not-due", summary), wait);
+        self.ask_or_report(&question, cause)
+    }
+
+    /// Returns an address of `to`, other than its server address, whose pull `from` has refused
+    /// since `since`.
+    fn refused_other_address(&self, from: HostId, to: HostId, since: SimTime) -> Option<Ipv4Addr> {
+        for (&peer, &at) in &self.past(from)?.refused {
+            if at >= since
+                && self.server_at(peer) == Some(to)
+                && peer != self.plan.server_address(to)
+            {
+                return Some(peer);
+            }
+        }
+        None
+    }
+
+    /// Returns the number of changes after which `from` notifies `to`, if it does so.
+    fn update_count(&self, from: HostId, to: HostId) -> Option<u32> {
+        self.partner(from, to)?.push?.update_count
+    }
+
+    /// Returns a clause that states when `from` notifies `to` of changes.
+    fn notification_clause(&self, from: HostId, to: HostId) -> String {
+        let source = self.plan.server_name(from);
+        let puller = self.plan.server_name(to);
+        let period = self.profile(from).update_count_period;
+        let within = period.map_or(String::new(), |period| format!(" within {period}"));
+        match self.update_count(from, to) {
+            Some(count) => format!("{source} notifies {puller} only after {count} changes{within}"),
+            None => format!("{source} does not notify {puller} of changes"),
+        }
+    }
+
+    /// Returns the cause that the puller has no pull interval for the source. `arrival` is a clause
+    /// that states when the source got the record.
+    fn no_periodic_pull(&self, wait: Wait, arrival: &str) -> Reason {
+        let Wait { from, to, .. } = wait;
+        let source = self.plan.server_name(from);
+        let puller = self.plan.server_name(to);
+        let notifies = self.notification_clause(from, to);
+        let summary =
+            format!("{puller} has no periodic pull from {source}, and {notifies}; {arrival}.");
+        let cause = reason(to, Setting, "wins.no-periodic-pull", summary);
+        match self.partner(to, from).and_then(|partner| partner.pull) {
+            Some(_) => self.shorten(cause, wait),
+            None => cause.blame(self.wins_setting(to, ServerKeys::PULL_FROM, None)).suggest([
+                self.add_partner(to, ServerKeys::PULL_FROM, from),
+                format!("{}=1min", self.wins_path(to, PartnerDefaultKeys::PULL_INTERVAL)),
+            ]),
+        }
+    }
+
+    /// Reports that `wait` is due to the start of the puller or of its schedule, if that is so.
+    /// `every` is the pull interval, and `arrival` is as in [`Self::no_periodic_pull`].
+    fn first_pull_late(
+        &mut self,
+        wait: Wait,
+        every: SimDuration,
+        next_pull: Option<SimTime>,
+        arrival: &str,
+    ) -> bool {
+        let Wait { from, to, since, until, .. } = wait;
+        let source = self.plan.server_name(from);
+        let puller = self.plan.server_name(to);
+        let started = self.started(to);
+        let ended_soon_after_start =
+            until.is_some_and(|end| started <= end && end.since(started) < every);
+        if started > since && ended_soon_after_start {
+            let summary =
+                format!("WINS was not running on {puller} until {}; {arrival}.", clock(started));
+            let question =
+                Unreachable { since, until: started, ..self.pull_question(wait, started) };
+            return self.ask_or_report(&question, reason(to, Event, "wins.started-late", summary));
+        }
+
+        let Some(pull) = self.partner(to, from).and_then(|partner| partner.pull) else {
+            return false;
+        };
+        let due = until_clause(next_pull);
+        if started > since && !pull.at_start {
+            let summary = format!(
+                "{puller} started at {} without pulling from {source}, because `on_start` is off, \
+                 and no pull is due{due}; {arrival}.",
+                clock(started)
+            );
+            let setting = self.entry_setting(
+                to,
+                ServerKeys::PULL_FROM,
+                from,
+                PullKeys::ON_START,
+                "InitTimeReplication",
+            );
+            return self.report(
+                reason(to, Setting, "wins.no-pull-at-start", summary).fix(setting, [true]),
+            );
+        }
+        if pull.first_at.is_some()
+            && next_pull.is_some_and(|next| next > since.max(started) + every)
+        {
+            let summary = format!(
+                "{puller} does not pull from {source}{due}, the start time of its pulls; {arrival}."
+            );
+            let setting =
+                self.entry_setting(to, ServerKeys::PULL_FROM, from, PullKeys::AT, "SpTime");
+            let cause = reason(to, Timer, "wins.pull-start-time", summary);
+            return self.report(cause.fix(setting, [quoted("00:00")]));
+        }
+        false
+    }
+
+    /// Returns the cause that the pull interval `every` had not elapsed. `arrival` is as in
+    /// [`Self::no_periodic_pull`].
+    fn pull_not_due(
+        &self,
+        wait: Wait,
+        every: SimDuration,
+        next_pull: Option<SimTime>,
+        arrival: &str,
+    ) -> Reason {
+        let Wait { from, to, .. } = wait;
+        let source = self.plan.server_name(from);
+        let puller = self.plan.server_name(to);
+        let due = until_clause(next_pull);
+        let notifies = self.notification_clause(from, to);
+        let summary = format!(
+            "{puller} pulls from {source} only every {every}: {arrival}, and no pull is due{due}. \
+             {notifies}."
+        );
+        let mut cause = reason(to, Timer, "wins.pull-not-due", summary);
+        if let Some(count) = self.update_count(from, to)
+            && count > UPDATE_COUNT
+        {
+            let path = self.entry_path(from, ServerKeys::PUSH_TO, to, PushKeys::AFTER_CHANGES);
+            let path = path
+                .unwrap_or_else(|| self.wins_path(from, PartnerDefaultKeys::PUSH_AFTER_CHANGES));
+            cause = cause.fix(self.setting(path, Some(&count), None), [UPDATE_COUNT]);
+        }
+        self.shorten(cause, wait)
+    }
+}

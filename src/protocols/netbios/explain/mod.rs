@@ -1,0 +1,5 @@
+//! TODO
+
+pub(crate) mod causes;
+pub(crate) mod nbt;
+pub(crate) mod wins;

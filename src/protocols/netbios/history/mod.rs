@@ -1,0 +1,4 @@
+//! TODO
+
+pub mod nbt;
+pub(crate) mod wins;

@@ -1,0 +1,283 @@
+//! The failovers of WINS clients.
+//!
+//! A failover lasts from a client's first unanswered request to the server that it uses until
+//! another server responds to it. Queries, registrations and refreshes all count. If the same
+//! server responds first, or the client goes down, there was no failover.
+//!
+//! If all its servers have failed, a client may not ask again for hours. Its wait then ends as soon
+//! as one of them could answer, so that the figure does not measure how rarely the client asks.
+
+use super::ground_truth::connects;
+use crate::host::operations::NetbiosHostExt;
+use crate::keys::wins::plan::WinsPlanExt;
+use crate::machines::nbt::RetryPolicy;
+use std::net::Ipv4Addr;
+use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
+use winstorm_scenario::metrics::{Failover, Readings};
+use winstorm_scenario::observation::serving::endpoint;
+use winstorm_scenario::{Plan, Recording, host_at};
+use winstorm_sim::{HostId, World};
+use winstorm_wire::name_service::PORT;
+
+/// The maximum number of failovers that are kept. Beyond it, an even sample is kept.
+const KEPT_MAX: usize = 1 << 16;
+
+/// The failovers that are in progress, and those that have ended.
+#[derive(Clone, Default)]
+pub(crate) struct ClientFailovers {
+    /// Whether any server has left a request unanswered, even if no failover followed.
+    has_met_silence: bool,
+    /// The clients to which no server has responded since theirs fell silent.
+    waiting: SortedMap<HostId, WaitingClient>,
+    /// One in every 2<sup>`halvings`</sup> of the failovers, in order.
+    kept: Vec<ClientFailover>,
+    halvings: u32,
+    /// The longest failover, which a sample must not miss.
+    longest: Option<ClientFailover>,
+    count: u64,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) struct ClientFailover {
+    pub client: HostId,
+    /// The server that fell silent.
+    pub server: Ipv4Addr,
+    /// The first request that the server did not answer.
+    pub request: RetryPolicy,
+    pub from: SimTime,
+    /// The end of the failover. If it `is_open`, the time of its first timeout or the end of the run.
+    pub until: SimTime,
+    pub is_open: bool,
+    /// Whether the server could have answered each time that the client gave up a request.
+    was_server_up: bool,
+}
+
+#[derive(Clone)]
+struct WaitingClient {
+    failover: ClientFailover,
+    /// The servers that could not answer when they were last examined. A slow or lossy server is not
+    /// among them.
+    unavailable: Vec<Ipv4Addr>,
+    /// The times at which servers came back while the client's own was merely slow or lossy. Only
+    /// the next response shows whether one of them has taken over.
+    back_since: SortedMap<Ipv4Addr, SimTime>,
+}
+
+impl ClientFailovers {
+    /// Records that `server` has answered no try of a `request` of `client`. `is_repeated` is `true` if the
+    /// client was already waiting for a response.
+    pub(super) fn on_silence(
+        &mut self,
+        client: HostId,
+        server: Ipv4Addr,
+        request: RetryPolicy,
+        is_repeated: bool,
+        run: &Recording<'_>,
+    ) {
+        self.has_met_silence = true;
+        // The client may have gone down within the same event.
+        let Some(nbt) = run.world.host(client).nbt() else { return };
+        let waited = request.total_wait(&nbt.config().profile);
+        let clock = run.world.host(client).clock();
+        let sent = clock.sim_time(SimTime(clock.monotonic(run.now).0.saturating_sub(waited.0)));
+        let from = sent.min(run.now);
+        let unavailable = unavailable_servers(client, run);
+        if is_repeated && let Some(waiting) = self.waiting.get_mut(&client) {
+            waiting.failover.was_server_up &= !unavailable.contains(&waiting.failover.server);
+            // A server that had come back may have failed again.
+            waiting.unavailable = unavailable;
+        } else {
+            let was_server_up = !unavailable.contains(&server);
+            let failover = ClientFailover {
+                client,
+                server,
+                request,
+                from,
+                until: run.now,
+                is_open: true,
+                was_server_up,
+            };
+            let back_since = SortedMap::new();
+            self.waiting.insert(client, WaitingClient { failover, unavailable, back_since });
+        }
+    }
+
+    /// Records that `server` has responded to `client`.
+    pub(super) fn on_response(&mut self, client: HostId, server: Ipv4Addr, now: SimTime) {
+        if let Some(WaitingClient { failover, back_since, .. }) = self.waiting.remove(&client)
+            && failover.server != server
+        {
+            let until = back_since.get(&server).copied().unwrap_or(now);
+            self.keep(ClientFailover { until, is_open: false, ..failover });
+        }
+    }
+
+    /// Requests a call of [`ClientFailovers::on_deadline`], because a server may have come back.
+    /// Servers that come back at the same instant are thus examined together.
+    pub(super) fn on_repair(&self, run: &mut Recording<'_>) {
+        if !self.waiting.is_empty() {
+            run.set_deadline(run.now);
+        }
+    }
+
+    /// Ends the waits of the clients of which a server has come back.
+    pub(crate) fn on_deadline(&mut self, run: &Recording<'_>) {
+        let mut relieved = Vec::new();
+        for (&client, WaitingClient { failover, unavailable, back_since }) in &mut self.waiting {
+            let mut back = std::mem::replace(unavailable, unavailable_servers(client, run));
+            let servers = servers_of(client, run.world);
+            back.retain(|server| servers.contains(server) && !unavailable.contains(server));
+            if back.contains(&failover.server) {
+                // The client's own server is back, so no other has to take over.
+                relieved.push((client, failover.server));
+            } else if !unavailable.contains(&failover.server) {
+                // A server that was merely slow may well answer the client's next request.
+                for server in back {
+                    back_since.insert(server, run.now);
+                }
+            } else if let Some(&other) = back.first() {
+                relieved.push((client, other));
+            }
+        }
+        for (client, server) in relieved {
+            self.on_response(client, server, run.now);
+        }
+    }
+
+    /// Records that `client` has gone down or has lost its servers.
+    pub(super) fn abandon(&mut self, client: HostId) {
+        self.waiting.remove(&client);
+    }
+
+    /// Records the failovers that have not completed by the end of the run.
+    pub(crate) fn end(&mut self, run: &Recording<'_>) {
+        for WaitingClient { failover, .. } in std::mem::take(&mut self.waiting).into_values() {
+            if failover.continues(run.now, run.world) {
+                self.keep(ClientFailover { until: run.now, ..failover });
+            }
+        }
+    }
+
+    /// Returns the failovers that have been kept, and those that are in progress at `now`.
+    pub(crate) fn so_far(&self, now: SimTime, world: &World) -> Vec<ClientFailover> {
+        let mut all = self.kept.clone();
+        all.extend(self.longest);
+        for WaitingClient { failover, .. } in self.waiting.values() {
+            if failover.continues(now, world) {
+                all.push(ClientFailover { until: now, ..*failover });
+            }
+        }
+        all
+    }
+
+    /// Returns whether some client has a server to fail over to, and none has needed it.
+    pub(super) fn were_unneeded(&self, plan: &Plan, world: &World) -> bool {
+        !self.has_met_silence
+            && plan.name_servers.len() > 1
+            && plan.host_refs().any(|host| servers_of(host, world).len() > 1)
+    }
+
+    /// Adds the failovers to `out`, with a warning if they are only a sample.
+    pub(crate) fn report(&self, plan: &Plan, out: &mut Readings) {
+        let servers =
+            SortedMap::from_iter(plan.wins_servers().map(|id| (plan.server_address(id), id)));
+        let longest = self.longest.filter(|longest| !self.kept.contains(longest));
+        for failover in self.kept.iter().chain(&longest) {
+            let server = servers.get(&failover.server);
+            let mut hosts = server.map_or(Vec::new(), |id| plan.server_hosts(id).to_vec());
+            hosts.push(failover.client);
+            let until = (!failover.is_open).then_some(failover.until);
+            out.failovers.push(Failover {
+                period: (failover.from, until),
+                hosts,
+                was_server_up: failover.was_server_up && !failover.is_open,
+                is_downtime: false,
+            });
+        }
+        if self.halvings > 0 {
+            out.warnings.push(format!(
+                "the failover times of WINS clients come from one in {} of {} failovers, and from \
+                 the longest",
+                1u64 << self.halvings,
+                self.count
+            ));
+        }
+    }
+
+    fn keep(&mut self, failover: ClientFailover) {
+        if self.longest.is_none_or(|longest| longest.length() < failover.length()) {
+            self.longest = Some(failover);
+        }
+        if self.count.is_multiple_of(1 << self.halvings) {
+            if self.kept.len() == KEPT_MAX {
+                self.kept = self.kept.iter().copied().step_by(2).collect();
+                self.halvings += 1;
+            }
+            self.kept.push(failover);
+        }
+        self.count += 1;
+    }
+}
+
+impl ClientFailover {
+    /// Returns `true` if the client of this open failover still has no server that could answer.
+    fn continues(&self, now: SimTime, world: &World) -> bool {
+        // If its server is back, the client is not waiting. It has merely not asked again.
+        servers_of(self.client, world).contains(&self.server)
+            && !could_answer(self.server, self.client, now, world)
+    }
+
+    pub(crate) fn length(&self) -> SimDuration {
+        self.until.since(self.from)
+    }
+}
+
+fn servers_of(client: HostId, world: &World) -> &[Ipv4Addr] {
+    world.host(client).nbt().map_or(&[], |nbt| nbt.server_list())
+}
+
+fn unavailable_servers(client: HostId, run: &Recording<'_>) -> Vec<Ipv4Addr> {
+    let mut servers = servers_of(client, run.world).to_vec();
+    servers.retain(|&server| !could_answer(server, client, run.now, run.world));
+    servers
+}
+
+/// Returns `true` if WINS runs at `address`, and no fault stops all its packets from or to `client`.
+fn could_answer(address: Ipv4Addr, client: HostId, now: SimTime, world: &World) -> bool {
+    let Some(interface) = world.net.interface_at(address) else { return false };
+    let Some(server) = host_at(address, world) else { return false };
+    let (subnet, ..) = world.net.interface(interface);
+    let here = endpoint(client, world);
+    let there = (subnet, ActorId(server.0));
+    world.host(server).is_running()
+        && world.host(server).wins().is_some()
+        && connects(client, address, now, world)
+        && !world.net.is_severed_on(Some(PORT), here, there, now)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_sample_of_many_failovers_is_even_and_has_the_longest() {
+        let mut failovers = ClientFailovers::default();
+        for index in 0..5 * KEPT_MAX as u64 {
+            let (from, length) = (SimTime(index), if index == 7 { 9 } else { 1 });
+            let (client, server) = (HostId(0), Ipv4Addr::LOCALHOST);
+            let until = SimTime(index + length);
+            failovers.keep(ClientFailover {
+                client,
+                server,
+                request: RetryPolicy::Change,
+                from,
+                until,
+                is_open: false,
+                was_server_up: false,
+            });
+        }
+        assert_eq!(failovers.kept.len(), 5 * KEPT_MAX / 8);
+        assert!(failovers.kept.iter().all(|failover| failover.from.0 % 8 == 0));
+        assert_eq!(failovers.longest.map(|longest| longest.from), Some(SimTime(7)));
+    }
+}

@@ -1,0 +1,76 @@
+//! Records when the queues of a WINS server were long.
+
+use std::ops::RangeInclusive;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::Recording;
+use winstorm_sim::HostId;
+use winstorm_sim::cpu::{NAME_CHANGES, QUERIES};
+
+/// The shortest wait that is recorded. Clients wait longer than this for each try.
+const WAIT_MIN: SimDuration = SimDuration::from_millis(100);
+/// The time within which only the longest queue is kept.
+const RESOLUTION: SimDuration = SimDuration::from_secs(1);
+
+/// A queue in front of a server's processor.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) enum Queue {
+    /// Registrations, refreshes and releases.
+    NameChanges,
+    Queries,
+}
+
+/// The times at which requests had to wait in the queues of one server, in order.
+#[derive(Clone, Default)]
+pub(crate) struct Backlogs {
+    name_changes: Vec<Backlog>,
+    queries: Vec<Backlog>,
+}
+
+/// The requests that were waiting in a queue at one time.
+#[derive(Copy, Clone)]
+pub(crate) struct Backlog {
+    pub(crate) at: SimTime,
+    pub(crate) length: u64,
+    /// The processor time of one request.
+    pub(crate) each: SimDuration,
+}
+
+impl Backlog {
+    /// Returns the time for which a new request has to wait, if the other queues are empty.
+    pub(crate) fn wait(self) -> SimDuration {
+        self.each * self.length
+    }
+}
+
+impl Backlogs {
+    /// Records the length of `queue` on `host`, which has just answered a request from it.
+    pub(crate) fn sample(&mut self, queue: Queue, host: HostId, run: &Recording<'_>) {
+        let Some(hardware) = run.world.host(host).hardware() else { return };
+        let cpu = &run.plan.group_of(host).cpu;
+        let (samples, index, each) = match queue {
+            Queue::NameChanges => (&mut self.name_changes, NAME_CHANGES, cpu.registration),
+            Queue::Queries => (&mut self.queries, QUERIES, cpu.query),
+        };
+        let backlog = Backlog { at: run.now, length: hardware.cpu().waiting(index) as u64, each };
+        if backlog.wait() < WAIT_MIN {
+            return;
+        }
+        match samples.last_mut() {
+            Some(last) if run.now.since(last.at) < RESOLUTION => {
+                last.length = last.length.max(backlog.length);
+            }
+            _ => samples.push(backlog),
+        }
+    }
+
+    /// Returns the longest backlog of `queue` in `period`.
+    pub(crate) fn longest(&self, queue: Queue, period: RangeInclusive<SimTime>) -> Option<Backlog> {
+        let samples = match queue {
+            Queue::NameChanges => &self.name_changes,
+            Queue::Queries => &self.queries,
+        };
+        let first = samples.partition_point(|sample| sample.at + RESOLUTION < *period.start());
+        let in_period = samples[first..].iter().take_while(|sample| sample.at <= *period.end());
+        in_period.max_by_key(|sample| sample.length).copied()
+    }
+}

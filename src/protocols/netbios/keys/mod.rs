@@ -1,0 +1,5 @@
+//! TODO
+
+pub mod nbt;
+pub mod setup;
+pub mod wins;

@@ -1,0 +1,332 @@
+//! Name lookups as a workload, as a single step and as probes.
+
+use super::describe::describe_targets;
+use super::plan::NbtPlanExt;
+use super::possible_holders::{LookedUpNames, LookupTarget};
+use super::resolver::{LookupRequest, ResolverHook};
+use super::steps::netbios_unavailable;
+use super::targets::{QueriedNameKeys, lookup_targets};
+use crate::history::nbt::conditions::registration_of;
+use crate::host::nbt_events::NbtProtocolEvent;
+use crate::host::operations::NetbiosWorldExt;
+use crate::machines::nbt::NbtInput;
+use winstorm_base::{RngStream, SortedSet, keyword_of, sorted_by_key};
+use winstorm_language::document::{Item, Table};
+use winstorm_language::grammar::Kind::*;
+use winstorm_language::grammar::{Key, key};
+use winstorm_language::{Keys, Spanned};
+use winstorm_scenario::{
+    ActionContext, Keyword, NamesWanted, NextWork, PaceKeys, PerformsLookups, PlanBuilder, Probe,
+    ProbeSource, Step, WorkPace, Workload, WorldPlan, keyword, table_keyword, unavailable_reason,
+};
+use winstorm_sim::{HostId, HostState, World};
+use winstorm_wire::Suffix;
+use winstorm_wire::name_calls::CallerKind;
+
+/// The key of a workload that selects lookups.
+pub(super) const LOOKUPS: Key =
+    key("lookups", Table(LookupsKeys::SPEC), "Makes hosts look up names repeatedly.");
+
+/// The lookup workload.
+pub(crate) const WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
+    LOOKUPS,
+    "Users open files on a server, print, and start programs that connect to a database. Each \
+     action resolves a name to an address.",
+    lookups,
+)];
+
+/// The step that performs a single lookup.
+pub(crate) const LOOKUP: Keyword<Step> = table_keyword(
+    key("lookup", Table(OneLookupKeys::SPEC), "Makes hosts look up a name once."),
+    "A user runs `net use` or `ping FILES` once.",
+    lookup_step,
+);
+
+/// The probes for lookups and registrations.
+pub(crate) const PROBES: &[Keyword<Probe>] = &[
+    keyword(
+        key("success", Hosts, "Samples the percentage of lookups by these hosts that succeed."),
+        "The share of attempts that find the computer that a user wants. Users complain when it \
+         drops.",
+        |builder, entry| {
+            let hosts = builder.host_set(&entry.node);
+            let description =
+                format!("successful lookups by {}", builder.describer().hosts(&hosts));
+            Some(Probe::new(description, "%", ProbeSource::Successes(hosts)))
+        },
+    ),
+    keyword(
+        key(
+            "registered",
+            Hosts,
+            "Samples the percentage of these hosts that have registered all their names. A host \
+             that uses WINS counts only while one of its servers has its computer names stored.",
+        ),
+        "The share of computers that can be found under all their names, for example after a \
+         morning boot storm.",
+        |builder, entry| {
+            let hosts = builder.host_set(&entry.node);
+            let who = builder.describer().hosts(&hosts);
+            let look = ProbeSource::Share(registration_of(builder, hosts));
+            Some(Probe::new(format!("share of {who} with all names registered"), "%", look))
+        },
+    ),
+    table_keyword(
+        key(
+            "lookup",
+            Table(OneLookupKeys::SPEC),
+            "Looks up a name at each sample and records how long the lookup takes.",
+        ),
+        "A monitoring tool looks up the same name repeatedly and records the response time.",
+        lookup_probe,
+    ),
+];
+
+#[derive(Keys)]
+#[keys(table = "a lookup")]
+struct OneLookupKeys<'a> {
+    /// The hosts that perform the lookups.
+    #[key(required, kind = Hosts)]
+    on: Option<&'a Item>,
+    #[key(flatten)]
+    name: QueriedNameKeys<'a>,
+    #[key(flatten)]
+    caller: CallerKeys<'a>,
+}
+
+fn lookup_step(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
+    let keys = OneLookupKeys::read(table);
+    let hosts = builder.host_set(keys.on?);
+    let target = keys.name.resolve(builder)?;
+    let look = if hosts.len() == 1 { "looks" } else { "look" };
+    let description = format!("{} {look} up {}", builder.describer().hosts(&hosts), target.name);
+    let by = program(builder, &keys.caller, &hosts, &[target]);
+    let has_resolver = |host: &HostId| builder.plan.part_of_group::<ResolverHook>(*host).is_some();
+    let with_resolver = SortedSet::from_iter(hosts.iter().copied().filter(has_resolver));
+    let why_not = move |host, world: &World| {
+        if with_resolver.contains(&host) {
+            unavailable_reason(host, world)
+        } else {
+            netbios_unavailable(host, world)
+        }
+    };
+    let step = Step::at_each(&hosts, description, why_not, move |host, context| {
+        look_up(context, host, target, by, true)
+    });
+    Some(step.with_fact(PerformsLookups).with_fact(LookedUpNames(vec![target])))
+}
+
+fn lookup_probe(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Probe> {
+    let keys = OneLookupKeys::read(table);
+    let node = keys.on?;
+    let hosts = builder.host_set(node);
+    if hosts.len() > 1 {
+        builder.report_error(node.span, "a lookup probe needs exactly one host");
+    }
+    let target = keys.name.resolve(builder);
+    let host = *hosts.first()?;
+    let target = target?;
+    let description =
+        format!("time for {} to resolve {}", builder.describer().host(host), target.name);
+    let by = program(builder, &keys.caller, &hosts, &[target]);
+    let ask =
+        Box::new(move |context: &mut ActionContext<'_>| look_up(context, host, target, by, false));
+    let mut probe = Probe::new(description, "s", ProbeSource::Lookup(host, target.name, ask));
+    probe.facts.add(PerformsLookups);
+    probe.facts.add(LookedUpNames(vec![target]));
+    Some(probe)
+}
+
+#[derive(Keys)]
+struct CallerKeys<'a> {
+    /// The kind of program that performs the lookup on a host with `dns`. Default: `smb` for suffix
+    /// 20, `sockets` for suffix 00, otherwise `netbios`.
+    by: Spanned<'a, Option<CallerKind>>,
+}
+
+/// Reads the `by` key, which names the kind of program that performs the lookup, and checks it
+/// against the hosts and targets.
+fn program(
+    builder: &mut PlanBuilder<'_>,
+    keys: &CallerKeys<'_>,
+    hosts: &[HostId],
+    targets: &[LookupTarget],
+) -> Option<CallerKind> {
+    let by = keys.by.value?;
+    let (suffixes, which): (&[_], _) = match by {
+        CallerKind::Netbios => return Some(by),
+        CallerKind::Sockets | CallerKind::Smb => {
+            (&[Suffix::WORKSTATION, Suffix::SERVER], "00 or 20")
+        }
+        CallerKind::Locator => (&[Suffix::DOMAIN_CONTROLLERS], "1C"),
+    };
+    if let Some(other) = targets.iter().find(|target| !suffixes.contains(&target.name.suffix())) {
+        builder.report_error(
+            keys.by.span(),
+            format!(
+                "`{}` applies only to names with the suffix {which}, not to {}",
+                keyword_of(by),
+                other.name
+            ),
+        );
+    }
+    if hosts.iter().all(|&host| builder.plan.part_of_group::<ResolverHook>(host).is_none()) {
+        builder.warn_no_effect(keys.by.entry, "none of these hosts has `dns`");
+    }
+    Some(by)
+}
+
+/// Returns whether the NetBIOS domain name in `target` denotes the domain that `host` belongs to. A
+/// host can look up only its own domain through DNS, because it knows other domains only by their
+/// NetBIOS names.
+fn is_own_domain(plan: &WorldPlan, world: &World, host: HostId, target: LookupTarget) -> bool {
+    let asked = target.name.text_in(plan.code_page);
+    let own = plan.nbt_of(host).and_then(|nbt| nbt.domain);
+    let hook = plan.part_of_group::<ResolverHook>(host);
+    match own {
+        Some(_) => plan.domain_name(own) == asked,
+        None => {
+            hook.is_some_and(|hook| (hook.is_in_domain)(host, &asked, world))
+                || plan.domains().iter().all(|domain| domain.workgroup || domain.netbios == asked)
+        }
+    }
+}
+
+#[derive(Keys)]
+#[keys(table = "a lookup workload")]
+pub(super) struct LookupsKeys<'a> {
+    /// The hosts that perform the lookups.
+    #[key(required, kind = Hosts)]
+    hosts: Option<&'a Item>,
+    /// The hosts to look up, or NetBIOS names with their suffix, such as `CORP#1C`.
+    #[key(required, kind = Hosts)]
+    pub names: Spanned<'a, &'a [Item]>,
+    /// Whether the names are looked up in order instead of at random.
+    #[key(default = false)]
+    in_turn: Spanned<'a, bool>,
+    /// Whether the client's name cache may answer the lookups.
+    #[key(default = true)]
+    cache: bool,
+    #[key(flatten)]
+    caller: CallerKeys<'a>,
+    #[key(flatten)]
+    pace: PaceKeys<'a>,
+}
+
+fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
+    let keys = LookupsKeys::read(table);
+    let pace = WorkPace::new(builder, keys.pace);
+    let hosts = keys.hosts.and_then(|node| builder.clients(node));
+    let mut targets: Vec<LookupTarget> = Vec::new();
+    for node in keys.names.value {
+        if let Some(text) = node.text() {
+            targets.extend(lookup_targets(builder, text, node.span));
+        }
+    }
+    if keys.names.is_present() && keys.names.value.is_empty() {
+        builder.report_error(keys.names.span(), "this workload has no names to look up");
+    }
+    targets.dedup();
+    let use_cache = keys.cache;
+    let by = program(builder, &keys.caller, hosts.as_ref()?, &targets);
+    let by_key = by.map_or(String::new(), |by| format!(", by = {:?}", keyword_of(by)));
+    let in_turn = keys.in_turn.value;
+    if in_turn && !keys.pace.is_fixed() {
+        let message = "`in_turn` requires a fixed distribution";
+        builder.out.refuse(keys.in_turn.span(), message, "add `distribution = \"fixed\"`");
+    }
+    let turns = if in_turn { " in turn" } else { "" };
+    let hosts = hosts?;
+    let pace = pace?;
+    let describer = builder.describer();
+    let description = format!(
+        "{} {} up {}{turns}{by_key}, {}{}",
+        describer.hosts(&hosts),
+        if hosts.len() == 1 { "looks" } else { "look" },
+        describe_targets(&describer, &targets),
+        pace.describe(),
+        if use_cache { "" } else { ", bypassing the name cache" }
+    );
+    let first = move |stream: &mut RngStream| pace.first(stream);
+    let all = targets.clone();
+    let owned = targets.iter().enumerate().filter_map(|(i, target)| Some((target.host?, i)));
+    let owned = sorted_by_key(owned, |&(host, _)| host);
+    let work = move |host: HostId, context: &mut ActionContext<'_>, stream: &mut RngStream| {
+        if context.now() >= pace.until {
+            return NextWork::default();
+        }
+        // Choose among the other hosts' names, because a host already knows its own.
+        let rest = &owned[owned.partition_point(|&(owner, _)| owner < host)..];
+        let own = &rest[..rest.iter().take_while(|&&(owner, _)| owner == host).count()];
+        let others = (targets.len() - own.len()) as u64;
+        let turn = match pace.elapsed_intervals(context.now()) {
+            // The host's number is added so that the hosts do not all ask for the same name.
+            Some(elapsed) if in_turn => (elapsed + u64::from(host.0)).checked_rem(others),
+            _ => None,
+        };
+        let mut chosen = turn.unwrap_or_else(|| stream.below(others)) as usize;
+        // Turn the index among the other names into an index among all names.
+        for &(_, place) in own {
+            chosen += usize::from(place <= chosen);
+        }
+        let after = Some(pace.gap(stream));
+        if let Some(&target) = targets.get(chosen) {
+            look_up(context, host, target, by, use_cache);
+            let plan = context.plan;
+            context.record_equivalent_entry("step", context.now(), host, |host| {
+                let name = match target.host {
+                    Some(owner) => plan.name_of(owner).to_string(),
+                    None => target.name.to_string(),
+                };
+                format!("lookup = {{ on = {host:?}, name = {name:?}{by_key} }}")
+            });
+        }
+        NextWork { returns_at: None, after }
+    };
+    let wanted = NamesWanted(all.iter().map(|target| target.name).collect());
+    let workload = Workload::new(description, hosts, first, Some(Box::new(work)));
+    Some(workload.with_fact(PerformsLookups).with_fact(wanted).with_fact(LookedUpNames(all)))
+}
+
+/// Makes `client` look up `target`. If `use_cache` is `false`, the client's caches are cleared
+/// first.
+pub(super) fn look_up(
+    context: &mut ActionContext<'_>,
+    client: HostId,
+    target: LookupTarget,
+    by: Option<CallerKind>,
+    use_cache: bool,
+) {
+    let usual = match target.name.suffix() {
+        Suffix::SERVER => CallerKind::Smb,
+        Suffix::WORKSTATION => CallerKind::Sockets,
+        _ => CallerKind::Netbios,
+    };
+    let by = by.unwrap_or(usual);
+    if context.world.host(client).state() != HostState::On {
+        if context.state.is_down_by_fault(client, context.world) {
+            let missed = NbtProtocolEvent::LookupMissed(target, by);
+            context.world.events.emit(context.now(), client, missed);
+        }
+        return;
+    }
+    let request = context.next_request();
+    let started = NbtProtocolEvent::LookupStarted(request, target, by);
+    context.world.events.emit(context.now(), client, started);
+    context.track_request(request);
+    if !use_cache {
+        context.world.send_netbt_input(client, NbtInput::Purge, context.sched);
+    }
+    // A host without an address cannot use its resolver.
+    if let Some(hook) = context.plan.part_of_group::<ResolverHook>(client)
+        && !context.world.host(client).address().is_unspecified()
+    {
+        let is_foreign = by == CallerKind::Locator
+            && !is_own_domain(context.plan, context.world, client, target);
+        let program = if is_foreign { usual } else { by };
+        let lookup = LookupRequest { request, name: target.name, program, use_cache };
+        return (hook.resolve)(client, lookup, context.world, context.sched);
+    }
+    let input = NbtInput::Resolve { request, name: target.name };
+    context.world.send_netbt_input(client, input, context.sched);
+}

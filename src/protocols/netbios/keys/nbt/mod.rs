@@ -1,0 +1,14 @@
+//! TODO
+
+pub mod client_config;
+mod controllers;
+pub mod describe;
+pub mod keywords;
+mod lmhosts;
+pub(crate) mod lookups;
+pub mod plan;
+pub mod possible_holders;
+pub mod resolver;
+pub mod steps;
+pub mod targets;
+pub mod warnings;

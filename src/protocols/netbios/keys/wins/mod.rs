@@ -1,0 +1,13 @@
+//! TODO
+
+pub mod current;
+pub mod describe;
+pub mod keywords;
+pub(crate) mod memory;
+pub mod plan;
+pub(crate) mod probes;
+pub mod registry;
+pub mod samba;
+pub mod server_config;
+pub mod steps;
+pub mod warnings;

@@ -1,0 +1,510 @@
+//! Pull replication: the three kinds of pull (MS-WINSRA 3.2.5.1 to 3.2.5.3), run one at a time.
+//!
+//! - **Standard**: requests each partner's map, then fetches each owner's missing records from the
+//!   best source.
+//! - **Notified**: like a standard pull, but uses the map in a notification and fetches only from
+//!   the notifier.
+//! - **Verification**: fetches all records of one owner over a dedicated association, to check the
+//!   local replicas.
+//!
+//! Gaps in a version range are not an error. A partner that fails is skipped for the rest of the
+//! pull. If an association that worked before is lost on its next use, it is reopened once, because
+//! the peer may only have restarted.
+//!
+//! `advance` drives the current `Job` through its stages: request the maps (`to_ask`), make the
+//! `plan`, request its ranges, and finish. A change must keep these invariants:
+//!
+//! - At most one request is outstanding. It stays at the front of `to_ask` or `plan` until its
+//!   response arrives, so clearing `waiting` is enough to send it again.
+//! - Each step of `advance` either sets `waiting` or moves the job on, or the loop would not end.
+//! - The end of a range is noted as known only once the whole range has been handled, because
+//!   later pulls request only higher versions.
+
+use super::apply::{ApplyOutcome, admit_replica, apply, blocking_static, from_wire};
+use super::job::{Fetch, Job, JobKind, Offer, PullWait};
+use super::recovery::recovers_own_records;
+use super::serve::RESPONSE_RECORDS_MAX;
+use super::verify::compare;
+use super::{Association, BACKOFF_INTERVALS, Purpose, REQUEST_TIMEOUT, Replication};
+use crate::machines::wins::core::Ctx;
+use crate::machines::wins::events::WinsEvent;
+use crate::machines::wins::io::{EventSubject, Observation, StreamId};
+use crate::machines::wins::partners::{PULL_INTERVAL, ReplicationScope, owner_wanted};
+use crate::machines::wins::record::{NameRecord, VersionId};
+use crate::machines::wins::security::policy::ChangeSource;
+use crate::machines::wire::replication::{Message, OwnerRecord, ReplicaRecord};
+use std::collections::VecDeque;
+use std::net::Ipv4Addr;
+use winstorm_base::{SimDuration, SimTime};
+
+/// The maximum length in bytes of a name field, including the final zero, that Windows 2000 and
+/// later accept (MS-WINSRA `<8>`).
+pub const NAME_LEN_MAX: usize = 255;
+/// The time after a request from which the loss of its connection indicates silence, not a refusal.
+const SILENCE_MIN: SimDuration = SimDuration::from_secs(10);
+/// How many records ahead the database entry of a replica is prefetched.
+const PREFETCH_DISTANCE: usize = 8;
+
+/// How far the replicas in one response were handled.
+#[derive(Copy, Clone, PartialEq)]
+enum BatchOutcome {
+    Complete,
+    /// A static record or an invalid replica made the server discard the rest of the response.
+    Aborted,
+}
+
+impl Replication {
+    /// Returns each pull partner with the time at which the last pull from it finished, whether or
+    /// not it brought records. The time is zero if no pull has finished.
+    pub fn last_pulls(&self) -> impl Iterator<Item = (Ipv4Addr, SimTime)> + '_ {
+        let pulled =
+            self.partners.iter().zip(&self.states).filter(|(partner, _)| partner.pull.is_some());
+        pulled.map(|(partner, state)| (partner.address, state.last_pull))
+    }
+
+    fn current_job(&mut self) -> &mut Job {
+        self.current.as_mut().expect("a pull is in progress")
+    }
+
+    /// Continues the current pull, or starts the next one, until a pull has to wait or none is
+    /// left.
+    pub(super) fn advance(&mut self, ctx: &mut Ctx<'_>) {
+        loop {
+            if self.current.is_none() {
+                self.current = self.jobs.pop_front();
+            }
+            let Some(job) = &mut self.current else { return };
+            if job.waiting.is_some() {
+                return;
+            }
+            if let Some(&partner) = job.to_ask.front() {
+                self.send_request(partner, None, ctx);
+            } else if let Some(plan) = &job.plan {
+                match plan.front().copied() {
+                    Some(fetch) => self.send_request(fetch.from, Some(fetch), ctx),
+                    None => self.finish_job(ctx),
+                }
+            } else {
+                self.make_plan(ctx);
+            }
+        }
+    }
+
+    /// Sends the next request of the current pull to `partner`. The request is for the records in
+    /// `fetch` or, if `fetch` is `None`, for the partner's owner-version map. Opens an association
+    /// first if necessary.
+    ///
+    /// On return, the pull is waiting for the partner, or has given up on a partner that cannot be
+    /// reached.
+    fn send_request(&mut self, partner: Ipv4Addr, fetch: Option<Fetch>, ctx: &mut Ctx<'_>) {
+        let may_write = self.may_write(partner, ctx);
+        let job = self.current_job();
+        // The notifier may have lost its write access while the pull was queued.
+        if !may_write && matches!(job.kind, JobKind::Notified { .. }) {
+            return job.drop_partner(partner);
+        }
+        let reversed = job.reversed_stream;
+        let purpose = if job.is_verification() { Purpose::Verify } else { Purpose::Pull };
+        let existing = match reversed {
+            Some(stream) => self.associations.get(&stream),
+            None => self.associations.values().find(|a| a.peer == partner && a.purpose == purpose),
+        };
+        let (stream, open) = match existing {
+            Some(association) => (association.stream, association.is_open()),
+            // The notifier opened that connection, so this server cannot open it again.
+            None if reversed.is_some() => return self.current_job().drop_partner(partner),
+            None => (self.connect(partner, purpose, ctx), false),
+        };
+        if open && let Some(association) = self.associations.get_mut(&stream) {
+            let handle = association.peer_handle;
+            association.deadline = Some(ctx.now.time + REQUEST_TIMEOUT);
+            let request = match fetch {
+                None => Message::map_request(handle),
+                Some(Fetch { owner, min, max, .. }) => {
+                    let wanted = OwnerRecord::new(owner.address(), min.0, max.0);
+                    Message::records_request(handle, wanted)
+                }
+            };
+            ctx.send(stream, &request);
+        }
+        self.current_job().waiting = Some(PullWait { stream, partner, opening: !open });
+    }
+
+    /// Decides which records to request from which partner, once all maps have arrived.
+    fn make_plan(&mut self, ctx: &mut Ctx<'_>) {
+        let job = self.current.as_mut().expect("a pull is in progress");
+        let mut plan = VecDeque::new();
+        if let JobKind::Verify { owner } = job.kind {
+            if owner_wanted(&ctx.core.profile, owner) {
+                plan.extend(self.plan_verification(owner, ctx));
+            }
+            self.current_job().plan = Some(plan);
+            return;
+        }
+        let recovers_all = recovers_own_records(ctx);
+        let recovery_offer = self.recovery.source(job);
+        let mut own_offer = None;
+        let mut owner_count = ctx.core.owner_versions().count();
+        for (&owner, &offer @ Offer { version, from }) in &job.offers {
+            if owner == ctx.core.own && ctx.core.has_exact_counter() {
+                // The counter rises only when the records arrive, so that a failed pull is
+                // repeated.
+                let min = ctx.core.own_maximum().next();
+                if version >= min {
+                    plan.push_back(Fetch { from, owner, min, max: version, refill: true });
+                }
+                continue;
+            }
+            if owner == ctx.core.own {
+                own_offer = Some(offer);
+                let refill = if recovers_all && version > VersionId::ZERO {
+                    Some(offer)
+                } else {
+                    recovery_offer
+                };
+                if let Some(Offer { version: max, from }) = refill {
+                    plan.push_back(Fetch { from, owner, min: VersionId::FIRST, max, refill: true });
+                }
+                continue;
+            }
+            let known = ctx.core.pulled_up_to(owner);
+            if version <= known || !owner_wanted(&ctx.core.profile, owner) {
+                continue;
+            }
+            if known == VersionId::ZERO {
+                // A new owner needs room in the owner-version map.
+                owner_count += 1;
+                if owner_count > ctx.core.profile.owners_max {
+                    continue;
+                }
+            }
+            plan.push_back(Fetch { from, owner, min: known.next(), max: version, refill: false });
+        }
+        let refills = plan.iter().any(|fetch| fetch.refill);
+        job.plan = Some(plan);
+        if let Some(offer) = own_offer {
+            self.compare_counter(offer, refills, ctx);
+        }
+    }
+
+    /// Handles an owner-version map response.
+    pub(super) fn on_map(&mut self, stream: StreamId, owners: &[OwnerRecord], ctx: &mut Ctx<'_>) {
+        // A peer may send a response that was not requested.
+        let awaiting = self.current.as_mut().filter(|job| job.awaits_response(stream));
+        let Some(job) = awaiting else { return };
+        if let Some(partner) = job.to_ask.pop_front() {
+            job.offer(partner, owners);
+            job.responded.push(partner);
+            self.recovery.on_map(partner, owners, ctx.core.own);
+            self.mark_answered(stream, partner, ctx);
+        }
+        self.advance(ctx);
+    }
+
+    /// Handles a name records response.
+    pub(super) fn on_records(
+        &mut self,
+        stream: StreamId,
+        records: &[ReplicaRecord],
+        ctx: &mut Ctx<'_>,
+    ) {
+        // A peer may send a response that was not requested.
+        let awaiting = self.current.as_mut().filter(|job| job.awaits_response(stream));
+        let Some(job) = awaiting else { return };
+        let verifies = job.is_verification();
+        // MS-WINSRA <8>: a single overlong name field causes the whole response to be discarded.
+        let too_long = |record: &ReplicaRecord| record.name_len() > NAME_LEN_MAX;
+        if ctx.core.profile.long_names_refused && records.iter().any(too_long) {
+            if let Some(association) = self.associations.get_mut(&stream) {
+                // This keeps `job_lost` from reopening the association and repeating the request.
+                association.proven = false;
+            }
+            return self.abort(stream, ctx);
+        }
+        let Some(fetch) = job.plan.as_mut().and_then(|plan| plan.pop_front()) else { return };
+        self.mark_answered(stream, fetch.from, ctx);
+        ctx.core.source = ChangeSource::Peer(fetch.from);
+        if verifies {
+            self.verify_records(fetch, records, ctx);
+        } else {
+            self.apply_records(fetch, records, ctx);
+        }
+        self.advance(ctx);
+    }
+
+    /// Records that `partner` has answered the outstanding request, which ends the pull's wait.
+    fn mark_answered(&mut self, stream: StreamId, partner: Ipv4Addr, ctx: &Ctx<'_>) {
+        if let Some(association) = self.associations.get_mut(&stream) {
+            association.proven = true;
+            association.deadline = None;
+        }
+        // With `pull_retry_step`, only a complete pull ends a series of failures.
+        if ctx.core.profile.pull_retry_step.is_none()
+            && let Some(index) = self.partner_index(partner)
+        {
+            self.states[index].failures = 0;
+            self.states[index].intervals_to_skip = 0;
+        }
+        let job = self.current_job();
+        job.waiting = None;
+        job.reopened = false;
+        job.answered += 1;
+    }
+
+    /// Applies the response `records` to `fetch`, and notes how much of the range it has covered.
+    fn apply_records(&mut self, fetch: Fetch, records: &[ReplicaRecord], ctx: &mut Ctx<'_>) {
+        let partner = self.partner(fetch.from);
+        let scope = ctx.scope(partner);
+        let about = EventSubject::peer(fetch.from);
+        if records.is_empty() {
+            ctx.log_about(WinsEvent::NoRecordsInRange, about);
+        } else {
+            ctx.core.log_detail(WinsEvent::RecordsPulled, about, ctx.out);
+        }
+        if partner.is_some() {
+            self.sources.insert(fetch.owner, fetch.from);
+        }
+        let from = fetch.from;
+        let count = records.len() as u32;
+        ctx.observe(Observation::Pulled { from, owner: fetch.owner, records: count });
+        if fetch.refill {
+            let upto = self.fetch_rest(fetch, records).unwrap_or(fetch.max);
+            let stored = self.recover_own_records(fetch, upto, records, scope, ctx);
+            self.current_job().stored += stored;
+            return;
+        }
+
+        let is_retry = ctx.core.unmark_missed(fetch.owner, fetch.min);
+        if self.apply_replicas(fetch, records, scope, ctx) == BatchOutcome::Aborted {
+            if is_retry {
+                ctx.core.mark_missed(fetch.owner, fetch.min);
+            }
+            return;
+        }
+        let cut_short_at = self.fetch_rest(fetch, records);
+        let upto = cut_short_at.unwrap_or(fetch.max);
+        if is_retry && upto < ctx.core.names.maximum(fetch.owner) {
+            // This response may not have covered every replica that was refused earlier.
+            ctx.core.mark_missed(fetch.owner, upto.next());
+        }
+        if cut_short_at.is_none() {
+            ctx.core.note_maximum(fetch.owner, fetch.max, ctx.out);
+            ctx.observe(Observation::CaughtUp { from, owner: fetch.owner, version: fetch.max });
+        }
+    }
+
+    /// Applies the `records` of another owner in order, and counts those that are stored.
+    fn apply_replicas(
+        &mut self,
+        fetch: Fetch,
+        records: &[ReplicaRecord],
+        scope: ReplicationScope,
+        ctx: &mut Ctx<'_>,
+    ) -> BatchOutcome {
+        let from = fetch.from;
+        for (index, wire) in records.iter().enumerate() {
+            // In a large table every lookup is a cache miss. Prefetching lets the misses overlap.
+            if let Some(soon) = records.get(index + PREFETCH_DISTANCE) {
+                ctx.core.names.prefetch(&soon.name, &soon.scope);
+            }
+            let Some(record) = admit_replica(wire, fetch.owner, scope, ctx) else { continue };
+            if let Some(owner) = blocking_static(ctx.core, &record) {
+                ctx.observe(Observation::PullBlocked { partner: from, name: record.name, owner });
+                self.give_up_on(from, ctx.now.time, ctx);
+                return BatchOutcome::Aborted;
+            }
+            // `apply` consumes the record, so keep a copy, but only if it can be deferred.
+            let copy = (ctx.core.versions_available() == 0).then(|| record.clone());
+            match apply(record, ctx) {
+                ApplyOutcome::Stored => self.current_job().stored += 1,
+                ApplyOutcome::Deferred => {
+                    self.defer(copy.expect("only a lack of versions defers a replica"), ctx.core);
+                }
+                ApplyOutcome::Refused if ctx.core.profile.bad_replica_stops_pull => {
+                    let about = EventSubject::name(wire.name, fetch.from);
+                    ctx.log_about(WinsEvent::GroupReplicaFailed, about);
+                    return BatchOutcome::Aborted;
+                }
+                ApplyOutcome::Unchanged | ApplyOutcome::Refused => {}
+            }
+        }
+        BatchOutcome::Complete
+    }
+
+    /// Queues another request for the rest of the version range in `fetch` if the response
+    /// `records` is full and so may have been cut short.
+    ///
+    /// Returns the highest version in `records` if a request was queued, and `None` otherwise.
+    fn fetch_rest(&mut self, fetch: Fetch, records: &[ReplicaRecord]) -> Option<VersionId> {
+        if records.len() < RESPONSE_RECORDS_MAX {
+            return None;
+        }
+        let last = records.iter().map(|record| record.version).max().unwrap_or(0);
+        if !(fetch.min.0..fetch.max.0).contains(&last) {
+            return None;
+        }
+        let plan = self.current_job().plan.as_mut().expect("the request came from the plan");
+        plan.push_front(Fetch { min: VersionId(last + 1), ..fetch });
+        Some(VersionId(last))
+    }
+
+    /// Compares the records received in a verification with the local replicas.
+    fn verify_records(&mut self, fetch: Fetch, records: &[ReplicaRecord], ctx: &mut Ctx<'_>) {
+        let held: Vec<NameRecord> = records
+            .iter()
+            .filter_map(|wire| from_wire(wire, fetch.owner, &ctx.core.profile, ctx.now.wall))
+            .filter(|record| ctx.core.may_store(&record.name, &record.scope))
+            .filter(|record| record.is_static() || !ctx.core.is_static_only(&record.name))
+            .collect();
+        let upto = self.fetch_rest(fetch, records).unwrap_or(fetch.max);
+        let statics = self.verification.is_check();
+        let compared = compare(fetch.owner, fetch.min..=upto, &held, statics, ctx);
+        self.current_job().compared += compared;
+    }
+
+    /// Finishes the current pull and closes any associations that are not persistent. If a
+    /// notification triggered the pull and asked for propagation, the notification is passed on.
+    fn finish_job(&mut self, ctx: &mut Ctx<'_>) {
+        let job = self.current.take().expect("a pull is in progress");
+        match job.reversed_stream {
+            Some(stream) => self.finish(stream, ctx),
+            None => self.close_non_persistent(ctx),
+        }
+        if matches!(job.kind, JobKind::Notified { .. }) {
+            ctx.core.counters.last.replication_network = Some(ctx.now.wall);
+        }
+        for &partner in &job.responded {
+            if !job.is_verification()
+                && let Some(index) = self.partner_index(partner)
+            {
+                self.states[index].last_success = Some(ctx.now.time);
+                if ctx.core.profile.pull_retry_step.is_some() {
+                    self.states[index].failures = 0;
+                }
+            }
+        }
+        match job.kind {
+            JobKind::Standard => {
+                for &partner in &job.responded {
+                    if let Some(index) = self.partner_index(partner) {
+                        self.states[index].last_pull = ctx.now.time;
+                    }
+                }
+                self.reschedule_drifting(ctx);
+                // A server that is paused until its first pull does not wait forever.
+                if job.answered > 0 || self.has_exhausted_retries(ctx.core.profile.pull_retries) {
+                    ctx.core.paused = false;
+                }
+            }
+            JobKind::Notified { from, propagate: true, initiator }
+                if job.stored > 0 && ctx.core.profile.update_count_period.is_none() =>
+            {
+                self.propagate_notification(initiator, from, ctx);
+            }
+            JobKind::Notified { .. } => {}
+            JobKind::Verify { owner } => {
+                if job.answered == 0 && ctx.core.names.maximum(owner) > VersionId::ZERO {
+                    ctx.log_about(WinsEvent::NotVerified, EventSubject::peer(owner.address()));
+                }
+                self.owner_verified(owner, job.compared, ctx);
+            }
+        }
+    }
+
+    /// Returns whether every pull partner has failed more than `retries` times, or is suspended.
+    fn has_exhausted_retries(&self, retries: u32) -> bool {
+        self.partners.iter().zip(&self.states).all(|(partner, state)| {
+            partner.pull.is_none() || state.failures > retries || state.intervals_to_skip > 0
+        })
+    }
+
+    /// Closes the open pull and verification associations that are not persistent.
+    pub(super) fn close_non_persistent(&mut self, ctx: &mut Ctx<'_>) {
+        let keeps = |association: &Association| {
+            let partner = self.partner(association.peer);
+            association.is_persistent()
+                && ctx.core.profile.persistent_associations
+                && partner.is_some_and(|partner| partner.persistent)
+        };
+        let is_done = |association: &&Association| match association.purpose {
+            Purpose::Pull => association.is_open() && !keeps(association),
+            Purpose::Verify => association.is_open(),
+            Purpose::Notify | Purpose::Serve => false,
+        };
+        let done: Vec<_> = self.associations.values().filter(is_done).map(|a| a.stream).collect();
+        for stream in done {
+            self.finish(stream, ctx);
+        }
+    }
+
+    /// Handles the loss of an association if the current pull is waiting on it, by retrying or by
+    /// giving up on the partner.
+    ///
+    /// Only a connection that had worked before is retried, and only once.
+    pub(super) fn job_lost(&mut self, lost: &Association, ctx: &mut Ctx<'_>) {
+        let &Association { stream, proven, deadline, .. } = lost;
+        let Some(job) = &mut self.current else { return };
+        let Some(waiting) = job.waiting.filter(|waiting| waiting.stream == stream) else { return };
+        // A server with `pull_retry_step` repeats the whole pull at once instead.
+        let repeats = job.kind == JobKind::Standard && ctx.core.profile.pull_retry_step.is_some();
+        let may_reopen = proven && !job.reopened && job.reversed_stream.is_none();
+        if may_reopen && !repeats {
+            job.reopened = true;
+            job.waiting = None;
+            return;
+        }
+        // The simulated TCP is that of Windows, which gives up on a silent peer before the request
+        // times out. Linux does not, so Samba's retries count from the timeout.
+        let now = ctx.now.time;
+        let failed_at = match deadline {
+            // The request was sent at `deadline - REQUEST_TIMEOUT`.
+            Some(deadline) if deadline + SILENCE_MIN <= now + REQUEST_TIMEOUT => deadline.max(now),
+            _ => now,
+        };
+        self.give_up_on(waiting.partner, failed_at, ctx);
+    }
+
+    /// Ends the part of the current pull that concerns `partner`, as a failure at time `at`.
+    fn give_up_on(&mut self, partner: Ipv4Addr, at: SimTime, ctx: &mut Ctx<'_>) {
+        let job = self.current_job();
+        job.drop_partner(partner);
+        if job.kind == JobKind::Standard {
+            self.pull_failed(partner, at, ctx);
+        }
+    }
+
+    /// Records a failed standard pull from `partner`.
+    ///
+    /// Once the retries are exhausted, the partner is skipped for `BACKOFF_INTERVALS` intervals.
+    /// A server with `pull_retry_step` schedules a retry instead, counting from `at`.
+    fn pull_failed(&mut self, partner: Ipv4Addr, at: SimTime, ctx: &mut Ctx<'_>) {
+        // The partner may have been removed during the pull.
+        let Some(index) = self.partner_index(partner) else { return };
+        let period = self.period(index);
+        let state = &mut self.states[index];
+        let retries = state.failures;
+        let mut suspended_until = None;
+        state.failures += 1;
+        if let Some(step) = ctx.core.profile.pull_retry_step {
+            // The first retry is immediate, and the later ones wait for 2, 3, ... steps.
+            let steps = if retries == 0 { 0 } else { u64::from(state.failures) };
+            let wait =
+                SimDuration(step.0.saturating_mul(steps)).min(period.unwrap_or(PULL_INTERVAL));
+            state.next_pull = Some(at + wait);
+        } else if state.failures > ctx.core.profile.pull_retries {
+            state.failures = 0;
+            state.intervals_to_skip = BACKOFF_INTERVALS;
+            ctx.log_about(WinsEvent::PullFailed, EventSubject::peer(partner));
+            // A drifting schedule has no next pull yet, and will count from the end of this one.
+            let next = self.states[index].next_pull;
+            suspended_until = period.map(|every| {
+                next.unwrap_or(ctx.now.time + every) + every * u64::from(BACKOFF_INTERVALS)
+            });
+        }
+        ctx.observe(Observation::PullFailed { partner, retries, suspended_until });
+    }
+
+    fn period(&self, index: usize) -> Option<SimDuration> {
+        self.partners[index].pull.as_ref()?.period()
+    }
+}

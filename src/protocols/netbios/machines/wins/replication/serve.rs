@@ -1,0 +1,149 @@
+//! Handling of partners' map requests, record requests and notifications (MS-WINSRA 3.2.5, 3.3.5).
+//!
+//! A configured partner may pull, whether it is a push or a pull partner. Any other server is
+//! refused (Q137849) unless the profile allows it (`RplOnlyWCnfPnrs`).
+
+use super::apply::{in_scope, to_wire};
+use super::{JOBS_MAX, Job, JobKind, Purpose, Replication};
+use crate::machines::wins::core::Ctx;
+use crate::machines::wins::events::WinsEvent;
+use crate::machines::wins::io::{EventSubject, Observation, StreamId, WinsOutput};
+use crate::machines::wins::record::{NameRecord, Owner, RecordState, VersionId};
+use crate::machines::wins::security::policy::Refusal;
+use crate::machines::wire::replication::{Message, Notification, OwnerRecord};
+use std::net::Ipv4Addr;
+
+/// The maximum number of records in a replication response. A peer that receives a full response
+/// sends another request for the remaining versions.
+///
+/// The limit keeps a response below the maximum accepted message size, whatever the records
+/// contain.
+pub(crate) const RESPONSE_RECORDS_MAX: usize = 30_000;
+
+impl Replication {
+    /// Returns the owner-version map to announce: every known owner with its highest version.
+    pub(super) fn announced_map(ctx: &Ctx<'_>) -> Vec<OwnerRecord> {
+        let record =
+            |(owner, version): (Owner, VersionId)| OwnerRecord::new(owner.address(), 0, version.0);
+        ctx.core.owner_versions().map(record).collect()
+    }
+
+    /// Returns the peer's address if it may be served. Otherwise logs `event`, aborts the
+    /// association and returns `None`.
+    fn admit(&mut self, stream: StreamId, event: WinsEvent, ctx: &mut Ctx<'_>) -> Option<Ipv4Addr> {
+        let peer = self.associations[&stream].peer;
+        let is_open = !ctx.core.profile.only_configured_partners;
+        if self.partner_index(peer).is_some() || is_open && ctx.core.non_partner_may_read(peer) {
+            return Some(peer);
+        }
+        ctx.log_about(event, EventSubject::peer(peer));
+        self.abort(stream, ctx);
+        None
+    }
+
+    /// Returns `true` unless the security policy forbids pulling from `peer` at its request.
+    pub(super) fn may_write(&self, peer: Ipv4Addr, ctx: &Ctx<'_>) -> bool {
+        self.partner_index(peer).is_some() || ctx.core.non_partner_may_write(peer)
+    }
+
+    pub(super) fn serve_map(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
+        if self.admit(stream, WinsEvent::PullRefused, ctx).is_some() {
+            let handle = self.associations[&stream].peer_handle;
+            ctx.send(stream, &Message::map_response(handle, Self::announced_map(ctx)));
+        }
+    }
+
+    pub(super) fn serve_records(
+        &mut self,
+        stream: StreamId,
+        wanted: OwnerRecord,
+        ctx: &mut Ctx<'_>,
+    ) {
+        let Some(peer) = self.admit(stream, WinsEvent::PullRefused, ctx) else { return };
+        let partner = self.partner(peer);
+        let statics = match partner {
+            _ if !ctx.core.profile.sends_statics => false,
+            Some(partner) => !partner.push.as_ref().is_some_and(|push| push.only_dynamic),
+            None => ctx.core.profile.statics_to_non_partners,
+        };
+        let scope = ctx.scope(partner);
+        // A maximum of zero requests all versions, as Samba interprets it.
+        let max = if wanted.version_max == 0 { u64::MAX } else { wanted.version_max };
+        let range = VersionId(wanted.version_min)..=VersionId(max);
+        // Before the fix for Q190506, a group without members is sent as is, and halts the
+        // receiver's pull.
+        let sends_empty_groups = ctx.core.profile.bad_replica_stops_pull;
+        let visible = |record: &&NameRecord| {
+            record.state != RecordState::Released
+                && (sends_empty_groups || !record.is_empty_group())
+                && in_scope(scope, record)
+        };
+        let own = ctx.core.own;
+        let records = ctx.core.names.of_owner_unstamped(Owner(wanted.owner), range).filter(visible);
+        // A single pass ends with the response, however many more records the range holds.
+        let mut statics_kept = false;
+        let records = records.filter(|record| {
+            let is_kept = !statics && record.is_static();
+            statics_kept |= is_kept;
+            !is_kept
+        });
+        let records = records.take(RESPONSE_RECORDS_MAX).map(|record| to_wire(record, own));
+        let handle = self.associations[&stream].peer_handle;
+        let mut count = 0;
+        let bytes = ctx.out.write(|buf| count = Message::encode_records(handle, records, buf));
+        if statics_kept && partner.is_none() {
+            ctx.core.observe(Observation::StaticsKept { from: peer }, ctx.out);
+        }
+        if count == 0 {
+            ctx.log_about(WinsEvent::RangeEmpty, EventSubject::peer(peer));
+            if ctx.core.profile.empty_range_is_error {
+                return self.abort(stream, ctx);
+            }
+        }
+        ctx.out.push(WinsOutput::StreamSend { stream, bytes });
+    }
+
+    /// Handles an update notification by queuing a pull from its sender.
+    pub(super) fn on_notification(
+        &mut self,
+        stream: StreamId,
+        notification: Notification,
+        ctx: &mut Ctx<'_>,
+    ) {
+        if self.associations[&stream].purpose != Purpose::Serve {
+            return;
+        }
+        let Some(from) = self.admit(stream, WinsEvent::NotificationRefused, ctx) else { return };
+        if !self.may_write(from, ctx) {
+            ctx.observe(Observation::Refused { name: None, from, reason: Refusal::ReadOnlyPeer });
+            // A persistent association also carries the peer's own pulls, which are allowed.
+            if !notification.persistent {
+                self.abort(stream, ctx);
+            }
+            return;
+        }
+        ctx.core.log_detail(WinsEvent::NotificationAccepted, EventSubject::peer(from), ctx.out);
+        let reversed = (!notification.persistent).then_some(stream);
+        if self.jobs.len() >= JOBS_MAX {
+            // The periodic pull will fetch the records. A peer that waits for this server to pull
+            // over its connection must be released.
+            if reversed.is_some() {
+                self.abort(stream, ctx);
+            }
+            return;
+        }
+        let Notification { propagate, persistent, owners, initiator } = notification;
+        let kind = JobKind::Notified { from, propagate, initiator };
+        // Equal notifications on a persistent association share one queued pull.
+        let absorbs = |job: &&mut Job| job.kind == kind && job.reversed_stream.is_none();
+        if persistent && let Some(job) = self.jobs.iter_mut().find(absorbs) {
+            job.offer(from, &owners);
+        } else {
+            let mut job = Job { kind, reversed_stream: reversed, ..Job::default() };
+            job.offer(from, &owners);
+            job.responded.push(from);
+            self.jobs.push_back(job);
+        }
+        self.advance(ctx);
+    }
+}

@@ -1,0 +1,73 @@
+//! The binding of WINS to the simulator and the scenario language. The server itself does not
+//! depend on this module.
+
+use crate::explain::wins::{packets, state};
+use crate::history::wins::{self, conditions, convergence, invariants, lag, metrics};
+use crate::host::wins_events;
+use crate::keys::wins::{plan, probes, steps};
+use winstorm_scenario::metrics::{Heading, Rank};
+use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
+
+/// Returns the WINS plugin.
+#[inline(never)]
+pub fn wins_plugin() -> &'static Plugin {
+    &WINS
+}
+
+const WINS: Plugin = Plugin {
+    ports: &[
+        Port::Tcp(crate::machines::wire::replication::PORT),
+        Port::Udp(crate::machines::wire::discovery::PORT),
+    ],
+    keywords: Keywords {
+        steps: steps::STEPS,
+        probes: probes::PROBES,
+        conditions: conditions::CONDITIONS,
+        ..Keywords::EMPTY
+    },
+    instrumentation: Instrumentation {
+        history: wins::history,
+        metrics: &[
+            (Heading::NAMES, lag::METRICS),
+            (Heading::NAMES, convergence::METRICS),
+            (Heading::SERVERS, metrics::METRICS),
+        ],
+        invariant_sets: invariants::INVARIANT_SETS,
+        ..Instrumentation::EMPTY
+    },
+    reporting: Reporting {
+        documented_causes: &[
+            "wins.burst-not-stored",
+            "wins.changed-during-challenge",
+            "wins.changed-without-version",
+            "wins.lost-in-restart",
+            "wins.merged-record-expired",
+            "wins.not-relayed",
+            "wins.pulls-suspended",
+            "wins.record-replaced",
+            "wins.records-swapped",
+            "wins.tombstone-ignored",
+        ],
+        ranks: &[
+            ("replication.", Rank::First(60)),
+            ("databases.", Rank::First(70)),
+            ("wins.", Rank::Detail(10)),
+            ("server.", Rank::Detail(30)),
+        ],
+
+        events: wins_events::events,
+        packets: packets::FORMAT,
+        write_kinds: &[winstorm_scenario::WriteKind {
+            name: "WINS database",
+            has_file: |path| path.to_lowercase().ends_with("wins.mdb"),
+        }],
+        state: state::state,
+        name_reader: state::name_reader,
+        lane: state::lane,
+        topology: state::topology,
+        approximations: plan::approximations,
+        resilience: plan::resilience,
+        ..Reporting::EMPTY
+    },
+    ..Plugin::named("wins")
+};
