@@ -104,10 +104,11 @@ pub mod plugin {
         Detail, DynamicTarget, EffectCheck, EntityKind, EventFilter, ExplainSections, Facts, Fault,
         FaultPlan, History, HostHistory, HostOutage, HostPlan, HostTarget, HostView, IdleService,
         InstalledPlan, InstalledService, Instrumentation, IntervalCondition, Invariant,
-        InvariantLog, InvariantSet, KeywordMatch, Keywords, Level, MemoryUse, MetricCondition,
-        NextWork, Occurrence, PaceKeys, PerHostCondition, Plan, PlanBuilder, PlanPart, Plugin,
-        Port, Probe, ProbeSource, ReadPass, Recording, RegistryValues, Reporting, Selection, Setup,
-        Step, Tally, Undo, View, ViewFn, WorkPace, Workload, WorldBuilder, WorldPlan, host_at,
+        InvariantLog, InvariantSet, Investigator, KeywordMatch, Keywords, Level, MemoryUse,
+        MetricCondition, NextWork, Occurrence, PaceKeys, PerHostCondition, Plan, PlanBuilder,
+        PlanPart, Plugin, Port, Probe, ProbeSource, ReadPass, Recording, RegistryValues, Reporting,
+        Selection, Setup, Step, Tally, Tracing, Undo, View, ViewFn, WorkPace, Workload,
+        WorldBuilder, WorldPlan, host_at,
     };
     pub use winstorm_scenario::{
         Alternative, Approximation, Assumption, AssumptionKind, Edit, EntryDescription,

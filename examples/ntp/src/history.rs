@@ -47,36 +47,38 @@ impl History for TimeHistory {
             run.violated(Violation::of(ACCURATE, at, text).with_hosts([host]));
         }
     }
+}
 
-    fn metrics(&self, _: SimTime, _: &View<'_>, out: &mut Readings) {
-        let total: u32 = self.updates.values().sum();
-        out.under(Heading::CLIENTS).push(UPDATES.count(&[], total.into()));
+pub(crate) fn measure(_: SimTime, view: &View<'_>, out: &mut Readings) {
+    let Some(history) = view.history::<TimeHistory>() else { return };
+    let total: u32 = history.updates.values().sum();
+    out.under(Heading::CLIENTS).push(UPDATES.count(&[], total.into()));
+}
+
+/// Explains too few updates by a client that has never learned the time.
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<TimeHistory>() else { return };
+    if !matches!(question.downcast_ref(), Some(FailedMetric(name)) if name == UPDATES.name) {
+        return;
     }
+    let View { plan, world, .. } = inquiry.view;
+    let service = |host: HostId| world.host(host).service::<TimeService>();
+    let mut idle = plan.host_refs().filter(|host| !history.updates.contains_key(host));
+    let polling = idle.find_map(|host| Some((host, service(host)?.config.server?)));
+    let Some((from, to)) = polling else { return };
+    let client = inquiry.name(from);
+    let hop = format!("{client} is configured to poll {to}");
+    inquiry.passed(from, "ntp.server-configured", hop);
 
-    /// Explains too few updates by a client that has never learned the time.
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        if !matches!(question.downcast_ref(), Some(FailedMetric(name)) if name == UPDATES.name) {
-            return;
-        }
-        let View { plan, world, .. } = inquiry.view;
-        let service = |host: HostId| world.host(host).service::<TimeService>();
-        let mut idle = plan.host_refs().filter(|host| !self.updates.contains_key(host));
-        let polling = idle.find_map(|host| Some((host, service(host)?.config.server?)));
-        let Some((from, to)) = polling else { return };
-        let client = inquiry.name(from);
-        let hop = format!("{client} is configured to poll {to}");
-        inquiry.passed(from, "ntp.server-configured", hop);
-
-        // winstorm itself explains hosts that are down and packets that are lost.
-        let (port, since, until) = (Port::Udp(PORT), SimTime::ZERO, inquiry.at);
-        if inquiry.ask(&Unreachable { from, to, port, since, until }).is_some() {
-            return;
-        }
-        if let Some(server) = host_at(to, world).filter(|&server| service(server).is_none()) {
-            let name = inquiry.name(server);
-            let summary = format!("{client} polls {name}, which has no time service.");
-            let path = inquiry.key_of(server, "ntp");
-            inquiry.blame(server, "ntp.no-service", summary, path, Some("{}".into()));
-        }
+    // winstorm itself explains hosts that are down and packets that are lost.
+    let (port, since, until) = (Port::Udp(PORT), SimTime::ZERO, inquiry.at);
+    if inquiry.ask(&Unreachable { from, to, port, since, until }).is_some() {
+        return;
+    }
+    if let Some(server) = host_at(to, world).filter(|&server| service(server).is_none()) {
+        let name = inquiry.name(server);
+        let summary = format!("{client} polls {name}, which has no time service.");
+        let path = inquiry.key_of(server, "ntp");
+        inquiry.blame(server, "ntp.no-service", summary, path, Some("{}".into()));
     }
 }

@@ -7,8 +7,8 @@ use winstorm::language::{Item, Keys, Keyword, Kind, key, keyword, keyword_enum, 
 use winstorm::machine::SimDuration;
 use winstorm::metrics::{Heading, PacketDescription};
 use winstorm::plugin::{
-    Checking, Fault, InstalledService, Instrumentation, InvariantSet, Keywords, PacketFormat, Plan,
-    Plugin, Port, Reporting,
+    Checking, Fault, InstalledService, Instrumentation, InvariantSet, Investigator, Keywords,
+    PacketFormat, Plan, Plugin, Port, Tracing,
 };
 use winstorm::sim::HostId;
 
@@ -19,6 +19,7 @@ pub static NTP: Plugin = Plugin {
     instrumentation: Instrumentation {
         history: |plan, _| is_used(plan).then(|| Box::<TimeHistory>::default() as _),
         metrics: &[(Heading::CLIENTS, METRICS)],
+        measure: crate::history::measure,
         invariant_sets: &[InvariantSet {
             invariants: &[ACCURATE],
             apply_to: is_used,
@@ -27,7 +28,7 @@ pub static NTP: Plugin = Plugin {
         }],
         ..Instrumentation::EMPTY
     },
-    reporting: Reporting {
+    tracing: Tracing {
         packets: PacketFormat {
             describe: |_, header, bytes| {
                 let label = describe(bytes).filter(|_| header.has_port(PORT))?;
@@ -36,8 +37,9 @@ pub static NTP: Plugin = Plugin {
             kinds: &["time request", "time reply", "time reply with alarm"],
             ..PacketFormat::NONE
         },
-        ..Reporting::EMPTY
+        ..Tracing::EMPTY
     },
+    investigator: Investigator { answer: crate::history::answer, ..Investigator::EMPTY },
     ..Plugin::named("ntp")
 };
 

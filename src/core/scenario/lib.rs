@@ -122,8 +122,8 @@ pub use plan::variation::{Edit, InvalidEdit, Variation};
 pub use plan::workload::{NextWork, Probe, ProbePlan, ProbeSource, Workload, WorkloadPlan};
 pub use plugin::approximation::Approximation;
 pub use plugin::keyword::{
-    ExportedFile, Instrumentation, Keyword, KeywordReader, KeywordSelector, Keywords, PacketFormat,
-    Plugin, Reporting, keyword, table_keyword,
+    ExportedFile, Instrumentation, Investigator, Keyword, KeywordReader, KeywordSelector, Keywords,
+    PacketFormat, Plugin, Reporting, Tracing, keyword, table_keyword,
 };
 pub use runtime::action_context::{
     ActionContext, ActionState, MessageKindFn, PlanActors, unavailable_reason,

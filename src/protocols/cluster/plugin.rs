@@ -9,7 +9,9 @@ use crate::host::events;
 use crate::keys::steps::{self, repairs};
 use crate::keys::{faults, plan, setup};
 use winstorm_scenario::metrics::{Caption, Heading, Rank};
-use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
+use winstorm_scenario::{
+    Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing,
+};
 
 /// Returns the plugin that registers clusters with the simulator.
 #[inline(never)]
@@ -58,10 +60,36 @@ const CLUSTER: Plugin = Plugin {
     instrumentation: Instrumentation {
         history: history::history,
         metrics: &[(Heading::FAILOVER, metrics::METRICS)],
+        measure: history::measure,
         invariant_sets: &[list::SET],
         ..Instrumentation::EMPTY
     },
-    reporting: Reporting {
+    tracing: Tracing {
+        events: events::events,
+        packets: packets::FORMAT,
+        write_kinds: &[
+            winstorm_scenario::WriteKind {
+                name: "quorum log",
+                has_file: |path| path.ends_with(crate::machines::quorum::LOG),
+            },
+            winstorm_scenario::WriteKind {
+                name: "registry checkpoint",
+                has_file: |path| path.ends_with(".CPT"),
+            },
+            winstorm_scenario::WriteKind {
+                name: "cluster database",
+                has_file: |path| path.ends_with(crate::machines::io::CLUSDB),
+            },
+            winstorm_scenario::WriteKind {
+                name: "other quorum file",
+                has_file: |path| path.contains("MSCS"),
+            },
+        ],
+        describe: history::describe,
+        cause: history::cause,
+    },
+    investigator: Investigator {
+        answer: history::answer,
         documented_causes: &[
             "cluster.behind-witness",
             "cluster.failover-threshold",
@@ -110,32 +138,15 @@ const CLUSTER: Plugin = Plugin {
             "cluster.witness-failed",
             "cluster.witness-unreachable",
         ],
+        ..Investigator::EMPTY
+    },
+    reporting: Reporting {
         ranks: &[("cluster.", Rank::First(30))],
         charts: &[Caption {
             id: "owners-",
             title: "Group owners in cluster ",
             axis: "group: owner",
         }],
-        events: events::events,
-        packets: packets::FORMAT,
-        write_kinds: &[
-            winstorm_scenario::WriteKind {
-                name: "quorum log",
-                has_file: |path| path.ends_with(crate::machines::quorum::LOG),
-            },
-            winstorm_scenario::WriteKind {
-                name: "registry checkpoint",
-                has_file: |path| path.ends_with(".CPT"),
-            },
-            winstorm_scenario::WriteKind {
-                name: "cluster database",
-                has_file: |path| path.ends_with(crate::machines::io::CLUSDB),
-            },
-            winstorm_scenario::WriteKind {
-                name: "other quorum file",
-                has_file: |path| path.contains("MSCS"),
-            },
-        ],
         state: state::state,
         name_reader: key_history::name_reader,
         lane: state::lane,

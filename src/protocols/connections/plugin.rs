@@ -5,7 +5,9 @@ use crate::history::metrics;
 use crate::keys::{keywords, setup};
 use crate::{PORT, history};
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
+use winstorm_scenario::{
+    Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing,
+};
 
 /// Returns the plugin for workloads of connections. It must come after the plugins of clusters, because it
 /// splits the outages of clients at the milestones that those report.
@@ -26,11 +28,17 @@ const CONNECTIONS: Plugin = Plugin {
     instrumentation: Instrumentation {
         history: history::history,
         metrics: &[(Heading::FAILOVER, metrics::METRICS)],
+        measure: history::measure,
         ..Instrumentation::EMPTY
     },
+    tracing: Tracing {
+        packets: packets::FORMAT,
+        describe: history::describe_event,
+        ..Tracing::EMPTY
+    },
+    investigator: Investigator { answer: history::answer, ..Investigator::EMPTY },
     reporting: Reporting {
         ranks: &[("connections.", Rank::First(5))],
-        packets: packets::FORMAT,
         resilience: resilience::resilience,
         ..Reporting::EMPTY
     },

@@ -7,7 +7,9 @@ use crate::host::events;
 use crate::keys::{keywords, setup};
 use crate::{CLIENT_PORT, SERVER_PORT, history};
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
+use winstorm_scenario::{
+    Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing,
+};
 
 /// Returns the DHCP plugin.
 #[inline(never)]
@@ -27,17 +29,23 @@ const DHCP: Plugin = Plugin {
     instrumentation: Instrumentation {
         history: history::history,
         metrics: &[(Heading::NAMES, metrics::METRICS)],
+        measure: history::measure,
         invariant_sets: invariants::INVARIANT_SETS,
         ..Instrumentation::EMPTY
     },
-    reporting: Reporting {
-        ranks: &[("dhcp.", Rank::First(25))],
+    tracing: Tracing {
         events: events::all,
         packets: packets::FORMAT,
         write_kinds: &[winstorm_scenario::WriteKind {
             name: "DHCP database",
             has_file: |path| path.to_lowercase().ends_with("dhcp.mdb"),
         }],
+        describe: history::describe,
+        ..Tracing::EMPTY
+    },
+    investigator: Investigator { answer: history::answer, ..Investigator::EMPTY },
+    reporting: Reporting {
+        ranks: &[("dhcp.", Rank::First(25))],
         state: state::state,
         lane: state::lane,
         topology: state::topology,

@@ -8,7 +8,9 @@ use crate::keys::zones::ServerKeys;
 use crate::keys::{setup, steps};
 use crate::{CLIENT_PORT, LLMNR_PORT, MDNS_PORT, PORT, history};
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
+use winstorm_scenario::{
+    Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing,
+};
 
 /// Returns the DNS plugin.
 #[inline(never)]
@@ -32,11 +34,13 @@ const DNS: Plugin = Plugin {
     instrumentation: Instrumentation {
         history: history::history,
         metrics: &[(Heading::SERVERS, metrics::METRICS)],
+        measure: history::measure,
         ..Instrumentation::EMPTY
     },
+    tracing: Tracing { packets: packets::FORMAT, describe: history::describe, ..Tracing::EMPTY },
+    investigator: Investigator { answer: history::answer, ..Investigator::EMPTY },
     reporting: Reporting {
         ranks: &[("dns.", Rank::Middle)],
-        packets: packets::FORMAT,
         state: state::state,
         name_reader: state::name_reader,
         lane: state::lane,

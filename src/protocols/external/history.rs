@@ -68,31 +68,33 @@ impl History for ProgramHistory {
             evidence.record(event, run);
         }
     }
+}
 
-    fn metrics(&self, _: SimTime, view: &View<'_>, out: &mut Readings) {
-        for (metric, count) in [
-            (&FAILURES, view.invariants.count(PROGRAM_RUNS) as u64),
-            (&SENT, self.sent),
-            (&UNDELIVERED, self.undelivered.values().sum()),
-        ] {
-            out.under(Heading::NETWORK).push(metric.count(&[], count as f64));
-        }
-        out.warnings.extend(self.refusals.iter().take(REFUSALS_MAX).cloned());
-        if self.refusals.len() > REFUSALS_MAX {
-            let others = pluralize((self.refusals.len() - REFUSALS_MAX) as u64, "other request");
-            out.warnings.push(format!("winstorm refused {others} of programs"));
-        }
-        let worst = sorted_by_key(&self.undelivered, |&(_, &count)| Reverse(count));
-        for ((to, reason), &count) in worst.into_iter().take(WARNINGS_MAX) {
-            let packets = pluralize(count, "packet");
-            out.warnings.push(format!("{packets} to {to} had no receiver: {reason}"));
-        }
+pub(crate) fn measure(_: SimTime, view: &View<'_>, out: &mut Readings) {
+    let Some(history) = view.history::<ProgramHistory>() else { return };
+    for (metric, count) in [
+        (&FAILURES, view.invariants.count(PROGRAM_RUNS) as u64),
+        (&SENT, history.sent),
+        (&UNDELIVERED, history.undelivered.values().sum()),
+    ] {
+        out.under(Heading::NETWORK).push(metric.count(&[], count as f64));
     }
+    out.warnings.extend(history.refusals.iter().take(REFUSALS_MAX).cloned());
+    if history.refusals.len() > REFUSALS_MAX {
+        let others = pluralize((history.refusals.len() - REFUSALS_MAX) as u64, "other request");
+        out.warnings.push(format!("winstorm refused {others} of programs"));
+    }
+    let worst = sorted_by_key(&history.undelivered, |&(_, &count)| Reverse(count));
+    for ((to, reason), &count) in worst.into_iter().take(WARNINGS_MAX) {
+        let packets = pluralize(count, "packet");
+        out.warnings.push(format!("{packets} to {to} had no receiver: {reason}"));
+    }
+}
 
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        if let Some(evidence) = &self.evidence {
-            evidence.answer(question, inquiry);
-        }
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<ProgramHistory>() else { return };
+    if let Some(evidence) = &history.evidence {
+        evidence.answer(question, inquiry);
     }
 }
 

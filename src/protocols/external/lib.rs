@@ -32,7 +32,7 @@ mod presets;
 mod setup;
 
 use winstorm_scenario::metrics::Heading;
-use winstorm_scenario::{Instrumentation, Keywords, Plugin, Reporting};
+use winstorm_scenario::{Instrumentation, Investigator, Keywords, Plugin, Reporting};
 
 /// Returns the plugin. It must follow the plugins whose services a program replaces.
 #[inline(never)]
@@ -45,10 +45,16 @@ const EXTERNAL: Plugin = Plugin {
     setup: Some(&setup::ProgramSetup),
     instrumentation: Instrumentation {
         history: history::history,
+        metrics: &[(Heading::NETWORK, history::METRICS)],
+        measure: history::measure,
+        invariant_sets: invariants::SETS,
+        ..Instrumentation::EMPTY
+    },
+    investigator: Investigator {
+        answer: history::answer,
         // The other histories would take a host with a program for one without a server.
         answers_first: true,
-        metrics: &[(Heading::NETWORK, history::METRICS)],
-        invariant_sets: invariants::SETS,
+        ..Investigator::EMPTY
     },
     reporting: Reporting {
         state: observers::state,

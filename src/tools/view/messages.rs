@@ -190,8 +190,7 @@ fn fault_dropping_last(
 
     let target = sent.last()?;
     let kind = kind_of(target);
-    let is_known =
-        plan.plugins.iter().any(|plugin| plugin.reporting.packets.kinds.contains(&&*kind));
+    let is_known = plan.plugins.iter().any(|plugin| plugin.tracing.packets.kinds.contains(&&*kind));
     if !is_known || !is_visible(target) {
         return None;
     }

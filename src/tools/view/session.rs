@@ -432,7 +432,7 @@ impl Run {
         let problems = current.as_ref().map(Lookups::problems).unwrap_or_default();
         let picture = data::picture(result, plan, SPANS_MAX, metric);
         let protocols =
-            plan.plugins.iter().filter(|plugin| !plugin.reporting.packets.kinds.is_empty());
+            plan.plugins.iter().filter(|plugin| !plugin.tracing.packets.kinds.is_empty());
         let registry_keys = actions::clusters(plan).flat_map(|cluster| cluster.registry_keys);
         RunSummary {
             outcome: data::outcome(result),

@@ -1,5 +1,5 @@
 //! Tests the protocol-neutral part of `why`: the built-in investigator, the search for a fix, and
-//! the presentation of causes. A stub stands in for the histories of the protocols.
+//! the presentation of causes. A stub stands in for the protocols.
 
 use crate::lab::{self, run_default, try_load};
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
@@ -8,8 +8,7 @@ use serde_json::Value;
 use std::any::Any;
 use std::sync::Arc;
 use winstorm::diagnosis::{FailedLookup, Findings, Inquiry, Unreachable};
-use winstorm::plugin::{Detail, History, Instrumentation, Plugin, Port, Recording};
-use winstorm::sim::HostEvent;
+use winstorm::plugin::{Investigator, Plugin, Port};
 use winstorm_explore::{Diagnosis, Investigation, RunOptions, TrialRunner, explain_impact};
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::{Plan, Plugins};
@@ -35,25 +34,15 @@ expect = [{ always = "runs", service_runs = { on = "app", service = "Orders" }, 
 "#;
 
 /// Answers a failed lookup by asking why the client cannot reach 10.1.0.5.
-#[derive(Clone)]
-struct AsksTheNetwork;
-
-impl History for AsksTheNetwork {
-    fn record(&mut self, _: &HostEvent<'_>, _: &mut Recording<'_>) {}
-
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        if let Some(&FailedLookup { client: from, started: since, .. }) = question.downcast_ref() {
-            let (to, port) = ([10, 1, 0, 5].into(), Port::Udp(137));
-            inquiry.ask(&Unreachable { from, to, port, since, until: inquiry.at });
-        }
+fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    if let Some(&FailedLookup { client: from, started: since, .. }) = question.downcast_ref() {
+        let (to, port) = ([10, 1, 0, 5].into(), Port::Udp(137));
+        inquiry.ask(&Unreachable { from, to, port, since, until: inquiry.at });
     }
 }
 
 static STUB: Plugin = Plugin {
-    instrumentation: Instrumentation {
-        history: |_, detail| (detail >= Detail::Answers).then(|| Box::new(AsksTheNetwork) as _),
-        ..Instrumentation::EMPTY
-    },
+    investigator: Investigator { answer, ..Investigator::EMPTY },
     ..Plugin::named("stub")
 };
 

@@ -58,7 +58,7 @@ impl Values<'_> {
 
     /// Returns the value of `when`.
     pub(crate) fn trigger(&mut self) -> String {
-        let writes = Vec::from_iter(self.plugins.iter().flat_map(|own| own.reporting.write_kinds));
+        let writes = Vec::from_iter(self.plugins.iter().flat_map(|own| own.tracing.write_kinds));
         let event = match self.random.between(0, 2) {
             0 => format!("disk_write.kind = '{}'", self.random.pick(&writes).name),
             1 if self.network.family != Family::Names => "event_logged.id = 1135".into(),
@@ -220,7 +220,7 @@ impl Values<'_> {
     }
 
     fn message_kind(&mut self) -> &'static str {
-        let kinds = self.plugins.iter().flat_map(|plugin| plugin.reporting.packets.kinds);
+        let kinds = self.plugins.iter().flat_map(|plugin| plugin.tracing.packets.kinds);
         self.random.pick(&Vec::from_iter(kinds.copied()))
     }
 

@@ -392,7 +392,7 @@ fn every_message_of_the_shipped_scenarios_has_a_declared_kind() {
         }
     }
     let declared = SortedSet::from_iter(
-        plugins.iter().flat_map(|plugin| plugin.reporting.packets.kinds).copied(),
+        plugins.iter().flat_map(|plugin| plugin.tracing.packets.kinds).copied(),
     );
     let undeclared = Vec::from_iter(seen.iter().filter(|kind| !declared.contains(kind.as_str())));
     assert!(undeclared.is_empty() && seen.len() > 70, "{undeclared:?} of {}", seen.len());

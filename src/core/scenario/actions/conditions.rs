@@ -99,7 +99,7 @@ fn event_logged(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
         .plugins
         .iter()
         .filter(|plugin| plugin.setup.is_none_or(|setup| setup.is_used_by(&builder.plan)));
-    let events = catalogue::sorted_events(used.flat_map(|plugin| (plugin.reporting.events)()));
+    let events = catalogue::sorted_events(used.flat_map(|plugin| (plugin.tracing.events)()));
     let any = if hosts.len() == 1 { "" } else { "at least one of " };
     let description = format!("{} is logged on {any}{on}", catalogue::describe_event(id, &events));
     let condition =

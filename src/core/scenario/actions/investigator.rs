@@ -101,18 +101,18 @@ impl History for RegistryHistory {
             changes.push(Change { at, host, holds, writer });
         }
     }
+}
 
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        let is_wanted = inquiry.is_wanted;
-        if let Some(RegistryCheck(hosts, test)) = question.downcast_ref() {
-            let holds =
-                |host: &Host| host.system().is_some_and(|system| test.holds(system.registry()));
-            if let Some(host) = running_offender(hosts, holds, inquiry) {
-                self.wrong_value(host, test, is_wanted, inquiry);
-            }
-        } else if let Some(&MissingValue { host, ref test }) = question.downcast_ref() {
-            self.wrong_value(host, test, true, inquiry);
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<RegistryHistory>() else { return };
+    let is_wanted = inquiry.is_wanted;
+    if let Some(RegistryCheck(hosts, test)) = question.downcast_ref() {
+        let holds = |host: &Host| host.system().is_some_and(|system| test.holds(system.registry()));
+        if let Some(host) = running_offender(hosts, holds, inquiry) {
+            history.wrong_value(host, test, is_wanted, inquiry);
         }
+    } else if let Some(&MissingValue { host, ref test }) = question.downcast_ref() {
+        history.wrong_value(host, test, true, inquiry);
     }
 }
 

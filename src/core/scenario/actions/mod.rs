@@ -15,7 +15,7 @@ pub(crate) use questions::MissingValue;
 pub use questions::{FailedService, UnreplicatedValue, UnstartedService};
 pub(crate) use shared_keys::TargetKeys;
 
-use crate::{Instrumentation, Keywords, PacketFormat, Plugin, Reporting};
+use crate::{Instrumentation, Investigator, Keywords, PacketFormat, Plugin, Tracing};
 
 /// The keyword of the condition that no invariant is violated.
 pub const INVARIANTS_HOLD: &str = "invariants_hold";
@@ -34,7 +34,7 @@ const COMMON: Plugin = Plugin {
         conditions: conditions::CONDITIONS,
         ..Keywords::EMPTY
     },
-    reporting: Reporting {
+    tracing: Tracing {
         // The TCP segments without data, and the packets that no plugin recognizes.
         packets: PacketFormat {
             kinds: &["connect", "connected", "ack", "close", "reset", "unknown"],
@@ -44,7 +44,7 @@ const COMMON: Plugin = Plugin {
             name: "registry hive",
             has_file: |path| path.starts_with("config/"),
         }],
-        ..Reporting::EMPTY
+        ..Tracing::EMPTY
     },
     ..Plugin::named("common")
 };
@@ -62,5 +62,6 @@ const REGISTRIES: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     instrumentation: Instrumentation { history: investigator::history, ..Instrumentation::EMPTY },
+    investigator: Investigator { answer: investigator::answer, ..Investigator::EMPTY },
     ..Plugin::named("registry")
 };

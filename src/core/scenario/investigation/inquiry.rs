@@ -20,8 +20,8 @@ const DEPTH_MAX: u32 = 8;
 /// An investigation in progress: the world at the time of the failure, and the findings so far.
 ///
 /// A failed run is replayed up to the failure at [`Detail::Answers`](crate::Detail::Answers). The failure
-/// is then put to the [histories](crate::History::answer) as a *question*, which is a value of any
-/// type. The history that knows the type follows the path by which the missing thing should have
+/// is then put to the [plugins](crate::Investigator::answer) as a *question*, which is a value of any
+/// type. The plugin that knows the type follows the path by which the missing thing should have
 /// arrived. Where that path leaves its protocol, it [asks](Inquiry::ask) a further question.
 ///
 /// The first question is the [`FailedLookup`](crate::FailedLookup) if a lookup violated the
@@ -146,7 +146,7 @@ impl<'a> Inquiry<'a> {
         })
     }
 
-    /// Puts `question` to the histories until one finds a cause. Returns the first cause found,
+    /// Puts `question` to the plugins until one finds a cause. Returns the first cause found,
     /// so that the caller can add its own context to the summary, or `None` if there is none.
     pub fn ask(&mut self, question: &dyn Any) -> Option<&mut Cause> {
         let known = self.findings.causes.len();
@@ -154,9 +154,9 @@ impl<'a> Inquiry<'a> {
         if self.depth <= DEPTH_MAX {
             super::causes::answer(question, self);
         }
-        for history in self.view.histories {
+        for plugin in self.view.plan.plugins.in_order_of_answers() {
             if self.depth <= DEPTH_MAX && self.findings.causes.len() == known {
-                history.answer(question, self);
+                (plugin.investigator.answer)(question, self);
             }
         }
         self.depth -= 1;
@@ -171,11 +171,11 @@ impl<'a> Inquiry<'a> {
         has_cause
     }
 
-    /// Puts `question` to every history, even after one has found a cause.
+    /// Puts `question` to every plugin, even after one has found a cause.
     pub fn ask_all(&mut self, question: &dyn Any) {
         super::causes::answer(question, self);
-        for history in self.view.histories {
-            history.answer(question, self);
+        for plugin in self.view.plan.plugins.in_order_of_answers() {
+            (plugin.investigator.answer)(question, self);
         }
     }
 

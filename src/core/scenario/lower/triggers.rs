@@ -54,7 +54,7 @@ impl PlanBuilder<'_> {
         keys: &MessageKeys<'_>,
         noun: &str,
     ) -> Option<(MessageSelector, String)> {
-        let known = self.plugins.iter().flat_map(|plugin| plugin.reporting.packets.kinds).copied();
+        let known = self.plugins.iter().flat_map(|plugin| plugin.tracing.packets.kinds).copied();
         let kind = self.kind(keys.kind, "message", known);
         let mut text = noun.to_string();
         if let Some(Some(kind)) = kind {
@@ -71,7 +71,7 @@ impl PlanBuilder<'_> {
     }
 
     fn disk_writes(&mut self, keys: &DiskWriteKeys<'_>) -> Option<(AwaitedEvent, String)> {
-        let known = self.plugins.iter().flat_map(|plugin| plugin.reporting.write_kinds);
+        let known = self.plugins.iter().flat_map(|plugin| plugin.tracing.write_kinds);
         let known = known.map(|kind| kind.name);
         let kind = self.kind(keys.kind, "disk write", known.chain([OTHER_WRITES]));
         let on = keys.on.map(|node| self.host_set(node));

@@ -1,16 +1,14 @@
 //! The interface through which a protocol records what happened in a run.
 //!
-//! Each protocol keeps one [`History`]. Its `&mut self` methods are the only code that turns the
-//! protocol's events into state. Metrics, conditions, descriptions and explanations only read that
-//! state, so they cannot disagree about what happened.
+//! Each protocol keeps one [`History`], which is the only code that turns the protocol's events into
+//! state. Metrics, conditions, descriptions and explanations read that state through [`View::history`],
+//! so they cannot disagree about what happened. A history knows none of these readers.
 
 use super::condition::View;
 use super::host_history::HostHistory;
 use super::invariant::{Invariant, InvariantLog};
-use super::observations::{Annotation, CompletedLookup};
-use crate::investigation::inquiry::Inquiry;
-use crate::metrics::distribution::Period;
-use crate::metrics::{LaneTone, Metric, Readings, Violation};
+use super::observations::CompletedLookup;
+use crate::metrics::{LaneTone, Violation};
 use crate::plan::scenario_plan::Plan;
 use dyn_clone::DynClone;
 use std::any::Any;
@@ -21,7 +19,7 @@ use winstorm_sim::{HostEvent, HostId, World};
 /// The history of one protocol in a run, as plain data.
 ///
 /// A history never affects the run. Keep periods and counts rather than a log of all events, and
-/// keep what only [`History::describe`] and [`History::answer`] need only at their [`Detail`].
+/// keep what only traces and explanations need only at their [`Detail`].
 ///
 /// A running world can be cloned and given further faults. A history must therefore derive `Clone`,
 /// and must not look at the faults of the plan until the run has ended.
@@ -50,34 +48,8 @@ pub trait History: Any + DynClone + Send {
         false
     }
 
-    /// Called once at the end of the run, before [`History::metrics`].
+    /// Called once at the end of the run, before its metrics are taken.
     fn end(&mut self, run: &mut Recording<'_>) {}
-
-    /// Adds the metrics and chart data of a run that ended at `end`. A period that is still open
-    /// counts until `end`, and makes its metric a lower bound.
-    fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {}
-
-    /// Returns a metric of the recovery from a fault on the name servers or on the network, if the
-    /// protocol has one. `label` names the fault, and `end` is the end of the run.
-    fn after_fault(&self, label: &str, fault: Period, end: SimTime) -> Option<Metric> {
-        None
-    }
-
-    /// Describes an event for traces, or returns `None` if the event belongs to another protocol or
-    /// the timeline already shows it. The history has not yet recorded the event.
-    fn describe(&self, event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
-        None
-    }
-
-    /// Describes an event of this protocol as the reason why a condition changed its value. `host`
-    /// is the name of the host on which the event occurred.
-    fn cause(&self, event: &HostEvent<'_>, host: &str) -> Option<String> {
-        None
-    }
-
-    /// Explains a failure by reporting to `inquiry`. Does nothing if `question` has a type or a
-    /// subject that this protocol does not know. See [`Inquiry`] for the questions.
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {}
 }
 
 dyn_clone::clone_trait_object!(History);
@@ -87,16 +59,16 @@ dyn_clone::clone_trait_object!(History);
 pub enum Detail {
     /// The facts that metrics, conditions and invariants need.
     Metrics,
-    /// Also what [`History::describe`] needs, because the run is traced.
+    /// Also what the descriptions of events need, because the run is traced.
     Trace,
-    /// Also what [`History::answer`] needs, because a failure or an impact is being explained.
+    /// Also what explanations need, because a failure or an impact is being explained.
     Answers,
-    /// The facts for both [`History::describe`] and [`History::answer`].
+    /// The facts for both traces and explanations.
     TracedAnswers,
 }
 
 impl Detail {
-    /// Returns `true` if [`History::describe`] may be called.
+    /// Returns `true` if events are described for a trace.
     pub fn is_traced(self) -> bool {
         matches!(self, Detail::Trace | Detail::TracedAnswers)
     }

@@ -55,7 +55,7 @@ impl Plugins {
             list.iter().flat_map(|plugin| plugin.instrumentation.metrics),
             list.iter().flat_map(|plugin| plugin.reporting.ranks),
             list.iter().flat_map(|plugin| plugin.reporting.charts),
-            list.iter().flat_map(|plugin| (plugin.reporting.events)()),
+            list.iter().flat_map(|plugin| (plugin.tracing.events)()),
             list.iter()
                 .flat_map(|plugin| plugin.instrumentation.invariant_sets)
                 .filter_map(InvariantGroup::of),

@@ -6,16 +6,19 @@
 use super::approximation::Approximation;
 use super::resilience::Resilience;
 use super::setup::Setup;
+use crate::investigation::inquiry::Inquiry;
 use crate::lower::PlanBuilder;
 use crate::metrics::definition::MetricDefinition;
+use crate::metrics::distribution::Period;
 use crate::metrics::{
-    Caption, Heading, LaneMarker, PacketDescription, PacketFields, ProgramIdentity, Rank,
-    StateTables, Topology,
+    Caption, Heading, LaneMarker, Metric, PacketDescription, PacketFields, ProgramIdentity, Rank,
+    Readings, StateTables, Topology,
 };
-use crate::observation::condition::Condition;
+use crate::observation::condition::{Condition, View};
 use crate::observation::history::{Detail, History};
 use crate::observation::host_view::{HostView, NameReader};
 use crate::observation::invariant::InvariantSet;
+use crate::observation::observations::Annotation;
 use crate::plan::fault::Fault;
 use crate::plan::installed::InstalledService;
 use crate::plan::scenario_plan::Plan;
@@ -23,11 +26,13 @@ use crate::plan::step::Step;
 use crate::plan::trigger::WriteKind;
 use crate::plan::types::Port;
 use crate::plan::workload::{Probe, Workload};
+use std::any::Any;
 use std::sync::Arc;
+use winstorm_base::SimTime;
 use winstorm_language::document::{Entry, Table};
 use winstorm_language::grammar::{Key, Synonyms};
 use winstorm_sim::net::PacketHeader;
-use winstorm_sim::{HostEventKind, LogEntry, World};
+use winstorm_sim::{HostEvent, HostEventKind, LogEntry, World};
 
 /// A keyword of the scenario language, together with the function that reads an entry using the
 /// keyword and produces a `T` for the plan.
@@ -55,7 +60,11 @@ pub struct Plugin {
     pub setup: Option<&'static dyn Setup>,
     /// The history, metrics and invariants of a run.
     pub instrumentation: Instrumentation,
-    /// The descriptions that traces and reports use.
+    /// The descriptions of events and packets.
+    pub tracing: Tracing,
+    /// The explanation of failures.
+    pub investigator: Investigator,
+    /// The contributions to reports and pages.
     pub reporting: Reporting,
 }
 
@@ -68,6 +77,8 @@ impl Plugin {
             keywords: Keywords::EMPTY,
             setup: None,
             instrumentation: Instrumentation::EMPTY,
+            tracing: Tracing::EMPTY,
+            investigator: Investigator::EMPTY,
             reporting: Reporting::EMPTY,
         }
     }
@@ -115,11 +126,14 @@ impl Keywords {
 pub struct Instrumentation {
     /// Creates the protocol's history, or returns `None` if the plan does not use the protocol.
     pub history: fn(&Arc<Plan>, Detail) -> Option<Box<dyn History>>,
-    /// Whether questions go to this plugin's history before the others, which are asked in the
-    /// order of the plugins. A plugin that replaces the services of other plugins needs this.
-    pub answers_first: bool,
     /// The definitions of the plugin's metrics, grouped by heading.
     pub metrics: &'static [(Heading, &'static [&'static MetricDefinition])],
+    /// Adds the metrics and chart data of a run that ended at the given time. A period that is still
+    /// open counts until then, and makes its metric a lower bound.
+    pub measure: fn(SimTime, &View<'_>, &mut Readings),
+    /// Returns a metric of the recovery from a fault on the name servers or on the network, if the
+    /// protocol has one. The arguments are the fault's label and period, and the end of the run.
+    pub after_fault: fn(&str, Period, SimTime, &View<'_>) -> Option<Metric>,
     /// The plugin's invariants.
     pub invariant_sets: &'static [InvariantSet],
 }
@@ -128,31 +142,72 @@ impl Instrumentation {
     /// Instrumentation that observes nothing, for use with struct update syntax.
     pub const EMPTY: Instrumentation = Instrumentation {
         history: |_, _| None,
-        answers_first: false,
         metrics: &[],
+        measure: |_, _, _| (),
+        after_fault: |_, _, _, _| None,
         invariant_sets: &[],
     };
 }
 
-/// The means by which a plugin presents its metrics, events, packets and state to people.
-pub struct Reporting {
-    /// The codes of the causes that are documented behavior of the simulated product. A search lists the
-    /// failures with such a cause apart from bugs, if their other causes are documented too or are
-    /// [`fault_effects`](Self::fault_effects).
-    pub documented_causes: &'static [&'static str],
-    /// The codes of the causes that only state what a fault or step has done, such as that a disk failed.
-    pub fault_effects: &'static [&'static str],
-    /// The importance of the plugin's metrics in reports. Each rank applies to the metrics whose
-    /// names start with the prefix paired with it.
-    pub ranks: &'static [(&'static str, Rank)],
-    /// The captions of the plugin's charts.
-    pub charts: &'static [Caption],
+/// The words in which traces, triggers and verdicts refer to a plugin's events, packets and disk writes.
+pub struct Tracing {
     /// Returns the entries that the plugin's state machines can write to event logs.
     pub events: fn() -> Vec<LogEntry>,
     /// How the plugin's packets are recognized and shown.
     pub packets: PacketFormat,
     /// The kinds of disk write that the plugin's services make. The first kind that matches applies.
     pub write_kinds: &'static [WriteKind],
+    /// Describes an event for traces, or returns `None` if the event belongs to another protocol or
+    /// the timeline already shows it. The histories have not yet recorded the event.
+    pub describe: fn(&HostEvent<'_>, &View<'_>) -> Option<Annotation>,
+    /// Describes an event of this protocol as the reason why a condition changed its value.
+    pub cause: fn(&HostEvent<'_>, &View<'_>) -> Option<String>,
+}
+
+impl Tracing {
+    /// A value that describes nothing, for use with struct update syntax.
+    pub const EMPTY: Tracing = Tracing {
+        events: Vec::new,
+        packets: PacketFormat::NONE,
+        write_kinds: &[],
+        describe: |_, _| None,
+        cause: |_, _| None,
+    };
+}
+
+/// The means by which a plugin explains failures.
+pub struct Investigator {
+    /// Explains a failure by reporting to the inquiry. Does nothing if the question has a type or a
+    /// subject that this protocol does not know. See [`Inquiry`] for the questions.
+    pub answer: fn(&dyn Any, &mut Inquiry<'_>),
+    /// Whether questions go to this plugin before the others, which are asked in the
+    /// order of the plugins. A plugin that replaces the services of other plugins needs this.
+    pub answers_first: bool,
+    /// The codes of the causes that are documented behavior of the simulated product. A search lists the
+    /// failures with such a cause apart from bugs, if their other causes are documented too or are
+    /// [`fault_effects`](Self::fault_effects).
+    pub documented_causes: &'static [&'static str],
+    /// The codes of the causes that only state what a fault or step has done, such as that a disk failed.
+    pub fault_effects: &'static [&'static str],
+}
+
+impl Investigator {
+    /// A value that explains nothing, for use with struct update syntax.
+    pub const EMPTY: Investigator = Investigator {
+        answer: |_, _| (),
+        answers_first: false,
+        documented_causes: &[],
+        fault_effects: &[],
+    };
+}
+
+/// The means by which a plugin presents its metrics and state to people.
+pub struct Reporting {
+    /// The importance of the plugin's metrics in reports. Each rank applies to the metrics whose
+    /// names start with the prefix paired with it.
+    pub ranks: &'static [(&'static str, Rank)],
+    /// The captions of the plugin's charts.
+    pub charts: &'static [Caption],
     /// Adds a host's current protocol state to the state tables.
     pub state: fn(&HostView<'_>, &mut StateTables),
     /// Creates the reader for the history of a name, which is given as the user wrote it. Returns
@@ -177,13 +232,8 @@ impl Reporting {
     /// A value that reports nothing. Use it with struct update syntax to fill in the fields that a
     /// plugin does not need.
     pub const EMPTY: Reporting = Reporting {
-        documented_causes: &[],
-        fault_effects: &[],
         ranks: &[],
         charts: &[],
-        events: Vec::new,
-        packets: PacketFormat::NONE,
-        write_kinds: &[],
         state: |_, _| (),
         name_reader: |_, _| None,
         lane: |_, _, _| (),

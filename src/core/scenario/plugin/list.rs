@@ -63,9 +63,9 @@ impl Plugins {
         self.iter().flat_map(|plugin| plugin.instrumentation.invariant_sets)
     }
 
-    /// Returns the plugins in the order in which their histories are asked to explain a failure.
+    /// Returns the plugins in the order in which they are asked to explain a failure.
     pub fn in_order_of_answers(&self) -> Vec<&'static Plugin> {
-        winstorm_base::sorted_by_key(self.iter(), |plugin| !plugin.instrumentation.answers_first)
+        winstorm_base::sorted_by_key(self.iter(), |plugin| !plugin.investigator.answers_first)
     }
 
     /// Iterates over the [`Setup`] hooks of the plugins that have any.

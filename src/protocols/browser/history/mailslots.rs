@@ -87,24 +87,27 @@ impl History for DatagramHistory {
         }
         run.note(host, event.description());
     }
+}
 
-    fn cause(&self, event: &HostEvent<'_>, host: &str) -> Option<String> {
-        let event: &DatagramEvent = event.kind.protocol_event()?;
-        Some(format!("{host} {}", event.description()))
-    }
+pub(crate) fn cause(event: &HostEvent<'_>, view: &View<'_>) -> Option<String> {
+    let host = view.plan.name_of(event.host);
+    let event: &DatagramEvent = event.kind.protocol_event()?;
+    Some(format!("{host} {}", event.description()))
+}
 
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        if let Some(check) = question.downcast_ref()
-            && inquiry.is_wanted
-        {
-            self.explain_missing(check, inquiry);
-        }
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<DatagramHistory>() else { return };
+    if let Some(check) = question.downcast_ref()
+        && inquiry.is_wanted
+    {
+        history.explain_missing(check, inquiry);
     }
+}
 
-    fn metrics(&self, _: SimTime, _: &View<'_>, out: &mut Readings) {
-        let received = self.received.values().map(Vec::len).sum();
-        let counts =
-            [(&RECEIVED, received), (&NOT_SENT, self.not_sent), (&DISCARDED, self.discarded)];
-        out.under(Heading::CLIENTS).extend(counts.map(|(metric, n)| metric.count(&[], n as f64)));
-    }
+pub(crate) fn measure(_: SimTime, view: &View<'_>, out: &mut Readings) {
+    let Some(history) = view.history::<DatagramHistory>() else { return };
+    let received = history.received.values().map(Vec::len).sum();
+    let counts =
+        [(&RECEIVED, received), (&NOT_SENT, history.not_sent), (&DISCARDED, history.discarded)];
+    out.under(Heading::CLIENTS).extend(counts.map(|(metric, n)| metric.count(&[], n as f64)));
 }

@@ -125,22 +125,25 @@ impl History for BrowserHistory {
         electorates.any(|electorate| electorate.mastership.is_unsettled(now))
             || self.checks.awaits_expiry(now)
     }
+}
 
-    fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
-        metrics::add(self, end, view, out);
-    }
+pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
+    let Some(history) = view.history::<BrowserHistory>() else { return };
+    metrics::add(history, end, view, out);
+}
 
-    fn describe(&self, event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
-        tracing::describe(event, view)
-    }
+pub(crate) fn describe(event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
+    tracing::describe(event, view)
+}
 
-    fn cause(&self, event: &HostEvent<'_>, host: &str) -> Option<String> {
-        tracing::cause(event, host)
-    }
+pub(crate) fn cause(event: &HostEvent<'_>, view: &View<'_>) -> Option<String> {
+    let host = view.plan.name_of(event.host);
+    tracing::cause(event, host)
+}
 
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        causes::answer(self, question, inquiry);
-    }
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<BrowserHistory>() else { return };
+    causes::answer(history, question, inquiry);
 }
 
 impl BrowserHistory {

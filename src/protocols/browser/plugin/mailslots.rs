@@ -11,8 +11,8 @@ use crate::keys::mailslots::PlannedDatagram;
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{
-    Instrumentation, Keywords, Plan, PlanBuilder, Plugin, Port, ReadPass, Reporting, Setup,
-    WorldBuilder,
+    Instrumentation, Investigator, Keywords, Plan, PlanBuilder, Plugin, Port, ReadPass, Reporting,
+    Setup, Tracing, WorldBuilder,
 };
 use winstorm_wire::NameError;
 
@@ -36,8 +36,11 @@ const MAILSLOTS: Plugin = Plugin {
             MailslotSetup.is_used_by(plan).then(|| Box::<DatagramHistory>::default() as _)
         },
         metrics: &[(Heading::CLIENTS, METRICS)],
+        measure: crate::history::mailslots::measure,
         ..Instrumentation::EMPTY
     },
+    tracing: Tracing { cause: crate::history::mailslots::cause, ..Tracing::EMPTY },
+    investigator: Investigator { answer: crate::history::mailslots::answer, ..Investigator::EMPTY },
     reporting: Reporting { ranks: &[("datagrams.", Rank::First(25))], ..Reporting::EMPTY },
     ..Plugin::named("mailslots")
 };

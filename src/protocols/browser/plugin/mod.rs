@@ -8,7 +8,9 @@ use crate::history;
 use crate::history::{conditions, invariants, metrics};
 use crate::keys::{setup, steps};
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
+use winstorm_scenario::{
+    Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing,
+};
 
 /// Returns the Computer Browser plugin.
 #[inline(never)]
@@ -41,9 +43,18 @@ const BROWSERS: Plugin = Plugin {
             (Heading::NAMES, metrics::requests::METRICS),
             (Heading::NAMES, metrics::METRICS),
         ],
+        measure: history::measure,
         invariant_sets: &[invariants::SET],
         ..Instrumentation::EMPTY
     },
+    tracing: Tracing {
+        events: descriptions::events,
+        packets: packets::FORMAT,
+        describe: history::describe,
+        cause: history::cause,
+        ..Tracing::EMPTY
+    },
+    investigator: Investigator { answer: history::answer, ..Investigator::EMPTY },
     reporting: Reporting {
         ranks: &[
             ("browser.subnet.", Rank::Detail(10)),
@@ -52,8 +63,6 @@ const BROWSERS: Plugin = Plugin {
             ("browse", Rank::First(25)),
         ],
         charts: &metrics::CHARTS,
-        events: descriptions::events,
-        packets: packets::FORMAT,
         state: state::state,
         name_reader: state::name_reader,
         lane: state::lane,

@@ -126,36 +126,41 @@ impl History for ClusterHistory {
             self.clusters[cluster.index()].keys.end(&state_of(&self.plans, cluster, run));
         }
     }
+}
 
-    fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
-        for (cluster, observed) in (0..).map(ClusterRef).zip(&self.clusters) {
-            metrics::measure(cluster, observed, end, view, out);
-        }
+pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
+    let Some(history) = view.history::<ClusterHistory>() else { return };
+    for (cluster, observed) in (0..).map(ClusterRef).zip(&history.clusters) {
+        metrics::measure(cluster, observed, end, view, out);
     }
+}
 
-    fn describe(&self, event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
-        let (cluster, node) = self.nodes[event.host.index()]?;
-        let now = ClusterStateView {
-            at: event.at,
-            scenario: view.plan,
-            plan: &self.plans[cluster.index()],
-            site: &view.world.clusters()[cluster.index()],
-            world: view.world,
-            hosts: view.hosts,
-        };
-        self.clusters[cluster.index()].describe(*event.kind.protocol_event()?, node, &now)
-    }
+pub(crate) fn describe(event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
+    let history = view.history::<ClusterHistory>()?;
+    let (cluster, node) = history.nodes[event.host.index()]?;
+    let now = ClusterStateView {
+        at: event.at,
+        scenario: view.plan,
+        plan: &history.plans[cluster.index()],
+        site: &view.world.clusters()[cluster.index()],
+        world: view.world,
+        hosts: view.hosts,
+    };
+    history.clusters[cluster.index()].describe(*event.kind.protocol_event()?, node, &now)
+}
 
-    fn cause(&self, event: &HostEvent<'_>, host: &str) -> Option<String> {
-        let (cluster, _) = self.nodes[event.host.index()]?;
-        let config = &self.plans[cluster.index()].config;
-        Some(describe::cause(event.kind.protocol_event()?, host, config))
-    }
+pub(crate) fn cause(event: &HostEvent<'_>, view: &View<'_>) -> Option<String> {
+    let history = view.history::<ClusterHistory>()?;
+    let host = view.plan.name_of(event.host);
+    let (cluster, _) = history.nodes[event.host.index()]?;
+    let config = &history.plans[cluster.index()].config;
+    Some(describe::cause(event.kind.protocol_event()?, host, config))
+}
 
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        for (cluster, observed) in (0..).map(ClusterRef).zip(&self.clusters) {
-            causes::answer(cluster, observed, question, inquiry);
-        }
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<ClusterHistory>() else { return };
+    for (cluster, observed) in (0..).map(ClusterRef).zip(&history.clusters) {
+        causes::answer(cluster, observed, question, inquiry);
     }
 }
 

@@ -134,38 +134,40 @@ impl History for ConnectionsHistory {
             }
         }
     }
+}
 
-    fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
-        metrics::measure(self, end, view, out);
-    }
+pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
+    let Some(history) = view.history::<ConnectionsHistory>() else { return };
+    metrics::measure(history, end, view, out);
+}
 
-    fn describe(&self, event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
-        let ProgramEvent::Client(index, own) = event.kind.protocol_event()? else { return None };
-        let plan = &workloads(view.plan)[*index];
-        let server = plan.server_name.text();
-        let text = match own {
-            ClientEvent::Resolved(addresses, _) if addresses.is_empty() => {
-                format!("finds no address for {server}")
-            }
-            ClientEvent::Resolved(addresses, _) => {
-                let addresses = Vec::from_iter(addresses.iter().map(Ipv4Addr::to_string));
-                format!("finds {server} at {}", addresses.join(", "))
-            }
-            ClientEvent::Connected(address, _) => format!("connects to {server} at {address}"),
-            ClientEvent::CallFailed(why) => {
-                format!("cannot connect to {server}: {}", describe(*why))
-            }
-            ClientEvent::NeedsServer | ClientEvent::ConnectionLost(_) | ClientEvent::Answered => {
-                return None;
-            }
-        };
-        let about = vec![plan.server_name.to_string()];
-        Some(Annotation::new(IncidentKind::Decision, format!("{} {text}", plan.name), about))
-    }
+pub(crate) fn describe_event(event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
+    let ProgramEvent::Client(index, own) = event.kind.protocol_event()? else { return None };
+    let plan = &workloads(view.plan)[*index];
+    let server = plan.server_name.text();
+    let text = match own {
+        ClientEvent::Resolved(addresses, _) if addresses.is_empty() => {
+            format!("finds no address for {server}")
+        }
+        ClientEvent::Resolved(addresses, _) => {
+            let addresses = Vec::from_iter(addresses.iter().map(Ipv4Addr::to_string));
+            format!("finds {server} at {}", addresses.join(", "))
+        }
+        ClientEvent::Connected(address, _) => format!("connects to {server} at {address}"),
+        ClientEvent::CallFailed(why) => {
+            format!("cannot connect to {server}: {}", describe(*why))
+        }
+        ClientEvent::NeedsServer | ClientEvent::ConnectionLost(_) | ClientEvent::Answered => {
+            return None;
+        }
+    };
+    let about = vec![plan.server_name.to_string()];
+    Some(Annotation::new(IncidentKind::Decision, format!("{} {text}", plan.name), about))
+}
 
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        causes::answer(self, question, inquiry);
-    }
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<ConnectionsHistory>() else { return };
+    causes::answer(history, question, inquiry);
 }
 
 impl WorkloadHistory {

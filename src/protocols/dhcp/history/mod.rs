@@ -60,16 +60,19 @@ impl History for DhcpHistory {
             leases.record(event, run);
         }
     }
+}
 
-    fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
-        metrics::add(self, end, view.plan, out);
-    }
+pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
+    let Some(history) = view.history::<DhcpHistory>() else { return };
+    metrics::add(history, end, view.plan, out);
+}
 
-    fn describe(&self, event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
-        descriptions::describe(event, self.leases.as_ref()?, view)
-    }
+pub(crate) fn describe(event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
+    let history = view.history::<DhcpHistory>()?;
+    descriptions::describe(event, history.leases.as_ref()?, view)
+}
 
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        causes::answer(self, question, inquiry);
-    }
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<DhcpHistory>() else { return };
+    causes::answer(history, question, inquiry);
 }

@@ -109,20 +109,22 @@ impl History for DnsHistory {
             }
         }
     }
+}
 
-    fn metrics(&self, _: SimTime, view: &View<'_>, out: &mut Readings) {
-        if view.plan.dns_servers().next().is_some() {
-            out.under(Heading::SERVERS).extend(self.counts.metrics(&[]));
-        }
+pub(crate) fn measure(_: SimTime, view: &View<'_>, out: &mut Readings) {
+    let Some(history) = view.history::<DnsHistory>() else { return };
+    if view.plan.dns_servers().next().is_some() {
+        out.under(Heading::SERVERS).extend(history.counts.metrics(&[]));
     }
+}
 
-    fn describe(&self, event: &HostEvent<'_>, _: &View<'_>) -> Option<Annotation> {
-        event.kind.protocol_event::<DnsProtocolEvent>()?.describe()
-    }
+pub(crate) fn describe(event: &HostEvent<'_>, _: &View<'_>) -> Option<Annotation> {
+    event.kind.protocol_event::<DnsProtocolEvent>()?.describe()
+}
 
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        crate::explain::causes::answer(self, question, inquiry);
-    }
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<DnsHistory>() else { return };
+    crate::explain::causes::answer(history, question, inquiry);
 }
 
 impl DnsHistory {

@@ -6,7 +6,7 @@ use crate::history::nbt::{self, conditions, invariants, metrics};
 use crate::host::nbt_events::EVENTS;
 use crate::keys::nbt::{lookups, steps};
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Instrumentation, Keywords, Plugin, Reporting};
+use winstorm_scenario::{Instrumentation, Investigator, Keywords, Plugin, Reporting, Tracing};
 
 /// Returns the NetBT plugin.
 #[inline(never)]
@@ -25,14 +25,24 @@ const NBT: Plugin = Plugin {
     instrumentation: Instrumentation {
         history: nbt::history,
         metrics: &[(Heading::CLIENTS, metrics::METRICS)],
+        measure: nbt::measure,
         invariant_sets: invariants::INVARIANT_SETS,
         ..Instrumentation::EMPTY
     },
-    reporting: Reporting {
-        documented_causes: &["nbt.not-switched-back"],
-        ranks: &[("client.", Rank::First(80))],
+    tracing: Tracing {
         events: || EVENTS.to_vec(),
         packets: packets::FORMAT,
+        describe: nbt::describe,
+        cause: nbt::cause,
+        ..Tracing::EMPTY
+    },
+    investigator: Investigator {
+        answer: nbt::answer,
+        documented_causes: &["nbt.not-switched-back"],
+        ..Investigator::EMPTY
+    },
+    reporting: Reporting {
+        ranks: &[("client.", Rank::First(80))],
         state: state::state,
         name_reader: state::name_reader,
         lane: state::lane,

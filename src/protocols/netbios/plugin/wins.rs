@@ -6,7 +6,9 @@ use crate::history::wins::{self, conditions, convergence, invariants, lag, metri
 use crate::host::wins_events;
 use crate::keys::wins::{plan, probes, steps};
 use winstorm_scenario::metrics::{Heading, Rank};
-use winstorm_scenario::{Instrumentation, Keywords, Plugin, Port, Reporting};
+use winstorm_scenario::{
+    Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing,
+};
 
 /// Returns the WINS plugin.
 #[inline(never)]
@@ -32,10 +34,21 @@ const WINS: Plugin = Plugin {
             (Heading::NAMES, convergence::METRICS),
             (Heading::SERVERS, metrics::METRICS),
         ],
+        measure: wins::measure,
+        after_fault: wins::after_fault,
         invariant_sets: invariants::INVARIANT_SETS,
-        ..Instrumentation::EMPTY
     },
-    reporting: Reporting {
+    tracing: Tracing {
+        events: wins_events::events,
+        packets: packets::FORMAT,
+        write_kinds: &[winstorm_scenario::WriteKind {
+            name: "WINS database",
+            has_file: |path| path.to_lowercase().ends_with("wins.mdb"),
+        }],
+        describe: wins::describe,
+        cause: wins::cause,
+    },
+    investigator: Investigator {
         documented_causes: &[
             "wins.burst-not-stored",
             "wins.changed-during-challenge",
@@ -48,6 +61,9 @@ const WINS: Plugin = Plugin {
             "wins.records-swapped",
             "wins.tombstone-ignored",
         ],
+        ..Investigator::EMPTY
+    },
+    reporting: Reporting {
         ranks: &[
             ("replication.", Rank::First(60)),
             ("databases.", Rank::First(70)),
@@ -55,12 +71,6 @@ const WINS: Plugin = Plugin {
             ("server.", Rank::Detail(30)),
         ],
 
-        events: wins_events::events,
-        packets: packets::FORMAT,
-        write_kinds: &[winstorm_scenario::WriteKind {
-            name: "WINS database",
-            has_file: |path| path.to_lowercase().ends_with("wins.mdb"),
-        }],
         state: state::state,
         name_reader: state::name_reader,
         lane: state::lane,

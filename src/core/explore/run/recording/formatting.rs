@@ -69,7 +69,7 @@ pub fn packet_fields(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> Pack
     }
     out.length("Payload length", payload.len());
     if let Some((plugin, _)) = recognize(plan, header, payload) {
-        (plugin.reporting.packets.fields)(header, payload, &mut out);
+        (plugin.tracing.packets.fields)(header, payload, &mut out);
     }
     for (_, name, value) in &mut out.rows {
         plan.code_page.decode_escapes(name);
@@ -89,7 +89,7 @@ fn recognize(
         return None;
     }
     plan.plugins.iter().find_map(|plugin| {
-        Some((plugin, (plugin.reporting.packets.describe)(plan, header, payload)?))
+        Some((plugin, (plugin.tracing.packets.describe)(plan, header, payload)?))
     })
 }
 

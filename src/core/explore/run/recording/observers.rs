@@ -151,8 +151,8 @@ impl RunObservers {
         let lookups = &self.histories.lookups;
         let mut readings = common_readings(end, &view, lookups, impact);
         readings.activity = std::mem::take(&mut self.lanes.activity);
-        for history in view.histories {
-            history.metrics(end, &view, &mut readings);
+        for plugin in self.plan.plugins.in_order_of_answers() {
+            (plugin.instrumentation.measure)(end, &view, &mut readings);
         }
         let occurrences = &driver.occurrences[..];
         let actions = &driver.action_state;
@@ -249,7 +249,7 @@ impl RunObservers {
     fn trace(&mut self, event: &HostEvent<'_>, world: &World) {
         let view = self.histories.view(&self.plan, world);
         let of_protocols =
-            view.histories.iter().filter_map(|history| history.describe(event, &view));
+            self.plan.plugins.iter().filter_map(|plugin| (plugin.tracing.describe)(event, &view));
         for annotation in of_protocols.chain(describe_host_event(event, &self.plan)) {
             self.timeline.trace(event.at, ActorId(event.host.0), || annotation);
         }

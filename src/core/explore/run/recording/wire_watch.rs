@@ -87,6 +87,6 @@ impl WireWatch {
 
 /// Returns the kind of `write`, by which a trigger selects it.
 pub(crate) fn write_kind(plan: &Plan, write: &DiskWrite) -> &'static str {
-    let mut kinds = plan.plugins.iter().flat_map(|plugin| plugin.reporting.write_kinds);
+    let mut kinds = plan.plugins.iter().flat_map(|plugin| plugin.tracing.write_kinds);
     kinds.find(|kind| (kind.has_file)(&write.file)).map_or(OTHER_WRITES, |kind| kind.name)
 }

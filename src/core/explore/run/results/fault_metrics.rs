@@ -262,10 +262,11 @@ impl EndedRun<'_> {
         spans: &mut [FaultSpan],
     ) -> Vec<Metric> {
         let period = (fault.from, fault.until.filter(|&until| until <= self.end));
-        let histories = self.view.histories.iter();
-        let mut metrics = Vec::from_iter(
-            histories.filter_map(|history| history.after_fault(label, period, self.end)),
-        );
+        let mut metrics = Vec::new();
+        for plugin in self.view.plan.plugins.iter() {
+            metrics
+                .extend((plugin.instrumentation.after_fault)(label, period, self.end, &self.view));
+        }
         let ends_at = |fault| end_of(fault, self.view.plan).min(self.end).as_secs_f64();
         let from = fault.from.as_secs_f64();
         let until = ends_at(fault);

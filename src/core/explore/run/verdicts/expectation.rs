@@ -252,7 +252,8 @@ fn value_of(level: &Level, expect: &ExpectPlan, view: &View<'_>) -> Option<bool>
 }
 
 /// Describes the event that made a condition true or false.
-fn cause(host_event: &HostEvent<'_>, View { plan, histories, world, .. }: &View<'_>) -> String {
+fn cause(host_event: &HostEvent<'_>, view: &View<'_>) -> String {
+    let View { plan, world, .. } = view;
     let me = host_event.host;
     let host = plan.name_of(me);
     if let Some(&Reachable(is_reachable)) = host_event.kind.protocol_event() {
@@ -287,7 +288,8 @@ fn cause(host_event: &HostEvent<'_>, View { plan, histories, world, .. }: &View<
         }
         HostEventKind::Registry => format!("the registry of {host} changes"),
         _ => {
-            let reported = histories.iter().find_map(|history| history.cause(host_event, host));
+            let reported =
+                plan.plugins.iter().find_map(|plugin| (plugin.tracing.cause)(host_event, view));
             reported.unwrap_or_else(|| format!("an event on {host}"))
         }
     }

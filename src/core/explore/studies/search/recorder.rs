@@ -137,12 +137,8 @@ impl Recorder {
         outage: SimDuration,
         scope: Scope,
     ) -> Recorder {
-        let kinds = plan
-            .plugins
-            .iter()
-            .flat_map(|plugin| plugin.reporting.packets.kinds)
-            .copied()
-            .collect();
+        let kinds =
+            plan.plugins.iter().flat_map(|plugin| plugin.tracing.packets.kinds).copied().collect();
         let actors = actors(&plan);
         Recorder {
             wire: WireWatch::default(),

@@ -46,7 +46,7 @@ pub fn is_documented(violation: &Violation, causes: &[Cause], plan: &Plan) -> bo
     if violation.excuse.is_some() || violation.invariant.is_some() {
         return violation.excuse.is_some();
     }
-    let lists = || plan.plugins.iter().map(|plugin| &plugin.reporting);
+    let lists = || plan.plugins.iter().map(|plugin| &plugin.investigator);
     let is_listed = |cause: &Cause| lists().any(|own| own.documented_causes.contains(&cause.code));
     let is_effect = |cause: &Cause| {
         cause.fault.is_some() || lists().any(|own| own.fault_effects.contains(&cause.code))

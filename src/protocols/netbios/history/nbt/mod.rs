@@ -128,36 +128,39 @@ impl History for NbtHistory {
             }
         }
     }
+}
 
-    fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
-        out.under(Heading::NAMES).extend(self.lost.metric(end));
-        self.failovers.report(view.plan, out);
-        out.name_servers_answered = self.counts.get(&NAMES_REGISTERED) > 0
-            && self.failovers.were_unneeded(view.plan, view.world);
-        if self.lookups.has_assumed_a_choice {
-            let caveat = "assumes that programs skip dead addresses; see `connections`";
-            out.metric_caveats.insert(SUCCESS.named(&[]), caveat.into());
-        }
-        if view.plan.host_refs().any(|host| view.plan.nbt_of(host).is_some()) {
-            self.found.report(view.plan, out);
-            let clients = out.under(Heading::CLIENTS);
-            clients.extend(REGISTER_TIME.summarize(&[], self.registering.lengths()));
-            clients.extend(self.counts.metrics(&[]));
-        }
+pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
+    let Some(history) = view.history::<NbtHistory>() else { return };
+    out.under(Heading::NAMES).extend(history.lost.metric(end));
+    history.failovers.report(view.plan, out);
+    out.name_servers_answered = history.counts.get(&NAMES_REGISTERED) > 0
+        && history.failovers.were_unneeded(view.plan, view.world);
+    if history.lookups.has_assumed_a_choice {
+        let caveat = "assumes that programs skip dead addresses; see `connections`";
+        out.metric_caveats.insert(SUCCESS.named(&[]), caveat.into());
     }
+    if view.plan.host_refs().any(|host| view.plan.nbt_of(host).is_some()) {
+        history.found.report(view.plan, out);
+        let clients = out.under(Heading::CLIENTS);
+        clients.extend(REGISTER_TIME.summarize(&[], history.registering.lengths()));
+        clients.extend(history.counts.metrics(&[]));
+    }
+}
 
-    fn describe(&self, event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
-        formatter::describe(event.kind.protocol_event()?, view)
-    }
+pub(crate) fn describe(event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
+    formatter::describe(event.kind.protocol_event()?, view)
+}
 
-    fn cause(&self, event: &HostEvent<'_>, host: &str) -> Option<String> {
-        formatter::cause(event.kind.protocol_event()?, host)
-    }
+pub(crate) fn cause(event: &HostEvent<'_>, view: &View<'_>) -> Option<String> {
+    let host = view.plan.name_of(event.host);
+    formatter::cause(event.kind.protocol_event()?, host)
+}
 
-    /// Answers for WINS too, because the path of a name leads through both.
-    fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        causes::answer(self, question, inquiry);
-    }
+/// Answers for WINS too, because the path of a name leads through both.
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<NbtHistory>() else { return };
+    causes::answer(history, question, inquiry);
 }
 
 impl NbtHistory {

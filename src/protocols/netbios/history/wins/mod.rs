@@ -217,33 +217,42 @@ impl History for WinsHistory {
     fn is_recovering(&self, _: SimTime, _: &View<'_>) -> bool {
         self.convergence.has_partners() && !self.convergence.all_agree()
     }
+}
 
-    fn metrics(&self, end: SimTime, view: &View<'_>, out: &mut Readings) {
-        self.lag.metrics(&self.servers, out);
-        out.under(Heading::NAMES).extend(self.convergence.divergence_time(end));
-        if let Some(differences) = &self.differences {
-            differences.report(out);
-        }
-        for (index, server) in self.servers.iter().enumerate() {
-            out.steps("names-known", &server.name, "names", self.convergence.chart(index, end));
-        }
-
-        add_server_metrics(self, view.plan, out);
+pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
+    let Some(history) = view.history::<WinsHistory>() else { return };
+    history.lag.metrics(&history.servers, out);
+    out.under(Heading::NAMES).extend(history.convergence.divergence_time(end));
+    if let Some(differences) = &history.differences {
+        differences.report(out);
+    }
+    for (index, server) in history.servers.iter().enumerate() {
+        out.steps("names-known", &server.name, "names", history.convergence.chart(index, end));
     }
 
-    fn after_fault(&self, label: &str, fault: Period, end: SimTime) -> Option<Metric> {
-        self.convergence.after_fault(label, fault, end)
-    }
+    add_server_metrics(history, view.plan, out);
+}
 
-    fn describe(&self, event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
-        let never_started = TracedServer::default();
-        let traced = self.traced.get(&event.host).unwrap_or(&never_started);
-        traced.describe(event.host, event.kind.protocol_event()?, view)
-    }
+pub(crate) fn after_fault(
+    label: &str,
+    fault: Period,
+    end: SimTime,
+    view: &View<'_>,
+) -> Option<Metric> {
+    let history = view.history::<WinsHistory>()?;
+    history.convergence.after_fault(label, fault, end)
+}
 
-    fn cause(&self, event: &HostEvent<'_>, host: &str) -> Option<String> {
-        formatter::cause(event.kind.protocol_event()?, host)
-    }
+pub(crate) fn describe(event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
+    let history = view.history::<WinsHistory>()?;
+    let never_started = TracedServer::default();
+    let traced = history.traced.get(&event.host).unwrap_or(&never_started);
+    traced.describe(event.host, event.kind.protocol_event()?, view)
+}
+
+pub(crate) fn cause(event: &HostEvent<'_>, view: &View<'_>) -> Option<String> {
+    let host = view.plan.name_of(event.host);
+    formatter::cause(event.kind.protocol_event()?, host)
 }
 
 impl WinsHistory {
