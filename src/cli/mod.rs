@@ -3,24 +3,16 @@
 //! Each command returns `Result<Exit, Exit>`. Both sides are exit codes: `Err` only lets `?` end a
 //! command early, after the reason has been printed.
 
-mod audit;
 mod diagnose;
-mod elsewhere;
-mod exit;
-mod files;
-mod import;
-mod output;
+mod networks;
 mod reference;
-mod retire;
-mod signals;
+mod shared;
 mod simulate;
-mod survive;
-mod traffic;
-mod trials;
-mod wildcards;
 
 use clap::{Arg, ArgAction, CommandFactory, FromArgMatches, Parser, Subcommand};
-use exit::CODES;
+use networks::{audit, import, retire, survive};
+use shared::exit::CODES;
+use shared::{elsewhere, wildcards};
 use std::process::ExitCode;
 use winstorm_console::{completions, completions_help, manpages, program_name, report_parse_error};
 use winstorm_report::command_line;

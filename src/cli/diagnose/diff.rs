@@ -1,9 +1,9 @@
 //! `winstorm why --diff`: shows where a failing run diverges from the nearest passing run.
 
 use super::failure_selection::FailedRun;
-use crate::cli::exit::{Exit, print_json, print_styled, report_invalid_input, style};
-use crate::cli::output::SummaryFormat;
-use crate::cli::simulate::run_selection::seed_override;
+use crate::cli::shared::exit::{Exit, print_json, print_styled, report_invalid_input, style};
+use crate::cli::shared::output::SummaryFormat;
+use crate::cli::shared::run_selection::seed_override;
 use clap::Args;
 use winstorm_base::figures::pluralize;
 use winstorm_report::{diff_json, diff_text, failure_command};
@@ -42,7 +42,7 @@ pub(crate) fn main(
             }
             let other =
                 failed.plan.with_overrides(&arguments.with_set).map_err(report_invalid_input)?;
-            crate::cli::simulate::memory::ensure_fits(other.memory())?;
+            crate::cli::shared::memory::ensure_fits(other.memory())?;
             let title = failed.failure.title();
             let expects_same =
                 |plan: &Plan| plan.expects.iter().any(|expectation| expectation.title() == title);

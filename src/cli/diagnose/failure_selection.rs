@@ -1,11 +1,11 @@
 //! The first step of the commands that investigate a failure: runs the scenario and selects one of
 //! its failures.
 
-use crate::cli::exit::{Exit, progress_bar, report_fatal};
-use crate::cli::signals::Signals;
-use crate::cli::simulate::memory::available;
-use crate::cli::simulate::run_selection::RunSelection;
-use crate::cli::trials::{JobsOption, with_runner};
+use crate::cli::shared::exit::{Exit, progress_bar, report_fatal};
+use crate::cli::shared::memory::available;
+use crate::cli::shared::run_selection::RunSelection;
+use crate::cli::shared::signals::Signals;
+use crate::cli::shared::trials::{JobsOption, with_runner};
 use clap::Args;
 use std::sync::Arc;
 use winstorm_base::SimTime;

@@ -1,9 +1,9 @@
 //! `winstorm why --onset`: finds the time from which a failure was inevitable.
 
 use super::failure_selection::FailedRun;
-use crate::cli::exit::{Exit, print_json, print_styled, report_fatal, style};
-use crate::cli::files::open_output;
-use crate::cli::output::SummaryFormat;
+use crate::cli::shared::exit::{Exit, print_json, print_styled, report_fatal, style};
+use crate::cli::shared::files::open_output;
+use crate::cli::shared::output::SummaryFormat;
 use clap::{Args, value_parser};
 use std::path::PathBuf;
 use winstorm_explore::OnsetOptions;

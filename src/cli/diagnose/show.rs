@@ -1,8 +1,8 @@
 //! `winstorm show`: prints the state of hosts at a given time in a run, or the history of one name.
 
-use crate::cli::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
-use crate::cli::output::SummaryFormat;
-use crate::cli::simulate::run_selection::{RunSelection, parse_time_option};
+use crate::cli::shared::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
+use crate::cli::shared::output::SummaryFormat;
+use crate::cli::shared::run_selection::{RunSelection, parse_time_option};
 use clap::Args;
 use winstorm_base::{SimTime, SortedSet};
 use winstorm_explore::{NameHistory, RunOptions, Timetable, TraceLine, Tracer, run, state};

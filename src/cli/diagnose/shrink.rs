@@ -1,9 +1,9 @@
 //! `winstorm shrink`: finds a smaller scenario with the same failure and cause.
 
 use super::failure_selection::{CODES, FailureSelection};
-use crate::cli::exit::{Exit, cannot_write, print_data, progress_bar, report_fatal};
-use crate::cli::files::{PathArgument, ensure_distinct, path_below};
-use crate::cli::simulate::stored::keep_modes;
+use crate::cli::shared::exit::{Exit, cannot_write, print_data, progress_bar, report_fatal};
+use crate::cli::shared::files::{PathArgument, ensure_distinct, path_below};
+use crate::cli::shared::stored::keep_modes;
 use clap::Args;
 use std::fs::File;
 use std::io::Write;

@@ -2,12 +2,12 @@
 
 use super::failure_selection::{CODES, FailedRun, FailureSelection, run_to_end};
 use super::{diff, onset};
-use crate::cli::exit::{Exit, print_json, print_styled, report_invalid_input, style};
-use crate::cli::output::SummaryFormat;
 use crate::cli::reference::metrics::recorded_metric;
-use crate::cli::signals::Signals;
-use crate::cli::simulate::memory::available;
-use crate::cli::trials::with_runner;
+use crate::cli::shared::exit::{Exit, print_json, print_styled, report_invalid_input, style};
+use crate::cli::shared::memory::available;
+use crate::cli::shared::output::SummaryFormat;
+use crate::cli::shared::signals::Signals;
+use crate::cli::shared::trials::with_runner;
 use clap::Args;
 use std::sync::Arc;
 use winstorm_base::figures::metric_value;

@@ -1,9 +1,9 @@
 //! `winstorm help`: explains a command, or finds scenario keys and metrics by a word.
 
 use super::metrics::{self, INDENT, WIDTH, describe_metric, matching_metrics};
-use crate::cli::elsewhere;
-use crate::cli::exit::{Exit, print, print_json};
-use crate::cli::output::SummaryFormat;
+use crate::cli::shared::elsewhere;
+use crate::cli::shared::exit::{Exit, print, print_json};
+use crate::cli::shared::output::SummaryFormat;
 use clap::{Args, Command};
 use winstorm_base::text::hanging;
 use winstorm_scenario::metrics::definition::MetricDefinition;

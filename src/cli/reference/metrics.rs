@@ -1,8 +1,8 @@
 //! Finds the metrics that options name, and describes metrics for `winstorm help`.
 
 use super::help::has_words;
-use crate::cli::exit::{Exit, print, print_json_text};
-use crate::cli::output::SummaryFormat;
+use crate::cli::shared::exit::{Exit, print, print_json_text};
+use crate::cli::shared::output::SummaryFormat;
 use clap::Args;
 use serde::Serialize;
 use winstorm_base::figures::abbreviate_list;

@@ -1,6 +1,6 @@
 //! `winstorm schema`: prints the JSON schema of the scenario language.
 
-use crate::cli::exit::{Exit, print_json_text};
+use crate::cli::shared::exit::{Exit, print_json_text};
 use winstorm_scenario::{Plugins, schema};
 
 pub(crate) fn main(plugins: &Plugins) -> Result<Exit, Exit> {

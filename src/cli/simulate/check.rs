@@ -1,13 +1,13 @@
 //! `winstorm check`: reports every error in scenario files without running them. With
 //! `--each-entry`, also checks that the expectations are able to fail.
 
-use super::memory::{jobs, warn_unless_fits};
-use super::stored::ScenarioInput;
 use super::suite::scenarios_at;
-use crate::cli::exit::{
+use crate::cli::shared::exit::{
     Exit, print, print_json, print_warnings, report_fatal, report_invalid_input,
 };
-use crate::cli::output::SummaryFormat;
+use crate::cli::shared::memory::{jobs, warn_unless_fits};
+use crate::cli::shared::output::SummaryFormat;
+use crate::cli::shared::stored::ScenarioInput;
 use clap::Args;
 use std::fmt::Write;
 use std::path::PathBuf;

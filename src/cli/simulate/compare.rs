@@ -13,16 +13,16 @@
 
 use super::parts::{self, Part};
 use super::search::SearchComparison;
-use super::stored::{InputCopies, StoredInputs};
 use super::suite::{ListedRun, runs_in};
 use super::sweep::write_and_show;
-use crate::cli::exit::{
+use crate::cli::reference::metrics::{MetricSelection, known_names};
+use crate::cli::shared::exit::{
     Exit, not_deterministic, output_failure, print_json, print_styled, report_fatal, style,
     sweep_exit_code, verdict_exit_code,
 };
-use crate::cli::files::{PathArgument, ensure_distinct};
-use crate::cli::output::{ReportFormat, ReportOptions, SummaryFormat};
-use crate::cli::reference::metrics::{MetricSelection, known_names};
+use crate::cli::shared::files::{PathArgument, ensure_distinct};
+use crate::cli::shared::output::{ReportFormat, ReportOptions, SummaryFormat};
+use crate::cli::shared::stored::{InputCopies, StoredInputs};
 use clap::Args;
 use std::path::{Path, PathBuf};
 use winstorm_explore::studies::results::merge::MergeError;
@@ -140,7 +140,7 @@ fn compare_tables(arguments: &CompareArguments, metrics: &[String]) -> Result<Ex
             return Err(usage_error!("{option} does not apply to survival tables"));
         }
     }
-    crate::cli::survive::compare(&arguments.folders, &report.extras(), report.format)
+    crate::cli::networks::survive::compare(&arguments.folders, &report.extras(), report.format)
 }
 
 fn is_search_part(folder: &Path) -> bool {

@@ -1,7 +1,7 @@
 //! The JUnit XML of `winstorm run --junit`: a test suite for each scenario, and a test case for each of
 //! its expectations.
 
-use crate::cli::exit::{Exit, cannot_write};
+use crate::cli::shared::exit::{Exit, cannot_write};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use std::fs;
 use std::path::{Path, PathBuf, absolute};

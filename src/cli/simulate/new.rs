@@ -1,8 +1,8 @@
 //! `winstorm new`: writes a commented starter scenario or a shipped example, and the schema that its first
 //! line names. Both are embedded in the program, so the command needs no other file.
 
-use super::stored::Files;
-use crate::cli::exit::{Exit, cannot_write, print};
+use crate::cli::shared::exit::{Exit, cannot_write, print};
+use crate::cli::shared::stored::Files;
 use clap::Args;
 use serde_json::Value;
 use std::fs::{self, File};

@@ -1,6 +1,6 @@
 //! The parts into which `--shard` divides a sweep or search, and the commands that make missing ones.
 
-use crate::cli::exit::Exit;
+use crate::cli::shared::exit::Exit;
 use std::path::{Path, PathBuf};
 use winstorm_base::SortedMap;
 use winstorm_report::{Folder, command_line, path_argument};

@@ -2,14 +2,14 @@
 //! for each of several scenarios.
 
 use super::capture::CaptureFile;
-use super::run_selection::{RunSelection, parse_time_option};
-use super::stored::{StoredRun, input_files, keep_modes};
 use super::trace::TraceFiles;
-use crate::cli::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
-use crate::cli::files::open_output;
-use crate::cli::output::{ReportFormat, ReportOptions};
-use crate::cli::signals::Signals;
-use crate::cli::trials::{JobsOption, with_runner};
+use crate::cli::shared::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
+use crate::cli::shared::files::open_output;
+use crate::cli::shared::output::{ReportFormat, ReportOptions};
+use crate::cli::shared::run_selection::{RunSelection, parse_time_option};
+use crate::cli::shared::signals::Signals;
+use crate::cli::shared::stored::{StoredRun, input_files, keep_modes};
+use crate::cli::shared::trials::{JobsOption, with_runner};
 use clap::Args;
 use std::mem::ManuallyDrop;
 use std::path::{Path, PathBuf};
@@ -178,7 +178,7 @@ pub(crate) fn execute(
         if is_alone {
             show(result, arguments.report, wall_s, written.as_ref().cloned().unwrap_or_default())?;
             if arguments.report.format == ReportFormat::Text {
-                crate::cli::retire::print_hint(&chosen.file, &plan)?;
+                crate::cli::networks::retire::print_hint(&chosen.file, &plan)?;
             }
         }
         written.map_err(report_fatal)

@@ -11,18 +11,18 @@ mod merge;
 
 pub(crate) use merge::SearchComparison;
 
-use super::memory::{available, ensure_fits, jobs};
 use super::parts::{self, SHARD_HELP, parse_shard, refuse_budget};
-use super::run_selection::RunSelection;
-use super::stored::keep_modes;
 use super::sweep::abandon_runs;
-use crate::cli::exit::{
+use crate::cli::shared::exit::{
     Exit, not_deterministic, output_failure, print_json, print_styled, print_warnings,
     progress_bar, report_fatal, report_invalid_input, style, verdict_exit_code,
 };
-use crate::cli::files::{ensure_output_apart_from, path_below};
-use crate::cli::output::SummaryFormat;
-use crate::cli::signals::Signals;
+use crate::cli::shared::files::{ensure_output_apart_from, path_below};
+use crate::cli::shared::memory::{available, ensure_fits, jobs};
+use crate::cli::shared::output::SummaryFormat;
+use crate::cli::shared::run_selection::RunSelection;
+use crate::cli::shared::signals::Signals;
+use crate::cli::shared::stored::keep_modes;
 use clap::builder::RangedU64ValueParser;
 use clap::{Args, value_parser};
 use std::path::{Component, Path, PathBuf};

@@ -7,12 +7,14 @@
 
 use super::junit;
 use super::run::{Job, RunArguments, execute};
-use super::run_selection::RunSelection;
-use super::stored::StoredInputs;
-use crate::cli::exit::{Exit, cannot_write, print_json, print_styled, style, verdict_exit_code};
-use crate::cli::files::entries_below;
-use crate::cli::output::ReportFormat;
-use crate::cli::signals::Signals;
+use crate::cli::shared::exit::{
+    Exit, cannot_write, print_json, print_styled, style, verdict_exit_code,
+};
+use crate::cli::shared::files::entries_below;
+use crate::cli::shared::output::ReportFormat;
+use crate::cli::shared::run_selection::RunSelection;
+use crate::cli::shared::signals::Signals;
+use crate::cli::shared::stored::StoredInputs;
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -10,20 +10,22 @@
 //! `--budget` and `--until-failure` instead end the range of seeds early.
 
 use super::compare::read_rows;
-use super::memory::jobs;
 use super::parts::{self, SHARD_HELP, parse_shard, refuse_budget};
 use super::run::SEED_HELP;
-use super::run_selection::seed_override;
-use super::stored::{InputCopies, ScenarioInput, StoredInputs, input_files, keep_modes};
 use super::suite::{self, NoResult};
-use crate::cli::exit::{
+use crate::cli::reference::metrics::MetricSelection;
+use crate::cli::shared::exit::{
     Exit, not_deterministic, output_failure, print_json, print_styled, print_warnings,
     progress_bar, report_fatal, report_invalid_input, style, sweep_exit_code,
 };
-use crate::cli::files::ensure_output_apart_from;
-use crate::cli::output::{ReportFormat, ReportOptions};
-use crate::cli::reference::metrics::MetricSelection;
-use crate::cli::signals::Signals;
+use crate::cli::shared::files::ensure_output_apart_from;
+use crate::cli::shared::memory::jobs;
+use crate::cli::shared::output::{ReportFormat, ReportOptions};
+use crate::cli::shared::run_selection::seed_override;
+use crate::cli::shared::signals::Signals;
+use crate::cli::shared::stored::{
+    InputCopies, ScenarioInput, StoredInputs, input_files, keep_modes,
+};
 use clap::Args;
 use clap::builder::RangedU64ValueParser;
 use std::ops::RangeInclusive;
@@ -435,7 +437,7 @@ impl PlannedSweep<'_> {
         }
         self.signals.finishing(|| write_and_show(swept, inputs, folder, report, extras))?;
         if report.format == ReportFormat::Text {
-            crate::cli::retire::print_hint(file, &self.plan.plan)?;
+            crate::cli::networks::retire::print_hint(file, &self.plan.plan)?;
         }
         Ok(())
     }

@@ -1,8 +1,8 @@
 //! `winstorm view`: serves the interactive page on the loopback interface.
 
-use super::memory;
-use super::run_selection::RunSelection;
-use crate::cli::exit::{Exit, print, report_fatal};
+use crate::cli::shared::exit::{Exit, print, report_fatal};
+use crate::cli::shared::memory;
+use crate::cli::shared::run_selection::RunSelection;
 use clap::{Args, value_parser};
 use std::path::PathBuf;
 use winstorm_scenario::{Plugins, read_text};

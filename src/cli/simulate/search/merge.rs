@@ -7,11 +7,11 @@
 use super::{
     BASELINE_FILE, ScenarioFile, exit_code, saved_failure, show, show_baseline_failure, with_inputs,
 };
-use crate::cli::exit::{Exit, output_failure};
-use crate::cli::files::path_below;
-use crate::cli::output::SummaryFormat;
+use crate::cli::shared::exit::{Exit, output_failure};
+use crate::cli::shared::files::path_below;
+use crate::cli::shared::output::SummaryFormat;
+use crate::cli::shared::stored::{InputCopies, keep_modes};
 use crate::cli::simulate::parts::{Part, completion_commands, name_odd_part};
-use crate::cli::simulate::stored::{InputCopies, keep_modes};
 use std::path::{Path, PathBuf};
 use winstorm_base::SortedMap;
 use winstorm_explore::studies::results::search::Reproduction;

@@ -4,7 +4,7 @@ const WINS_COMMANDS: [&str; 7] =
     ["serve", "admin", "query", "register", "release", "status", "pull"];
 
 /// Says where to find the command that `words` start with, or returns `None` if it is unknown.
-pub(super) fn tip(words: &[String]) -> Option<String> {
+pub(crate) fn tip(words: &[String]) -> Option<String> {
     let words = Vec::from_iter(words.iter().map(String::as_str));
     match words[..] {
         ["net", command, ..] | [command, ..] if WINS_COMMANDS.contains(&command) => Some(format!(

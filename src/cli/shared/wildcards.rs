@@ -12,7 +12,7 @@ use winstorm_report::{is_desktop_file, unescape_arguments};
 
 /// Returns the program's arguments, with `--escaped` decoded and the wildcards in positional paths
 /// expanded. Options and other arguments, such as NetBIOS names, are never expanded.
-pub(super) fn expand_arguments<C: CommandFactory>(
+pub(crate) fn expand_arguments<C: CommandFactory>(
     arguments: Vec<OsString>,
 ) -> Result<Vec<OsString>, Exit> {
     let arguments = unescape_arguments(arguments);

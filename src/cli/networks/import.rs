@@ -1,8 +1,8 @@
 //! `winstorm import`: builds one scenario from live servers, captures and exports.
 
-use super::exit::{Exit, cannot_write, print, print_data, report_invalid_input};
-use super::files::{PathArgument, ensure_distinct};
 use super::traffic;
+use crate::cli::shared::exit::{Exit, cannot_write, print, print_data, report_invalid_input};
+use crate::cli::shared::files::{PathArgument, ensure_distinct};
 use clap::{Args, ValueEnum};
 use std::fs::File;
 use std::io::Read;
@@ -32,7 +32,7 @@ const SHOWN_PATH_LEN_MAX: usize = 12;
                         captures.\n\nExit codes: 0 the \
                         scenario was written; 2 usage error, or no file could be read; 4 a server \
                         did not respond or refused the connection.")]
-pub(super) struct ImportArguments {
+pub(crate) struct ImportArguments {
     /// Packet captures, configurations of DHCP servers, routers and VPN servers, WINS databases and
     /// scripts, LMHOSTS files and DNS zones; or the collector's file or pasted Get-Cluster* output of a
     /// failover cluster; or folders that contain such files.
@@ -69,7 +69,7 @@ enum Collector {
     Cluster,
 }
 
-pub(super) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exit, Exit> {
+pub(crate) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exit, Exit> {
     if let Some(collector) = arguments.collector {
         let script = match collector {
             Collector::Domain => formats::COLLECTOR,

@@ -1,6 +1,6 @@
 //! Reads captures and recordings for `audit` and `import`.
 
-use crate::cli::exit::{Exit, progress_bar, report_fatal};
+use crate::cli::shared::exit::{Exit, progress_bar, report_fatal};
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};

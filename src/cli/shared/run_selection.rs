@@ -1,10 +1,8 @@
 //! The options that select one run, shared by every command that operates on a single run.
 
+use super::exit::{Exit, not_deterministic, print_warnings, report_fatal, report_invalid_input};
 use super::memory::ensure_fits;
 use super::stored::{ScenarioInput, StoredRun};
-use crate::cli::exit::{
-    Exit, not_deterministic, print_warnings, report_fatal, report_invalid_input,
-};
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -91,7 +89,9 @@ impl RunSelection {
     /// fits them. Returns the seed.
     fn select_from_sweep(&mut self, plugins: &Plugins, folder: &Path) -> Option<u64> {
         // The rows of another version may be unreadable, and the scenario should still run.
-        let Ok(sweep) = super::compare::read_rows(plugins, folder) else { return self.seed };
+        let Ok(sweep) = crate::cli::simulate::compare::read_rows(plugins, folder) else {
+            return self.seed;
+        };
         let overrides_of = |combination: u32| &sweep.combinations[combination as usize].overrides;
         let fitting = sweep.rows.iter().filter(|row| {
             self.seed.is_none_or(|seed| seed == row.seed)

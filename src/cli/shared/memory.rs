@@ -1,6 +1,6 @@
 //! Compares the estimated memory of a run with the memory of this computer, before the run starts.
 
-use crate::cli::exit::{Exit, report_fatal};
+use super::exit::{Exit, report_fatal};
 use winstorm_base::figures::grouped;
 use winstorm_explore::threads;
 use winstorm_language::values;

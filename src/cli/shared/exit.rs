@@ -1,6 +1,6 @@
 //! The exit codes for the results of simulations, and the style of the output.
 
-pub(super) use winstorm_console::{
+pub(crate) use winstorm_console::{
     Exit, cannot_write, print, print_data, print_json, print_json_text, print_styled, report_fatal,
     report_invalid_input,
 };
@@ -13,7 +13,7 @@ use winstorm_report::{OutputError, Style};
 use winstorm_scenario::metrics::{Note, Verdict};
 
 /// Help text that explains the exit codes.
-pub(super) const CODES: &str = "\
+pub(crate) const CODES: &str = "\
 Exit codes:
   0    Success: every expectation passed
   1    An expectation failed
@@ -25,7 +25,7 @@ Exit codes:
   143  Terminated by SIGTERM or by closing the console; completed results are kept";
 
 /// Returns the exit code for a verdict.
-pub(super) fn verdict_exit_code(verdict: Verdict) -> Exit {
+pub(crate) fn verdict_exit_code(verdict: Verdict) -> Exit {
     match verdict {
         Verdict::Pass => Exit::Success,
         Verdict::Fail => Exit::Failed,
@@ -34,26 +34,26 @@ pub(super) fn verdict_exit_code(verdict: Verdict) -> Exit {
 }
 
 /// Returns the exit code for a sweep, whether this process ran it or only displayed it.
-pub(super) fn sweep_exit_code(sweep: &Sweep) -> Exit {
+pub(crate) fn sweep_exit_code(sweep: &Sweep) -> Exit {
     if sweep.panicked() { Exit::Fault } else { verdict_exit_code(sweep.outcome()) }
 }
 
 /// Prints the difference between two runs that should have been identical and returns the matching
 /// exit code.
-pub(super) fn not_deterministic(how: &dyn Display) -> Exit {
+pub(crate) fn not_deterministic(how: &dyn Display) -> Exit {
     noteln!("NOT DETERMINISTIC: {how}");
     Exit::NotDeterministic
 }
 
 /// Prints why an output folder could not be used, and returns the exit code. A folder that winstorm
 /// refuses to overwrite is reported as invalid input, and any other error as a fatal error.
-pub(super) fn output_failure(error: OutputError) -> Exit {
+pub(crate) fn output_failure(error: OutputError) -> Exit {
     if error.is_refusal() { usage_error!("{error}") } else { report_fatal(error) }
 }
 
 /// Returns the style for standard output: no wider than the terminal, and colored only if the
 /// terminal supports color and `NO_COLOR` is unset.
-pub(super) fn style() -> Style {
+pub(crate) fn style() -> Style {
     let set = |name| std::env::var_os(name).filter(|value| !value.is_empty());
     let plain = set("NO_COLOR").is_some() || set("TERM").is_some_and(|term| term == "dumb");
     let out = std::io::stdout();
@@ -68,14 +68,14 @@ pub(super) fn style() -> Style {
 
 /// Prints warnings about scenario settings that have no effect, or an unexpected one, to standard
 /// error.
-pub(super) fn print_warnings(notes: &[Note]) {
+pub(crate) fn print_warnings(notes: &[Note]) {
     for note in notes {
         note!("{}", note.rendered);
     }
 }
 
 /// Returns a progress bar, which is hidden if standard error is not a terminal or `steps` is zero.
-pub(super) fn progress_bar(steps: u64, template: &str) -> ProgressBar {
+pub(crate) fn progress_bar(steps: u64, template: &str) -> ProgressBar {
     if !std::io::stderr().is_terminal() || steps == 0 {
         return ProgressBar::hidden();
     }

@@ -1,17 +1,17 @@
 //! `winstorm survive`: fails each part of a scenario in turn, and prints the survival table.
 
-use super::exit::{
+use crate::cli::shared::exit::{
     Exit, output_failure, print_json, print_styled, print_warnings, report_fatal,
     report_invalid_input, style, verdict_exit_code,
 };
-use super::files::ensure_output_apart_from;
-use super::output::ReportFormat;
-use super::signals::Signals;
-use super::simulate::memory::ensure_fits;
-use super::simulate::run_selection::RunSelection;
-use super::simulate::search::{ScenarioFile, name_beside, with_inputs};
-use super::simulate::stored::keep_modes;
-use super::trials::{JobsOption, with_runner};
+use crate::cli::shared::files::ensure_output_apart_from;
+use crate::cli::shared::memory::ensure_fits;
+use crate::cli::shared::output::ReportFormat;
+use crate::cli::shared::run_selection::RunSelection;
+use crate::cli::shared::signals::Signals;
+use crate::cli::shared::stored::keep_modes;
+use crate::cli::shared::trials::{JobsOption, with_runner};
+use crate::cli::simulate::search::{ScenarioFile, name_beside, with_inputs};
 use clap::{Args, ValueEnum, value_parser};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock};
@@ -213,7 +213,7 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SurviveArguments) -> Result
 }
 
 /// Shows the table in one of `folders` again, or compares those in two.
-pub(super) fn compare(
+pub(crate) fn compare(
     folders: &[PathBuf],
     extras: &SummaryExtras,
     format: ReportFormat,

@@ -1,7 +1,7 @@
 //! Checks that keep a command from overwriting a file that it also uses for another purpose, or a
 //! file that winstorm did not write.
 
-pub(super) use winstorm_console::{PathArgument, ensure_distinct};
+pub(crate) use winstorm_console::{PathArgument, ensure_distinct};
 
 use super::exit::{Exit, output_failure};
 use std::fs;
@@ -12,13 +12,13 @@ use winstorm_scenario::Plan;
 /// Fails if the output folder contains a file that the scenario is read from, because the new
 /// output would replace that file. This can happen when the scenario reads a registry file that
 /// winstorm exported earlier.
-pub(super) fn ensure_output_apart_from(out: &Path, scenario: &[PathBuf]) -> Result<(), Exit> {
+pub(crate) fn ensure_output_apart_from(out: &Path, scenario: &[PathBuf]) -> Result<(), Exit> {
     // A folder that does not exist yet contains no file.
     let Ok(folder) = fs::canonicalize(out) else { return Ok(()) };
     let is_inside =
         |file: &PathBuf| fs::canonicalize(file).is_ok_and(|real| real.starts_with(&folder));
     let Some(file) = scenario.iter().find(|file| is_inside(file)) else {
-        return super::simulate::stored::StoredInputs::ensure_unedited(out);
+        return super::stored::StoredInputs::ensure_unedited(out);
     };
     let (out, file) = (out.display(), file.display());
     Err(usage_error!(
@@ -28,7 +28,7 @@ pub(super) fn ensure_output_apart_from(out: &Path, scenario: &[PathBuf]) -> Resu
 }
 
 /// Opens the folder that `--out` names, if any, for the results of a run of `plan`.
-pub(super) fn open_output(out: Option<&Path>, plan: &Plan) -> Result<Option<Folder>, Exit> {
+pub(crate) fn open_output(out: Option<&Path>, plan: &Plan) -> Result<Option<Folder>, Exit> {
     let Some(out) = out else { return Ok(None) };
     ensure_output_apart_from(out, &plan.files)?;
     Folder::open_finished(out).map(Some).map_err(output_failure)
@@ -36,7 +36,7 @@ pub(super) fn open_output(out: Option<&Path>, plan: &Plan) -> Result<Option<Fold
 
 /// Returns the files and the output folders in and below `folder`, in sorted order. Hidden entries are left
 /// out, and neither output folders nor symbolic links are entered.
-pub(super) fn entries_below(folder: &Path) -> Result<Vec<PathBuf>, Exit> {
+pub(crate) fn entries_below(folder: &Path) -> Result<Vec<PathBuf>, Exit> {
     let unreadable = |error| usage_error!("cannot read {}: {error}", folder.display());
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).map_err(unreadable)? {
@@ -56,7 +56,7 @@ pub(super) fn entries_below(folder: &Path) -> Result<Vec<PathBuf>, Exit> {
 }
 
 /// Returns the path of `file` relative to `folder`, or `None` if it is not in that folder.
-pub(super) fn path_below(folder: &Path, file: &Path) -> Option<PathBuf> {
+pub(crate) fn path_below(folder: &Path, file: &Path) -> Option<PathBuf> {
     let file = file.canonicalize().ok()?;
     let folder = folder.canonicalize().ok()?;
     file.strip_prefix(folder).ok().map(Path::to_path_buf)

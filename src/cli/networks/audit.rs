@@ -1,6 +1,6 @@
 //! `winstorm audit`: reports which clients still depend on WINS.
 
-use crate::cli::exit::{Exit, print, print_data, print_json_text, style};
+use crate::cli::shared::exit::{Exit, print, print_data, print_json_text, style};
 use std::path::PathBuf;
 use winstorm_import::audit::WinsAudit;
 use winstorm_wire::CodePage;

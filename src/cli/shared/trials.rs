@@ -1,8 +1,8 @@
 //! Provides the [`TrialRunner`] of a command that runs a scenario repeatedly.
 
 use super::exit::{Exit, progress_bar, report_fatal};
+use super::memory::{available, jobs};
 use super::signals::Signals;
-use super::simulate::memory::{available, jobs};
 use clap::{Args, value_parser};
 use std::fmt::Display;
 use winstorm_explore::{TrialCounts, TrialRunner};

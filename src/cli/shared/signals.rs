@@ -19,7 +19,7 @@ const GRACE: Duration = Duration::from_millis(if cfg!(debug_assertions) { 5000 }
 
 /// Flags that record whether a termination signal has been received.
 #[derive(Clone, Default)]
-pub(super) struct Signals {
+pub(crate) struct Signals {
     interrupted: Arc<AtomicBool>,
     terminated: Arc<AtomicBool>,
 }
@@ -27,12 +27,12 @@ pub(super) struct Signals {
 impl Signals {
     /// Installs the signal handlers. If that fails, a signal ends the program immediately, which is
     /// no reason not to run.
-    pub(super) fn listen() -> Signals {
+    pub(crate) fn listen() -> Signals {
         install()
     }
 
     /// Returns the exit code for the signal received, or `None` if there was no signal.
-    pub(super) fn received(&self) -> Option<Exit> {
+    pub(crate) fn received(&self) -> Option<Exit> {
         let terminated = self.terminated.load(Ordering::Relaxed).then_some(Exit::Terminated);
         self.interrupted.load(Ordering::Relaxed).then_some(Exit::Interrupted).or(terminated)
     }
@@ -41,7 +41,7 @@ impl Signals {
     ///
     /// Building, evaluating and dropping a world cannot be interrupted, and each takes seconds with
     /// a million hosts. Results must therefore be written outside of `work`.
-    pub(super) fn interruptible<T>(&self, work: impl FnOnce() -> T) -> T {
+    pub(crate) fn interruptible<T>(&self, work: impl FnOnce() -> T) -> T {
         self.interruptible_with(work, || {
             noteln!("interrupted; the run in progress was discarded");
             true
@@ -50,7 +50,7 @@ impl Signals {
 
     /// Calls `write`, which writes results that must not be lost. If it is still running some time
     /// after a signal, tells the user why the program has not ended.
-    pub(super) fn finishing<T>(&self, write: impl FnOnce() -> T) -> T {
+    pub(crate) fn finishing<T>(&self, write: impl FnOnce() -> T) -> T {
         self.interruptible_with(write, || {
             noteln!("interrupted; writing the results (interrupt again to exit at once)");
             false
@@ -59,7 +59,7 @@ impl Signals {
 
     /// Like [`Signals::interruptible`], but calls `overdue` on another thread if `work` does not
     /// return in time. The process ends only if `overdue` returns `true`.
-    pub(super) fn interruptible_with<T>(
+    pub(crate) fn interruptible_with<T>(
         &self,
         work: impl FnOnce() -> T,
         overdue: impl FnOnce() -> bool + Send,

@@ -1,7 +1,7 @@
 //! The inputs that an output folder keeps, with which it can repeat its runs on another computer.
 
-use crate::cli::exit::Exit;
-use crate::cli::files::path_below;
+use super::exit::Exit;
+use super::files::path_below;
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::path::{Component, Path, PathBuf};

@@ -1,14 +1,14 @@
 //! `winstorm retire`: shows what a retirement plan breaks, and writes the checklist that fixes it.
 
-use super::exit::{
+use crate::cli::shared::exit::{
     Exit, output_failure, print, print_json, print_styled, print_warnings, report_fatal,
     report_invalid_input, style,
 };
-use super::files::ensure_output_apart_from;
-use super::output::SummaryFormat;
-use super::signals::Signals;
-use super::simulate::memory::ensure_fits;
-use super::trials::{JobsOption, with_runner};
+use crate::cli::shared::files::ensure_output_apart_from;
+use crate::cli::shared::memory::ensure_fits;
+use crate::cli::shared::output::SummaryFormat;
+use crate::cli::shared::signals::Signals;
+use crate::cli::shared::trials::{JobsOption, with_runner};
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -33,7 +33,7 @@ const RUNS: std::ops::RangeInclusive<usize> = 30..=300;
                         lookups cannot be fixed; 2 usage or scenario error; 5 the result is \
                         inconclusive, because something is guessed, unread or untested."
 )]
-pub(super) struct RetireArguments {
+pub(crate) struct RetireArguments {
     /// The scenario file, from `winstorm import` or written by hand.
     #[arg(value_name = "FILE")]
     file: PathBuf,
@@ -65,7 +65,7 @@ after the first lookups, and within `duration`.
     impact.since = "1h"
     step = [{ at = "1h", stop_wins = "wins-servers" }]"#;
 
-pub(super) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exit, Exit> {
+pub(crate) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exit, Exit> {
     let file = &arguments.file;
     let base = load_file(plugins, file, &[]).map_err(report_invalid_input)?;
     let chosen = arguments.plan.as_deref().or_else(|| default_plan(&base));
@@ -159,7 +159,7 @@ impl Simulator for Trials<'_> {
 }
 
 /// Suggests this command after a run or sweep of a scenario that has one of the default plans.
-pub(super) fn print_hint(file: &Path, plan: &Plan) -> Result<(), Exit> {
+pub(crate) fn print_hint(file: &Path, plan: &Plan) -> Result<(), Exit> {
     if plan.impact_since.is_none() {
         return Ok(());
     }

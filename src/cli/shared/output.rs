@@ -5,7 +5,7 @@ use winstorm_report::{FileSet, SummaryExtras};
 
 /// The output options of the commands that report on runs.
 #[derive(Args, Copy, Clone, Debug)]
-pub(super) struct ReportOptions {
+pub(crate) struct ReportOptions {
     /// Also write the remaining charts, every chart as PNG, the tables for data analysis and, for
     /// a single run, the registries and checkpoints.
     #[arg(long)]
@@ -19,7 +19,7 @@ pub(super) struct ReportOptions {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
-pub(super) enum ReportFormat {
+pub(crate) enum ReportFormat {
     /// A human-readable summary.
     Text,
     /// The same as Markdown, for the summary of a CI job.
@@ -29,7 +29,7 @@ pub(super) enum ReportFormat {
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug, ValueEnum)]
-pub(super) enum SummaryFormat {
+pub(crate) enum SummaryFormat {
     /// A human-readable summary.
     Text,
     /// A single JSON object.
@@ -37,11 +37,11 @@ pub(super) enum SummaryFormat {
 }
 
 impl ReportOptions {
-    pub(super) fn file_set(self) -> FileSet {
+    pub(crate) fn file_set(self) -> FileSet {
         if self.all_files { FileSet::All } else { FileSet::Main }
     }
 
-    pub(super) fn extras(self) -> SummaryExtras {
+    pub(crate) fn extras(self) -> SummaryExtras {
         SummaryExtras {
             verbose: self.verbose,
             is_markdown: self.format == ReportFormat::Markdown,
