@@ -7,11 +7,11 @@ mod figures;
 mod impact;
 
 use super::fault_costs::{confirm_fault_costs, expects_fault_cost};
+use super::results::assumptions::not_tried;
 use super::runner::{TrialError, TrialRunner, runs_within};
 use super::weighing::weigh;
 use crate::run::RunOptions;
 use std::sync::Arc;
-use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, sort_by_key, unique_in_order};
 use winstorm_scenario::metrics::faults::RECOVERY_TIME;
 use winstorm_scenario::metrics::impact::Impact;
@@ -135,12 +135,6 @@ pub(super) fn weigh_selected<Kept: Send>(
         sort_by_key(&mut result.caveats, |caveat| caveat.kind);
     }
     Ok(weighing.tried.into_iter().filter_map(|tried| tried.outcome.kept).collect())
-}
-
-/// Returns the caveat that the assumptions about `subjects` were not weighed for `reason`.
-pub(super) fn not_tried<'a>(subjects: impl Iterator<Item = &'a String>, reason: &str) -> Caveat {
-    let subjects = abbreviate_list(unique_in_order(subjects));
-    Caveat::not_tried(format!("not tried: other values for {subjects} ({reason})"))
 }
 
 /// Repeats `result` with `variation`. Returns `None` if the run has nothing that could differ.

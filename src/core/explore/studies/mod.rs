@@ -1,4 +1,21 @@
 //! Questions that take many runs. A study varies a plan, runs the variations, and compares their results.
+//! The crate `winstorm-results` computes statistics from the results, and saves unfinished studies.
+//!
+//! Each module uses only those before it:
+//!
+//! | module | contents |
+//! | --- | --- |
+//! | `plan_digest`, `trial_cache`, `runner` | runs trials on threads, and skips repeated ones |
+//! | `servers`, `parts` | the parts of a plan that can fail |
+//! | `fingerprint`, [`comparison`] | whether two failures are the same, and whether two results differ |
+//! | [`results`] | the results of sweeps, searches and survival tables, as data |
+//! | `ablation`, `fault_costs` | what changes without one entry or fault |
+//! | [`weighing`], `assumptions` | what depends on a guess |
+//! | `diagnosis` | why a run failed, since when, and what fixes it |
+//! | `sweep` | every combination of values with every seed |
+//! | `shrink` | a small scenario with the same failure |
+//! | `search` | added faults that reveal bugs |
+//! | `survival` | which failures a network survives, and what helps |
 
 pub(crate) mod ablation;
 pub(crate) mod assumptions;

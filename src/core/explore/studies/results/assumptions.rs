@@ -1,9 +1,9 @@
 //! The assumptions of the runs of a sweep, and the caveats that follow for each setting.
 
 use super::sweep::Sweep;
-use crate::studies::assumptions::not_tried;
 use serde::{Deserialize, Serialize};
-use winstorm_base::{SortedSet, sorted_by_key};
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SortedSet, sorted_by_key, unique_in_order};
 use winstorm_scenario::AssumptionKind;
 use winstorm_scenario::metrics::{Caveat, CaveatKind, RunResult};
 
@@ -83,4 +83,10 @@ impl Sweep {
         });
         caveats
     }
+}
+
+/// Returns the caveat that the assumptions about `subjects` were not weighed for `reason`.
+pub(crate) fn not_tried<'a>(subjects: impl Iterator<Item = &'a String>, reason: &str) -> Caveat {
+    let subjects = abbreviate_list(unique_in_order(subjects));
+    Caveat::not_tried(format!("not tried: other values for {subjects} ({reason})"))
 }

@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | remove the scenario's own events, and find what there is to judge | [`start`], [`setting`] |
 //! | list the failures | [`failures`] |
-//! | run a case until it has settled, and read its outcome | [`bench`], [`observation`], [`harm`], [`leases`] |
+//! | run a case until it settles, and read its outcome | [`bench`], [`observation`], [`harm`], [`leases`] |
 //! | repeat it with other owners, luck and guesses | [`judge`] |
 //! | do so for pairs, and fold like cases into rows | [`pairs`], [`rows`] |
 //! | try the remedies | [`advice`] |
