@@ -1,7 +1,18 @@
-//! The command-line interface, with one module per command.
+//! The command-line interface, with one module per command, grouped as in `--help`.
 //!
 //! Each command returns `Result<Exit, Exit>`. Both sides are exit codes: `Err` only lets `?` end a
 //! command early, after the reason has been printed.
+//!
+//! Each folder uses only those before it:
+//!
+//! | folder | contents |
+//! | --- | --- |
+//! | `shared` | options, exit codes, signals, memory checks, and the inputs that output folders keep |
+//! | `reference` | `help` and `schema`, and the lookup of metrics by name |
+//! | `networks` | the commands for real networks: `import`, `survive`, `retire` and `audit` |
+//! | `templates` | the scenarios that `new` writes |
+//! | `simulate` | `new`, `check`, `run`, `sweep`, `search`, `compare` and `view` |
+//! | `diagnose` | `why`, `show` and `shrink` |
 
 mod diagnose;
 mod networks;
@@ -15,7 +26,7 @@ use shared::exit::CODES;
 use shared::{elsewhere, wildcards};
 use std::process::ExitCode;
 use winstorm_console::{completions, completions_help, manpages, program_name, report_parse_error};
-use winstorm_report::command_line;
+use winstorm_results::command::command_line;
 use winstorm_scenario::Plugins;
 
 /// The description at the top of `--help`.
@@ -99,7 +110,7 @@ enum Command {
 ///
 /// If the plugins conflict, prints the conflict and returns exit code 2 without running a command.
 pub fn main_with(more: &[&'static winstorm_scenario::Plugin]) -> ExitCode {
-    winstorm_report::set_program_name(&program_name());
+    winstorm_results::command::set_program_name(&program_name());
     match more.iter().try_fold(crate::plugins(), |list, plugin| list.with(plugin)) {
         Ok(plugins) => main(&plugins),
         Err(error) => usage_error!("{error}").into(),
@@ -123,7 +134,10 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         RUNNING_COMMANDS.contains(&name) && options.get_flag(ALLOW_PROGRAMS)
     });
     if is_allowed {
-        winstorm_report::set_repeated_option(&format!("--{ALLOW_PROGRAMS}"), RUNNING_COMMANDS);
+        winstorm_results::command::set_repeated_option(
+            &format!("--{ALLOW_PROGRAMS}"),
+            RUNNING_COMMANDS,
+        );
     }
     // Inspecting a scenario starts no program, so users can do it before they trust the file.
     let only_inspects = matches!(

@@ -6,7 +6,7 @@ use anyhow::{Result, ensure};
 use xshell::{Shell, cmd};
 
 const PROTOCOLS: [&str; 6] = ["netbios", "dhcp", "dns", "browser", "cluster", "connections"];
-const PROTOCOL_INDEPENDENT: [&str; 5] = ["sim", "scenario", "explore", "report", "view"];
+const PROTOCOL_INDEPENDENT: [&str; 6] = ["sim", "scenario", "explore", "results", "report", "view"];
 const SIMULATOR: [&str; 2] = ["winstorm-sim", "winstorm-scenario"];
 /// The real server, and the libraries that only it needs.
 const SERVER: [&str; 4] = ["winstorm-serve", "winstorm-wins", "sd-notify", "tracing-subscriber"];

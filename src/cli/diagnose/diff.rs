@@ -6,7 +6,8 @@ use crate::cli::shared::output::SummaryFormat;
 use crate::cli::shared::run_selection::seed_override;
 use clap::Args;
 use winstorm_base::figures::pluralize;
-use winstorm_report::{diff_json, diff_text, failure_command};
+use winstorm_report::{diff_json, diff_text};
+use winstorm_results::command::failure_command;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{ComparisonRun, NoPassingRun};
 

@@ -10,7 +10,7 @@ use clap::Args;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_explore::{Diagnosis, RunOptions, Snapshots, TrialError, run};
-use winstorm_report::{search_command, seed_sweep_command};
+use winstorm_results::command::{search_command, seed_sweep_command};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Verdict};
 use winstorm_scenario::{Plan, Plugins};
 

@@ -2,8 +2,8 @@
 
 use super::failure_selection::{CODES, FailureSelection};
 use crate::cli::shared::exit::{Exit, cannot_write, print_data, progress_bar, report_fatal};
-use crate::cli::shared::files::{PathArgument, ensure_distinct, path_below};
-use crate::cli::shared::stored::keep_modes;
+use crate::cli::shared::files::{PathArgument, ensure_distinct};
+use crate::cli::shared::stored::{keep_modes, path_below};
 use clap::Args;
 use std::fs::File;
 use std::io::Write;
@@ -13,7 +13,7 @@ use std::{fs, io};
 use winstorm_base::SimDuration;
 use winstorm_console::folder_of;
 use winstorm_explore::{ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink};
-use winstorm_report::{command_line, path_argument};
+use winstorm_results::command::{command_line, path_argument};
 use winstorm_scenario::{Plugins, parse_interval};
 
 /// The limit on the number that distinguishes a copied file from other files of the same name.

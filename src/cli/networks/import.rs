@@ -13,9 +13,8 @@ use winstorm_base::SortedSet;
 use winstorm_import::facts::Export;
 use winstorm_import::formats::{EXPORT_LEN_MAX, FormatError};
 use winstorm_import::{ImportedScenario, anonymous, formats, is_about_cluster, unread_files};
-use winstorm_report::{
-    command_line, is_desktop_file, is_results_folder, path_argument, shell_line,
-};
+use winstorm_results::command::{command_line, path_argument, shell_line};
+use winstorm_results::saved::{is_desktop_file, is_results_folder};
 use winstorm_scenario::{Plugins, load_text};
 use winstorm_wins_common::client::report_request_error;
 use winstorm_wins_common::partner::{PartnerArguments, pull};

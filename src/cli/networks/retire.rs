@@ -16,7 +16,9 @@ use winstorm_explore::{
     Investigation, RunOptions, TrialError, TrialRunner, explain_impact, weigh_assumptions_with,
 };
 use winstorm_import::retire::{Alternative, Fix, Simulator, scenario_text};
-use winstorm_report::{Folder, command_line, impact_text, path_argument, shell_line};
+use winstorm_report::impact_text;
+use winstorm_results::command::{command_line, path_argument, shell_line};
+use winstorm_results::saved::Folder;
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::{Plan, Plugins, load_file, load_sweep};
 

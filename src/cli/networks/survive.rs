@@ -8,10 +8,10 @@ use crate::cli::shared::files::ensure_output_apart_from;
 use crate::cli::shared::memory::ensure_fits;
 use crate::cli::shared::output::ReportFormat;
 use crate::cli::shared::run_selection::RunSelection;
+use crate::cli::shared::scenario_files::{ScenarioFile, name_beside, with_inputs};
 use crate::cli::shared::signals::Signals;
 use crate::cli::shared::stored::keep_modes;
 use crate::cli::shared::trials::{JobsOption, with_runner};
-use crate::cli::simulate::search::{ScenarioFile, name_beside, with_inputs};
 use clap::{Args, ValueEnum, value_parser};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock};
@@ -19,10 +19,10 @@ use winstorm_base::SimDuration;
 use winstorm_base::figures::pluralize;
 use winstorm_console::folder_of;
 use winstorm_explore::{FinishedCase, SurvivalError, SurvivalOptions, SurvivalStudy, TrialError};
-use winstorm_report::{
-    Folder, OutputError, SummaryExtras, SurvivalComparison, SurvivalGate, SurvivalHeader,
-    SurvivalReport, path_argument,
-};
+use winstorm_report::{SummaryExtras, SurvivalComparison, SurvivalReport};
+use winstorm_results::command::path_argument;
+use winstorm_results::saved::{Folder, OutputError, SurvivalHeader};
+use winstorm_results::statistics::SurvivalGate;
 use winstorm_scenario::{AssumptionKind, Plugins, load_sweep, parse_interval};
 
 #[derive(Args, Debug)]

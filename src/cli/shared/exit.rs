@@ -9,7 +9,8 @@ use indicatif::{ProgressBar, ProgressStyle};
 use std::fmt::Display;
 use std::io::IsTerminal;
 use winstorm_explore::studies::results::sweep::Sweep;
-use winstorm_report::{OutputError, Style};
+use winstorm_report::Style;
+use winstorm_results::saved::OutputError;
 use winstorm_scenario::metrics::{Note, Verdict};
 
 /// Help text that explains the exit codes.

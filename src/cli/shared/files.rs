@@ -6,7 +6,7 @@ pub(crate) use winstorm_console::{PathArgument, ensure_distinct};
 use super::exit::{Exit, output_failure};
 use std::fs;
 use std::path::{Path, PathBuf};
-use winstorm_report::{Folder, is_results_folder};
+use winstorm_results::saved::{Folder, is_results_folder};
 use winstorm_scenario::Plan;
 
 /// Fails if the output folder contains a file that the scenario is read from, because the new
@@ -53,11 +53,4 @@ pub(crate) fn entries_below(folder: &Path) -> Result<Vec<PathBuf>, Exit> {
     }
     found.sort();
     Ok(found)
-}
-
-/// Returns the path of `file` relative to `folder`, or `None` if it is not in that folder.
-pub(crate) fn path_below(folder: &Path, file: &Path) -> Option<PathBuf> {
-    let file = file.canonicalize().ok()?;
-    let folder = folder.canonicalize().ok()?;
-    file.strip_prefix(folder).ok().map(Path::to_path_buf)
 }

@@ -6,6 +6,7 @@ pub(super) mod files;
 pub(crate) mod memory;
 pub(super) mod output;
 pub(crate) mod run_selection;
+pub(super) mod scenario_files;
 pub(super) mod signals;
 pub(crate) mod stored;
 pub(super) mod trials;

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_explore::{RunOptions, run};
-use winstorm_report::shell_line;
+use winstorm_results::command::shell_line;
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Diagnostics, Plan, Plugins, SMALL, load_file, parse_moment};
 
@@ -89,7 +89,7 @@ impl RunSelection {
     /// fits them. Returns the seed.
     fn select_from_sweep(&mut self, plugins: &Plugins, folder: &Path) -> Option<u64> {
         // The rows of another version may be unreadable, and the scenario should still run.
-        let Ok(sweep) = crate::cli::simulate::compare::read_rows(plugins, folder) else {
+        let Ok(sweep) = crate::cli::shared::stored::read_rows(plugins, folder) else {
             return self.seed;
         };
         let overrides_of = |combination: u32| &sweep.combinations[combination as usize].overrides;

@@ -1,15 +1,14 @@
 //! The inputs that an output folder keeps, with which it can repeat its runs on another computer.
 
 use super::exit::Exit;
-use super::files::path_below;
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
 use winstorm_base::{NAMED_BYTES_MAX, file_mode, hash_bytes, read_bytes};
-use winstorm_explore::studies::results::sweep::VERSION;
-use winstorm_report::is_results_folder;
+use winstorm_explore::studies::results::sweep::{Sweep, VERSION};
+use winstorm_results::saved::{ReadError, is_results_folder, read_sweep};
 use winstorm_scenario::metrics::RunResult;
-use winstorm_scenario::{Plan, is_replaced};
+use winstorm_scenario::{Plan, Plugins, is_replaced};
 
 /// The subfolder with the copies of the scenario and of the files that it refers to.
 const INPUTS: &str = "inputs";
@@ -285,3 +284,16 @@ fn set_mode(path: &Path, mode: u32) {
 
 #[cfg(not(unix))]
 fn set_mode(_: &Path, _: u32) {}
+
+/// Reads the runs in the output folder of a sweep or run.
+pub(crate) fn read_rows(plugins: &Plugins, folder: &Path) -> Result<Sweep, ReadError> {
+    let read = |file| std::fs::read_to_string(folder.join(file)).map_err(|error| error.to_string());
+    read_sweep(plugins.catalogue(), &read)
+}
+
+/// Returns the path of `file` relative to `folder`, or `None` if it is not in that folder.
+pub(crate) fn path_below(folder: &Path, file: &Path) -> Option<PathBuf> {
+    let file = file.canonicalize().ok()?;
+    let folder = folder.canonicalize().ok()?;
+    file.strip_prefix(folder).ok().map(Path::to_path_buf)
+}

@@ -8,7 +8,8 @@ use clap::CommandFactory;
 use glob::{MatchOptions, glob_with};
 use std::ffi::{OsStr, OsString};
 use std::path::{Component, Path, PathBuf};
-use winstorm_report::{is_desktop_file, unescape_arguments};
+use winstorm_results::saved::is_desktop_file;
+use winstorm_results::shell::unescape_arguments;
 
 /// Returns the program's arguments, with `--escaped` decoded and the wildcards in positional paths
 /// expanded. Options and other arguments, such as NetBIOS names, are never expanded.
@@ -83,5 +84,5 @@ fn expand(pattern: &str) -> Result<Vec<PathBuf>, Exit> {
         return Err(usage_error!("no file matches `{pattern}`"));
     }
     paths.sort();
-    Ok(paths.iter().map(|path| winstorm_report::path_argument(path).into()).collect())
+    Ok(paths.iter().map(|path| winstorm_results::command::path_argument(path).into()).collect())
 }

@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex};
 use winstorm_report::files::pcapng::{
     CaptureError, CaptureInterface, CaptureWriter, CapturedPacket,
 };
-use winstorm_report::{Folder, OutputError, PendingFile};
+use winstorm_results::saved::{Folder, OutputError, PendingFile};
 use winstorm_scenario::Plan;
 use winstorm_sim::net::{Capture, Frame, FrameLocation, Station};
 

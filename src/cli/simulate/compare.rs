@@ -22,16 +22,17 @@ use crate::cli::shared::exit::{
 };
 use crate::cli::shared::files::{PathArgument, ensure_distinct};
 use crate::cli::shared::output::{ReportFormat, ReportOptions, SummaryFormat};
-use crate::cli::shared::stored::{InputCopies, StoredInputs};
+use crate::cli::shared::stored::{InputCopies, StoredInputs, read_rows};
 use clap::Args;
 use std::path::{Path, PathBuf};
 use winstorm_explore::studies::results::merge::MergeError;
 use winstorm_explore::studies::results::sweep::Sweep;
-use winstorm_report::{
-    Comparison, Folder, Journal, ReadError, SavedSearch, SummaryExtras, SurvivalReport, Threshold,
-    are_parts, command_line, compare_sweeps, is_results_folder, path_argument, read_sweep,
-    read_unfinished_part, sweep_command,
+use winstorm_report::{Comparison, SummaryExtras, SurvivalReport};
+use winstorm_results::command::{command_line, path_argument, sweep_command};
+use winstorm_results::saved::{
+    Folder, Journal, ReadError, SavedSearch, is_results_folder, read_unfinished_part,
 };
+use winstorm_results::statistics::{Threshold, are_parts, compare_sweeps};
 use winstorm_scenario::Plugins;
 
 #[derive(Args, Debug)]
@@ -232,7 +233,7 @@ fn compare_with_baseline(
     }
     for wanted in metrics {
         let mut results = base.results.iter().chain(&new.results);
-        if !results.any(|(_, sweep)| winstorm_report::is_measured(sweep, wanted)) {
+        if !results.any(|(_, sweep)| winstorm_results::statistics::is_measured(sweep, wanted)) {
             return Err(usage_error!("--metric {wanted}: no run recorded this metric"));
         }
     }
@@ -358,12 +359,6 @@ fn merge(
         SummaryExtras { resume_commands, metrics: metrics.to_vec(), ..arguments.report.extras() };
     write_and_show(&whole, inputs, &folder, arguments.report, extras)?;
     Ok(sweep_exit_code(&whole))
-}
-
-/// Reads the runs in the output folder of a sweep or run.
-pub(crate) fn read_rows(plugins: &Plugins, folder: &Path) -> Result<Sweep, ReadError> {
-    let read = |file| std::fs::read_to_string(folder.join(file)).map_err(|error| error.to_string());
-    read_sweep(plugins.catalogue(), &read)
 }
 
 /// Like [`read_rows`], but also reads the runs that an unfinished part has saved so far.

@@ -10,7 +10,7 @@ use std::io::{self, ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use winstorm_language::document;
 use winstorm_language::tables::ScenarioKeys;
-use winstorm_report::{command_line, path_argument};
+use winstorm_results::command::{command_line, path_argument};
 use winstorm_scenario::{Diagnostics, FileSource, Loader, Plugins, SCHEMA_TITLE, nearest, schema};
 use winstorm_view::SHIPPED_FILES;
 

@@ -3,7 +3,8 @@
 use crate::cli::shared::exit::Exit;
 use std::path::{Path, PathBuf};
 use winstorm_base::SortedMap;
-use winstorm_report::{Folder, command_line, path_argument};
+use winstorm_results::command::{command_line, path_argument};
+use winstorm_results::saved::Folder;
 
 /// The help of `--shard`.
 pub(super) const SHARD_HELP: &str = "\

@@ -17,27 +17,31 @@ use crate::cli::shared::exit::{
     Exit, not_deterministic, output_failure, print_json, print_styled, print_warnings,
     progress_bar, report_fatal, report_invalid_input, style, verdict_exit_code,
 };
-use crate::cli::shared::files::{ensure_output_apart_from, path_below};
+use crate::cli::shared::files::ensure_output_apart_from;
 use crate::cli::shared::memory::{available, ensure_fits, jobs};
 use crate::cli::shared::output::SummaryFormat;
 use crate::cli::shared::run_selection::RunSelection;
+use crate::cli::shared::scenario_files::{ScenarioFile, name_beside, with_inputs};
 use crate::cli::shared::signals::Signals;
 use crate::cli::shared::stored::keep_modes;
 use clap::builder::RangedU64ValueParser;
 use clap::{Args, value_parser};
-use std::path::{Component, Path, PathBuf};
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use winstorm_base::figures::{duration, grouped, pluralize};
-use winstorm_base::{SimDuration, SortedMap, hash_bytes};
+use winstorm_base::{SimDuration, hash_bytes};
 use winstorm_console::folder_of;
 use winstorm_explore::studies::results::search::SearchOutline;
 use winstorm_explore::{Search, SearchError, SearchOptions, TrialRunner, in_order};
 use winstorm_report::{
-    BaselineFailure, EarlyFailure, Folder, Journal, OutputError, SavedSearch, SavedSearchError,
-    SearchExtras, SearchHeader, SearchReport, SummaryExtras, path_argument, search_files,
-    search_json, search_text,
+    EarlyFailure, SearchExtras, SummaryExtras, search_files, search_json, search_text,
 };
+use winstorm_results::command::path_argument;
+use winstorm_results::saved::{
+    BaselineFailure, Folder, Journal, OutputError, SavedSearch, SavedSearchError, SearchHeader,
+};
+use winstorm_results::statistics::SearchReport;
 use winstorm_scenario::{Plugins, SweepPlan, load_sweep, parse_interval};
 
 /// The name of the scenario file that shows a failure without an added fault.
@@ -106,13 +110,6 @@ struct SearchWorker<'a> {
     elapsed: &'a (dyn Fn() -> Duration + Sync),
     /// The value of `elapsed` at which the budget runs out.
     deadline: Option<Duration>,
-}
-
-/// A scenario that is written to the output folder.
-pub(crate) struct ScenarioFile {
-    /// The path within the output folder, in the form `SUBFOLDER/FILE`.
-    pub name: String,
-    pub text: String,
 }
 
 pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<Exit, Exit> {
@@ -479,49 +476,6 @@ fn show_baseline_failure(
         SummaryFormat::Json => print_json(&failure.json()),
         SummaryFormat::Text => print_styled(&failure.text(style())),
     }
-}
-
-/// Returns the `scenarios` as (relative name, contents), together with a copy of each of `inputs`
-/// beside them, because a scenario can read only files in its own folder. `home` is the folder of the
-/// original scenario.
-pub(crate) fn with_inputs(
-    scenarios: Vec<ScenarioFile>,
-    home: &Path,
-    inputs: &[PathBuf],
-) -> Result<Vec<(String, Vec<u8>)>, OutputError> {
-    let mut files = SortedMap::new();
-    for ScenarioFile { name, text } in scenarios {
-        let (folder, _) = name.split_once('/').expect("a scenario is written to a subfolder");
-        // An LMHOSTS file may include a file that does not exist.
-        for input in inputs.iter().filter(|input| input.is_file()) {
-            let beside = name_beside(home, input);
-            // The contents of an included scenario are already part of the text.
-            let is_needed = !beside.ends_with(".toml") || text.contains(&format!("{beside}\""));
-            let copy = format!("{folder}/{beside}");
-            if is_needed && !files.contains_key(&copy) {
-                let bytes =
-                    std::fs::read(input).map_err(|e| OutputError::other("read", input, &e))?;
-                files.insert(copy, bytes);
-            }
-        }
-        files.insert(name, text.into_bytes());
-    }
-    Ok(files.into_iter().collect())
-}
-
-/// Returns the path of `file` relative to the scenario's folder `home`, with `/` as the separator and
-/// without any `..`.
-pub(crate) fn name_beside(home: &Path, file: &Path) -> String {
-    let written = file.strip_prefix(home).unwrap_or(file);
-    let is_plain =
-        written.components().all(|part| matches!(part, Component::Normal(_) | Component::CurDir));
-    let path = if is_plain { None } else { path_below(home, file) };
-    let parts = path
-        .as_deref()
-        .unwrap_or(written)
-        .components()
-        .filter(|part| matches!(part, Component::Normal(_)));
-    Vec::from_iter(parts.map(|part| part.as_os_str().to_string_lossy())).join("/")
 }
 
 /// Returns the size of a search or of its part `shard`, and the duration as extrapolated from that of

@@ -19,7 +19,8 @@ use serde::{Deserialize, Serialize};
 use std::fs;
 use std::path::{Path, PathBuf};
 use winstorm_explore::catch_panic;
-use winstorm_report::{SuiteCase, SummaryExtras, is_results_folder, suite_text};
+use winstorm_report::{SuiteCase, SummaryExtras, suite_text};
+use winstorm_results::saved::is_results_folder;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{Diagnostics, Plugins, load_file};
 

@@ -9,7 +9,6 @@
 //! A sweep can stop in two ways. A signal or an unwritable journal leaves planned runs missing.
 //! `--budget` and `--until-failure` instead end the range of seeds early.
 
-use super::compare::read_rows;
 use super::parts::{self, SHARD_HELP, parse_shard, refuse_budget};
 use super::run::SEED_HELP;
 use super::suite::{self, NoResult};
@@ -24,7 +23,7 @@ use crate::cli::shared::output::{ReportFormat, ReportOptions};
 use crate::cli::shared::run_selection::seed_override;
 use crate::cli::shared::signals::Signals;
 use crate::cli::shared::stored::{
-    InputCopies, ScenarioInput, StoredInputs, input_files, keep_modes,
+    InputCopies, ScenarioInput, StoredInputs, input_files, keep_modes, read_rows,
 };
 use clap::Args;
 use clap::builder::RangedU64ValueParser;
@@ -37,9 +36,8 @@ use winstorm_base::{SimDuration, SortedMap, sort_by_key};
 use winstorm_explore::studies::results::merge::MergeError;
 use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep};
-use winstorm_report::{
-    Folder, Journal, OutputError, RowWriter, SummaryExtras, SweptScenario, resume_rows,
-};
+use winstorm_report::{SummaryExtras, SweptScenario};
+use winstorm_results::saved::{Folder, Journal, OutputError, RowWriter, resume_rows};
 use winstorm_scenario::{Plugins, SweepPlan, is_replaced, load_sweep, parse_interval};
 
 /// Maximum number of runs in a sweep. More rows would not fit in memory and would take too long to
@@ -421,7 +419,12 @@ impl PlannedSweep<'_> {
 
         let mut resume_commands = Vec::new();
         if swept.missing() > 0 {
-            resume_commands.push(winstorm_report::sweep_command(swept, shard, self.metrics, out));
+            resume_commands.push(winstorm_results::command::sweep_command(
+                swept,
+                shard,
+                self.metrics,
+                out,
+            ));
         }
         let extras = SummaryExtras {
             wall_s: Some((self.elapsed)().as_secs_f64()),
@@ -498,8 +501,10 @@ fn write_files(
     options: ReportOptions,
     extras: &SummaryExtras,
 ) -> Result<Vec<PathBuf>, OutputError> {
-    for wanted in
-        extras.metrics.iter().filter(|wanted| !winstorm_report::is_measured(sweep, wanted))
+    for wanted in extras
+        .metrics
+        .iter()
+        .filter(|wanted| !winstorm_results::statistics::is_measured(sweep, wanted))
     {
         noteln!(
             "warning: --metric {wanted}: no run recorded this metric; runs.csv lists the recorded metrics"

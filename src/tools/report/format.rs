@@ -2,14 +2,16 @@
 //! [`winstorm_base::figures`].
 
 use chrono::{Datelike, NaiveDate};
-pub(super) use winstorm_base::figures::metric_value as value;
-pub(super) use winstorm_base::figures::{duration, grouped, number, pluralize, seconds_per};
+pub(super) use winstorm_base::figures::{
+    duration, grouped, metric_value as value, number, pluralize, seconds_per,
+};
 pub(super) use winstorm_base::{sorted_by_key, unique_in_order};
-use winstorm_scenario::metrics::{Catalogue, RunResult, catalogue};
+use winstorm_results::labels::{capitalize, metric_label};
+use winstorm_scenario::metrics::RunResult;
 
 /// Formats seconds since the start of the run as a clock time, such as `09:00:00` or `2d 09:00:00`.
 /// Milliseconds appear only if nonzero: `09:00:04.500`.
-pub(super) fn clock(seconds: f64) -> String {
+pub(crate) fn clock(seconds: f64) -> String {
     if !seconds.is_finite() {
         return "-".to_string();
     }
@@ -22,7 +24,7 @@ pub(super) fn clock(seconds: f64) -> String {
 }
 
 /// Formats the date `days` days after 1 January 1970, such as `Monday, 1998-03-02`.
-pub(super) fn date(days: u64) -> String {
+pub(crate) fn date(days: u64) -> String {
     const WEEKDAYS: [&str; 7] =
         ["Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday", "Sunday"];
     match i32::try_from(days).ok().and_then(NaiveDate::from_epoch_days) {
@@ -32,43 +34,29 @@ pub(super) fn date(days: u64) -> String {
 }
 
 /// Replaces the separators in the ID of a chart by spaces, as in `queue length`.
-pub(super) fn humanize(name: &str) -> String {
+pub(crate) fn humanize(name: &str) -> String {
     name.replace(['.', '_', '-'], " ")
-}
-
-/// Returns the title of a metric, such as `Lookup time` or `Detection time (outage)`, or its name if
-/// the catalogue does not know it.
-pub(super) fn metric_label(catalogue: &Catalogue, name: &str) -> String {
-    if let Some(id) = name.strip_prefix("events.").and_then(|id| id.parse().ok()) {
-        return capitalize(&catalogue::describe_event(id, catalogue.events()));
-    }
-    let Some(definition) = catalogue.find(name) else { return name.to_string() };
-    match &definition.parts(name).unwrap_or_default()[..] {
-        // The label of a repeating fault is followed by a dot and the number of the occurrence.
-        [label] if name.starts_with("fault.") => definition.title_for(&[&label.replace('.', " #")]),
-        parts => definition.title_for(parts),
-    }
 }
 
 /// Returns the title of a metric of the run `result`. Labels recorded by the run, which
 /// describe the events that it logged, take precedence over the catalogue.
-pub(super) fn metric_label_in(result: &RunResult, name: &str) -> String {
+pub(crate) fn metric_label_in(result: &RunResult, name: &str) -> String {
     metric_title_in(result, name) + &caveat_mark(result, name)
 }
 
 /// Returns [`metric_label_in`] without the caveat.
-pub(super) fn metric_title_in(result: &RunResult, name: &str) -> String {
+pub(crate) fn metric_title_in(result: &RunResult, name: &str) -> String {
     let recorded = result.labels.get(name).map(|label| capitalize(label));
     recorded.unwrap_or_else(|| metric_label(&result.catalogue, name))
 }
 
 /// Returns the text that follows the title of the metric `name` if the metric depends on a guess.
-pub(super) fn caveat_mark(result: &RunResult, name: &str) -> String {
+pub(crate) fn caveat_mark(result: &RunResult, name: &str) -> String {
     result.metric_caveats.get(name).map(|caveat| format!(" ({caveat})")).unwrap_or_default()
 }
 
 /// Escapes `text` for HTML and XML.
-pub(super) fn escape(text: &str) -> String {
+pub(crate) fn escape(text: &str) -> String {
     let mut out = String::with_capacity(text.len());
     for c in text.chars() {
         match c {
@@ -85,28 +73,9 @@ pub(super) fn escape(text: &str) -> String {
     out
 }
 
-/// Returns the `per_mille` quantile of the ascending `values`, or NaN if there are none.
-pub(crate) fn quantile(values: &[f64], per_mille: usize) -> f64 {
-    let place = (values.len() * per_mille).div_ceil(1000).max(1) - 1;
-    values.get(place).copied().unwrap_or(f64::NAN)
-}
-
-/// Returns `text` with its first letter in uppercase.
-pub(super) fn capitalize(text: &str) -> String {
-    let mut letters = text.chars();
-    letters.next().map(|c| c.to_uppercase().chain(letters).collect()).unwrap_or_default()
-}
-
 /// Returns the title of a run's scenario, or its file name if it has none.
-pub(super) fn title_of(result: &RunResult) -> &str {
+pub(crate) fn title_of(result: &RunResult) -> &str {
     if result.title.is_empty() { &result.scenario } else { &result.title }
-}
-
-/// Returns `values` in ascending order.
-pub(super) fn ascending(values: impl IntoIterator<Item = f64>) -> Vec<f64> {
-    let mut values = Vec::from_iter(values);
-    winstorm_scenario::metrics::distribution::sort_samples(&mut values);
-    values
 }
 
 #[cfg(test)]

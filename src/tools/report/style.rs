@@ -4,7 +4,7 @@ use winstorm_scenario::metrics::Verdict;
 
 /// The minimum layout width. Tables are unreadable below it, so a narrower terminal has to wrap the
 /// lines itself.
-pub(super) const WIDTH_MIN: usize = 60;
+pub(crate) const WIDTH_MIN: usize = 60;
 
 /// The color and width settings of terminal output.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -35,7 +35,7 @@ impl Style {
 }
 
 #[derive(Copy, Clone)]
-pub(super) enum Paint {
+pub(crate) enum Paint {
     Good,
     Bad,
     Open,
@@ -44,7 +44,7 @@ pub(super) enum Paint {
 }
 
 /// Returns a verdict in uppercase, for the headline and wherever it must stand out.
-pub(super) fn verdict_word(verdict: Verdict) -> &'static str {
+pub(crate) fn verdict_word(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Pass => "PASS",
         Verdict::Fail => "FAIL",
@@ -53,7 +53,7 @@ pub(super) fn verdict_word(verdict: Verdict) -> &'static str {
 }
 
 /// Returns a verdict as it is written in tables and JSON.
-pub(super) fn verdict_name(verdict: Verdict) -> &'static str {
+pub(crate) fn verdict_name(verdict: Verdict) -> &'static str {
     match verdict {
         Verdict::Pass => "pass",
         Verdict::Fail => "fail",
@@ -62,11 +62,11 @@ pub(super) fn verdict_name(verdict: Verdict) -> &'static str {
 }
 
 /// Like [`verdict_name`], for a run or sweep, which has no verdict without expectations.
-pub(super) fn stated_verdict_name(verdict: Option<Verdict>) -> &'static str {
+pub(crate) fn stated_verdict_name(verdict: Option<Verdict>) -> &'static str {
     verdict.map_or("done", verdict_name)
 }
 
-pub(super) fn verdict_paint(verdict: Verdict) -> Paint {
+pub(crate) fn verdict_paint(verdict: Verdict) -> Paint {
     match verdict {
         Verdict::Pass => Paint::Good,
         Verdict::Fail => Paint::Bad,

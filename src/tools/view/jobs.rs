@@ -16,7 +16,8 @@ use winstorm_explore::{
     SweepOptions, TrialRunner, TriedChange, begin_sweep,
 };
 use winstorm_report::data::{SweepChart, sweep_charts};
-use winstorm_report::{OutcomeKind, SearchReport, SurvivalReport};
+use winstorm_report::{SurvivalReport, reproduction_details, search_notes, search_statements};
+use winstorm_results::statistics::{OutcomeKind, SearchReport};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, SweepPlan};
 
@@ -159,7 +160,7 @@ pub(crate) fn search(
     if let Some(error) = error {
         return Err(error.into());
     }
-    Ok([report.statements(), report.notes()].concat())
+    Ok([search_statements(&report), search_notes(&report)].concat())
 }
 
 /// Sends the reproductions in `report` whose file names are not yet in `sent`, and adds the names.
@@ -175,7 +176,7 @@ fn send_new_reproductions(
             continue;
         }
         let text = search.scenario_text(file.reproduction, &mut |path| relative(plan, path));
-        let details = report.details(file.reproduction);
+        let details = reproduction_details(report, file.reproduction);
         let details = details.into_iter().map(|(label, text)| format!("{label}: {text}"));
         let (kind, verdict) = match file.kind {
             OutcomeKind::Finding => ("Finding", Some(Verdict::Fail)),

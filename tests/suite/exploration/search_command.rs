@@ -9,7 +9,8 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::{Child, Command};
 use winstorm_explore::studies::results::search::{SearchOutline, SearchResults};
-use winstorm_report::{SearchReport, search_json};
+use winstorm_report::search_json;
+use winstorm_results::statistics::SearchReport;
 use winstorm_scenario::metrics::Verdict;
 use winstorm_test_size::sized;
 

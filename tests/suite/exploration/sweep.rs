@@ -9,7 +9,8 @@ use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
 use std::process::Command;
-use winstorm_report::{Style, SummaryExtras, read_sweep, sweep_text};
+use winstorm_report::{Style, SummaryExtras, sweep_text};
+use winstorm_results::saved::read_sweep;
 use winstorm_test_size::sized;
 
 /// A scenario in which a client looks up a file server while its WINS server is temporarily down.

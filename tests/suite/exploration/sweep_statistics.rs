@@ -7,9 +7,9 @@ use crate::support::files::{arg, read_file, temp_file};
 use crate::support::program::output_of;
 use serde_json::{Value, json};
 use winstorm_explore::studies::results::sweep::{FinishedRun, Sweep};
-use winstorm_report::{
-    Style, SummaryExtras, compare_sweeps, read_sweep, sweep_files, sweep_json, sweep_text,
-};
+use winstorm_report::{Style, SummaryExtras, sweep_files, sweep_json, sweep_text};
+use winstorm_results::saved::read_sweep;
+use winstorm_results::statistics::compare_sweeps;
 use winstorm_scenario::metrics::{
     ExpectationKind, ExpectationResult, Metric, RunResult, Verdict, faults, lookups,
 };

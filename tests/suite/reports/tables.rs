@@ -8,7 +8,8 @@ use winstorm_explore::studies::results::sampled::sample;
 use winstorm_explore::studies::results::sweep::{
     Combination, CommonFaults, FinishedRun, INTERNAL_EXPECTATION, Sweep,
 };
-use winstorm_report::{LONG_TABLES, RowWriter, read_sweep, render_all, resume_rows, sweep_files};
+use winstorm_report::{LONG_TABLES, render_all, sweep_files};
+use winstorm_results::saved::{RowWriter, read_sweep, resume_rows};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::lookups::TIME;
 use winstorm_scenario::metrics::{ExpectationKind, ExpectationResult, RunResult, Series, Verdict};

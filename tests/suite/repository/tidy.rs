@@ -74,7 +74,7 @@ fn reports_name_no_protocol_metric_or_chart() {
         ["[\"server.\"]", "\"queue\" => 1", "port == 137", "\"of WINS\""].into_iter().all(knows)
     );
     let mut problems = Vec::new();
-    for (file, text) in sources("src/tools/report") {
+    for (file, text) in ["src/tools/report", "src/tools/results"].into_iter().flat_map(sources) {
         let lines = text.lines().filter(|line| knows(line));
         problems.extend(lines.map(|line| format!("{file}: get this from the catalog: {line}")));
     }

@@ -4,21 +4,19 @@
 //! The first run with some outcome in the whole search is also the first in its own part, so that
 //! part has written the scenario file that reproduces it.
 
-use super::{
-    BASELINE_FILE, ScenarioFile, exit_code, saved_failure, show, show_baseline_failure, with_inputs,
-};
+use super::{BASELINE_FILE, exit_code, saved_failure, show, show_baseline_failure};
 use crate::cli::shared::exit::{Exit, output_failure};
-use crate::cli::shared::files::path_below;
 use crate::cli::shared::output::SummaryFormat;
-use crate::cli::shared::stored::{InputCopies, keep_modes};
+use crate::cli::shared::scenario_files::{ScenarioFile, with_inputs};
+use crate::cli::shared::stored::{InputCopies, keep_modes, path_below};
 use crate::cli::simulate::parts::{Part, completion_commands, name_odd_part};
 use std::path::{Path, PathBuf};
 use winstorm_base::SortedMap;
 use winstorm_explore::studies::results::search::Reproduction;
-use winstorm_report::{
-    Folder, SavedSearch, SavedSearchError, SearchExtras, SearchReport, SummaryExtras, listed_files,
-    path_argument, search_files,
-};
+use winstorm_report::{SearchExtras, SummaryExtras, search_files};
+use winstorm_results::command::path_argument;
+use winstorm_results::saved::{Folder, SavedSearch, SavedSearchError, listed_files};
+use winstorm_results::statistics::SearchReport;
 
 /// The options of `winstorm compare` that apply to searches.
 pub(crate) struct SearchComparison {

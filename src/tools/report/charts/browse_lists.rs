@@ -5,7 +5,7 @@ use super::chart::{Chart, Placement, WIDTH};
 use super::draw::{FAULT, INK, MARGIN, Plot, SOFT, TEXT, colour, grid, rect, shorten, text};
 use super::ticks;
 use crate::format::{clock, duration, metric_title_in, title_of};
-use crate::sections::summary::maximum;
+use crate::sections::wording::maximum;
 use winstorm_scenario::metrics::{ListUpdate, RunResult};
 
 // The layout, in pixels.
@@ -18,7 +18,7 @@ const NAMES_WIDTH: f64 = 200.0;
 const VALUES_WIDTH: f64 = 250.0;
 
 /// Returns a chart with a panel for each figure of the browse lists, or `None` if the run has none.
-pub(super) fn browse_lists(result: &RunResult) -> Option<Chart> {
+pub(crate) fn browse_lists(result: &RunResult) -> Option<Chart> {
     let mut shapes = Vec::new();
     let mut bottom = PANELS_TOP;
     for update in &result.list_updates {

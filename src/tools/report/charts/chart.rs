@@ -6,10 +6,13 @@
 
 use super::canvas::{PngRenderer, Shape, svg};
 use super::{draw, strips};
-use crate::files::output::FileSet;
-use crate::format::{ascending, capitalize, humanize, sorted_by_key, title_of};
+use crate::document::Figure;
+use crate::files::set::FileSet;
+use crate::format::{humanize, sorted_by_key, title_of};
 use winstorm_base::{SimTime, SortedSet};
 use winstorm_explore::studies::results::sampled::close_up;
+use winstorm_results::labels::capitalize;
+use winstorm_results::statistics::ascending;
 use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
 use winstorm_scenario::metrics::{Caption, Catalogue, EventOrigin, FaultSpan, RunResult};
 
@@ -149,7 +152,8 @@ impl ChartLine {
     /// Creates the series of a strip or a bar from exact values.
     #[cfg(test)]
     pub(crate) fn of_values(name: &str, values: &[f64]) -> ChartLine {
-        let median = Some(crate::format::quantile(values, 500)).filter(|median| median.is_finite());
+        let median = Some(winstorm_results::statistics::quantile(values, 500))
+            .filter(|median| median.is_finite());
         let points = values.iter().map(|&value| (value, 0.0)).collect();
         ChartLine { median, ..ChartLine::new(name.into(), true, points) }
     }
@@ -160,6 +164,15 @@ pub(crate) struct RenderedChart<'a> {
     pub chart: &'a Chart,
     shapes: Vec<Shape>,
     pub svg: String,
+}
+
+/// Returns those of `charts` that have the given placement, for a page.
+pub(crate) fn figures<'a>(
+    charts: &'a [RenderedChart<'_>],
+    placement: Placement,
+) -> Vec<Figure<'a>> {
+    let placed = charts.iter().filter(|rendered| rendered.chart.placement == placement);
+    placed.map(|rendered| Figure { svg: &rendered.svg, width: rendered.chart.size().0 }).collect()
 }
 
 /// Returns the files of `charts` for an output folder, as (path, contents).

@@ -21,7 +21,7 @@ const TOTALS_WIDTH: f64 = 170.0;
 const SMALL_TEXT: f64 = 12.0;
 
 /// Returns the chart, or `None` if no client had an outage.
-pub(super) fn client_outages(result: &RunResult) -> Option<Chart> {
+pub(crate) fn client_outages(result: &RunResult) -> Option<Chart> {
     let mut bars = longest_outages(result);
     let total = bars.len();
     bars.truncate(BARS_MAX);

@@ -14,10 +14,11 @@ use super::chart::{Chart, ChartKind, ChartLine, HEIGHT, WIDTH};
 use super::paths::{cumulative, decimate, step_paths, window_paths};
 use super::ticks::Tick;
 use super::{panels, strips, ticks};
-use crate::format::{pluralize, quantile, value};
+use crate::format::{pluralize, value};
 use plotters::style::RGBColor;
 use std::ops::Range;
 use winstorm_base::SortedMap;
+use winstorm_results::statistics::quantile;
 use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
 
 pub(crate) const PALETTE: [Colour; 7] = [

@@ -2,9 +2,9 @@
 
 use crate::format::pluralize;
 use crate::sections::headline;
-use crate::sweep::without_occurrence;
 use std::cmp::Reverse;
 use winstorm_base::{SimTime, sorted_by_key};
+use winstorm_results::statistics::without_occurrence;
 use winstorm_scenario::metrics::catalogue::HOSTS_FOUND;
 use winstorm_scenario::metrics::cost::{FaultCost, Period};
 use winstorm_scenario::metrics::faults::{CONVERGENCE_TIME, FAILOVER_TIME};

@@ -17,7 +17,7 @@ use super::draw::{
 };
 use super::focus::{Focus, longest_wait};
 use super::ticks;
-use crate::format::{capitalize, clock, duration, pluralize};
+use crate::format::{clock, duration, pluralize};
 use crate::limits::select;
 use crate::sections::clients::longest_outages;
 use crate::sections::headline;
@@ -25,6 +25,7 @@ use crate::sections::timeline::{entries, interruptions, overlapping_faults};
 use plotters::style::RGBColor;
 use std::cmp::Reverse;
 use winstorm_base::{SimTime, unique_in_order};
+use winstorm_results::labels::capitalize;
 use winstorm_scenario::metrics::catalogue::{
     DIFFERING_RECORDS, FIRST_CHARTS, HOSTS_FOUND, STORM_CHARTS,
 };
@@ -190,7 +191,7 @@ impl Layout {
 }
 
 /// Returns a chart for each incident. `others` has the charts of the run's series.
-pub(super) fn overviews(result: &RunResult, others: &[Chart]) -> Vec<Chart> {
+pub(crate) fn overviews(result: &RunResult, others: &[Chart]) -> Vec<Chart> {
     if result.lanes.is_empty() {
         return Vec::new();
     }

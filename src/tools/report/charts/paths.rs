@@ -5,7 +5,7 @@
 use super::canvas::Point;
 use super::chart::ChartLine;
 use super::draw::Plot;
-use crate::format::ascending;
+use winstorm_results::statistics::ascending;
 
 /// The number of columns into which each pixel's width is divided when a line is thinned out for
 /// drawing. The lowest and highest point of each column are kept.

@@ -12,7 +12,8 @@ use super::draw::{
     AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, shorten_all, stroke, text,
 };
 use super::ticks;
-use crate::format::{pluralize, quantile};
+use crate::format::pluralize;
+use winstorm_results::statistics::quantile;
 
 /// The maximum number of dots in a strip, not counting the two extremes.
 const DOTS_MAX: usize = 100;

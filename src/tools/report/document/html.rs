@@ -1,9 +1,9 @@
 //! Renders a document as a page that works offline and follows the system's light or dark theme.
 
-use super::model::{Block, Column, Document, Row, Text, TextKind};
-use crate::charts::chart::RenderedChart;
-use crate::format::{capitalize, escape};
+use super::model::{Block, Column, Document, Figure, Row, Text, TextKind};
+use crate::format::escape;
 use crate::style::Paint;
+use winstorm_results::labels::capitalize;
 use winstorm_scenario::metrics::definition::slug;
 
 const CSS: &str = include_str!("../style.css");
@@ -50,9 +50,9 @@ impl Document {
     }
 }
 
-pub(super) fn figure(RenderedChart { chart, svg, .. }: &RenderedChart<'_>) -> String {
+pub(super) fn figure(Figure { svg, width }: &Figure<'_>) -> String {
     // A large diagram is scrolled rather than shrunk until it is unreadable.
-    let width = chart.size().0 * 2 / 3;
+    let width = width * 2 / 3;
     format!("<figure class=\"chart\" tabindex=\"0\" style=\"--width:{width}px\">\n{svg}</figure>")
 }
 

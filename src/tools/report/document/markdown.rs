@@ -1,10 +1,10 @@
 //! Renders a document as GitHub Flavored Markdown, for the summary of a CI job or a bug report.
 
 use super::model::{Block, Column, Document, Row, Text, TextKind};
-use crate::format::capitalize;
 use crate::style::Paint;
 use winstorm_base::escape_controls;
 use winstorm_base::text::one_line;
+use winstorm_results::labels::capitalize;
 
 impl Document {
     pub(crate) fn markdown(&self) -> String {

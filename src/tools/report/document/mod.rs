@@ -8,4 +8,4 @@ mod markdown;
 mod model;
 mod terminal;
 
-pub(crate) use model::{Column, Document, Row, Text, TextKind, row};
+pub(crate) use model::{Column, Document, Figure, Row, Text, TextKind, row};

@@ -1,6 +1,5 @@
 //! The parts of a document, and the methods that append them.
 
-use crate::charts::chart::{Placement, RenderedChart};
 use crate::format::grouped;
 use crate::style::{Paint, verdict_paint, verdict_word};
 use winstorm_scenario::metrics::Verdict;
@@ -99,6 +98,13 @@ macro_rules! row {
     };
 }
 pub(crate) use row;
+
+/// A picture on a page.
+pub(crate) struct Figure<'a> {
+    pub svg: &'a str,
+    /// The full width in pixels.
+    pub width: u32,
+}
 
 impl Document {
     pub(crate) fn new(verdict: Option<Verdict>, title: &str, facts: Vec<String>) -> Document {
@@ -206,10 +212,10 @@ impl Document {
         self.push(Block::Markup(html.into()));
     }
 
-    /// Appends those of `charts` that have the given placement. Only a page shows them.
-    pub(crate) fn charts(&mut self, charts: &[RenderedChart<'_>], placement: Placement) {
-        for chart in charts.iter().filter(|rendered| rendered.chart.placement == placement) {
-            self.markup(&super::html::figure(chart));
+    /// Appends pictures. Only a page shows them.
+    pub(crate) fn figures(&mut self, figures: &[Figure<'_>]) {
+        for figure in figures {
+            self.markup(&super::html::figure(figure));
         }
     }
 

@@ -1,9 +1,6 @@
-//! Output folders, and the file formats that other tools read.
+//! The file formats that other tools read, and the choice of output files.
 
 pub(crate) mod csv;
-pub(crate) mod folder;
-pub(crate) mod journal;
-pub(crate) mod json;
-pub(crate) mod output;
 pub mod pcapng;
 pub(crate) mod perfetto;
+pub(crate) mod set;

@@ -19,7 +19,7 @@ use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::FaultSpan;
 
 /// The parts of a network, and the ways in which they can be drawn.
-pub(super) struct Map {
+pub(crate) struct Map {
     pub nodes: Vec<Node>,
     /// The network, followed by the replication partners of each protocol that has any.
     ///

@@ -1,8 +1,8 @@
 //! The JSON from which the components in `src/tools/web` draw a run, in `report.html` and in
 //! `winstorm view`.
 //!
-//! `src/tools/web/generated/types.ts` is generated from these types. Times are in microseconds since the start
-//! of the run.
+//! `src/tools/web/generated/types.ts` is generated from these types.
+//! Times are in microseconds since the start of the run.
 
 pub use super::messages::{PackedMessages, messages, micros};
 pub use super::opening::Opening;
@@ -12,10 +12,10 @@ use super::lanes::{self, Lane, Lanes, LeadChart, MARKS_MAX, Mark, State, micros_
 use super::opening::opening;
 use crate::format::{grouped, metric_label_in, title_of, value};
 use crate::map::{Map, MapLayout, Node, SUBNETS_MAX};
-use crate::sections::caveats;
 use crate::sections::headline::{self, Figure};
-use crate::sections::summary::{is_key_metric, is_single, maximum};
-use crate::sections::{causes, state};
+use crate::sections::selection::{is_key_metric, is_single};
+use crate::sections::wording::maximum;
+use crate::sections::{causes, caveats, state};
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_base::SimTime;

@@ -7,18 +7,18 @@ mod lanes;
 mod messages;
 mod opening;
 
-use super::command::{command_line, replay_command};
 use super::document::{Document, Text, row};
 use super::format::{date, escape, pluralize};
 use super::limits::PAGE;
 use super::style::Paint;
 use super::{Chart, sections::timeline};
-use crate::charts::chart::{Placement, RenderedChart};
-use crate::files::json::compact;
+use crate::charts::chart::{Placement, RenderedChart, figures};
 use crate::sections::summary::{self, SummaryExtras};
 use crate::sections::{causes, diagnosis};
 use winstorm_base::SimTime;
 use winstorm_explore::studies::results::sweep::VERSION;
+use winstorm_results::command::{command_line, failure_command, replay_command};
+use winstorm_results::json::compact;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{Excerpt, RunResult};
 
@@ -42,17 +42,18 @@ pub fn page(result: &RunResult, plan: Option<&Plan>, charts: &[Chart]) -> String
 }
 
 /// Like [`page`], for charts that are already rendered.
-pub(super) fn page_with(
+pub(crate) fn page_with(
     result: &RunResult,
     plan: Option<&Plan>,
     charts: &[RenderedChart<'_>],
 ) -> String {
-    let mut page = summary::document(result, &SummaryExtras::default(), charts, PAGE);
+    let lead = figures(charts, Placement::Lead);
+    let mut page = summary::document(result, &SummaryExtras::default(), &lead, PAGE);
     if let Some(plan) = plan {
         about(&mut page, plan);
         page.section("network");
         page.markup("<div id=\"map\"></div><noscript>");
-        page.charts(charts, Placement::Network);
+        page.figures(&figures(charts, Placement::Network));
         page.markup("</noscript>");
         page.section("hosts over time");
         page.markup(&format!("<div id=\"lanes\"></div>{NEEDS_SCRIPT}"));
@@ -62,7 +63,7 @@ pub(super) fn page_with(
     reproduction(&mut page, result);
     page.fold(true);
     page.section("more charts");
-    page.charts(charts, Placement::Charts);
+    page.figures(&figures(charts, Placement::Charts));
     if let Some(why) = &result.why {
         page.section("the full chain of causes");
         causes::events(&mut page, &why.chain);
@@ -88,7 +89,7 @@ fn reproduction(page: &mut Document, result: &RunResult) {
     page.paragraph("These commands use the original scenario file:");
     page.labelled("rerun", Text::code(replay_command(result)));
     if let Some(why) = &result.why {
-        page.labelled("cause", Text::code(super::failure_command("why", result, &why.failure)));
+        page.labelled("cause", Text::code(failure_command("why", result, &why.failure)));
         diagnosis::further_commands(page, result, &why.failure);
     }
 }
@@ -152,7 +153,7 @@ fn timeline_section(page: &mut Document, result: &RunResult) {
             (_, true) => Paint::Open.text(&entry.who),
             _ => Text::from(&entry.who),
         };
-        page.item(row![summary::time(entry.at), who, &entry.what]);
+        page.item(row![crate::sections::wording::time(entry.at), who, &entry.what]);
     }
     page.more(entries.len(), ENTRIES_MAX, " events in timeline.txt");
     page.more(result.notable_left_out as usize, 0, " events that only --trace shows");

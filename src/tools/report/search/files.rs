@@ -1,19 +1,16 @@
 //! The JSON summary of a search, and the table and the page in its output folder.
 
-use super::result::{OutcomeKind, PointCounts, ReproductionFile, SearchReport};
 use super::text::page;
+use super::wording;
 use crate::files::csv::{CsvTable, csv_text};
-use crate::files::json::{OrderedObject, compact, indented};
 use serde::Serialize;
 use std::io;
 use std::path::Path;
 use winstorm_explore::studies::results::search::{AddedFault, PointKind};
+use winstorm_results::json::{OrderedObject, compact, indented};
+use winstorm_results::saved::SAVED_REPORT;
+use winstorm_results::statistics::{OutcomeKind, PointCounts, ReproductionFile, SearchReport};
 use winstorm_scenario::metrics::Verdict;
-
-/// The name of the file from which `winstorm compare` reads a [`SearchReport`].
-pub(crate) const SAVED_REPORT: &str = "search-state.json";
-/// The name of the file with the jobs of a part, or of a search that stopped early.
-pub(crate) const SAVED_JOBS: &str = "search-jobs.jsonl";
 
 /// The JSON summary. The digest is sixteen hex digits, as in the summary of a run.
 #[derive(Serialize)]
@@ -94,7 +91,7 @@ fn summary<'a>(
 ) -> SearchSummary<'a> {
     let SearchReport { scenario, options, outline, results, .. } = report;
     let reproduction = |file: &ReproductionFile<'a>| {
-        let commands = folder.into_iter().flat_map(|folder| file.commands(folder));
+        let commands = folder.into_iter().flat_map(|folder| wording::commands(file, folder));
         ReproductionJson {
             violated: &file.reproduction.violated,
             detail: &file.reproduction.detail,
@@ -108,7 +105,7 @@ fn summary<'a>(
                 .get(file.reproduction.baseline)
                 .map(|run| &*run.description),
             faults: &file.reproduction.faults,
-            file: folder.map(|folder| file.path(folder)),
+            file: folder.map(|folder| wording::path(file, folder)),
             commands: OrderedObject(commands.map(|(label, line)| (label.into(), line)).collect()),
         }
     };
@@ -121,7 +118,7 @@ fn summary<'a>(
         seed: outline.seed,
         digest: format!("{:016x}", results.digest),
         verdict: report.verdict(),
-        statements: report.statements(),
+        statements: wording::search_statements(report),
         is_exhaustive: report.is_exhaustive(),
         jobs: report.jobs(),
         missing_jobs: report.missing_jobs(),
@@ -150,7 +147,7 @@ fn summary<'a>(
         unreached: report.unreached(),
         caveats: &outline.caveats,
         ended_early: report.results.ended_early,
-        notes: report.notes(),
+        notes: wording::search_notes(report),
     }
 }
 

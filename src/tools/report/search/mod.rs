@@ -4,13 +4,9 @@
 //! failure rate, and none says "all" unless every point was tried.
 
 mod files;
-mod result;
-mod saved;
 mod text;
+mod wording;
 
-pub(crate) use files::{SAVED_JOBS, SAVED_REPORT};
 pub use files::{search_files, search_json};
-pub use result::{OutcomeKind, ReproductionFile, SearchReport};
-pub(crate) use saved::unfinished_search_message;
-pub use saved::{BaselineFailure, SavedSearch, SavedSearchError, SearchHeader};
 pub use text::{EarlyFailure, SearchExtras, search_text};
+pub use wording::{reproduction_details, search_notes, search_statements};

@@ -1,7 +1,7 @@
 //! The report on a search: the verdict, the findings, the impact, and what was covered.
 
-use super::result::{OutcomeKind, ReproductionFile, SearchReport, abbreviated};
-use crate::command::{command_line, path_argument};
+use super::wording;
+use super::wording::abbreviated;
 use crate::document::{Column, Document, Text, TextKind, row};
 use crate::format::grouped;
 use crate::limits::{self, Limits};
@@ -10,6 +10,8 @@ use crate::style::{Paint, Style};
 use serde::Serialize;
 use std::path::Path;
 use winstorm_explore::studies::results::search::Reproduction;
+use winstorm_results::command::{command_line, path_argument};
+use winstorm_results::statistics::{OutcomeKind, ReproductionFile, SearchReport};
 use winstorm_scenario::metrics::Verdict;
 
 /// The number of findings and of impacts in the short summary.
@@ -96,10 +98,10 @@ pub(super) fn page(report: &SearchReport) -> String {
 
 fn document(report: &SearchReport, extras: &SearchExtras<'_>, limits: Limits) -> Document {
     let mut out = Document::new(Some(report.verdict()), report.title(), Vec::new());
-    for statement in report.statements() {
+    for statement in wording::search_statements(report) {
         out.paragraph(statement);
     }
-    if let Some(missing) = report.missing() {
+    if let Some(missing) = wording::missing(report) {
         let commands = &extras.summary.resume_commands;
         let reason = extras.stop_reason.map(|reason| format!("{reason}: ")).unwrap_or_default();
         let advice = if commands.is_empty() { "" } else { "; to continue, run" };
@@ -113,14 +115,17 @@ fn document(report: &SearchReport, extras: &SearchExtras<'_>, limits: Limits) ->
         out.paragraph(Paint::Dim.text("Run the commands below in the folder of this page."));
     }
     for all in files.chunk_by(|a, b| a.kind == b.kind) {
-        out.section_with(all[0].kind.title(), all[0].kind.explanation().unwrap_or_default());
+        out.section_with(
+            all[0].kind.title(),
+            wording::explanation(all[0].kind).unwrap_or_default(),
+        );
         reproductions(&mut out, report, all, extras.folder, limits);
     }
     tried(&mut out, report, limits);
     out.gap();
     let survive = command_line("survive", &[path_argument(Path::new(&report.scenario))]);
     out.labelled("see", format!("`{survive}` tells what the loss of each part costs the clients"));
-    out.labelled("runs", report.facts() + &extras.summary.in_wall_time());
+    out.labelled("runs", wording::facts(report) + &extras.summary.in_wall_time());
     out
 }
 
@@ -133,11 +138,12 @@ fn reproductions(
 ) {
     let shown = if limits.verbose { all.len() } else { SHOWN_MAX };
     for (number, file) in (1..).zip(all.iter().take(shown)) {
-        let mut rows = vec![row![format!("{number}."), Paint::Strong.text(file.headline())]];
+        let mut rows =
+            vec![row![format!("{number}."), Paint::Strong.text(wording::headline(file,))]];
         let mut detail =
             |label: &str, text: Text| rows.push(row!["", Paint::Dim.text(label), text]);
         let is_brief = file.kind == OutcomeKind::Impact && !limits.verbose;
-        for (label, text) in report.details(file.reproduction) {
+        for (label, text) in wording::reproduction_details(report, file.reproduction) {
             if !is_brief || label == "fault" {
                 detail(label, text.into());
             }
@@ -145,10 +151,10 @@ fn reproductions(
         if let Some(folder) = folder {
             let has_commands = limits.verbose || number == 1 && file.kind == OutcomeKind::Finding;
             if limits.is_page || !has_commands {
-                detail("file", Text::of_kind(TextKind::File, file.path(folder)));
+                detail("file", Text::of_kind(TextKind::File, wording::path(file, folder)));
             }
             if has_commands {
-                for (label, command) in file.commands(folder) {
+                for (label, command) in wording::commands(file, folder) {
                     detail(label, Text::code(command));
                 }
             }
@@ -170,7 +176,7 @@ fn tried(out: &mut Document, report: &SearchReport, limits: Limits) {
     let kinds = report.counts_by_kind().into_iter();
     let rows = kinds.map(|(kind, counts)| row(kind.title(), counts.tried, counts.points));
     out.table(Column::all(&["kind of fault"], &["tried", "left out"]), rows.collect());
-    for note in report.notes() {
+    for note in wording::search_notes(report) {
         out.paragraph(format!("note: {note}"));
     }
     if limits.verbose {

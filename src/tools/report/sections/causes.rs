@@ -1,9 +1,9 @@
 //! The causes of a failure and its fix, as `why` and `run` print them.
 
-use crate::command::shell_line;
 use crate::document::{Document, Text, TextKind, row};
 use crate::format::{clock, unique_in_order};
 use crate::style::Paint;
+use winstorm_results::command::shell_line;
 use winstorm_scenario::is_replaced;
 use winstorm_scenario::metrics::{Explanation, Hop, Reason, RunResult};
 

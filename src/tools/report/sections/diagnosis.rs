@@ -5,18 +5,15 @@
 //! `full` stands for `--verbose`.
 
 use super::causes;
-use super::summary::brief;
-use crate::charts::chart::{Chart, ChartLine, chart_files};
-use crate::command::failure_command;
+use super::wording::brief;
 use crate::document::{Column, Document, Row, Text, row};
-use crate::files::json::{indented, reason_json};
-use crate::files::output::FileSet;
 use crate::format::{metric_label_in, title_of};
 use crate::style::{Paint, Style};
 use serde_json::{Value, json};
 use winstorm_base::SimTime;
 use winstorm_base::figures::{abbreviate_list, grouped, pluralize};
 use winstorm_base::text::columns;
+use winstorm_results::command::failure_command;
 use winstorm_scenario::metrics::{
     ComparisonRun, ExpectationResult, Explanation, Likelihood, Metric, Reason, RunDivergence,
     RunResult,
@@ -83,7 +80,10 @@ pub fn why_metric_text(
     out.gap();
     out.labelled(
         "definition",
-        Text::code(crate::command_line("help", &["metrics".into(), metric.name.clone()])),
+        Text::code(winstorm_results::command::command_line(
+            "help",
+            &["metrics".into(), metric.name.clone()],
+        )),
     );
     out.terminal(style)
 }
@@ -348,26 +348,6 @@ pub fn when_json(result: &RunResult, curve: &Likelihood) -> Value {
     })
 }
 
-/// Returns the output files of `why --onset`, as (name, contents). The files are a chart of
-/// the failure probability over time, with the faults shaded, and the same data as JSON.
-pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8>)> {
-    let share = |&(at, failed): &(SimTime, u32)| {
-        (at.as_secs_f64(), f64::from(failed) * 100.0 / f64::from(curve.tries))
-    };
-    let last = curve.points.last().map_or(0.0, |(at, _)| at.as_secs_f64());
-    // Leave some room after the failure, because a rise at the very edge would be invisible.
-    let until = (last * 1.1).min(result.sim_time.as_secs_f64()).max(1e-9);
-    let mut chart = Chart::over_time(&Default::default(), "when", "", "%", until);
-    chart.title = format!("Failure probability: {}", curve.failure.title());
-    let (title, seed) = (title_of(result), result.seed);
-    chart.subtitle = format!("{title} · seed {seed} · {} runs per branch time", curve.tries);
-    chart.axis_label = "failing runs".into();
-    chart.faults = result.faults.iter().filter(|fault| fault.from <= last).cloned().collect();
-    let points = curve.points.iter().map(share).collect();
-    chart.lines = vec![ChartLine::new("re-seeded at this time".into(), true, points)];
-
-    let json = indented(&when_json(result, curve));
-    let mut files = chart_files(vec![chart.render()], FileSet::Main);
-    files.push(("when.json".to_string(), json.into_bytes()));
-    files
+pub(crate) fn reason_json(reason: &Reason) -> Value {
+    json!({ "time_ns": reason.at.0, "who": reason.who, "says": reason.description })
 }

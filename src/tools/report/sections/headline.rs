@@ -1,6 +1,6 @@
 //! States the headline figures of a run.
 
-use super::summary::{brief, maximum};
+use super::wording::{brief, maximum};
 use crate::format::{caveat_mark, duration, metric_title_in, pluralize};
 use serde::Serialize;
 use ts_rs::TS;

@@ -1,10 +1,10 @@
 //! The output of the `show` command.
 
 use crate::document::{Column, Document, Row, Text};
-use crate::files::json::{OrderedObject, compact};
 use crate::format::{clock, pluralize, title_of};
 use crate::style::Style;
 use serde::Serialize;
+use winstorm_results::json::{OrderedObject, compact};
 use winstorm_scenario::metrics::{FaultSpan, NameChange, NameChangeKind, RunResult, StateTable};
 
 /// The maximum number of rows per table, unless all are requested.

@@ -1,11 +1,12 @@
 //! The summary of several scenarios that were run by one command.
 
-use super::summary::{SummaryExtras, count_verdicts, mark};
+use super::summary::SummaryExtras;
+use super::wording::{count_verdicts, mark};
 use super::{caveats, headline};
-use crate::command::replay_command;
 use crate::document::{Document, Text, row};
 use crate::format::pluralize;
 use crate::style::{Paint, Style, stated_verdict_name};
+use winstorm_results::command::replay_command;
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// One of the scenarios that a command has run.

@@ -2,30 +2,21 @@
 //! the metrics. The short summary, the full summary and the page differ only in their [`Limits`], and in
 //! the pictures that a page adds.
 //!
-//! [`document`] fixes the order of the sections. A section that stays empty is not rendered, so a
-//! function may start one without knowing whether it has content. A list that is cut must say how
-//! many items it omits.
+//! [`document`] fixes the order of the sections, [`selection`] decides which items each one lists, and the
+//! other functions here word them. A section that stays empty is not rendered, so a function may start
+//! one without knowing whether it has content.
 
+use super::selection::{self, ShownFaults, ShownMetrics};
 use super::timeline::{self, describe_cost, fault_figures};
+use super::wording::{brief, count_verdicts, fault_time, mark, maximum, time};
 use super::{causes, caveats, clients, headline, impact};
-use crate::charts::chart::{Placement, RenderedChart};
-use crate::command::{failure_command, replay_command};
-use crate::document::{Column, Document, Row, Text, TextKind, row};
-use crate::format::{
-    clock, duration, grouped, metric_label_in, pluralize, seconds_per, title_of, value,
-};
-use crate::limits::{Limits, fit, lines_shown, select};
-use crate::style::{Paint, Style, verdict_name, verdict_paint};
-use std::cmp::Reverse;
+use crate::document::{Column, Document, Figure, Row, Text, TextKind, row};
+use crate::format::{clock, duration, grouped, metric_label_in, pluralize, title_of, value};
+use crate::limits::{Limits, fit, lines_shown};
+use crate::style::{Paint, Style};
 use std::path::PathBuf;
-use winstorm_scenario::metrics::cost::FaultCost;
-use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
-use winstorm_scenario::metrics::faults::{
-    FAILED_LOOKUPS, FAILOVER, FAILOVER_TIME, NOT_RECOVERED, RECOVERY_TIME, STALE_ANSWERS,
-};
-use winstorm_scenario::metrics::{
-    Catalogue, ExpectationResult, FaultSpan, Metric, Rank, RunResult, Subject, Verdict, lookups,
-};
+use winstorm_results::command::{failure_command, replay_command};
+use winstorm_scenario::metrics::{ExpectationResult, FaultSpan, Metric, RunResult, Verdict};
 
 /// Information for the summary that is not part of the result.
 #[derive(Clone, Default, Debug)]
@@ -78,11 +69,12 @@ pub fn impact_text(result: &RunResult, verbose: bool, style: Style) -> String {
     document.terminal_body(style)
 }
 
-/// Returns the sections that the summaries and the page of a run have in common.
+/// Returns the sections that the summaries and the page of a run have in common. `lead` holds the charts
+/// with which a page opens.
 pub(crate) fn document(
     result: &RunResult,
     extras: &SummaryExtras,
-    charts: &[RenderedChart<'_>],
+    lead: &[Figure<'_>],
     limits: Limits,
 ) -> Document {
     let facts = vec![
@@ -92,6 +84,7 @@ pub(crate) fn document(
     ];
     let impacts = result.impacts();
 
+    // The opening has no heading, so all of it must be added before the first section begins.
     let mut out = Document::new(result.stated_verdict(), title_of(result), facts);
     for line in headline::lines(result) {
         out.headline(line);
@@ -99,10 +92,11 @@ pub(crate) fn document(
     if let Some(explanation) = headline::explanation(result) {
         out.paragraph(explanation);
     }
+    // Whatever limits the headline figures follows them at once, before a chart can push it out of sight.
     caveats::paragraphs(&mut out, &result.caveats, limits.verbose);
     impact::health(&mut out, &impacts);
     interruption_warning(&mut out, result);
-    out.charts(charts, Placement::Lead);
+    out.figures(lead);
     if let Some(swarm) = &result.swarm {
         out.paragraph(swarm.describe());
     }
@@ -110,6 +104,8 @@ pub(crate) fn document(
         out.paragraph(program.to_string());
     }
 
+    // The outcome comes before the course of the run. The clients' outages break down the headline, and
+    // the causes refer to a failure in the list of expectations.
     clients::section(&mut out, result, limits);
     expectations(&mut out, result, limits);
     failure_causes(&mut out, result, limits);
@@ -118,11 +114,12 @@ pub(crate) fn document(
         out.paragraph(warning);
     }
 
+    // Faults come before metrics, because the metrics leave out what is shown with a fault.
     storms(&mut out, result, limits);
     faults(&mut out, result, limits);
     steps(&mut out, result, limits);
     out.fold(true);
-    if limits.is_page || !result.is_impact_only() {
+    if selection::has_metrics(result, limits) {
         if limits.verbose {
             all_metrics(&mut out, result, limits);
         } else {
@@ -179,35 +176,24 @@ fn footer(out: &mut Document, result: &RunResult, extras: &SummaryExtras) {
 fn expectations(out: &mut Document, result: &RunResult, limits: Limits) {
     let expectations = &result.expectations;
     if expectations.is_empty() {
-        if limits.verbose || !result.is_impact_only() {
+        if selection::misses_expectations(result, limits) {
             out.section("expectations");
             out.paragraph("The scenario has no expectations, so it cannot pass.");
         }
         return;
     }
-    let passed =
-        expectations.iter().filter(|expectation| expectation.verdict == Verdict::Pass).count();
-    let problems = expectations.len() - passed;
-    let mut shown = Vec::from_iter(expectations);
     if limits.verbose {
         out.section("expectations");
     } else {
         let verdicts = Vec::from_iter(expectations.iter().map(|expectation| expectation.verdict));
         out.section_with("expectations", &count_verdicts(&verdicts));
-        // The earliest failure comes first, because it is the one that the summary explains.
-        let first = result.first_failure();
-        winstorm_base::sort_by_key(&mut shown, |expectation| {
-            (Some(*expectation) != first, Reverse(expectation.verdict))
-        });
-        // Passes are sorted last, and are listed either all or not at all.
-        if passed > limits.passed || problems > limits.failures {
-            shown.truncate(problems.min(limits.failures));
-        }
     }
+    let shown = selection::expectations(result, limits);
     out.list(
         shown.iter().map(|expectation| expectation_row(result, expectation, limits)).collect(),
     );
-    out.more(problems, shown.len(), " that did not pass");
+    // Omitted passes need no line, because the heading counts them.
+    out.more(selection::not_passed(result), shown.len(), " that did not pass");
 }
 
 fn expectation_row(result: &RunResult, expectation: &ExpectationResult, limits: Limits) -> Row {
@@ -215,63 +201,14 @@ fn expectation_row(result: &RunResult, expectation: &ExpectationResult, limits: 
     if let Some(violation) = &expectation.violation {
         title.kind = TextKind::Time(violation.at.as_secs_f64());
     }
-    let is_detailed =
-        limits.verbose || expectation.verdict != Verdict::Pass || expectation.has_caveat();
+    let is_detailed = selection::has_detail(expectation, limits);
     let detail = Some(caveats::describe(expectation, &result.caveats))
         .filter(|detail| is_detailed && !detail.is_empty());
     row![mark(expectation.verdict), title].and(detail)
 }
 
-/// Returns text such as `1 failed, 3 passed`.
-pub(crate) fn count_verdicts(verdicts: &[Verdict]) -> String {
-    let mut counts = Vec::new();
-    for (verdict, word) in [
-        (Verdict::Fail, "failed"),
-        (Verdict::Inconclusive, "inconclusive"),
-        (Verdict::Pass, "passed"),
-    ] {
-        let count = verdicts.iter().filter(|&&other| other == verdict).count();
-        if count > 0 {
-            counts.push(format!("{count} {word}"));
-        }
-    }
-    counts.join(", ")
-}
-
-/// Returns a verdict for a list, in which only failures stand out.
-pub(crate) fn mark(verdict: Verdict) -> Text {
-    if verdict == Verdict::Fail {
-        verdict.into()
-    } else {
-        verdict_paint(verdict).text(verdict_name(verdict))
-    }
-}
-
-/// Returns whether the short summary shows `metric`.
-pub(crate) fn is_key_metric(result: &RunResult, metric: &Metric) -> bool {
-    let is_failover_time =
-        metric.name == FAILOVER.name || FAILOVER_TIME.parts(&metric.name).is_some();
-    let is_prominent = match result.catalogue.prominence(&metric.name) {
-        // The downtimes of a cluster are its failover times, and also name the groups.
-        Prominence::Headline if is_failover_time => result.subject() != Some(Subject::Availability),
-        Prominence::Headline => true,
-        Prominence::Unfinished => metric.is_lower_bound,
-        Prominence::Cost => metric.max > 0.0 || metric.is_lower_bound,
-        _ => false,
-    };
-    is_prominent || result.expected_metrics.contains(&metric.name)
-}
-
-/// Returns whether `metric` is a key metric of the run as a whole, and not of one fault.
-fn is_key_run_metric(result: &RunResult, metric: &Metric) -> bool {
-    !metric.name.starts_with("fault.") && is_key_metric(result, metric)
-}
-
-fn is_headline(result: &RunResult, metric: &Metric) -> bool {
-    result.headlines.iter().any(|headline| headline.metric == metric.name)
-}
-
 fn storms(out: &mut Document, result: &RunResult, limits: Limits) {
+    // The short summary lists the storms only to explain a headline figure.
     if !limits.verbose && headline::of_storm(result).is_none() {
         return;
     }
@@ -287,35 +224,11 @@ fn storms(out: &mut Document, result: &RunResult, limits: Limits) {
     out.more(result.storms.len(), limits.faults, "");
 }
 
-/// Appends the faults in the order of the run. If there are too many, the short summary keeps the
-/// costliest, and the full summary the first. Both keep those that a headline figure names.
 fn faults(out: &mut Document, result: &RunResult, limits: Limits) {
     let total = result.faults.len();
     let metrics = result.fault_metrics();
-    let ranking = result.faults_by_cost();
-    let is_ranked =
-        !limits.verbose && ranking.first().is_some_and(|(_, cost)| *cost > FaultCost::default());
-    let mut shown = if limits.verbose {
-        Vec::from_iter(0..total.min(limits.faults))
-    } else {
-        ranking.iter().take(limits.faults).map(|&(index, _)| index).collect()
-    };
-    // Of two faults that both did harm, neither is left out.
-    if let [_, (second, cost)] = ranking[..]
-        && cost != FaultCost::default()
-        && !shown.contains(&second)
-    {
-        shown.push(second);
-    }
-    for (index, own) in metrics.iter().enumerate() {
-        if own.iter().any(|metric| is_headline(result, metric)) && !shown.contains(&index) {
-            shown.push(index);
-        }
-    }
-    shown.sort_unstable();
-
-    let title = if is_ranked && total > shown.len() { "costliest faults" } else { "faults" };
-    out.section(title);
+    let ShownFaults { shown, are_costliest } = selection::faults(result, &metrics, limits);
+    out.section(if are_costliest { "costliest faults" } else { "faults" });
     let rows = shown
         .iter()
         .map(|&index| fault_row(result, &result.faults[index], &metrics[index], limits));
@@ -334,25 +247,12 @@ fn fault_row(result: &RunResult, fault: &FaultSpan, metrics: &[&Metric], limits:
     let figures = if limits.verbose {
         fault_figures(result, fault, metrics)
     } else {
-        key_fault_figures(result, fault, metrics)
+        describe_cost(result, fault, metrics, |metric| {
+            selection::is_key_fault_metric(result, metric, metrics)
+        })
     };
     let period = TextKind::Fault { from: fault.from, until: fault.until, hit: fault.hit.clone() };
     row![Text::of_kind(period, fault_time(fault, result)), fault.title()].with_notes(figures)
-}
-
-/// Formats the cost of `fault` with those of its `metrics` that the short summary shows.
-fn key_fault_figures(result: &RunResult, fault: &FaultSpan, metrics: &[&Metric]) -> Vec<String> {
-    let is_nonzero = |definition: &MetricDefinition| {
-        metrics.iter().any(|metric| metric.max > 0.0 && definition.parts(&metric.name).is_some())
-    };
-    // If lookups were only slow, the recovery time would read like the length of an outage.
-    let has_failures =
-        [&FAILED_LOOKUPS, &STALE_ANSWERS, &NOT_RECOVERED].into_iter().any(is_nonzero);
-    describe_cost(result, fault, metrics, |metric| {
-        let is_recovery_time = RECOVERY_TIME.parts(&metric.name).is_some();
-        let is_key = is_key_metric(result, metric) && (has_failures || !is_recovery_time);
-        is_key || result.expected_metrics.contains(&metric.name)
-    })
 }
 
 /// Appends the steps of the run and their outcomes.
@@ -367,115 +267,19 @@ fn steps(out: &mut Document, result: &RunResult, limits: Limits) {
     out.more(steps.len(), shown, "");
 }
 
-/// Returns the cell for the time `seconds`.
-pub(crate) fn time(seconds: f64) -> Text {
-    Text::of_kind(TextKind::Time(seconds), clock(seconds))
-}
-
-/// Formats the time of a fault as `09:00:00 to 09:30:00`, `09:00:00 to the end`, or a single time
-/// if it was instantaneous.
-pub(crate) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
-    let from = clock(fault.from);
-    if fault.until <= fault.from {
-        from
-    } else if fault.until >= result.sim_time.as_secs_f64() {
-        format!("{from} to the end")
-    } else {
-        format!("{from} to {}", clock(fault.until))
-    }
-}
-
-/// Formats a metric briefly: its one or two values, or their median and maximum.
-pub(crate) fn brief(metric: &Metric) -> String {
-    if metric.n == 0 {
-        return "not measured".to_string();
-    }
-    let max = maximum(metric);
-    if is_single(metric) {
-        return max;
-    }
-    let min = value(metric.min, &metric.unit);
-    if min == value(metric.max, &metric.unit) {
-        format!("{max} ({} times)", grouped(metric.n))
-    } else if metric.n == 2 && metric.is_lower_bound {
-        // Either value may be the unfinished one.
-        format!("at least {min} and {max}")
-    } else if metric.n == 2 {
-        format!("{min} and {max}")
-    } else {
-        let median = value(metric.p50, &metric.unit);
-        format!("median {median}, max {max} ({})", pluralize(metric.n, "value"))
-    }
-}
-
-/// Formats the largest value of a metric, with "at least" if it is a lower bound.
-pub(crate) fn maximum(metric: &Metric) -> String {
-    format!(
-        "{}{}",
-        if metric.is_lower_bound { "at least " } else { "" },
-        value(metric.max, &metric.unit)
-    )
-}
-
-/// Returns whether a single number fully describes a metric.
-pub(crate) fn is_single(metric: &Metric) -> bool {
-    metric.n <= 1 || (metric.min == metric.max && seconds_per(&metric.unit).is_none())
-}
-
-/// Selects at most `limit` metrics for the full summary, and returns them in their original order.
-///
-/// If there are too many, metrics whose value is zero are dropped first, followed by those of single faults
-/// and those that the catalogue ranks as details. Within each group, later metrics are dropped first.
-fn most_informative<'a>(
-    catalogue: &Catalogue,
-    rows: &[&'a Metric],
-    limit: usize,
-) -> Vec<&'a Metric> {
-    select(rows, limit, |metric| {
-        // A zero is informative for a metric where more is better.
-        let is_more_better =
-            || catalogue.find(&metric.name).is_some_and(|known| known.better == Better::More);
-        let is_plain_zero = metric.max == 0.0 && !is_more_better();
-        let is_detail = matches!(catalogue.rank(&metric.name), Rank::Detail(_));
-        (is_plain_zero, metric.name.starts_with("fault."), is_detail)
-    })
-}
-
-/// Appends the metrics of the short summary. If there are too many, a success rate below 100 % is
-/// kept first, then counts of harm (such as lost changes), then the other costs, and then the metrics
-/// that an expectation names.
+/// Appends the metrics of the short summary.
 fn key_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
-    let is_key =
-        |metric: &&Metric| is_key_run_metric(result, metric) && !is_headline(result, metric);
-    let rows = Vec::from_iter(result.metrics.iter().filter(is_key));
-    let shown = select(&rows, lines_shown(rows.len(), limits.metrics), |metric| {
-        let is_shortfall = metric.name == lookups::SUCCESS.name && metric.max < 100.0;
-        let is_cost =
-            metric.max > 0.0 && result.catalogue.prominence(&metric.name) == Prominence::Cost;
-        let is_count = is_cost && seconds_per(&metric.unit).is_none();
-        let is_expected = result.expected_metrics.contains(&metric.name);
-        let importance = (is_shortfall, is_count, is_cost, is_expected);
-        (Reverse(importance), result.catalogue.rank(&metric.name))
-    });
-
+    let ShownMetrics { shown, total } = selection::key_metrics(result, limits);
     out.section(if result.faults.is_empty() { "metrics" } else { "metrics of the whole run" });
     list_briefly(out, result, &shown);
-    out.more(rows.len(), shown.len(), "");
+    out.more(total, shown.len(), "");
 }
 
-/// Appends the metrics of the full summary, except those that are shown with their fault.
+/// Appends the metrics of the full summary.
 fn all_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
-    let with_faults =
-        Vec::from_iter(result.fault_metrics().into_iter().take(limits.faults).flatten());
-    let mut rows = Vec::from_iter(&result.metrics);
-    rows.retain(|metric| with_faults.iter().all(|other| other.name != metric.name));
-    let informative = most_informative(&result.catalogue, &rows, limits.metrics);
-    // The full summary must not lack a metric that the short one has.
-    let (numbers, distributions): (Vec<&Metric>, Vec<&Metric>) = rows
-        .iter()
-        .copied()
-        .filter(|metric| informative.contains(metric) || is_key_run_metric(result, metric))
-        .partition(|metric| is_single(metric));
+    let ShownMetrics { shown, total } = selection::all_metrics(result, limits);
+    let (numbers, distributions): (Vec<&Metric>, Vec<&Metric>) =
+        shown.iter().partition(|metric| selection::is_single(metric));
 
     out.section("metrics");
     list_briefly(out, result, &numbers);
@@ -484,7 +288,7 @@ fn all_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
         out.section("distributions");
         distribution_table(out, result, &distributions);
     }
-    out.more(rows.len(), numbers.len() + distributions.len(), " in the files that --out writes");
+    out.more(total, shown.len(), " in the files that --out writes");
 }
 
 fn list_briefly(out: &mut Document, result: &RunResult, metrics: &[&Metric]) {
@@ -524,22 +328,4 @@ pub(crate) fn files(out: &mut Document, extras: &SummaryExtras) {
         text += &format!(" and {}", pluralize(extras.files.len() as u64 - 1, "more file"));
     }
     out.labelled("files", Text::code(text));
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn zeros_and_then_details_are_dropped_and_the_order_is_kept() {
-        let catalogue = Catalogue::default();
-        let row = |name, value| catalogue.find(name).expect("a metric").count(&[], value);
-        let first = [row("lookup.stale", 0.0), row("net.bytes", 9.0), row("lookup.success", 0.0)];
-        let other = row("lookup.count", 1.0);
-        for too_many in 0..3 {
-            let others = std::iter::repeat_n(&other, 8 - first.len() + too_many);
-            let rows: Vec<&Metric> = first.iter().chain(others).collect();
-            assert_eq!(most_informative(&catalogue, &rows, 8), rows[too_many..]);
-        }
-    }
 }

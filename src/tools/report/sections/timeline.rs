@@ -1,7 +1,7 @@
 //! The timeline of a run: faults, steps and notable events, one per line, in chronological order.
 //! The text file, the page, the summary and the JSON all use these entries.
 
-use super::summary::brief;
+use super::wording::brief;
 use crate::format::{clock, date, duration, grouped, pluralize, sorted_by_key};
 use serde::Serialize;
 use std::cmp::Reverse;

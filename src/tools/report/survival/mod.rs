@@ -1,18 +1,13 @@
 //! Reports on a survival table: the terminal summary, the page and JSON.
 
 mod advice;
-mod gate;
+mod comparison;
 mod matrix;
-mod saved;
 mod text;
 mod wording;
 
-pub use gate::{SurvivalComparison, SurvivalGate};
-pub use saved::SurvivalHeader;
-pub(crate) use saved::unfinished_table_message;
+pub use comparison::SurvivalComparison;
 
-use crate::command::{command_line, path_argument};
-use crate::files::json::{compact, indented};
 use crate::limits;
 use crate::sections::summary::{SummaryExtras, files};
 use crate::style::Style;
@@ -20,6 +15,9 @@ use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use winstorm_base::hash_bytes;
 use winstorm_explore::studies::results::survival::{Advice, CaseResult, SurvivalTable};
+use winstorm_results::command::{command_line, path_argument};
+use winstorm_results::json::{compact, indented};
+use winstorm_results::statistics::SurvivalGate;
 
 /// A survival table, and how it was made.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -1,10 +1,10 @@
 //! The hints in sweep reports: which runs are missing, and the commands that repeat or explain a run.
 
-use super::stats::ComparedMetric;
-use crate::command::{command, run_command, shell_line};
 use crate::format::{grouped, pluralize};
 use winstorm_explore::studies::results::failures::FailureGroup;
 use winstorm_explore::studies::results::sweep::{Combination, Sweep};
+use winstorm_results::command::{command, run_command, shell_line};
+use winstorm_results::statistics::ComparedMetric;
 
 /// Describes how many runs are missing, or returns `None` if the sweep is complete.
 pub(super) fn missing(sweep: &Sweep) -> Option<String> {

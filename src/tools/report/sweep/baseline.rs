@@ -9,27 +9,26 @@
 //! [`Comparison::note`], which keeps the verdict of the comparison at the worst one.
 
 use super::advice::{missing, replay_command};
-use super::charts::is_selected;
-use super::compare::side_by_side;
-use super::intervals::{Bounds, NoInterval};
-use super::key_metrics::key_metrics;
 use super::notes::caveats_of;
 use super::some_run::some_run_lines;
-use super::stats::{ComparedMetric, Spread, Statistic, compared_metrics};
 use super::text::describe_median;
-use super::threshold::{Exceedance, Threshold};
 use crate::FileSet;
-use crate::charts::chart::Placement;
+use crate::charts::chart::{Placement, figures};
 use crate::document::{Column, Document, Row, Text, row};
 use crate::format::{grouped, pluralize};
 use crate::limits::{Limits, PAGE, fit};
 use crate::sections::caveats;
-use crate::sections::summary::{SummaryExtras, files, mark};
+use crate::sections::summary::{SummaryExtras, files};
+use crate::sections::wording::mark;
 use crate::style::{Paint, Style, stated_verdict_name};
 use serde::{Serialize, Serializer};
 use std::cmp::Reverse;
 use winstorm_base::figures::number;
 use winstorm_explore::studies::results::sweep::{Row as Run, Sweep};
+use winstorm_results::statistics::{
+    Bounds, ComparedMetric, Exceedance, NoInterval, Spread, Statistic, Threshold, compared_metrics,
+    is_selected, key_metrics, side_by_side,
+};
 use winstorm_scenario::metrics::{Caveat, Verdict};
 
 /// The differences between a baseline and new results. Its JSON form is a stable interface.
@@ -188,8 +187,8 @@ impl Comparison {
         let mut files = super::files_with_page(both, extras, set, |_, charts| {
             let mut page = self.document(extras, PAGE);
             page.section("charts");
-            page.charts(charts, Placement::Lead);
-            page.charts(charts, Placement::Charts);
+            page.figures(&figures(charts, Placement::Lead));
+            page.figures(&figures(charts, Placement::Charts));
             page.html()
         });
         files

@@ -11,22 +11,20 @@
 use super::contrasts::difference_charts;
 use super::curve::curve;
 use super::notes::differs_visibly;
-use super::stats::{ComparedMetric, EVERY_SETTING, compared_metrics, is_detail};
 use super::text::SweepReport;
 use super::{losses, marks};
 use crate::Chart;
 use crate::charts::chart::{ChartLine, Placement, finish, omit_start_up, with_unique_names};
-use crate::files::output::FileSet;
-use crate::format::{
-    ascending, capitalize, duration, metric_label, pluralize, quantile, sorted_by_key,
-    unique_in_order,
-};
+use crate::files::set::FileSet;
+use crate::format::{duration, pluralize, sorted_by_key, unique_in_order};
 use winstorm_explore::studies::results::sampled::{CELLS, SampledSeries, close_up};
 use winstorm_explore::studies::results::sweep::{CommonFaults, Sweep};
+use winstorm_results::labels::capitalize;
+use winstorm_results::statistics::{ComparedMetric, EVERY_SETTING, ascending, is_detail, quantile};
 use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
-use winstorm_scenario::metrics::definition::{Better, slug};
+use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::lookups::ALL_SITES_LINE;
-use winstorm_scenario::metrics::{Catalogue, FaultSpan, catalogue, faults};
+use winstorm_scenario::metrics::{FaultSpan, catalogue, faults};
 
 /// The maximum number of key metrics that have a chart among the main files.
 const KEY_METRICS_MAX: usize = 2;
@@ -107,7 +105,7 @@ fn main_time_chart(report: &SweepReport<'_>) -> Option<Chart> {
         .min_by_key(|chart| (chart.key != wanted, chart.key != catalogue::HOSTS_FOUND.id))
 }
 
-pub(super) fn subtitle(sweep: &Sweep) -> String {
+pub(crate) fn subtitle(sweep: &Sweep) -> String {
     let (seeds, same) = sweep.seeds_run();
     let settings = match (sweep.combinations.len(), same) {
         (1, _) => String::new(),
@@ -128,50 +126,6 @@ fn further_metrics<'a>(sweep: &Sweep, metrics: &'a [ComparedMetric]) -> Vec<&'a 
     let mut further = sorted_by_key(wanted, |metric| !metric.has_different_values());
     further.truncate(METRICS_MAX);
     further
-}
-
-/// Returns whether any run has data for the `--metric` argument `wanted`.
-pub fn is_measured(sweep: &Sweep, wanted: &str) -> bool {
-    compared_metrics(sweep).iter().any(|metric| is_selected(sweep, metric, wanted))
-}
-
-/// Returns whether the `--metric` argument `wanted` selects `metric`.
-pub(super) fn is_selected(sweep: &Sweep, metric: &ComparedMetric, wanted: &str) -> bool {
-    let names = metric.metrics.iter().map(|&id| &sweep.metrics[id as usize]).map(|(name, _)| name);
-    // A name that is copied from a table may end with a caveat.
-    let wanted = wanted.strip_suffix(&metric.mark).unwrap_or(wanted);
-    let definition = sweep.catalogue.find(&metric.key);
-    // A pattern is compared exactly: `cluster.[CLUSTER.]GROUP.downtime` has the slug of one group's metric.
-    if definition.is_some_and(|definition| definition.display_pattern() == wanted) {
-        return true;
-    }
-    let is_named = |name: &String| is_wanted(&sweep.catalogue, name, wanted);
-    if names.chain([&metric.key]).any(is_named) {
-        return true;
-    }
-    // The title of a definition, such as `Convergence time`, selects it for every fault or group,
-    // unless it is the whole title of another metric.
-    let names_definition =
-        definition.is_some_and(|definition| slug(definition.title) == slug(printed_name(wanted)));
-    names_definition && !sweep.metrics.iter().any(|(name, _)| is_named(name))
-}
-
-/// Returns whether `wanted` selects the metric `name`: by its name, by a prefix followed by `*`, or
-/// by its display name.
-fn is_wanted(catalogue: &Catalogue, name: &str, wanted: &str) -> bool {
-    match wanted.strip_suffix('*') {
-        Some(start) => name.starts_with(start) || slug(name).starts_with(&slug(start)),
-        None => {
-            let printed = slug(printed_name(wanted));
-            printed == slug(name) || printed == slug(&metric_label(catalogue, name))
-        }
-    }
-}
-
-/// Strips the suffix that names the statistic from a metric's display name.
-pub fn printed_name(text: &str) -> &str {
-    let figures = ["median", "worst", "highest"].map(|which| format!(", {which} per run"));
-    figures.iter().find_map(|figure| text.strip_suffix(figure.as_str())).unwrap_or(text)
 }
 
 /// Draws `metric` with a strip for each setting and a dot for each run.
@@ -495,7 +449,7 @@ mod tests {
     /// Returns a sweep with the given series, and one run for each list of faults.
     fn with_faults(series: &[Series], runs: &[Vec<FaultSpan>], secs: u64) -> Sweep {
         let run = |faults| RunResult { faults, series: series.to_vec(), ..RunResult::default() };
-        crate::sweep::sweep_of(
+        crate::sweep::tests::sweep_of(
             runs.iter().cloned().map(run).collect(),
             SimDuration::from_secs(secs),
         )

@@ -1,16 +1,16 @@
 //! Highlights of a sweep: per-seed differences between settings, outliers, and heat maps over two
 //! axes.
 
-use super::intervals::{Bounds, Sample};
 use super::marks;
-use super::stats::{ComparedMetric, informative_metrics, tally};
 use crate::Chart;
 use crate::document::{Column, Document, Text, TextKind, row};
-use crate::format::{capitalize, sorted_by_key, unique_in_order, value};
+use crate::format::{sorted_by_key, unique_in_order, value};
 use crate::style::Paint;
 use winstorm_base::SortedMap;
 use winstorm_explore::studies::results::axis_label;
 use winstorm_explore::studies::results::sweep::Sweep;
+use winstorm_results::labels::capitalize;
+use winstorm_results::statistics::{Bounds, ComparedMetric, Sample, informative_metrics, tally};
 use winstorm_scenario::metrics::definition::Better;
 
 /// The maximum number of metrics that get a difference chart or a heat map.
@@ -111,7 +111,7 @@ pub(crate) fn outliers(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<Outlier
 
 fn farthest_outlier(metric: &ComparedMetric, combination: usize) -> Option<Outlier> {
     let sample = Sample::new(metric.values(combination).iter().copied())?;
-    if sample.len() < RUNS_MIN {
+    if metric.values(combination).len() < RUNS_MIN {
         return None;
     }
     let low = sample.quantile(250).low;

@@ -2,16 +2,16 @@
 
 use super::charts::subtitle;
 use super::contrasts::values_on;
-use super::intervals::{Bounds, NoInterval};
-use super::stats::{ComparedMetric, Spread};
 use crate::charts::canvas::{Anchor, Colour, Shape, segment};
 use crate::charts::chart::{Chart, ChartLine, HEIGHT, Placement, WIDTH};
 use crate::charts::draw::{self, MARGIN, Plot, SOFT, TEXT, text};
 use crate::charts::ticks::{self, Tick};
-use crate::format::{capitalize, unique_in_order};
+use crate::format::unique_in_order;
 use winstorm_explore::studies::results::axis_label;
 use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_language::values::quantity;
+use winstorm_results::labels::capitalize;
+use winstorm_results::statistics::{Bounds, ComparedMetric, NoInterval, Spread};
 
 /// An axis is logarithmic if its middle value is less than this share of its highest.
 const CROWDED_SHARE: f64 = 0.15;

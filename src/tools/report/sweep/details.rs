@@ -2,13 +2,13 @@
 
 use super::advice::replay_command;
 use super::contrasts::outliers;
-use super::stats::{ComparedMetric, label};
 use super::tables::describe_failures;
 use crate::document::{Column, Document, Text, row};
 use crate::format::grouped;
 use crate::style::Paint;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 use winstorm_explore::studies::results::sweep::Sweep;
+use winstorm_results::statistics::{ComparedMetric, label};
 use winstorm_scenario::metrics::Verdict;
 
 /// The maximum number of failed runs listed on the page. The file `failures.csv` lists all of them.

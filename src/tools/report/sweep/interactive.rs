@@ -1,13 +1,14 @@
 //! The data of the charts that `winstorm view` draws of a sweep, in which each run is a point to click.
 
 use super::curve::{Curves, is_logarithmic};
-use super::key_metrics::key_metrics;
-use super::stats::{ComparedMetric, compared_metrics, informative_metrics, label};
 use crate::charts::ticks::{self, Tick};
-use crate::format::capitalize;
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_explore::studies::results::sweep::Sweep;
+use winstorm_results::labels::capitalize;
+use winstorm_results::statistics::{
+    ComparedMetric, compared_metrics, informative_metrics, key_metrics, label,
+};
 use winstorm_scenario::metrics::Verdict;
 
 /// The maximum number of metrics that get a chart.

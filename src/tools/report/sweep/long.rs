@@ -9,14 +9,15 @@
 //! wherever the row would say nothing else.
 
 use super::tables::{describe_failures, verdict_of};
+use crate::FileSet;
 use crate::files::csv::Cell::{self, Decimal, Empty, Plain, ShortDecimal, Text};
 use crate::files::csv::CsvTable;
 use crate::style::verdict_name;
-use crate::{FileSet, Folder, OutputError, PendingFile};
 use std::io::{self, Write};
 use winstorm_base::SortedMap;
 use winstorm_explore::studies::results::sweep::{Row, Sweep};
 use winstorm_language::values::quantity;
+use winstorm_results::saved::{Folder, OutputError, PendingFile};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::metrics::distribution::edges;
 

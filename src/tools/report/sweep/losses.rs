@@ -3,13 +3,13 @@
 //! sweep that compares settings and recorded these metrics.
 
 use super::marks;
-use super::stats::{ComparedMetric, EVERY_SETTING, label};
 use crate::Chart;
 use crate::charts::chart::Panel;
 use crate::charts::panels::BARS_MAX;
 use crate::document::{Column, Document, row};
 use winstorm_explore::studies::results::axis_label;
 use winstorm_explore::studies::results::sweep::Sweep;
+use winstorm_results::statistics::{ComparedMetric, EVERY_SETTING, label};
 
 /// The loss metrics, as (name, chart subtitle).
 const LOSSES: [(&str, &str); 3] = [

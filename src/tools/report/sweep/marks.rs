@@ -1,7 +1,7 @@
 //! Converts the values of a setting's runs to the data of a strip or a bar.
 
-use super::intervals::{Bounds, Interval};
 use crate::charts::chart::ChartLine;
+use winstorm_results::statistics::{Bounds, Interval};
 
 /// Returns the series for `values`, whose median and its `interval` are given if there are any
 /// values. A value that is known only as a range is drawn at a finite end of the range, and is

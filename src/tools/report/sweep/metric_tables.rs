@@ -1,13 +1,13 @@
 //! The tables of metrics in the report on a sweep.
 
 use super::losses;
-use super::stats::{ComparedMetric, is_detail, label};
 use super::text::describe_median;
 use crate::document::{Column, Document, Row, row};
 use crate::limits::Limits;
 use crate::style::Paint;
 use winstorm_base::text::{columns, one_line};
 use winstorm_explore::studies::results::sweep::Sweep;
+use winstorm_results::statistics::{ComparedMetric, is_detail, label};
 
 /// The maximum number of lines of metrics to print. The limit is exceeded if necessary to show at
 /// least `METRICS_MIN` metrics.

@@ -1,12 +1,14 @@
 //! Notes on how far the statistics of a sweep can be trusted: seeds or settings that made no
 //! difference, too few runs for a confidence interval, and verdicts that depend on a guess.
 
-use super::intervals::{MEDIAN_VALUES_MIN, NoInterval};
-use super::stats::{ComparedMetric, Spread, has_identical_runs, informative_metrics, label, tally};
 use crate::sections::caveats::include;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_explore::studies::results::sweep::Sweep;
+use winstorm_results::statistics::{
+    ComparedMetric, MEDIAN_VALUES_MIN, NoInterval, Spread, has_identical_runs, informative_metrics,
+    label, tally,
+};
 use winstorm_scenario::metrics::Caveat;
 
 const HOW_TO_VARY: &str = "give a server's `boot` a range such as \"00:00..01:00\", or replace a \

@@ -3,10 +3,11 @@
 
 use super::advice::replay_command;
 use crate::document::{Document, Text, row};
-use crate::format::{grouped, metric_label, sorted_by_key};
+use crate::format::{grouped, sorted_by_key};
 use crate::limits::Limits;
 use serde::Serialize;
 use winstorm_explore::studies::results::sweep::Sweep;
+use winstorm_results::labels::metric_label;
 use winstorm_scenario::metrics::{Verdict, faults};
 
 /// The coverage of one counter or expectation.

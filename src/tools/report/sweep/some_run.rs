@@ -1,11 +1,11 @@
 //! Describes the results of the expectations that only some run of a sweep has to reach.
 
 use super::advice::replay_command;
-use super::stats::label;
 use crate::format::{grouped, pluralize};
 use serde::Serialize;
 use winstorm_explore::studies::results::SomeRunResult;
 use winstorm_explore::studies::results::sweep::Sweep;
+use winstorm_results::statistics::label;
 use winstorm_scenario::metrics::Verdict;
 
 /// The result of one expectation under one setting, as the reports show it.

@@ -1,7 +1,7 @@
 //! The summary of the sweeps of a folder of scenarios.
 
 use super::advice::{missing, replay_command};
-use super::key_metrics::headlines;
+use super::headlines::headlines;
 use super::notes::caveats_of;
 use super::some_run::some_run_lines;
 use super::text::SweepReport;
@@ -9,7 +9,8 @@ use crate::document::{Document, Text, row};
 use crate::format::{pluralize, sorted_by_key};
 use crate::sections::caveats;
 use crate::sections::suite::{count_stated, stated_mark, suite_document};
-use crate::sections::summary::{SummaryExtras, mark};
+use crate::sections::summary::SummaryExtras;
+use crate::sections::wording::mark;
 use crate::style::{Paint, Style};
 use std::cmp::Reverse;
 use std::path::Path;

@@ -11,27 +11,27 @@
 use super::advice::{missing, replay_command, why_command, why_metric_command};
 use super::charts::run_length;
 use super::curve::{Reversal, first_reversal};
-use super::intervals::Rate;
-use super::key_metrics::{headlines, key_metrics};
+use super::headlines::headlines;
 use super::metric_tables::{all_metrics, intervals, metric_table, same_everywhere, setting_label};
 use super::notes::{are_settings_alike, caveats_of, differs_visibly, notes};
 use super::some_run::some_run_lines;
-use super::stats::{
-    ComparedMetric, VerdictCounts, compared_metrics, failure_rate, failure_rate_difference, label,
-    tally,
-};
 use super::{contrasts, details, losses, reach};
-use crate::charts::chart::{Placement, RenderedChart};
+use crate::charts::chart::{Placement, RenderedChart, figures};
 use crate::document::{Column, Document, Row, Text, row};
 use crate::format::{grouped, pluralize, sorted_by_key, unique_in_order, value};
 use crate::limits::{Limits, PAGE, fit, select};
-use crate::sections::summary::{SummaryExtras, files, mark};
+use crate::sections::summary::{SummaryExtras, files};
+use crate::sections::wording::mark;
 use crate::sections::{caveats, impact};
 use crate::style::{Paint, Style};
 use winstorm_base::SortedMap;
 use winstorm_base::text::one_line;
 use winstorm_explore::studies::results::failures::FailureGroup;
 use winstorm_explore::studies::results::sweep::{INTERNAL_EXPECTATION, Sweep};
+use winstorm_results::statistics::{
+    ComparedMetric, Rate, VerdictCounts, compared_metrics, failure_rate, failure_rate_difference,
+    key_metrics, label, tally,
+};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::{Caveat, Verdict};
 
@@ -133,7 +133,7 @@ impl<'a> SweepReport<'a> {
         impact::sections(&mut out, &impacts, limits);
         out.fold(true);
         out.section("more charts");
-        out.charts(charts, Placement::Charts);
+        out.figures(&figures(charts, Placement::Charts));
         // An impact analysis shows its metrics on the page only.
         if limits.is_page || (is_full_summary && impacts.is_empty()) {
             self.details(&mut out, limits);
@@ -156,7 +156,7 @@ impl<'a> SweepReport<'a> {
         for command in &extras.resume_commands {
             out.paragraph(Text::code(command));
         }
-        out.charts(charts, Placement::Lead);
+        out.figures(&figures(charts, Placement::Lead));
         for note in &self.notes {
             out.paragraph(Paint::Open.text(note));
         }
@@ -220,7 +220,7 @@ fn faults_never_injected(out: &mut Document, sweep: &Sweep) {
 }
 
 /// Describes in one line what was run.
-pub(super) fn facts(sweep: &Sweep) -> String {
+pub(crate) fn facts(sweep: &Sweep) -> String {
     let scenarios =
         unique_in_order(sweep.combinations.iter().map(|setting| setting.scenario.as_str()));
     let runs = sweep.rows.len() as u64;

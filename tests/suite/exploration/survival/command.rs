@@ -5,7 +5,7 @@ use super::{Table, one_subnet, with_scenario};
 use crate::support::assert_contains;
 use std::sync::Mutex;
 use winstorm_explore::{FinishedCase, SurvivalOptions, SurvivalStudy, TrialRunner};
-use winstorm_report::{Folder, SurvivalHeader};
+use winstorm_results::saved::{Folder, SurvivalHeader};
 
 #[test]
 fn compare_shows_the_rows_that_got_worse() {

@@ -9,23 +9,24 @@
 //! first use, so the values of a [`ComparedMetric`] must not change after it has been built.
 
 use super::intervals::{Bounds, Interval, NoInterval, Rate, Sample, describe_interval};
-use crate::format::{grouped, metric_label, pluralize, sorted_by_key, value};
+use crate::labels::metric_label;
 use std::cell::OnceCell;
 use std::rc::Rc;
-use winstorm_base::{SortedMap, sort_by_key};
+use winstorm_base::figures::{grouped, metric_value as value, pluralize};
+use winstorm_base::{SortedMap, sort_by_key, sorted_by_key};
 use winstorm_explore::studies::results::sweep::{MetricValues, Sweep};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::faults::UNCONFIRMED;
 use winstorm_scenario::metrics::{Catalogue, Rank, Verdict, faults};
 
 /// The label of a row or line that stands for all settings, because their values are equal.
-pub(super) const EVERY_SETTING: &str = "every setting";
+pub const EVERY_SETTING: &str = "every setting";
 /// The text that follows the title of a metric in the name of its [`Statistic::Median`].
-pub(super) const MEDIAN_SUFFIX: &str = ", median per run";
+pub(crate) const MEDIAN_SUFFIX: &str = ", median per run";
 
 /// A per-run statistic by which the settings of a sweep are compared.
 #[derive(Clone, Debug)]
-pub(super) struct ComparedMetric {
+pub struct ComparedMetric {
     /// The indexes of the sweep's metrics from which this statistic is computed. A metric of a
     /// repeating fault has a separate index for each occurrence.
     pub metrics: Vec<u32>,
@@ -68,7 +69,7 @@ struct SettingValues {
 
 /// The statistic that reduces a metric to one number per run.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Statistic {
+pub enum Statistic {
     /// The metric's only value.
     Value,
     /// The median of the values measured within one run, such as one value for each occurrence of a
@@ -80,7 +81,7 @@ pub(super) enum Statistic {
 
 /// Summary of a statistic across the seeds of one combination.
 #[derive(Copy, Clone, PartialEq, Debug)]
-pub(super) struct Spread {
+pub struct Spread {
     /// Number of runs that recorded the metric.
     pub n: u64,
     /// The number of those runs whose value is only a lower bound.
@@ -96,7 +97,7 @@ pub(super) struct Spread {
 
 /// The median, over the seeds, of how much a statistic exceeds that of the first combination.
 #[derive(Copy, Clone, PartialEq, Debug)]
-pub(super) struct Difference {
+pub struct Difference {
     /// The number of seeds that have a value under both combinations.
     pub n: u64,
     pub median: Bounds,
@@ -105,7 +106,7 @@ pub(super) struct Difference {
 
 /// The numbers of a combination's runs with each verdict.
 #[derive(PartialEq)]
-pub(super) struct VerdictCounts {
+pub struct VerdictCounts {
     pub passed: u64,
     /// The number of runs that had no expectation to pass.
     pub done: u64,
@@ -134,7 +135,7 @@ struct MetricGroup<'a> {
 }
 
 /// Returns every statistic by which settings can be compared, most important first.
-pub(crate) fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
+pub fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
     let columns = sweep.columns();
     let mut compared = Vec::new();
     for group in metric_groups(sweep) {
@@ -274,10 +275,7 @@ fn values_by_setting(
 
 /// Returns those of `metrics` that are worth highlighting in a comparison. Excludes metrics that the
 /// catalogue ranks as details, and metrics that have the same value in every run.
-pub(crate) fn informative_metrics(
-    sweep: &Sweep,
-    metrics: &[ComparedMetric],
-) -> Vec<ComparedMetric> {
+pub fn informative_metrics(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<ComparedMetric> {
     metrics
         .iter()
         .filter(|metric| !is_detail(&sweep.catalogue, &metric.key) && !metric.is_constant())
@@ -301,7 +299,7 @@ pub fn without_occurrence(name: &str) -> String {
 }
 
 /// Returns whether the metric is useful only for inspecting the internals of a host.
-pub(crate) fn is_detail(catalogue: &Catalogue, name: &str) -> bool {
+pub fn is_detail(catalogue: &Catalogue, name: &str) -> bool {
     matches!(catalogue.rank(name), Rank::Detail(_))
 }
 
@@ -321,7 +319,7 @@ impl Statistic {
         }
     }
 
-    /// Returns the text that follows the title of a metric. [`super::printed_name`] must know each
+    /// Returns the text that follows the title of a metric. `printed_name` must know each
     /// suffix, so that `--metric` accepts a name that is copied from a table.
     fn suffix(self, better: Better) -> &'static str {
         match (self, better) {
@@ -355,7 +353,7 @@ impl ComparedMetric {
     /// Returns whether the setting affects this metric, that is, whether any combination has a
     /// different value than the first combination for the same seed. A difference of less than
     /// a thousandth counts only if it shows in the printed values.
-    pub(crate) fn depends_on_setting(&self) -> bool {
+    pub fn depends_on_setting(&self) -> bool {
         let is_same = |(&a, &b): (&Bounds, &Bounds)| {
             let is_close = || (a.low - b.low).abs() < a.low.abs() / 1000.0;
             a == b || is_close() && self.describe(a) == self.describe(b)
@@ -367,13 +365,13 @@ impl ComparedMetric {
     }
 
     /// Returns whether one of `metrics` has the same display name as this metric.
-    pub(super) fn is_among<'a>(&self, metrics: impl IntoIterator<Item = &'a Self>) -> bool {
+    pub fn is_among<'a>(&self, metrics: impl IntoIterator<Item = &'a Self>) -> bool {
         metrics.into_iter().any(|other| other.name == self.name)
     }
 
     /// Returns the combinations that need a row or a strip, with their labels. If the setting does
     /// not affect this metric, the first combination stands for all.
-    pub(super) fn distinct_settings(&self, sweep: &Sweep) -> Vec<(usize, String)> {
+    pub fn distinct_settings(&self, sweep: &Sweep) -> Vec<(usize, String)> {
         match sweep.combinations.len() {
             2.. if !self.depends_on_setting() => vec![(0, EVERY_SETTING.to_string())],
             count => (0..count).map(|index| (index, label(sweep, index))).collect(),
@@ -381,18 +379,18 @@ impl ComparedMetric {
     }
 
     /// Returns the seeds of a combination's runs that have a value, in ascending order.
-    pub(super) fn seeds(&self, combination: usize) -> &[u64] {
+    pub fn seeds(&self, combination: usize) -> &[u64] {
         &self.settings[combination].seeds
     }
 
     /// Returns the value for each of [`ComparedMetric::seeds`].
-    pub(super) fn values(&self, combination: usize) -> &[Bounds] {
+    pub fn values(&self, combination: usize) -> &[Bounds] {
         &self.settings[combination].values
     }
 
     /// Returns the number of incidents per run of a combination, and their total length per run. Both
     /// are 0 for other kinds of metric.
-    pub(super) fn incidents(&self, sweep: &Sweep, combination: usize) -> [f64; 2] {
+    pub fn incidents(&self, sweep: &Sweep, combination: usize) -> [f64; 2] {
         let rows = sweep.rows_of(combination);
         let (mut count, mut total) = (0.0, 0.0);
         for (id, values) in rows.iter().flat_map(|row| &row.figures) {
@@ -406,13 +404,13 @@ impl ComparedMetric {
     }
 
     /// Returns the caveat of the first run of a combination that has one.
-    pub(super) fn caveat(&self, combination: usize) -> Option<&str> {
+    pub fn caveat(&self, combination: usize) -> Option<&str> {
         self.settings[combination].caveat.as_deref()
     }
 
     /// Summarizes the values of a combination's runs, or returns `None` if no run recorded the
     /// metric.
-    pub(super) fn spread(&self, combination: usize) -> Option<Spread> {
+    pub fn spread(&self, combination: usize) -> Option<Spread> {
         let setting = &self.settings[combination];
         *setting.spread.get_or_init(|| {
             let sample = Sample::new(setting.values.iter().copied())?;
@@ -433,7 +431,7 @@ impl ComparedMetric {
     }
 
     /// Returns whether the metric is the time until an event, which a run may end without reaching.
-    pub(super) fn is_time_until_event(&self) -> bool {
+    pub fn is_time_until_event(&self) -> bool {
         let definitions =
             [&faults::CONVERGENCE_TIME, &faults::RECOVERY_TIME, &faults::DETECTION_TIME];
         definitions.iter().any(|definition| definition.parts(&self.key).is_some())
@@ -441,7 +439,7 @@ impl ComparedMetric {
 
     /// Formats a value of this metric, as in `30 s`, `at least 1 h` or `not within the run (over
     /// 1 h)`.
-    pub(super) fn describe(&self, figure: Bounds) -> String {
+    pub fn describe(&self, figure: Bounds) -> String {
         if figure.high.is_infinite() && self.is_time_until_event() {
             format!("not within the run (over {})", value(figure.low, &self.unit))
         } else {
@@ -450,23 +448,23 @@ impl ComparedMetric {
     }
 
     /// Formats a value that stands beside the median, and so needs no explanation of its own.
-    pub(super) fn describe_briefly(&self, figure: Bounds) -> String {
+    pub fn describe_briefly(&self, figure: Bounds) -> String {
         figure.describe(|v| value(v, &self.unit))
     }
 
     /// Formats the confidence interval of a median, or the reason why there is none.
-    pub(super) fn describe_interval(&self, spread: &Spread) -> String {
+    pub fn describe_interval(&self, spread: &Spread) -> String {
         describe_interval(spread.interval, |v| value(v, &self.unit))
     }
 
     /// Formats a difference and its interval, as in `+3 s` and `+1 s to +4 s`.
-    pub(super) fn describe_difference(&self, difference: &Difference) -> [String; 2] {
+    pub fn describe_difference(&self, difference: &Difference) -> [String; 2] {
         let number = |v| signed(v, &self.unit);
         [difference.median.describe(number), describe_interval(difference.interval, number)]
     }
 
     /// Returns the seed of the run of `combination` whose value is the median.
-    pub(super) fn median_seed(&self, combination: usize) -> Option<u64> {
+    pub fn median_seed(&self, combination: usize) -> Option<u64> {
         let median = self.spread(combination)?.median;
         let runs = &self.settings[combination];
         Some(runs.seeds[runs.values.iter().position(|value| value.low == median.low)?])
@@ -474,7 +472,7 @@ impl ComparedMetric {
 
     /// Returns text such as `3 of 12 runs` if only some of a combination's runs have a value. A run
     /// has no value if the measured event never occurred.
-    pub(crate) fn partial_coverage(&self, sweep: &Sweep, combination: usize) -> Option<String> {
+    pub fn partial_coverage(&self, sweep: &Sweep, combination: usize) -> Option<String> {
         let runs = sweep.rows_of(combination).len();
         let measured = self.values(combination).len();
         (0 < measured && measured < runs)
@@ -483,7 +481,7 @@ impl ComparedMetric {
 
     /// Returns how much the value under `combination` exceeds the value under the first
     /// combination, for each seed that has a value under both.
-    pub(super) fn differences(&self, combination: usize) -> Vec<Bounds> {
+    pub fn differences(&self, combination: usize) -> Vec<Bounds> {
         let (first, setting) = (&self.settings[0], &self.settings[combination]);
         let mut differences = Vec::with_capacity(setting.seeds.len());
         // Both lists of seeds ascend, so one pass finds the pairs.
@@ -501,7 +499,7 @@ impl ComparedMetric {
 
     /// Summarizes [`ComparedMetric::differences`]. Returns `None` if there are none, or if
     /// `combination` is the first.
-    pub(super) fn difference(&self, combination: usize) -> Option<Difference> {
+    pub fn difference(&self, combination: usize) -> Option<Difference> {
         if combination == 0 {
             return None;
         }
@@ -516,21 +514,21 @@ impl ComparedMetric {
 
     /// Returns whether all runs have the same value. A value that some run lacks is a difference,
     /// unless that run panicked.
-    pub(crate) fn is_constant(&self) -> bool {
+    pub fn is_constant(&self) -> bool {
         let is_unmeasured = self.settings.iter().all(|setting| setting.values.is_empty());
         let has_gaps = self.settings.iter().any(|setting| setting.has_gaps);
         is_unmeasured || (!has_gaps && !self.has_different_values())
     }
 
     /// Returns whether any two runs that recorded the metric have different values.
-    pub(super) fn has_different_values(&self) -> bool {
+    pub fn has_different_values(&self) -> bool {
         let mut values = self.settings.iter().flat_map(|setting| &setting.values);
         let first = values.next();
         values.any(|figure| Some(figure) != first)
     }
 
     /// Returns the value that means that nothing was lost.
-    pub(super) fn flawless(&self) -> Bounds {
+    pub fn flawless(&self) -> Bounds {
         Bounds::exact(if self.better == Better::More { 100.0 } else { 0.0 })
     }
 }
@@ -538,7 +536,7 @@ impl ComparedMetric {
 impl Spread {
     /// Returns text such as `unfinished in 2 of 10 runs` if some values are lower bounds, unless
     /// all are, which the median already shows.
-    pub(super) fn describe_unfinished(&self) -> Option<String> {
+    pub fn describe_unfinished(&self) -> Option<String> {
         (0 < self.unfinished && self.unfinished < self.n).then(|| {
             format!("unfinished in {} of {}", grouped(self.unfinished), pluralize(self.n, "run"))
         })
@@ -558,7 +556,7 @@ fn signed(difference: f64, unit: &str) -> String {
 }
 
 /// Returns whether a combination ran with several seeds, all of which gave the same digest.
-pub(super) fn has_identical_runs(sweep: &Sweep, combination: usize) -> bool {
+pub fn has_identical_runs(sweep: &Sweep, combination: usize) -> bool {
     let rows = sweep.rows_of(combination);
     rows.len() > 1 && rows.iter().all(|row| row.digest == rows[0].digest && !row.panicked())
 }
@@ -569,7 +567,7 @@ fn unless_identical(are_identical: bool, interval: Interval) -> Interval {
 }
 
 /// Counts the runs of a combination by verdict.
-pub(super) fn tally(sweep: &Sweep, combination: usize) -> VerdictCounts {
+pub fn tally(sweep: &Sweep, combination: usize) -> VerdictCounts {
     let rows = sweep.rows_of(combination);
     let count = |verdict| rows.iter().filter(|row| row.stated_verdict() == verdict).count() as u64;
     VerdictCounts {
@@ -581,7 +579,7 @@ pub(super) fn tally(sweep: &Sweep, combination: usize) -> VerdictCounts {
 }
 
 /// Returns the rate of `count` in `of` runs of a combination, or `None` if `of` is zero.
-pub(super) fn rate(sweep: &Sweep, combination: usize, count: u64, of: u64) -> Option<Rate> {
+pub fn rate(sweep: &Sweep, combination: usize, count: u64, of: u64) -> Option<Rate> {
     let mut rate = Rate::new(count, of)?;
     rate.interval = unless_identical(has_identical_runs(sweep, combination), rate.interval);
     Some(rate)
@@ -589,7 +587,7 @@ pub(super) fn rate(sweep: &Sweep, combination: usize, count: u64, of: u64) -> Op
 
 /// Returns the share of a combination's conclusive runs that failed. Returns `None` if there are no
 /// such runs, or if the scenario has no expectation that could fail.
-pub(super) fn failure_rate(sweep: &Sweep, combination: usize) -> Option<Rate> {
+pub fn failure_rate(sweep: &Sweep, combination: usize) -> Option<Rate> {
     if sweep.expectations.is_empty() {
         return None;
     }
@@ -598,7 +596,7 @@ pub(super) fn failure_rate(sweep: &Sweep, combination: usize) -> Option<Rate> {
 }
 
 /// Returns how much the failure rate of a later combination exceeds that of the first.
-pub(super) fn failure_rate_difference(sweep: &Sweep, combination: usize) -> Option<Rate> {
+pub fn failure_rate_difference(sweep: &Sweep, combination: usize) -> Option<Rate> {
     if combination == 0 {
         return None;
     }
@@ -607,14 +605,14 @@ pub(super) fn failure_rate_difference(sweep: &Sweep, combination: usize) -> Opti
 }
 
 /// Returns the name of the combination at `index`.
-pub(super) fn label(sweep: &Sweep, index: usize) -> String {
+pub fn label(sweep: &Sweep, index: usize) -> String {
     sweep.combinations[index].label(&sweep.axes)
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::format::quantile;
+    use crate::statistics::intervals::quantile;
     use winstorm_base::SimDuration;
     use winstorm_scenario::metrics::RunResult;
 
@@ -639,7 +637,11 @@ mod tests {
         let metrics = vec![of("1", 3.0), of("2", 9.0), of("3", 5.0)];
         let run = RunResult { metrics, ..RunResult::default() };
         // In the second run, the fault did not occur.
-        let sweep = crate::sweep::sweep_of(vec![run, RunResult::default()], SimDuration::ZERO);
+        let only = vec![crate::statistics::combine::plain_combination(SimDuration::ZERO)];
+        let mut sweep = Sweep::new(Default::default(), String::new(), 1..=2, vec![], only, vec![]);
+        sweep.add_result(0, 1, &run, Vec::new());
+        sweep.add_result(0, 2, &RunResult::default(), Vec::new());
+        sweep.finish();
         let all = compared_metrics(&sweep);
         let seen: Vec<(&str, f64)> =
             all.iter().map(|s| (s.name.as_str(), s.values(0)[0].low)).collect();

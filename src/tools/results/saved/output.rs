@@ -5,36 +5,19 @@
 //! atomic. On any error the temporary files are removed, the files of an earlier run are left
 //! unchanged, and the caller gets an [`OutputError`] (exit code 4 on the command line).
 //!
-//! Long files that are written incrementally, such as captures, use [`PendingFile`]. [`Folder`]
+//! Long files that are written incrementally, such as captures, use [`PendingFile`]. `Folder`
 //! determines who owns the folder.
 
 #![expect(clippy::disallowed_methods, clippy::disallowed_types, reason = "writes output files")]
 
-use super::folder::{Folder, MANIFEST, list, part_name};
-use super::json::json_pretty;
-use crate::Chart;
-use crate::charts::chart::chart_files;
-use crate::page::page_with;
-use crate::sweep::run_files;
-use crate::timeline;
+use super::folder::{MANIFEST, list, part_name};
 use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::path::{Path, PathBuf};
 use std::{fmt, io};
-use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::RunResult;
 
 /// The action reported when a folder cannot be created.
 const CREATE: &str = "create the folder";
-
-/// Which of the files of a run or sweep are written.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum FileSet {
-    /// The report, the results as text and JSON, and at most five charts as SVG.
-    Main,
-    /// Also the other charts, all charts as PNG, and the long-format tables.
-    All,
-}
 
 /// An error in writing output: the operation, its path, and the cause.
 #[derive(Debug, thiserror::Error)]
@@ -65,45 +48,6 @@ impl OutputError {
     pub fn other(action: &'static str, path: &Path, error: &dyn fmt::Display) -> OutputError {
         failed(action, path)(io::Error::other(error.to_string()))
     }
-}
-
-/// Renders all output files and writes them into `dir`, creating it if necessary. Returns the paths
-/// written.
-///
-/// The files are `summary.json`, `report.html`, `timeline.txt`, the tables of `docs/reference/tables.md`,
-/// `rows.jsonl` (which `winstorm compare` compares) and, for each chart, `charts/NAME.svg` and
-/// `charts/NAME.png`. `wall_s` is the wall time of the run in seconds.
-///
-/// # Errors
-///
-/// Returns an [`OutputError`] for the first operation that fails. No file is left damaged or
-/// half-written.
-pub fn write_all(
-    dir: &Path,
-    result: &RunResult,
-    wall_s: Option<f64>,
-) -> Result<Vec<PathBuf>, OutputError> {
-    Folder::open_finished(dir)?.replace(&render_all(result, None, wall_s, FileSet::All), Vec::new())
-}
-
-/// Renders the files of a run as (relative name, contents). `plan` is passed to
-/// [`page()`](crate::page()).
-pub fn render_all(
-    result: &RunResult,
-    plan: Option<&Plan>,
-    wall_s: Option<f64>,
-    set: FileSet,
-) -> Vec<(String, Vec<u8>)> {
-    let charts = crate::charts::selection::charts_and_diagrams(result, plan, set);
-    let charts = Vec::from_iter(charts.iter().map(Chart::render));
-    let mut files = vec![
-        ("report.html".to_string(), page_with(result, plan, &charts).into_bytes()),
-        ("summary.json".to_string(), json_pretty(result, wall_s).into_bytes()),
-        ("timeline.txt".to_string(), timeline(result).into_bytes()),
-    ];
-    files.extend(run_files(result, set));
-    files.extend(chart_files(charts, set));
-    files
 }
 
 /// The file system operations needed to write a set of output files. Tests substitute an
@@ -167,7 +111,7 @@ pub(crate) fn failed<'a>(
 }
 
 /// Removes a file, succeeding if it does not exist.
-pub(super) fn remove(path: &Path) -> Result<(), OutputError> {
+pub(crate) fn remove(path: &Path) -> Result<(), OutputError> {
     match std::fs::remove_file(path) {
         Err(error) if error.kind() != io::ErrorKind::NotFound => Err(failed("remove", path)(error)),
         _ => Ok(()),
@@ -288,7 +232,7 @@ fn write_parts(
 
 /// A file that appears under its name only when it is complete.
 ///
-/// Data goes to a temporary file next to it, which [`Folder::replace`] syncs and renames. The
+/// Data goes to a temporary file next to it, which `Folder::replace` syncs and renames. The
 /// temporary file is removed if the value is dropped before that.
 #[derive(Debug)]
 pub struct PendingFile {

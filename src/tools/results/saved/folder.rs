@@ -17,9 +17,9 @@ use super::journal::{Journal, is_journal, journals_in};
 use super::output::{
     Batch, OutputError, PendingFile, RealDisk, create_dir, ensure_not_in_use, failed, write_batch,
 };
-use crate::search::{SAVED_JOBS, unfinished_search_message};
-use crate::survival::unfinished_table_message;
-use crate::sweep::unfinished_sweep_message;
+use super::rows::unfinished_sweep_message;
+use super::search::{SAVED_JOBS, unfinished_search_message};
+use super::survival::unfinished_table_message;
 use std::fs::{File, OpenOptions, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};

@@ -48,7 +48,7 @@ pub fn path_argument(path: &Path) -> String {
 }
 
 /// Returns the command that replays a run exactly, up to the time at which it ended.
-pub(super) fn replay_command(result: &RunResult) -> String {
+pub fn replay_command(result: &RunResult) -> String {
     let until = result.ends_early.then_some(result.sim_time);
     let option = if result.denies_warnings { " --deny-warnings" } else { "" };
     run_command(&result.scenario, result.seed, &result.overrides, until) + option
@@ -78,7 +78,7 @@ pub fn search_command(result: &RunResult) -> String {
 }
 
 /// Returns the command `verb` for a scenario. `failure` is the title of the failure to select.
-pub(super) fn command(
+pub fn command(
     verb: &str,
     scenario: &str,
     [option, seeds]: [&str; 2],
@@ -93,7 +93,7 @@ pub(super) fn command(
 }
 
 /// Returns the command that runs a scenario with a seed and overrides.
-pub(super) fn run_command(
+pub fn run_command(
     scenario: &str,
     seed: u64,
     overrides: &[String],

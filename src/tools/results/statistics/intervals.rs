@@ -8,11 +8,10 @@
 //! Only the four basic operations and the square root are used, which IEEE 754 defines exactly, so
 //! the results are the same on every machine.
 
-use crate::format::{ascending, quantile};
 use serde::Serialize;
 
 /// The fewest values whose median has a 95 % confidence interval.
-pub(super) const MEDIAN_VALUES_MIN: usize = 6;
+pub const MEDIAN_VALUES_MIN: usize = 6;
 /// The probability that an interval misses the true value on one given side.
 const TAIL: f64 = 0.025;
 /// The quantile of the normal distribution that leaves [`TAIL`] above it.
@@ -20,7 +19,7 @@ const Z: f64 = 1.959_963_984_540_054;
 
 /// A closed range. Either end may be infinite, and is then `null` in JSON.
 #[derive(Copy, Clone, PartialEq, Debug, Serialize)]
-pub(crate) struct Bounds {
+pub struct Bounds {
     pub low: f64,
     pub high: f64,
 }
@@ -28,7 +27,7 @@ pub(crate) struct Bounds {
 /// The reason why there is no confidence interval.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
 #[serde(rename_all = "snake_case")]
-pub(super) enum NoInterval {
+pub enum NoInterval {
     TooFewRuns,
     /// All seeds gave the same run, which is a single observation.
     IdenticalRuns,
@@ -37,10 +36,10 @@ pub(super) enum NoInterval {
 }
 
 /// A 95 % confidence interval.
-pub(super) type Interval = Result<Bounds, NoInterval>;
+pub type Interval = Result<Bounds, NoInterval>;
 
 /// A non-empty set of values.
-pub(super) struct Sample {
+pub struct Sample {
     /// The lower ends of the values, in ascending order.
     lows: Vec<f64>,
     /// The upper ends of the values, in ascending order.
@@ -48,16 +47,18 @@ pub(super) struct Sample {
 }
 
 impl Bounds {
-    pub(crate) fn exact(value: f64) -> Bounds {
+    /// Returns the bounds of a value that is known exactly.
+    pub fn exact(value: f64) -> Bounds {
         Bounds { low: value, high: value }
     }
 
-    pub(crate) fn is_exact(self) -> bool {
+    /// Returns whether both ends are equal.
+    pub fn is_exact(self) -> bool {
         self.low == self.high
     }
 
     /// Returns the range of the mean of `values`, which must not be empty.
-    pub(super) fn mean(values: &[Bounds]) -> Bounds {
+    pub fn mean(values: &[Bounds]) -> Bounds {
         let mean =
             |end: fn(&Bounds) -> f64| values.iter().map(end).sum::<f64>() / values.len() as f64;
         Bounds { low: mean(|value| value.low), high: mean(|value| value.high) }
@@ -68,13 +69,13 @@ impl Bounds {
     }
 
     /// Returns the range of the ratio of two values that are not negative, or `None` if `other` may be zero.
-    pub(super) fn divided_by(self, other: Bounds) -> Option<Bounds> {
+    pub fn divided_by(self, other: Bounds) -> Option<Bounds> {
         (other.low > 0.0)
             .then(|| Bounds { low: self.low / other.high, high: self.high / other.low })
     }
 
     /// Describes the range, using `number` to format its ends.
-    pub(super) fn describe(self, number: impl Fn(f64) -> String) -> String {
+    pub fn describe(self, number: impl Fn(f64) -> String) -> String {
         match (self.low.is_finite(), self.high.is_finite()) {
             _ if self.is_exact() => number(self.low),
             (true, true) if number(self.low) == number(self.high) => number(self.low),
@@ -88,7 +89,7 @@ impl Bounds {
 
 impl Sample {
     /// Collects `values`, or returns `None` if there are none.
-    pub(super) fn new(values: impl IntoIterator<Item = Bounds>) -> Option<Sample> {
+    pub fn new(values: impl IntoIterator<Item = Bounds>) -> Option<Sample> {
         let (lows, highs): (Vec<_>, Vec<_>) =
             values.into_iter().map(|value| (value.low, value.high)).unzip();
         (!lows.is_empty()).then(|| Sample { lows: ascending(lows), highs: ascending(highs) })
@@ -99,7 +100,7 @@ impl Sample {
     }
 
     /// Returns the range in which the `per_mille` quantile lies. The quantile 0 is the minimum.
-    pub(super) fn quantile(&self, per_mille: usize) -> Bounds {
+    pub fn quantile(&self, per_mille: usize) -> Bounds {
         Bounds { low: quantile(&self.lows, per_mille), high: quantile(&self.highs, per_mille) }
     }
 
@@ -134,7 +135,7 @@ fn values_outside(n: usize) -> Option<usize> {
 
 /// A proportion in percent, with its confidence interval.
 #[derive(Copy, Clone, PartialEq, Debug)]
-pub(super) struct Rate {
+pub struct Rate {
     pub percent: f64,
     pub interval: Interval,
     /// Whether this is the difference of two proportions, which is printed with its sign.
@@ -144,7 +145,7 @@ pub(super) struct Rate {
 impl Rate {
     /// Returns the rate of `count` in `of` runs with its Wilson score interval, or `None` if there
     /// are no runs.
-    pub(super) fn new(count: u64, of: u64) -> Option<Rate> {
+    pub fn new(count: u64, of: u64) -> Option<Rate> {
         let (k, n) = (count as f64, of as f64);
         let reach = Z * (k * (n - k) / n + Z * Z / 4.0).sqrt();
         let end = |reach: f64| 100.0 * (k + Z * Z / 2.0 + reach) / (n + Z * Z);
@@ -169,7 +170,7 @@ impl Rate {
     }
 
     /// Describes the interval, rounded outward to two significant digits, as in `0 to 0.39 %`.
-    pub(super) fn describe_interval(self) -> String {
+    pub fn describe_interval(self) -> String {
         let rounded = |percent: f64, round: fn(f64) -> f64| {
             let mut scale = 1.0;
             while percent != 0.0 && percent.abs() * scale < 10.0 {
@@ -188,7 +189,8 @@ impl Rate {
 }
 
 impl NoInterval {
-    pub(super) fn describe(self) -> &'static str {
+    /// Returns the words that a report prints instead of an interval.
+    pub fn describe(self) -> &'static str {
         match self {
             NoInterval::TooFewRuns => "too few runs",
             NoInterval::IdenticalRuns => "identical runs",
@@ -198,8 +200,21 @@ impl NoInterval {
 }
 
 /// Describes `interval`, or the reason why there is none. `number` formats its ends.
-pub(super) fn describe_interval(interval: Interval, number: impl Fn(f64) -> String) -> String {
+pub(crate) fn describe_interval(interval: Interval, number: impl Fn(f64) -> String) -> String {
     interval.map_or_else(|why| why.describe().to_string(), |ends| ends.describe(number))
+}
+
+/// Returns the `per_mille` quantile of the ascending `values`, or NaN if there are none.
+pub fn quantile(values: &[f64], per_mille: usize) -> f64 {
+    let place = (values.len() * per_mille).div_ceil(1000).max(1) - 1;
+    values.get(place).copied().unwrap_or(f64::NAN)
+}
+
+/// Returns `values` in ascending order.
+pub fn ascending(values: impl IntoIterator<Item = f64>) -> Vec<f64> {
+    let mut values = Vec::from_iter(values);
+    winstorm_scenario::metrics::distribution::sort_samples(&mut values);
+    values
 }
 
 #[cfg(test)]

@@ -1,16 +1,63 @@
-//! Selects the few metrics by which the short summary of a sweep describes and compares settings.
+//! Selects the metrics by which the settings of a sweep are compared: those that `--metric` names, or
+//! else the most important ones.
 
-use super::charts::is_selected;
 use super::intervals::Bounds;
-use super::stats::{ComparedMetric, MEDIAN_SUFFIX, Statistic, label, without_occurrence};
-use super::text::describe_median;
-use crate::format::{sorted_by_key, unique_in_order};
+use super::metrics::{
+    ComparedMetric, MEDIAN_SUFFIX, Statistic, compared_metrics, without_occurrence,
+};
+use crate::labels::metric_label;
+use winstorm_base::{sorted_by_key, unique_in_order};
 use winstorm_explore::studies::results::sweep::Sweep;
-use winstorm_scenario::metrics::definition::Prominence;
+use winstorm_scenario::metrics::Catalogue;
+use winstorm_scenario::metrics::definition::{Prominence, slug};
+
+/// Returns whether any run has data for the `--metric` argument `wanted`.
+pub fn is_measured(sweep: &Sweep, wanted: &str) -> bool {
+    compared_metrics(sweep).iter().any(|metric| is_selected(sweep, metric, wanted))
+}
+
+/// Returns whether the `--metric` argument `wanted` selects `metric`.
+pub fn is_selected(sweep: &Sweep, metric: &ComparedMetric, wanted: &str) -> bool {
+    let names = metric.metrics.iter().map(|&id| &sweep.metrics[id as usize]).map(|(name, _)| name);
+    // A name that is copied from a table may end with a caveat.
+    let wanted = wanted.strip_suffix(&metric.mark).unwrap_or(wanted);
+    let definition = sweep.catalogue.find(&metric.key);
+    // A pattern is compared exactly: `cluster.[CLUSTER.]GROUP.downtime` has the slug of one group's metric.
+    if definition.is_some_and(|definition| definition.display_pattern() == wanted) {
+        return true;
+    }
+    let is_named = |name: &String| is_wanted(&sweep.catalogue, name, wanted);
+    if names.chain([&metric.key]).any(is_named) {
+        return true;
+    }
+    // The title of a definition, such as `Convergence time`, selects it for every fault or group,
+    // unless it is the whole title of another metric.
+    let names_definition =
+        definition.is_some_and(|definition| slug(definition.title) == slug(printed_name(wanted)));
+    names_definition && !sweep.metrics.iter().any(|(name, _)| is_named(name))
+}
+
+/// Returns whether `wanted` selects the metric `name`: by its name, by a prefix followed by `*`, or
+/// by its display name.
+fn is_wanted(catalogue: &Catalogue, name: &str, wanted: &str) -> bool {
+    match wanted.strip_suffix('*') {
+        Some(start) => name.starts_with(start) || slug(name).starts_with(&slug(start)),
+        None => {
+            let printed = slug(printed_name(wanted));
+            printed == slug(name) || printed == slug(&metric_label(catalogue, name))
+        }
+    }
+}
+
+/// Strips the suffix that names the statistic from a metric's display name.
+pub fn printed_name(text: &str) -> &str {
+    let figures = ["median", "worst", "highest"].map(|which| format!(", {which} per run"));
+    figures.iter().find_map(|figure| text.strip_suffix(figure.as_str())).unwrap_or(text)
+}
 
 /// Returns the metrics of the short summary, most important first. A distribution is represented by
 /// its worst value in each run. If any metrics are `chosen` with `--metric`, only those are returned.
-pub(super) fn key_metrics(
+pub fn key_metrics(
     sweep: &Sweep,
     metrics: &[ComparedMetric],
     chosen: &[String],
@@ -92,53 +139,8 @@ pub(super) fn key_metrics(
     all
 }
 
-/// A sentence that says how a metric depends on the setting.
-pub(super) struct Headline {
-    pub text: String,
-    /// The settings with the lowest and the highest median.
-    pub extremes: [usize; 2],
-}
-
-/// Returns the sentences with which the report opens: one for each of the `key` metrics that is a
-/// headline figure, or one for the first that was `chosen`.
-pub(super) fn headlines(sweep: &Sweep, key: &[ComparedMetric], chosen: &[String]) -> Vec<Headline> {
-    let keys = headline_keys(sweep);
-    let figures = key.iter().filter(|metric| !chosen.is_empty() || keys.contains(&metric.key));
-    // With random faults, each run may open with the figure of another fault.
-    let most_of_a_run = sweep.rows.iter().map(|row| row.headlines.len()).max().unwrap_or(0);
-    let count = if chosen.is_empty() { most_of_a_run } else { 1 };
-    let mut headlines = Vec::new();
-    for metric in figures.take(count) {
-        headlines.extend(headline(sweep, metric));
-    }
-    headlines
-}
-
-fn headline(sweep: &Sweep, metric: &ComparedMetric) -> Option<Headline> {
-    let settings = sweep.combinations.len();
-    let mut medians =
-        Vec::from_iter((0..settings).filter_map(|c| Some((c, metric.spread(c)?.median))));
-    medians.sort_by(|(_, a), (_, b)| a.high.total_cmp(&b.high).then(a.low.total_cmp(&b.low)));
-    let (&(lowest, _), &(highest, _)) = (medians.first()?, medians.last()?);
-    let [low, high] = [lowest, highest].map(|c| describe_median(sweep, metric, c));
-    let range = if settings == 1 {
-        low
-    } else if low != high {
-        format!("between {low} ({}) and {high} ({})", label(sweep, lowest), label(sweep, highest))
-    } else if medians.len() == settings {
-        format!("{low} with every setting")
-    } else {
-        format!("{low} with {}", label(sweep, lowest))
-    };
-    let statistic = if sweep.rows.len() > settings { ", median over the seeds" } else { "" };
-    Some(Headline {
-        text: format!("{}{statistic}: {range}", metric.name),
-        extremes: [lowest, highest],
-    })
-}
-
 /// Returns the keys of the runs' headline figures, the most relevant first.
-fn headline_keys(sweep: &Sweep) -> Vec<String> {
+pub fn headline_keys(sweep: &Sweep) -> Vec<String> {
     let names = unique_in_order(sweep.rows.iter().flat_map(|row| &row.headlines));
     names.into_iter().map(|name| without_occurrence(name)).collect()
 }

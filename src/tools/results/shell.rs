@@ -16,7 +16,7 @@ const ESCAPED: &str = "--escaped";
 
 /// A family of shells that share a quoting syntax.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(super) enum Shell {
+pub(crate) enum Shell {
     Posix,
     /// cmd and all versions of PowerShell.
     Windows,
@@ -27,7 +27,7 @@ impl Shell {
     pub(super) const NATIVE: Shell = if cfg!(windows) { Shell::Windows } else { Shell::Posix };
 
     /// Returns the line that starts `program` with exactly these `arguments`.
-    pub(super) fn command_line(self, program: &str, arguments: &[String]) -> String {
+    pub(crate) fn command_line(self, program: &str, arguments: &[String]) -> String {
         let mut words = vec![self.quote(program)];
         let mut arguments = arguments.to_vec();
         if self == Shell::Windows

@@ -5,18 +5,24 @@
 //! `[number, results]` for each job. Reports are always made from these lines, so they do not depend
 //! on threads, interruptions or the division into parts.
 
-use super::{SAVED_JOBS, SAVED_REPORT, SearchReport};
+use super::folder::{Folder, is_complete};
+use super::journal::{Journal, complete_lines};
+use super::output::OutputError;
 use crate::command::{path_argument, shard_option};
-use crate::files::folder::{Folder, is_complete};
-use crate::files::journal::{Journal, complete_lines};
-use crate::files::json::compact;
-use crate::files::output::OutputError;
+use crate::json::compact;
+use crate::statistics::SearchReport;
 use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use winstorm_base::SortedMap;
 use winstorm_explore::studies::results::search::{Reproduction, SearchResults};
 use winstorm_explore::studies::results::sweep::VERSION;
+
+/// The name of the file from which `winstorm compare` reads a [`SearchReport`].
+pub const SAVED_REPORT: &str = "search-state.json";
+
+/// The name of the file with the jobs of a part, or of a search that stopped early.
+pub(crate) const SAVED_JOBS: &str = "search-jobs.jsonl";
 
 /// The definition of a search, or of one part of it.
 #[derive(Clone, Debug, Serialize, Deserialize)]

@@ -6,15 +6,17 @@
 //! that was never measured is `null`. `faults`, `timeline`, `notes`, `warnings`, `why` and `swarm`
 //! are omitted if empty.
 
+use crate::sections::diagnosis::reason_json;
 use crate::sections::impact::{self, ImpactLine, ImpactSummary};
 use crate::sections::timeline::{TimelineEntry, entries};
 use crate::style::stated_verdict_name;
-use serde::{Serialize, Serializer};
-use serde_json::{Value, json};
+use serde::Serialize;
+use serde_json::Value;
+use winstorm_results::json::{OrderedObject, compact, indented};
 use winstorm_scenario::metrics::faults::MEASURED_MAX;
 use winstorm_scenario::metrics::{
     Caveat, ClientDowntime, ExpectationResult, FaultSpan, Findings, Metric, Note, PacketsHit,
-    ProgramIdentity, Reason, RunResult, SwarmResult,
+    ProgramIdentity, RunResult, SwarmResult,
 };
 
 #[derive(Serialize)]
@@ -94,25 +96,6 @@ struct FaultJson<'a> {
     is_inferred: bool,
 }
 
-/// A JSON object whose keys keep their order.
-pub(crate) struct OrderedObject<T>(pub Vec<(String, T)>);
-
-impl<T: Serialize> Serialize for OrderedObject<T> {
-    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        serializer.collect_map(self.0.iter().map(|(key, value)| (key, value)))
-    }
-}
-
-/// Serializes `value` on one line, without a trailing newline.
-pub(crate) fn compact(value: &impl Serialize) -> String {
-    serde_json::to_string(value).expect("plain data with string keys")
-}
-
-/// Serializes `value` with indentation and a trailing newline.
-pub(crate) fn indented(value: &impl Serialize) -> String {
-    serde_json::to_string_pretty(value).expect("plain data with string keys") + "\n"
-}
-
 /// Returns the summary as one line of JSON, without a trailing newline. `wall_s` is the wall time
 /// of the run in seconds, written as `null` if unknown.
 pub fn json(result: &RunResult, wall_s: Option<f64>) -> String {
@@ -176,8 +159,4 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         mechanism_found: result.why.as_ref().map(|why| why.findings.has_mechanism()),
         remarks: result.why.as_ref().map_or(&[], |why| &why.warnings),
     }
-}
-
-pub(crate) fn reason_json(reason: &Reason) -> Value {
-    json!({ "time_ns": reason.at.0, "who": reason.who, "says": reason.description })
 }

@@ -1,7 +1,6 @@
 //! The limit for the change of a metric, as `winstorm compare --fail-if` takes it.
 
-use super::intervals::Bounds;
-use crate::format::{ascending, quantile};
+use super::intervals::{Bounds, ascending, quantile};
 use std::str::FromStr;
 use winstorm_language::values::quantity;
 use winstorm_scenario::metrics::Verdict;
@@ -15,9 +14,9 @@ pub struct Threshold {
     /// The metric, in any form that `--metric` accepts.
     pub metric: String,
     /// The threshold as it was written.
-    pub(super) text: String,
+    pub text: String,
     /// Whether values above the limit fail, rather than values below it.
-    pub(super) is_upper: bool,
+    pub is_upper: bool,
     /// The signed change from the base value to the limit.
     change: f64,
     unit: ChangeUnit,
@@ -31,7 +30,7 @@ enum ChangeUnit {
 }
 
 /// A level that a larger share of the new runs exceeds than of the base's runs.
-pub(super) struct Exceedance {
+pub struct Exceedance {
     pub level: f64,
     /// The numbers of runs beyond the level, in the base and on the new side.
     pub runs: [usize; 2],
@@ -63,12 +62,12 @@ impl FromStr for Threshold {
 
 impl Threshold {
     /// Returns whether the change can be applied to a metric in `unit`.
-    pub(super) fn fits(&self, unit: &str) -> bool {
+    pub fn fits(&self, unit: &str) -> bool {
         self.unit != ChangeUnit::Seconds || unit == "s"
     }
 
     /// Judges the change from `base` to `new`. The verdict is inconclusive if a lower bound leaves it open.
-    pub(super) fn judge(&self, base: Bounds, new: Bounds) -> Verdict {
+    pub fn judge(&self, base: Bounds, new: Bounds) -> Verdict {
         let limit = |base: f64| match self.unit {
             ChangeUnit::PercentOfBase => base * (1.0 + self.change / 100.0),
             ChangeUnit::Seconds | ChangeUnit::OfMetric => base + self.change,
@@ -89,7 +88,7 @@ impl Threshold {
     /// For every value of the base, the share of new runs that exceed it by more than the allowed change
     /// must not be larger than the share of the base's runs that exceed it at all. This is first-order
     /// stochastic dominance with a tolerance. Returns the level that violates this most, if any does.
-    pub(super) fn exceedance(&self, sides: [Vec<f64>; 2]) -> Option<Exceedance> {
+    pub fn exceedance(&self, sides: [Vec<f64>; 2]) -> Option<Exceedance> {
         // With this sign, higher is always worse.
         let sign = if self.is_upper { 1.0 } else { -1.0 };
         let [base, new] = sides.map(|side| ascending(side.iter().map(|value| sign * value)));
@@ -121,7 +120,7 @@ impl Threshold {
 
     /// Returns whether the number of incidents per run may go from `base` to `new`. A percentage applies
     /// to this number too. An absolute change concerns only their length, and allows no further ones.
-    pub(super) fn allows_incidents(&self, base: f64, new: f64) -> bool {
+    pub fn allows_incidents(&self, base: f64, new: f64) -> bool {
         let percent =
             if self.unit == ChangeUnit::PercentOfBase { self.change.max(0.0) } else { 0.0 };
         !self.is_upper || new <= base * (1.0 + percent / 100.0)

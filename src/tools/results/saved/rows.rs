@@ -11,9 +11,9 @@
 //! file may be damaged, and the reports use a row's indexes without checking them, so [`read_row`]
 //! must check every index that a row holds.
 
-use super::json::{StoredFault, SweepHeader};
+use super::sweep_header::{StoredFault, SweepHeader};
 use crate::command::sweep_command;
-use crate::files::json::compact;
+use crate::json::compact;
 use serde::{Deserialize, Serialize};
 use std::fmt::{Display, Write};
 use std::path::Path;
@@ -26,7 +26,7 @@ use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::metrics::{Catalogue, Dispersion, FailureCause, FaultSpan, Verdict};
 
 /// Name of the file that holds all rows of a finished sweep or run.
-pub(super) const ROWS: &str = "rows.jsonl";
+pub const ROWS: &str = "rows.jsonl";
 
 /// The error returned when the rows file of a folder is missing or malformed.
 #[derive(Debug, thiserror::Error)]
@@ -117,7 +117,7 @@ impl RowWriter {
 }
 
 /// Returns the contents of [`ROWS`]. The header line lists all metrics and faults.
-pub(super) fn all_rows(sweep: &Sweep) -> String {
+pub fn all_rows(sweep: &Sweep) -> String {
     let lines = sweep.rows.iter().map(|row| encode_row(row, Vec::new(), &[]));
     lines.fold(RowWriter::header(sweep), |all, line| all + &line)
 }

@@ -1,9 +1,9 @@
 //! Selects the charts and diagrams of a run.
 
-use super::browse_lists::browse_lists;
-use super::chart::{Chart, ChartKind, Placement, series_charts, with_unique_names};
-use super::client_outages::client_outages;
-use super::overview::overviews;
+use crate::charts::browse_lists::browse_lists;
+use crate::charts::chart::{Chart, ChartKind, Placement, series_charts, with_unique_names};
+use crate::charts::client_outages::client_outages;
+use crate::charts::overview::overviews;
 use crate::format::title_of;
 use crate::{FileSet, map};
 use winstorm_scenario::Plan;

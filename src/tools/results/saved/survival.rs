@@ -1,10 +1,10 @@
 //! The journal from which an interrupted survival table resumes.
 
+use super::folder::Folder;
+use super::journal::Journal;
+use super::output::OutputError;
 use crate::command::{command_line, path_argument};
-use crate::files::folder::Folder;
-use crate::files::journal::Journal;
-use crate::files::json::compact;
-use crate::files::output::OutputError;
+use crate::json::compact;
 use serde::{Deserialize, Serialize};
 use std::path::Path;
 use winstorm_explore::FinishedCase;

@@ -1,8 +1,12 @@
 //! Combines several sweeps or runs into one comparison.
 
-use crate::format::unique_in_order;
+use winstorm_base::{SimDuration, unique_in_order};
 use winstorm_explore::studies::results::merge::MergeError;
-use winstorm_explore::studies::results::sweep::{Combination, Sweep, distinct};
+use winstorm_explore::studies::results::sampled::sampled_series;
+use winstorm_explore::studies::results::sweep::{
+    Combination, CommonFaults, Sweep, VERSION, distinct,
+};
+use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// The name of the axis that distinguishes the sweeps in a comparison. The axis comes first, and
 /// its values are the names of the sweeps' folders. If a varied parameter already has this name,
@@ -35,7 +39,7 @@ pub fn are_parts(sweeps: &[&Sweep]) -> bool {
 }
 
 /// Returns a sweep that has the combinations of all `sweeps` in order. Its first axis names the folder.
-pub(super) fn side_by_side(sweeps: Vec<(String, Sweep)>) -> Sweep {
+pub fn side_by_side(sweeps: Vec<(String, Sweep)>) -> Sweep {
     let varied = sweeps.iter().flat_map(|(_, sweep)| sweep.axes.iter().skip(folders(sweep)));
     let mut axes = unique_in_order(varied.cloned());
     let mut folder = FOLDER.to_string();
@@ -110,74 +114,40 @@ fn append_sweep(whole: &mut Sweep, name: &str, sweep: Sweep) {
     whole.append(sweep.metrics, rows, first);
 }
 
-#[cfg(test)]
-mod tests {
-    use super::super::text::facts;
-    use super::super::{read_sweep, sweep_files};
-    use super::*;
-    use std::ops::RangeInclusive;
-    use winstorm_base::SimDuration;
-    use winstorm_explore::studies::results::sweep::FinishedRun;
-    use winstorm_scenario::metrics::Verdict;
-
-    /// Creates a test sweep over the range `seeds`, with one axis named `folder`. Only the seeds
-    /// listed in `run` have results.
-    fn swept(seeds: RangeInclusive<u64>, run: &[u64]) -> Sweep {
-        let combination = |value: &str| Combination {
-            scenario: "a.toml".into(),
-            plan: Some(*seeds.start()),
-            values: vec![value.into()],
-            ..super::super::plain_combination(SimDuration::from_secs(60))
-        };
-        let combinations = ["one", "two"].map(combination).to_vec();
-        let axes = vec!["folder".into()];
-        let mut sweep =
-            Sweep::new(Default::default(), "t".into(), seeds, axes, combinations, vec![]);
-        for (combination, &seed) in (0..2).flat_map(|c| run.iter().map(move |seed| (c, seed))) {
-            sweep.add(combination, seed, FinishedRun::Result(Box::default(), Vec::new()));
-        }
-        sweep.finish();
-        sweep
+/// Returns a combination that varies and overrides nothing.
+pub fn plain_combination(duration: SimDuration) -> Combination {
+    let (scenario, values, overrides, changes) = Default::default();
+    let (version, faults) = (VERSION.to_string(), CommonFaults::Unknown);
+    Combination {
+        scenario,
+        plan: None,
+        version,
+        programs: Vec::new(),
+        values,
+        overrides,
+        changes,
+        duration,
+        faults,
     }
+}
 
-    fn compared(sweeps: &[(&str, &Sweep)]) -> Sweep {
-        let named = sweeps.iter().map(|(name, sweep)| ((*name).to_string(), (*sweep).clone()));
-        compare_sweeps(named.collect()).expect("they can be compared")
-    }
-
-    #[test]
-    fn missing_runs_stay_missing_in_nested_comparisons() {
-        let part = swept(1..=4, &[1, 2]);
-        assert_eq!((part.planned(), part.outcome()), (8, Verdict::Inconclusive), "whatever varies");
-        let whole = swept(7..=7, &[7]);
-        let first = compared(&[("part", &part), ("whole", &whole)]);
-        assert_eq!((first.planned(), first.outcome()), (10, Verdict::Inconclusive));
-        let files = sweep_files(&first, &Default::default(), crate::FileSet::All);
-        let read = |name: &str| {
-            let (_, bytes) = files.iter().find(|(own, _)| own == name).ok_or("no such file")?;
-            String::from_utf8(bytes.clone()).map_err(|e| e.to_string())
-        };
-        let back = read_sweep(&Default::default(), &|name| read(name)).expect("its own files");
-        assert_eq!(back, first);
-        assert_eq!(compared(&[("again", &back)]), first);
-        let more = compared(&[("cmp", &back), ("b", &whole)]);
-        assert_eq!((more.planned(), more.outcome()), (12, Verdict::Inconclusive));
-        let labels: Vec<String> = more.combinations.iter().map(|c| c.values.join(" ")).collect();
-        let named =
-            ["cmp/part one", "cmp/part two", "cmp/whole one", "cmp/whole two", "b one", "b two"];
-        assert_eq!(labels, named, "no two are called the same");
-    }
-
-    #[test]
-    fn a_comparison_claims_no_seed_that_was_not_run() {
-        let (low, high) = (swept(0..=0, &[0]), swept(u64::MAX..=u64::MAX, &[u64::MAX]));
-        let apart = compared(&[("low", &low), ("high", &high)]);
-        assert_eq!(apart.seeds_run(), (2, false));
-        let facts = facts(&apart);
-        assert!(facts.contains(" 2 seeds from 0 to 18446744073709551615 "), "{facts}");
-        assert_eq!(low.seeds_run(), (1, true));
-        let (_, page) = sweep_files(&apart, &Default::default(), crate::FileSet::All).remove(0);
-        assert!(!String::from_utf8(page).expect("text").contains("the same seeds"));
-        assert!(crate::sweep::charts::subtitle(&apart).ends_with("on different seeds"));
-    }
+/// Converts a run to a sweep over its single seed.
+pub fn whole_run(result: &RunResult) -> Sweep {
+    let (scenario, overrides) = (result.scenario.clone(), result.overrides.clone());
+    let combination = Combination {
+        scenario,
+        overrides,
+        programs: result.programs.clone(),
+        ..plain_combination(result.sim_time)
+    };
+    let titles: Vec<String> = result.expectations.iter().map(ExpectationResult::title).collect();
+    let expectations = distinct(titles.iter().map(String::as_str));
+    let seeds = result.seed..=result.seed;
+    let (catalogue, title) = (result.catalogue.clone(), result.title.clone());
+    let mut sweep = Sweep::new(catalogue, title, seeds, vec![], vec![combination], expectations);
+    sweep.expected_metrics.clone_from(&result.expected_metrics);
+    let lines = sampled_series(result, result.sim_time);
+    sweep.add_result(0, result.seed, result, lines);
+    sweep.finish();
+    sweep
 }
