@@ -28,7 +28,6 @@
 //! assert_eq!(log.0, [1, 2]);
 //! ```
 
-mod attached_bus;
 pub mod clock;
 pub mod cpu;
 pub mod disk;
@@ -41,31 +40,23 @@ pub mod shared;
 pub mod trace;
 
 mod cloning;
-mod disk_access;
-mod lookahead;
 mod ports;
-mod sharing;
 mod shuffle;
 mod slowdown;
 mod spare_actors;
 mod world;
+pub(crate) mod host_state;
 
 pub use cloning::{Cloner, Handle};
-pub use hosts::context::{Adapter, HostContext};
-pub use hosts::event::{
-    DiskRestored, DiskWiped, HostEvent, HostEventKind, HostEvents, LogEntry, ObservedPacket,
-    PacketStage, ProtocolEvent,
-};
-pub use hosts::hardware::{Hardware, HardwareSpec};
-pub use hosts::host::{Host, PARKED_MAX};
-pub use hosts::service::{HostNotice, Received, Service, ServicePlacement, ServiceProcess};
-pub use hosts::service_control::ServiceControlEvent;
-pub use hosts::state::{Halt, HostId, HostState, StopKind};
-pub use hosts::system::{
-    AdapterSpec, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, SystemPart, SystemSpec,
-    same_program,
-};
+pub use world::context::{Adapter, HostContext};
+pub use world::event::{DiskRestored, DiskWiped, HostEvent, HostEventKind, HostEvents, LogEntry, ObservedPacket, PacketStage, ProtocolEvent};
+pub use world::hardware::{Hardware, HardwareSpec};
+pub use world::host::{Host, PARKED_MAX};
+pub use world::service::{HostNotice, Received, Service, ServicePlacement, ServiceProcess};
+pub use world::service_control::ServiceControlEvent;
+pub use host_state::{Halt, HostId, HostState, StopKind};
+pub use world::system::{AdapterSpec, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, SystemPart, SystemSpec, same_program};
 pub use ports::{Addressees, Subscription, Topic, TopicReader};
-pub use sharing::{BusSpec, LOST_DELAYED_WRITE};
+pub use world::sharing::{BusSpec, LOST_DELAYED_WRITE};
 pub use slowdown::Slowdown;
 pub use world::{HostSpec, SharedValue, World};

@@ -47,7 +47,7 @@ struct Listeners {
 
 /// The topic readers and broadcast subscriptions of all ports.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Ports {
+pub(crate) struct Ports {
     readers: Vec<(u16, TopicReader)>,
     /// The ports that have subscriptions, indexed by subnet.
     listeners: Vec<Vec<(u16, Listeners)>>,
@@ -57,7 +57,7 @@ pub(super) struct Ports {
 
 /// A service that receives every broadcast on a subnet and port.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) struct Sniffer {
+pub(crate) struct Sniffer {
     pub host: usize,
     /// The index of the service on its host.
     pub slot: usize,

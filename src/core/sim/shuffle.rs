@@ -11,7 +11,7 @@ const LANE_MASK: u32 = EventId::LANE_MAX - 1;
 
 /// The seed of the permutations.
 #[derive(Copy, Clone, Debug)]
-pub(super) struct Shuffle(pub(super) u64);
+pub(crate) struct Shuffle(pub(super) u64);
 
 impl Shuffle {
     /// Returns the position of `lane` among the lanes at `time`.

@@ -15,7 +15,26 @@
 //! - Every delivered packet is released exactly once: immediately, or after it has waited for the
 //!   processor or for the end of a pause.
 
-use super::attached_bus::AttachedBus;
+pub(crate) mod context;
+pub(crate) mod event;
+pub(crate) mod hardware;
+pub(crate) mod host;
+pub(crate) mod image;
+pub(crate) mod lifecycle;
+pub(crate) mod pending_steps;
+pub(crate) mod programs;
+pub(crate) mod service;
+pub(crate) mod service_control;
+pub(crate) mod sockets;
+pub(crate) mod system;
+pub(crate) mod system_world;
+pub(crate) mod tcp_streams;
+mod attached_bus;
+mod disk_access;
+mod lookahead;
+pub(crate) mod sharing;
+
+use attached_bus::AttachedBus;
 use super::cpu::CpuWork;
 use super::kernel::Kernel;
 use super::kind;
@@ -23,12 +42,12 @@ use super::ports::{Ports, Sniffer, TopicReader};
 use super::shared::SharedBus;
 use crate::cloning::{Cloner, Handle};
 use crate::disk::WriteLog;
-use crate::hosts::context::{Adapter, HostContext};
-use crate::hosts::event::{HostEventKind, HostEvents, ObservedPacket, PacketStage};
-use crate::hosts::hardware::{Hardware, HardwareSpec, LocalDisk, QueuedPacket};
-use crate::hosts::host::{Host, PARKED_MAX, ServiceSlot};
-use crate::hosts::service::{Control, HostNotice, Received, Service};
-use crate::hosts::state::{Halt, HostId, HostState};
+use context::{Adapter, HostContext};
+use event::{HostEventKind, HostEvents, ObservedPacket, PacketStage};
+use hardware::{Hardware, HardwareSpec, LocalDisk, QueuedPacket};
+use host::{Host, PARKED_MAX, ServiceSlot};
+use service::{Control, HostNotice, Received, Service};
+use crate::host_state::{Halt, HostId, HostState};
 use crate::net::{
     Delivery, DropCause, InterfaceId, NETWORK_EVENT, Network, PAYLOAD_MAX, PacketHandle,
     PacketHeader, StreamEvent, StreamOutput, SubnetId, TcpSegment, TcpStreamId, TopologyError,

@@ -2,7 +2,7 @@
 
 use super::event::HostEventKind;
 use super::hardware::LocalDisk;
-use super::state::{HostId, StopKind};
+use crate::host_state::{HostId, StopKind};
 use super::system::{SystemPart, SystemSpec};
 use crate::kernel::Kernel;
 use crate::net::TopologyError;

@@ -2,7 +2,7 @@
 
 use super::context::HostContext;
 use super::sockets::StreamSockets;
-use super::state::HostId;
+use crate::host_state::HostId;
 use crate::kernel::Kernel;
 use crate::net::{StreamOutput, TcpConfig, TcpOutbox, TcpStreamId};
 use crate::world::{PendingNotification, World};

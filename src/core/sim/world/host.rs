@@ -6,7 +6,7 @@
 use super::hardware::{Hardware, LocalDisk};
 use super::service::Service;
 use super::sockets::StreamSockets;
-use super::state::HostState;
+use crate::host_state::HostState;
 use super::system::SystemPart;
 use crate::clock::Clock;
 use crate::cloning::{Cloner, Handle};

@@ -5,7 +5,7 @@
 //! part of an image.
 
 use super::event::DiskRestored;
-use super::state::{HostId, HostState};
+use crate::host_state::{HostId, HostState};
 use crate::disk::{Disk, DiskSnapshot};
 use crate::kernel::Kernel;
 use crate::world::World;

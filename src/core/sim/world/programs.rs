@@ -4,7 +4,7 @@
 use super::event::HostEventKind;
 use super::pending_steps::{PendingProgramStep, ProgramStep};
 use super::service::HostNotice;
-use super::state::{HostState, StopKind};
+use crate::host_state::{HostState, StopKind};
 use super::system::{Program, ProgramState, ProgramWrite, SystemPart};
 use crate::kernel::Kernel;
 use crate::kind;

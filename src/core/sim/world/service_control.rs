@@ -3,7 +3,7 @@
 use super::event::ProtocolEvent;
 use super::host::Host;
 use super::service::{Control, Service};
-use super::state::{HostId, HostState};
+use crate::host_state::{HostId, HostState};
 use super::system::ProgramState;
 use crate::kernel::Kernel;
 use crate::world::World;

@@ -9,7 +9,7 @@
 use super::event::{DiskWiped, HostEventKind};
 use super::host::Host;
 use super::service::Service;
-use super::state::{HostId, HostState, StopKind};
+use crate::host_state::{HostId, HostState, StopKind};
 use crate::kernel::Kernel;
 use crate::net::{PacketHeader, SubnetId, TopologyError};
 use crate::shared::SharedBus;

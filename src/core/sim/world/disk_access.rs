@@ -1,9 +1,9 @@
 //! The `World` methods that concern all the disks of a host: its own, and the shared disks that it
 //! has mounted.
 
-use super::disk::{Disk, DiskPlace, DiskWrite, PendingWrites, WriteLog};
-use super::world::World;
-use crate::hosts::state::HostId;
+use crate::disk::{Disk, DiskPlace, DiskWrite, PendingWrites, WriteLog};
+use super::World;
+use crate::host_state::HostId;
 
 impl World {
     /// Starts or stops recording the writes to all disks, for [`World::take_disk_writes`].

@@ -4,7 +4,7 @@
 use super::event::{HostEventKind, PacketStage, ProtocolEvent};
 use super::hardware::Hardware;
 use super::service::{Received, ServicePlacement};
-use super::state::{Halt, HostId, HostState};
+use crate::host_state::{Halt, HostId, HostState};
 use super::system::SystemPart;
 use crate::disk::Drive;
 use crate::kernel::Kernel;

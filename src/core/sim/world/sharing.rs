@@ -5,17 +5,14 @@
 //! without involving the host's services.
 
 use super::attached_bus::AttachedBus;
-use super::disk::DiskLease;
-use super::kernel::Kernel;
-use super::kind;
-use super::shared::{
-    BusEventKind, BusFault, BusParams, BusViolation, Flush, Initiator, ResetScope, SharedBus,
-    SharedDiskSpec, Signature,
-};
-use super::world::World;
-use crate::hosts::context::HostContext;
-use crate::hosts::event::{HostEventKind, LogEntry};
-use crate::hosts::state::{HostId, StopKind};
+use crate::disk::DiskLease;
+use crate::kernel::Kernel;
+use crate::kind;
+use crate::shared::{BusEventKind, BusFault, BusParams, BusViolation, Flush, Initiator, ResetScope, SharedBus, SharedDiskSpec, Signature};
+use super::World;
+use super::context::HostContext;
+use super::event::{HostEventKind, LogEntry};
+use crate::host_state::{HostId, StopKind};
 use crate::net::InterfaceId;
 use std::net::Ipv4Addr;
 use winstorm_base::{ActorId, Scheduler, SimTime, SuspendedRngStream};
@@ -36,7 +33,7 @@ pub struct BusSpec {
     /// The disks in index order, each with the drive letter that its volume has on every host.
     pub disks: Vec<(char, SharedDiskSpec)>,
     /// The hosts attached to the bus. A host's position in this list is its [`Initiator`] number.
-    /// Each host must have been installed with a [`super::SystemSpec`].
+    /// Each host must have been installed with a [`crate::SystemSpec`].
     pub hosts: Vec<HostId>,
     /// The name of the bus's random number stream.
     pub path: String,
@@ -274,7 +271,7 @@ impl HostContext<'_> {
     ///
     /// If this host has held the address before, pass the interface from that time as `before` to
     /// reuse it. Release the address with
-    /// [`HostNotice::AddressDown`](super::HostNotice::AddressDown).
+    /// [`HostNotice::AddressDown`](crate::HostNotice::AddressDown).
     pub fn take_address(
         &mut self,
         adapter: InterfaceId,

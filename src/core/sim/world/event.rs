@@ -1,7 +1,7 @@
 //! The events that a world emits to its observers, as plain data in chronological order. Emitting
 //! an event does not affect the simulation. Protocol-specific events implement [`ProtocolEvent`].
 
-use super::state::{HostId, StopKind};
+use crate::host_state::{HostId, StopKind};
 use crate::net::{PacketHeader, Transport};
 use crate::shared::BusViolation;
 use std::any::{Any, TypeId};

@@ -5,7 +5,7 @@
 //! communicate by typed notices, which are delivered when the sender's callback returns.
 
 use super::host::Host;
-use super::state::StopKind;
+use crate::host_state::StopKind;
 use crate::HostContext;
 use crate::cloning::{Cloner, Handle};
 use crate::cpu::CpuWork;
