@@ -21,7 +21,7 @@ const LOGGED_JUMP: SimDuration = SimDuration::from_secs(2);
 
 /// A source of monotonic time and wall time.
 #[derive(Debug)]
-pub(super) struct RealClock {
+pub(crate) struct RealClock {
     started: Instant,
     /// The wall time at which the clock was started, in nanoseconds. This estimate is corrected
     /// when the system clock is adjusted.

@@ -47,6 +47,8 @@ mod platform;
 mod privileges;
 #[cfg(unix)]
 mod startup;
+#[cfg(unix)]
+pub(crate) mod takeover;
 
 pub use clock::time_of_day;
 #[doc(hidden)]

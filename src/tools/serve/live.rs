@@ -33,7 +33,7 @@ use crate::database::backups::{check_backup_path, check_not_lost};
 use crate::database::commit::Committer;
 use crate::database::disk::Disk;
 use crate::database::static_files::StaticFiles;
-use crate::database::takeover;
+use crate::takeover;
 use crate::monitoring::counters::LiveCounters;
 use crate::monitoring::hook::Hook;
 use crate::monitoring::metrics;

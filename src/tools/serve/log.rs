@@ -81,7 +81,7 @@ pub fn start(format: LogFormat, quiet: bool, verbose: bool) -> std::io::Result<(
 
 /// Limits one kind of event to one line per second, where several kinds share a call site.
 #[derive(Copy, Clone, Debug, Default)]
-pub(super) struct LogLimiter {
+pub(crate) struct LogLimiter {
     next: SimTime,
     suppressed: u64,
 }
@@ -103,7 +103,7 @@ impl LogLimiter {
 
 /// The server's event log. Each kind of event is rate-limited separately.
 #[derive(Debug)]
-pub(super) struct EventLog {
+pub(crate) struct EventLog {
     version: WinsVersion,
     /// The code page in which names are shown.
     page: CodePage,
@@ -148,7 +148,7 @@ impl EventLog {
 
 /// Logs one line with all counters, the number of open `streams`, and the number of responses
 /// `waiting` for the disk.
-pub(super) fn counters(
+pub(crate) fn counters(
     c: &LiveCounters,
     wins: &WinsServer,
     streams: usize,

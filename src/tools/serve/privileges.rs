@@ -18,7 +18,7 @@ use winstorm_console::folder_of;
 const FILE_MODE_MAX: u32 = 0o640;
 
 /// Looks up the user that `--user` names, by name or by number.
-pub(super) fn find_user(options: &LiveOptions) -> Result<Option<User>, ServeError> {
+pub(crate) fn find_user(options: &LiveOptions) -> Result<Option<User>, ServeError> {
     let Some(name) = &options.user else { return Ok(None) };
     let found = match name.parse() {
         Ok(number) => User::from_uid(Uid::from_raw(number)),
@@ -36,7 +36,7 @@ pub(super) fn find_user(options: &LiveOptions) -> Result<Option<User>, ServeErro
 
 /// Makes new files private, drops the supplementary groups, and changes the group and the effective
 /// user. [`as_root`] still works afterward.
-pub(super) fn lower(options: &LiveOptions) -> Result<(), ServeError> {
+pub(crate) fn lower(options: &LiveOptions) -> Result<(), ServeError> {
     let private = Mode::S_IWGRP | Mode::S_IRWXO;
     umask(umask(private) | private);
     let Some(user) = find_user(options)? else { return Ok(()) };
@@ -54,7 +54,7 @@ pub(super) fn lower(options: &LiveOptions) -> Result<(), ServeError> {
 
 /// Runs `bind` with the privileges that the process had at its start. Call this only between
 /// [`lower`] and [`give_up_root`].
-pub(super) fn as_root<T>(bind: impl FnOnce() -> T) -> T {
+pub(crate) fn as_root<T>(bind: impl FnOnce() -> T) -> T {
     let user = geteuid();
     let raised = getuid().is_root() && !user.is_root() && seteuid(getuid()).is_ok();
     let result = bind();
@@ -65,7 +65,7 @@ pub(super) fn as_root<T>(bind: impl FnOnce() -> T) -> T {
 }
 
 /// Makes the change of user by [`lower`] permanent, which also clears all capabilities.
-pub(super) fn give_up_root(options: &LiveOptions) -> Result<(), ServeError> {
+pub(crate) fn give_up_root(options: &LiveOptions) -> Result<(), ServeError> {
     if options.user.is_none() {
         return Ok(());
     }
@@ -78,7 +78,7 @@ pub(super) fn give_up_root(options: &LiveOptions) -> Result<(), ServeError> {
 ///
 /// Call this only after the database has been opened, so that a mistyped path cannot change the
 /// mode of another program's file.
-pub(super) fn restrict_files(options: &LiveOptions) {
+pub(crate) fn restrict_files(options: &LiveOptions) {
     let mut files = vec![options.store.clone(), journal_path(&options.store)];
     files.extend(options.record.clone());
     files.extend(set_aside(&options.store));

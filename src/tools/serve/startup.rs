@@ -12,7 +12,7 @@ use crate::database::disk::{Disk, RetryingFile};
 use crate::database::restore::{Restored, restore, sync_parent_dir, unused_path};
 use crate::database::static_files::is_stored;
 use crate::database::store_file::{StoreFile, has_content, journal_path};
-use crate::database::takeover::recover_own_records;
+use crate::takeover::recover_own_records;
 use crate::monitoring::hook::Hook;
 use crate::network::listeners::NameSockets;
 use mio::net::TcpListener;
@@ -30,16 +30,16 @@ use winstorm_netbios::wins::{
 use winstorm_wins_common::record::{Recorder, file_digest};
 use winstorm_wire::CodePage;
 
-pub(super) const NAMES: Token = Token(0);
-pub(super) const REPLICATION: Token = Token(1);
-pub(super) const SIGNALS: Token = Token(3);
+pub(crate) const NAMES: Token = Token(0);
+pub(crate) const REPLICATION: Token = Token(1);
+pub(crate) const SIGNALS: Token = Token(3);
 
 /// Maximum number of skipped lines logged per static mappings file. Further lines are only counted.
 const SKIPS_SHOWN: usize = 20;
 
 /// Flags set by the signal handlers.
 #[derive(Debug)]
-pub(super) struct SignalFlags {
+pub(crate) struct SignalFlags {
     pub(super) stop: Arc<AtomicBool>,
     pub(super) counters: Arc<AtomicBool>,
     pub(super) waker: SignalWaker,
@@ -77,13 +77,13 @@ pub fn check_options(options: &LiveOptions) -> Result<(), ServeError> {
 }
 
 /// Makes a write beyond the file size limit fail with an error instead of killing the process.
-pub(super) fn survive_file_size_limit() -> Result<(), ServeError> {
+pub(crate) fn survive_file_size_limit() -> Result<(), ServeError> {
     let registered = signal_hook::flag::register(SIGXFSZ, Arc::default());
     registered.map(drop).map_err(|error| ServeError::System("cannot handle SIGXFSZ", error))
 }
 
 /// Opens the database and, if requested, starts a recording from its current contents.
-pub(super) fn open_store(
+pub(crate) fn open_store(
     options: &LiveOptions,
     config: &WinsConfig,
     disk: &Arc<Disk>,
@@ -220,7 +220,7 @@ fn open_restored(
 ///
 /// Without a new backup, the latest backup could be newer than the restored database. The server
 /// would then refuse to start after a crash.
-pub(super) fn back_up_restored(options: &LiveOptions, store: &WinsStore) -> Result<(), ServeError> {
+pub(crate) fn back_up_restored(options: &LiveOptions, store: &WinsStore) -> Result<(), ServeError> {
     if !options.settings.restored {
         return Ok(());
     }
@@ -234,7 +234,7 @@ pub(super) fn back_up_restored(options: &LiveOptions, store: &WinsStore) -> Resu
 }
 
 /// Finishes a recording by writing the digest of the closed database.
-pub(super) fn finish_recording(
+pub(crate) fn finish_recording(
     recorder: Option<Recorder>,
     digest: u64,
     store: &Path,
@@ -250,7 +250,7 @@ pub(super) fn finish_recording(
 }
 
 /// Creates an event queue with all sockets and the signals registered.
-pub(super) fn create_poll(
+pub(crate) fn create_poll(
     names: &mut NameSockets,
     replication: &mut [TcpListener],
 ) -> io::Result<(Poll, SignalFlags)> {
@@ -268,7 +268,7 @@ pub(super) fn create_poll(
 ///
 /// Skipped lines are logged here, because the file name and the reason are not available later.
 /// They are logged even if the database already contains the file's valid mappings.
-pub(super) fn read_statics(files: &[PathBuf], page: CodePage) -> Result<Vec<Vec<u8>>, ServeError> {
+pub(crate) fn read_statics(files: &[PathBuf], page: CodePage) -> Result<Vec<Vec<u8>>, ServeError> {
     let read = |file: &PathBuf| {
         let wrong = |why: String| ServeError::Statics(file.clone(), why);
         let text = read_bytes(file, NAMED_BYTES_MAX).map_err(wrong)?;
@@ -296,7 +296,7 @@ pub(super) fn read_statics(files: &[PathBuf], page: CodePage) -> Result<Vec<Vec<
 ///
 /// Such a file need not be imported again. Importing it would assign new versions to unchanged
 /// records at every restart.
-pub(super) fn is_imported(text: &[u8], server: &WinsServer) -> bool {
+pub(crate) fn is_imported(text: &[u8], server: &WinsServer) -> bool {
     let Ok((entries, _)) = parse_lmhosts(text, server.code_page) else { return false };
     mappings_from_lmhosts(&entries).iter().all(|mapping| is_stored(mapping, server))
 }

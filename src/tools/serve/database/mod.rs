@@ -11,5 +11,3 @@ pub(crate) mod restore;
 #[cfg(unix)]
 pub(crate) mod static_files;
 pub(crate) mod store_file;
-#[cfg(unix)]
-pub(crate) mod takeover;
