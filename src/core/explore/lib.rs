@@ -22,7 +22,7 @@ pub use run::execution::world_builder::RunError;
 pub use run::recording::formatting::{describe_packet, packet_fields};
 pub use run::recording::name_history::NameHistory;
 pub use run::recording::tracer::{Timetable, TraceLine, Tracer};
-pub use run::recording::tracked_value::read_tracked_values;
+pub use run::tracked_value::read_tracked_values;
 pub use run::results::exports::exports;
 pub use run::results::investigation::Investigation;
 pub use run::results::lookups;

@@ -1,9 +1,9 @@
 //! Copies of a run in progress, from which a similar run can continue instead of starting at zero.
 
 use crate::pool::threads;
-use crate::run::execution::schedule::{Course, Schedule};
+use super::schedule::{Course, Schedule};
 use crate::run::execution::simulation::{Provisions, Simulation};
-use crate::run::recording::observers::Recorded;
+use super::execution::observers::Recorded;
 use std::sync::{Arc, Mutex, PoisonError};
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Plan;

@@ -4,7 +4,7 @@
 //! shifts when an earlier fault is added, so it is queued only just before it is due. The first boot
 //! and the first work of each host are drawn again in a fork, so they are kept out of snapshots.
 
-use super::schedule::Schedule;
+use crate::run::schedule::Schedule;
 use winstorm_base::{ActorId, Event, EventId, RngFactory, RngStreamPool, Scheduler, SimTime};
 use winstorm_scenario::{Boot, Occurrence, Plan, PlanActors, ProbeSource, WorkloadPlan};
 use winstorm_sim::kernel::Kernel;

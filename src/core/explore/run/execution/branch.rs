@@ -5,10 +5,10 @@
 //! only if that run would have been the same as the original up to the pause. In case of doubt, an
 //! earlier snapshot is used, or none.
 
-use super::schedule::{Course, PlannedOccurrence, Schedule, WaitingEntry};
+use crate::run::schedule::{Course, PlannedOccurrence, Schedule, WaitingEntry};
 use super::simulation::{RunState, Simulation};
 use super::world_builder::fault_actor_name;
-use crate::run::recording::observers::Recorded;
+use super::observers::Recorded;
 use std::sync::Arc;
 use winstorm_scenario::{AwaitedEvent, EntryRef, FaultPlan, Plan};
 use winstorm_sim::{Cloner, Handle};

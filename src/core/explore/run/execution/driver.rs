@@ -13,9 +13,9 @@
 //! due. The run is thus unchanged up to the entry's first effect.
 
 use super::agenda::Agenda;
-use super::schedule::{Course, Schedule};
+use crate::run::schedule::{Course, Schedule};
 use super::simulation::Provisions;
-use super::swarm::Budgets;
+use crate::run::schedule::swarm::Budgets;
 use crate::run::recording::formatting::describe_packet;
 use crate::run::recording::timeline::Timeline;
 use std::sync::Arc;

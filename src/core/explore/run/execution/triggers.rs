@@ -3,7 +3,7 @@
 //! A trigger is *armed* from the time at which it begins to wait until it fires. The network counts
 //! messages, and the evaluator counts how often a condition becomes true.
 
-use super::schedule::{Firings, WaitingEntry};
+use crate::run::schedule::{Firings, WaitingEntry};
 use crate::run::recording::wire_watch::write_kind;
 use crate::run::verdicts::evaluator::Evaluator;
 use winstorm_base::figures::pluralize;

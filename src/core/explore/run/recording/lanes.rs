@@ -3,7 +3,7 @@
 
 use super::activity::{count, count_lookup, subnet_lanes};
 use super::histories::Histories;
-use crate::run::execution::schedule::Schedule;
+use crate::run::schedule::Schedule;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::{Activity, LaneMarker, LaneTone, LostName, Tally, TimeLane};

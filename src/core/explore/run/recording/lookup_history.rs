@@ -2,7 +2,7 @@
 
 use super::episodes::Episodes;
 use super::suspects::FaultView;
-use crate::run::results::impact::ImpactHistory;
+use super::impact::ImpactHistory;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::LostName;

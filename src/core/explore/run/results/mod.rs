@@ -3,7 +3,6 @@
 pub(crate) mod affected_lookups;
 pub(crate) mod exports;
 pub(crate) mod fault_metrics;
-pub(crate) mod impact;
 pub(crate) mod investigation;
 pub mod lookups;
 pub(crate) mod run_metrics;

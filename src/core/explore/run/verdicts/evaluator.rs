@@ -20,7 +20,7 @@ use super::expectation::{Expectation, OBSERVATIONS_MAX};
 use super::outcome::FinishedRun;
 use super::signal::{Mode, Signal, Truth};
 use super::tracking::Tracking;
-use crate::run::execution::schedule::{Moments, Schedule};
+use crate::run::schedule::{Moments, Schedule};
 use crate::run::recording::subscribers::Subscribers;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet};

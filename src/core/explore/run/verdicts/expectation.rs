@@ -7,7 +7,7 @@
 use super::checked::Checked;
 use super::signal::{Mode, Observation};
 use super::tracking::{Members, Tracking};
-use crate::run::execution::schedule::Moments;
+use crate::run::schedule::Moments;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};

@@ -11,7 +11,7 @@ use super::tallies::{
     failed_interval,
 };
 use super::tracking::{Aggregate, Evidence, Tracking};
-use crate::run::execution::schedule::Moments;
+use crate::run::schedule::Moments;
 use crate::run::recording::formatting::describe_lookup;
 use winstorm_base::SimTime;
 use winstorm_base::figures::pluralize;

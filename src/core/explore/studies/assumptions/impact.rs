@@ -1,7 +1,7 @@
 //! Marks the rows of the impact table whose outcome depends on an assumption.
 
 use super::{Effects, choice_of, describe};
-use crate::run::results::impact::NAMED_MAX;
+use crate::run::recording::impact::NAMED_MAX;
 use crate::studies::weighing::{LeftOut, Weighed, Weighing};
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::RunResult;

@@ -1,7 +1,7 @@
 //! A point: one fault at one moment of a run, and its form as a scenario entry.
 
 use super::baseline::Document;
-use crate::run::execution::schedule::WaitingEntry;
+use crate::run::schedule::WaitingEntry;
 use crate::studies::parts::Part;
 use crate::studies::results::search::AddedFault;
 use crate::studies::shrink::exactly;

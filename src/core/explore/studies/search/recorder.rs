@@ -8,7 +8,7 @@
 use super::classes::{Circumstance, ClassKey, Classes, Sample};
 use super::lineage::Lineage;
 use super::point::{INCOMPLETE, Message, Point, PointFault};
-use crate::run::recording::observers::{EventMonitor, RunObservers};
+use crate::run::execution::observers::{EventMonitor, RunObservers};
 use crate::run::recording::wire_watch::{SentMessage, WireEvent, WireWatch, write_kind};
 use crate::studies::parts::{Part, main_equipment};
 use crate::studies::servers::{Actor, actors};

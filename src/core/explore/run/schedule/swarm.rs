@@ -1,7 +1,7 @@
 //! Applies a swarm to a run: which faults the seed enables, whether each stays within the budgets,
 //! and how that affects the verdicts.
 
-use super::schedule::PlannedOccurrence;
+use super::PlannedOccurrence;
 use winstorm_base::{RngFactory, SimTime, SortedSet};
 use winstorm_scenario::metrics::{
     ExpectationKind, ExpectationResult, Metric, SwarmResult, Verdict, faults,

@@ -3,8 +3,10 @@
 //! A schedule is drawn before the run starts, and again whenever a trigger fires or a fault is
 //! added. Each fault draws from its own streams (`fault/LABEL/...`), so the others stay the same.
 
-use super::swarm::thin_out;
-use super::triggers::due_time;
+pub(crate) mod swarm;
+
+use swarm::thin_out;
+use super::execution::triggers::due_time;
 use std::sync::Arc;
 use winstorm_base::{Fork, RngFactory, RngStream, SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::{

@@ -1,15 +1,15 @@
 //! Passes the events of a run to the histories, and then to the observers that read them. Observers
 //! never affect the run.
 
-use super::formatting::{describe_host_event, describe_lookup};
-use super::histories::Histories;
-use super::lanes::LaneRecorder;
-use super::lookup_history::LookupHistory;
-use super::probes::Probes;
-use super::suspects::FaultView;
-use super::timeline::Timeline;
+use crate::run::recording::formatting::{describe_host_event, describe_lookup};
+use crate::run::recording::histories::Histories;
+use crate::run::recording::lanes::LaneRecorder;
+use crate::run::recording::lookup_history::LookupHistory;
+use crate::run::recording::probes::Probes;
+use crate::run::recording::suspects::FaultView;
+use crate::run::recording::timeline::Timeline;
 use crate::run::execution::driver::Driver;
-use crate::run::execution::schedule::{Moments, Schedule};
+use crate::run::schedule::{Moments, Schedule};
 use crate::run::results::fault_metrics::EndedRun;
 use crate::run::results::investigation::Investigation;
 use crate::run::results::run_metrics::common_readings;
