@@ -16,7 +16,7 @@ pub mod audit;
 mod cluster;
 pub mod facts;
 pub mod formats;
-mod model;
+mod network;
 mod observed;
 pub mod retire;
 mod text;

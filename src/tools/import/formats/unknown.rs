@@ -5,7 +5,7 @@ use super::text::lines::lines;
 use super::text::mentions::mentions_wins;
 use super::text::terminal::unify_encoding;
 use crate::facts::{Export, ExportWarning, ExportWarningKind};
-use crate::model::comma_list;
+use crate::network::comma_list;
 use std::net::Ipv4Addr;
 use winstorm_netbios::wire::lmhosts::decode_text;
 use winstorm_wire::CodePage;

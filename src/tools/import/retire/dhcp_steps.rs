@@ -12,7 +12,7 @@ use super::origins::Statement;
 use super::schedule::Phase;
 use super::site::{Scope, Site};
 use crate::facts::{OptionFacts, OptionSyntax, OriginLevel};
-use crate::model::is_placeholder_address;
+use crate::network::is_placeholder_address;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key, unique_in_order};

@@ -8,7 +8,7 @@ use super::commands::{Script, Shell};
 use super::rollout::servers_of;
 use super::schedule::Phase;
 use super::site::Site;
-use crate::model::is_placeholder_address;
+use crate::network::is_placeholder_address;
 use std::net::Ipv4Addr;
 
 const FIND_NAMES: &str = "Import the WINS database or a capture to get the names and the commands.";

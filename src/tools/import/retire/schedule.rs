@@ -16,7 +16,7 @@ use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, ScopeChange, Sta
 use super::dhcp_steps::{is_made_by_dhcp, leases_to_renew};
 use super::handover::replication_time;
 use super::site::{HostedZone, Site};
-use crate::model::FOREVER;
+use crate::network::FOREVER;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
 use winstorm_dns::ResolverProfile;
 use winstorm_dns::keys::plan::DnsPlanExt;

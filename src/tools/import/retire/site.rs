@@ -5,7 +5,7 @@
 
 use super::changes::ScopeChange;
 use super::origins::Statement;
-use crate::model::{PLACEHOLDER_SERVER, is_placeholder_address};
+use crate::network::{PLACEHOLDER_SERVER, is_placeholder_address};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use std::sync::Arc;

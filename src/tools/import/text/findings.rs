@@ -4,7 +4,7 @@ use super::plans::fits_microsoft_dns;
 use crate::audit::{UNDERSCORE_ADVICE, fits_dns};
 use crate::facts::ExportWarningKind::{Guessed, LeftOut, NotUnderstood, Notice, Warning};
 use crate::facts::{Export, ExportWarning, NOT_RELEVANT};
-use crate::model::{Findings, ImportedNetwork, comma_list};
+use crate::network::{Findings, ImportedNetwork, comma_list};
 use crate::traffic::is_host_name;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SortedMap, SortedSet, unique_in_order};

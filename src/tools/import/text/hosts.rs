@@ -4,7 +4,7 @@
 use super::page::{TomlWriter, address_texts, name_text, toml_array, toml_string};
 use super::templates::{HostTemplate, templates};
 use crate::audit::fits_dns;
-use crate::model::{ImportedHost, ImportedNetwork};
+use crate::network::{ImportedHost, ImportedNetwork};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{Prefix, SortedMap};

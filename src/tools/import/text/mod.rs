@@ -12,7 +12,7 @@ mod templates;
 mod unread;
 
 use super::facts::Export;
-use super::model::{ImportedNetwork, comma_list};
+use super::network::{ImportedNetwork, comma_list};
 use findings::FindingList;
 pub use findings::unread_files;
 use hosts::{DomainIds, HostEntry, HostSection};

@@ -6,7 +6,7 @@ use super::services::bounded;
 use crate::facts::{
     DhcpServerFact, MachineRef, OptionFacts, OptionSyntax, Origin, OriginLevel, StatementFact,
 };
-use crate::model::{ImportedNetwork, PlacedScope};
+use crate::network::{ImportedNetwork, PlacedScope};
 use std::net::Ipv4Addr;
 use std::path::Path;
 use winstorm_base::{SortedMap, SortedSet, keyword_of};

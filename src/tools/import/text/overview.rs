@@ -2,7 +2,7 @@
 
 use super::hosts::{HostEntry, HostSection};
 use super::page::TomlWriter;
-use crate::model::{ImportedNetwork, ImportedSubnet};
+use crate::network::{ImportedNetwork, ImportedSubnet};
 use std::cmp::Reverse;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::{abbreviate_list, pluralize};

@@ -6,7 +6,7 @@
 use super::page::{TomlWriter, name_text, toml_string};
 use super::templates::templates;
 use crate::audit::fits_dns;
-use crate::model::{ImportedDemand, ImportedNetwork, PlacedScope};
+use crate::network::{ImportedDemand, ImportedNetwork, PlacedScope};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;

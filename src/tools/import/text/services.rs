@@ -4,7 +4,7 @@
 use super::page::{TomlWriter, address_texts, name_text, range_text, toml_array, toml_string};
 use super::templates::templates;
 use crate::facts::{RecordFact, ScopeFact, SettingValue};
-use crate::model::{
+use crate::network::{
     FOREVER, Forwarder, Forwarding, ImportedName, ImportedNetwork, ImportedSubnet, ImportedZone,
     PartnerSettings, PlacedScope, merge_ranges, subtract_ranges,
 };

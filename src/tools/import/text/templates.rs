@@ -1,6 +1,6 @@
 //! Compresses lists of host names into templates such as `client-{01..20,23}` and `{anna,bert,carl}`.
 
-use crate::model::ImportedNetwork;
+use crate::network::ImportedNetwork;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
 

@@ -5,7 +5,7 @@ use super::guesses::{OPTION_ALTERNATIVES_MAX, by_kind};
 use super::page::{TomlWriter, toml_string};
 use crate::facts::Export;
 use crate::facts::ExportWarningKind::{NotUnderstood, Warning};
-use crate::model::ImportedNetwork;
+use crate::network::ImportedNetwork;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SortedSet, unique_in_order};
 

@@ -17,7 +17,7 @@ use crate::formats::dhcp::options::{DNS_SERVERS, DOMAIN, LEASE, NODE_TYPE, ROUTE
 use crate::formats::text::fields::{address, is_among, number, starts_with_any};
 use crate::formats::text::keywords::is_listed;
 use crate::formats::text::lines::{ExportLine, LineIssue, lines};
-use crate::model::merge_ranges;
+use crate::network::merge_ranges;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedMap, SortedSet};
 use winstorm_dhcp::keys::software::DhcpSoftware;

@@ -3,7 +3,7 @@
 use super::router::{OTHER_DNS_SERVER, is_first_dns_server};
 use crate::facts::{DhcpServerFact, Export, MachineRef, OptionFacts, ScopeFact, ScopeKind};
 use crate::formats::text::lines::LineIssue;
-use crate::model::move_scope;
+use crate::network::move_scope;
 use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::net::Ipv4Addr;

@@ -1,7 +1,7 @@
 //! Commands for DNS servers.
 
 use super::{RESTORE_WINS_BY_HAND, Script, Shell, append, join, ps, sh};
-use crate::model::is_placeholder_address;
+use crate::network::is_placeholder_address;
 use crate::retire::changes::{GLOBAL_NAMES, RecordData};
 use std::net::Ipv4Addr;
 use winstorm_dns::DnsSoftware;

@@ -1,7 +1,7 @@
 //! Commands for clients and WINS servers.
 
 use super::{RESTORE_WINS_BY_HAND, Script, Shell, append, append_words, join, ps, sh};
-use crate::model::is_placeholder_address;
+use crate::network::is_placeholder_address;
 use crate::retire::site::Host;
 use std::net::Ipv4Addr;
 use winstorm_scenario::HostProfile;

@@ -2,7 +2,7 @@
 
 use super::{Guess, Guesser};
 use crate::facts::Export;
-use crate::model::{Forwarding, GLOBAL_NAMES};
+use crate::network::{Forwarding, GLOBAL_NAMES};
 use crate::text::page::toml_string;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;

@@ -13,7 +13,7 @@ use super::hosts::HostEntry;
 use super::page::{TomlWriter, name_text, toml_array, toml_string};
 use super::plans::{PlanTimes, workload_name};
 use crate::facts::{Export, OptionFacts};
-use crate::model::{ImportedHost, ImportedNetwork, ImportedSubnet};
+use crate::network::{ImportedHost, ImportedNetwork, ImportedSubnet};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet, unique_in_order};
 use winstorm_wire::{NetbiosName, Suffix};

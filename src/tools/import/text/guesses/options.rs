@@ -2,7 +2,7 @@
 
 use super::{Changes, Guess, Guesser};
 use crate::facts::{AlternativeOptions, OptionFacts};
-use crate::model::{ImportedHost, ImportedNetwork, OTHER_SERVERS_MAX, PlacedScope, is_usable};
+use crate::network::{ImportedHost, ImportedNetwork, OTHER_SERVERS_MAX, PlacedScope, is_usable};
 use crate::text::hosts::HostEntry;
 use crate::text::page::{toml_array, toml_string};
 use std::net::Ipv4Addr;

@@ -1,7 +1,7 @@
 //! Determines the replication topology: the configured partners, plus the links needed to explain
 //! where records were found.
 
-use super::network::{ImportedNetwork, PartnerSettings};
+use super::types::{ImportedNetwork, PartnerSettings};
 use crate::facts::{NMBD, PartnerFact, SettingValue};
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;

@@ -5,7 +5,7 @@
 
 use super::evidence::lookups;
 use super::machines::DNS_SERVERS;
-use super::network::{ImportedName, ImportedNetwork, comma_list, is_usable};
+use super::types::{ImportedName, ImportedNetwork, comma_list, is_usable};
 use crate::facts::{
     Citation, ClientFact, Export, MachineRef, OptionFacts, TtlFact, WinsLookupFact, ZoneFact,
 };

@@ -5,7 +5,7 @@
 //! replication.
 
 use super::clients::MODERN_SERVER_PROFILES;
-use super::network::{ImportedNetwork, ImportedZone, is_usable};
+use super::types::{ImportedNetwork, ImportedZone, is_usable};
 use super::zones::{GLOBAL_NAMES, is_public_resolver};
 use crate::facts::{Export, MachineRef, ZoneFact};
 use std::net::Ipv4Addr;

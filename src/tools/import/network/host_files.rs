@@ -8,7 +8,7 @@
 //! The `smb.conf` files are therefore assigned first, then the folders, and then the other files.
 //! Of two files of one kind for a host, the first is used and the second is reported.
 
-use super::network::{ImportedHost, ImportedNetwork, is_usable};
+use super::types::{ImportedHost, ImportedNetwork, is_usable};
 use super::zones::is_dns_name;
 use crate::facts::{
     ClientFact, Export, HostFile, HostFileKind, LookupFact, MachineRef, OptionFacts,

@@ -1,6 +1,6 @@
 //! Determines which hosts exist and which names each of them owns.
 
-use super::network::{
+use super::types::{
     ImportedNetwork, NameHolder, ScopedName, StatedSetting, comma_list, is_usable,
 };
 use super::records::can_be_written;

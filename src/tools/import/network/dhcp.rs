@@ -2,7 +2,7 @@
 
 use super::evidence::lookups;
 use super::host_files::computer_folders;
-use super::network::{ImportedNetwork, is_usable};
+use super::types::{ImportedNetwork, is_usable};
 use crate::facts::{
     ClientFact, DhcpServerFact, Export, MachineRef, OptionFacts, ReservationFact, StatementFact,
 };

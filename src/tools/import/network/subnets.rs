@@ -1,7 +1,7 @@
 //! Determines the subnets: first those given by DHCP scopes and masks, then guessed ones until
 //! every host has a subnet.
 
-use super::network::{ImportedNetwork, ImportedSubnet, comma_list, is_usable};
+use super::types::{ImportedNetwork, ImportedSubnet, comma_list, is_usable};
 use crate::facts::{Citation, DhcpServerFact, Export, OptionFacts, ScopeFact, ScopeKind};
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedSet, sorted_by_key};

@@ -4,7 +4,7 @@
 //! Where the scenario cannot reproduce an observation, a caveat is printed with the result.
 
 use super::clients::PLACEHOLDER_SERVER;
-use super::network::{ImportedName, ImportedNetwork, NameHolder, comma_list};
+use super::types::{ImportedName, ImportedNetwork, NameHolder, comma_list};
 use super::zones::has_zone_file;
 use crate::facts::{ClientFact, Export, HostFileKind, LookupFact, NEVER_ANSWERED};
 use crate::traffic::is_host_name;

@@ -3,7 +3,7 @@
 //! Neither names the WINS server. Without a server, however, the cached names would fail before a
 //! plan starts, and their loss would go unnoticed.
 
-use super::network::{ImportedNetwork, is_usable};
+use super::types::{ImportedNetwork, is_usable};
 use crate::facts::Export;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;

@@ -3,7 +3,7 @@
 //! VPN clients cannot reach a site by broadcast, even if their addresses are taken from one of its
 //! subnets. Because addresses in a scenario are unique, such a pool gets invented addresses.
 
-use super::network::{ImportedNetwork, is_usable};
+use super::types::{ImportedNetwork, is_usable};
 use super::subnets::subtract_ranges;
 use crate::facts::{Citation, Export, ScopeFact, ScopeKind};
 use std::net::Ipv4Addr;

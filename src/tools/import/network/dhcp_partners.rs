@@ -4,7 +4,7 @@
 //! failover protocol is not simulated. Instead, one server is active in each run and leases all
 //! addresses, and a guess repeats the run with each server whose options differ.
 
-use super::network::{Findings, ImportedHost, ImportedNetwork, ImportedSubnet};
+use super::types::{Findings, ImportedHost, ImportedNetwork, ImportedSubnet};
 use super::subnets::{OVERLAPPING_SITES_HINT, describe_options, merge_ranges, subtract_ranges};
 use crate::facts::{Citation, Export, FailoverFact, MachineRef, OptionFacts, ScopeFact, ScopeKind};
 use std::cmp::Reverse;

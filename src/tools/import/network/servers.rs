@@ -1,7 +1,7 @@
 //! Determines the WINS servers: hosts that are configured as servers, own records, or appear in
 //! client settings.
 
-use super::network::{ImportedNetwork, ImportedServer, is_usable};
+use super::types::{ImportedNetwork, ImportedServer, is_usable};
 use crate::facts::{Export, MachineRef, NMBD, SAMBA_AD, SettingValue, WinsServerFact};
 use std::fmt;
 use std::net::Ipv4Addr;

@@ -1,7 +1,7 @@
 //! Adapts the model to Samba's WINS servers: which of the two a host runs, what it cannot be
 //! configured to do, its static records, and the names that it takes from DNS.
 
-use super::network::{ImportedNetwork, ImportedServer};
+use super::types::{ImportedNetwork, ImportedServer};
 use crate::facts::{Citation, Export, NMBD, RecordFact, SAMBA_AD, SettingValue};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;

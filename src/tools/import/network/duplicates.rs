@@ -1,7 +1,7 @@
 //! Keeps computers with different names apart when their settings show the same address.
 
 use super::machines::computer_name;
-use super::network::ImportedNetwork;
+use super::types::ImportedNetwork;
 use crate::facts::{Citation, ClientFact};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};

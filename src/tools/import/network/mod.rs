@@ -9,7 +9,7 @@ mod duplicates;
 mod evidence;
 mod host_files;
 mod machines;
-mod network;
+mod types;
 mod partners;
 mod pools;
 mod records;
@@ -21,7 +21,7 @@ mod zones;
 
 pub(super) use clients::PLACEHOLDER_SERVER;
 pub(super) use dhcp_partners::{OTHER_SERVERS_MAX, PlacedScope};
-pub(super) use network::*;
+pub(super) use types::*;
 pub(super) use pools::move_scope;
 pub(super) use subnets::{merge_ranges, subtract_ranges};
 pub(super) use zone_servers::{Forwarder, Forwarding};

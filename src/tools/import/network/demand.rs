@@ -1,7 +1,7 @@
 //! Derives the lookup workload: which hosts look up which names, and how often.
 
 use super::host_files::Applications;
-use super::network::{ImportedDemand, ImportedHost, ImportedNetwork};
+use super::types::{ImportedDemand, ImportedHost, ImportedNetwork};
 use crate::facts::Export;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap, SortedSet, sorted_by_key};

@@ -1,7 +1,7 @@
 //! Merges the WINS databases, then accounts for every record: a host registers it, it becomes a
 //! static mapping, or it is reported as a difference.
 
-use super::network::{ImportedNetwork, NameHolder, ScopedName, comma_list};
+use super::types::{ImportedNetwork, NameHolder, ScopedName, comma_list};
 use crate::facts::{Export, RecordFact};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
