@@ -3,7 +3,7 @@
 //! | module | purpose |
 //! | --- | --- |
 //! | `pool` | threads whose results arrive in order |
-//! | `run` | one run: builds the world of a plan, records its events and evaluates them |
+//! | `run` | one run: `schedule`, `recording`, `verdicts`, `results` and `execution`, in that order |
 //! | [`studies`] | many runs: sweeps, searches, survival tables, shrinking and diagnosis |
 //!
 //! A result depends only on the plan and the seed, never on the number of threads. This crate depends
@@ -22,12 +22,12 @@ pub use run::execution::world_builder::RunError;
 pub use run::recording::formatting::{describe_packet, packet_fields};
 pub use run::recording::name_history::NameHistory;
 pub use run::recording::tracer::{Timetable, TraceLine, Tracer};
-pub use run::tracked_value::read_tracked_values;
 pub use run::results::exports::exports;
 pub use run::results::investigation::Investigation;
 pub use run::results::lookups;
 pub use run::results::state::state;
 pub use run::snapshots::Snapshots;
+pub use run::tracked_value::read_tracked_values;
 pub use run::{InternalOptions, RunOptions, first_difference, run, run_keeping_world};
 pub use studies::ablation::{AblationResult, EntryDependents, without_each_entry};
 pub use studies::assumptions::{

@@ -1,6 +1,19 @@
 //! The scenario language: TOML documents with source locations, typed keys, values with units, and
 //! diagnostics. This crate does not depend on the simulator.
 //!
+//! The modules of a row use none from a later row:
+//!
+//! | module | contents |
+//! | --- | --- |
+//! | `sources`, `diagnose`, `document` | texts, diagnostics, and TOML with source locations |
+//! | `expand`, `host_templates` | name templates |
+//! | `limits`, `values` | values with units, and their limits |
+//! | `grammar`, `parameters`, `defaults` | the specifications of keys and tables |
+//! | `keys`, `profile` | keys that are declared as the fields of a struct |
+//! | `tables` | the core tables of a scenario |
+//! | `check`, `schema` | validation against the tables, and the JSON schema |
+//! | `paths`, `vary_ranges`, `vary` | overrides, and the parameters that a sweep varies |
+//!
 //! Only the items that the `winstorm` crate re-exports are a stable API.
 //!
 //! # Example

@@ -11,6 +11,14 @@
 //! Not modelled: symbolic links (`CurrentControlSet` is an ordinary key), volatile keys, key
 //! classes and timestamps, and access checks on individual reads and writes.
 //!
+//! The files at the top level are the registry itself, and use no folder.
+//! Each folder uses only those before it:
+//!
+//! | folder | contents |
+//! | --- | --- |
+//! | `reg_text` | `.reg` files, as the registry editors read and write them |
+//! | `services` | the parameters of services, under their documented names |
+//!
 //! This crate is internal to winstorm and promises no stability.
 
 mod cached;

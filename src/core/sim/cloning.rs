@@ -5,7 +5,6 @@
 //! runs, so the [`Cloner`] counts the handles of the original before and after the copy is made.
 
 use crate::disk::Disk;
-use crate::world::World;
 use winstorm_base::{RngFactory, RngStream, RngStreamPool, SortedMap};
 
 /// A value that refers to a part of one world: an open file, a disk or its lease, or a source of
@@ -15,26 +14,13 @@ pub trait Handle {
     fn rebind(&mut self, cloner: &mut Cloner);
 }
 
-/// The state of one call of [`World::try_clone`].
+/// The state of one call of [`World::try_clone`](crate::World::try_clone).
 pub struct Cloner {
     pub(crate) rng_factory: RngFactory,
     /// The copy of each disk, by the address of the original. The order is never used.
     pub(crate) disks: SortedMap<usize, Disk>,
-    handles_before: usize,
-}
-
-impl Cloner {
-    /// Prepares a copy of `original` that takes its random numbers from `rng_factory`, which must
-    /// have the same seed.
-    pub fn new(original: &World, rng_factory: RngFactory) -> Cloner {
-        Cloner { rng_factory, disks: SortedMap::new(), handles_before: original.handle_count() }
-    }
-
-    /// Returns `true` if every handle to `original` that was cloned since [`Cloner::new`] has been
-    /// rebound. If not, the copy must be discarded.
-    pub fn has_rebound_all(&self, original: &World) -> bool {
-        original.handle_count() == self.handles_before
-    }
+    /// The number of handles to the original before the copy was begun.
+    pub(crate) handles_before: usize,
 }
 
 impl Handle for RngFactory {

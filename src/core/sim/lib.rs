@@ -4,6 +4,19 @@
 //! reaches the world only through its [`HostContext`]. Observing a run never changes it. This crate
 //! contains no protocol's state machine.
 //!
+//! Each module uses only those before it:
+//!
+//! | module | contents |
+//! | --- | --- |
+//! | `queue` | the queues of pending events |
+//! | `kernel` | the event loop, with `trace`, `shuffle` and `spare_actors` |
+//! | `disk` | a disk's cached and durable contents, with `slowdown` and `cloning` |
+//! | `clock`, `cpu`, `host_state` | a host's clocks, processor, identity and power states |
+//! | `shared` | the SCSI bus and the disks that the nodes of a cluster share |
+//! | `net` | subnets, routers, links, TCP streams and packet faults |
+//! | `kind`, `ports` | the kinds of events, and the receivers of broadcasts |
+//! | `world` | hosts on the network: their lifecycle, programs and services |
+//!
 //! Only the items that the `winstorm` crate re-exports are a stable API.
 //!
 //! # Example
@@ -31,7 +44,6 @@
 pub mod clock;
 pub mod cpu;
 pub mod disk;
-mod hosts;
 pub mod kernel;
 pub mod kind;
 pub mod net;
@@ -40,23 +52,29 @@ pub mod shared;
 pub mod trace;
 
 mod cloning;
+mod host_state;
 mod ports;
 mod shuffle;
 mod slowdown;
 mod spare_actors;
 mod world;
-pub(crate) mod host_state;
 
 pub use cloning::{Cloner, Handle};
+pub use host_state::{Halt, HostId, HostState, StopKind};
+pub use ports::{Addressees, Subscription, Topic, TopicReader};
+pub use slowdown::Slowdown;
 pub use world::context::{Adapter, HostContext};
-pub use world::event::{DiskRestored, DiskWiped, HostEvent, HostEventKind, HostEvents, LogEntry, ObservedPacket, PacketStage, ProtocolEvent};
+pub use world::event::{
+    DiskRestored, DiskWiped, HostEvent, HostEventKind, HostEvents, LogEntry, ObservedPacket,
+    PacketStage, ProtocolEvent,
+};
 pub use world::hardware::{Hardware, HardwareSpec};
 pub use world::host::{Host, PARKED_MAX};
 pub use world::service::{HostNotice, Received, Service, ServicePlacement, ServiceProcess};
 pub use world::service_control::ServiceControlEvent;
-pub use host_state::{Halt, HostId, HostState, StopKind};
-pub use world::system::{AdapterSpec, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, SystemPart, SystemSpec, same_program};
-pub use ports::{Addressees, Subscription, Topic, TopicReader};
 pub use world::sharing::{BusSpec, LOST_DELAYED_WRITE};
-pub use slowdown::Slowdown;
+pub use world::system::{
+    AdapterSpec, ProgramFile, ProgramSpec, ProgramState, ProgramWrite, SystemPart, SystemSpec,
+    same_program,
+};
 pub use world::{HostSpec, SharedValue, World};

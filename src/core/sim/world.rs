@@ -15,26 +15,25 @@
 //! - Every delivered packet is released exactly once: immediately, or after it has waited for the
 //!   processor or for the end of a pause.
 
+mod attached_bus;
 pub(crate) mod context;
+mod disk_access;
 pub(crate) mod event;
 pub(crate) mod hardware;
 pub(crate) mod host;
-pub(crate) mod image;
-pub(crate) mod lifecycle;
+mod image;
+mod lifecycle;
+mod lookahead;
 pub(crate) mod pending_steps;
-pub(crate) mod programs;
+mod programs;
 pub(crate) mod service;
 pub(crate) mod service_control;
+pub(crate) mod sharing;
 pub(crate) mod sockets;
 pub(crate) mod system;
-pub(crate) mod system_world;
-pub(crate) mod tcp_streams;
-mod attached_bus;
-mod disk_access;
-mod lookahead;
-pub(crate) mod sharing;
+mod system_world;
+mod tcp_streams;
 
-use attached_bus::AttachedBus;
 use super::cpu::CpuWork;
 use super::kernel::Kernel;
 use super::kind;
@@ -42,18 +41,19 @@ use super::ports::{Ports, Sniffer, TopicReader};
 use super::shared::SharedBus;
 use crate::cloning::{Cloner, Handle};
 use crate::disk::WriteLog;
-use context::{Adapter, HostContext};
-use event::{HostEventKind, HostEvents, ObservedPacket, PacketStage};
-use hardware::{Hardware, HardwareSpec, LocalDisk, QueuedPacket};
-use host::{Host, PARKED_MAX, ServiceSlot};
-use service::{Control, HostNotice, Received, Service};
 use crate::host_state::{Halt, HostId, HostState};
 use crate::net::{
     Delivery, DropCause, InterfaceId, NETWORK_EVENT, Network, PAYLOAD_MAX, PacketHandle,
     PacketHeader, StreamEvent, StreamOutput, SubnetId, TcpSegment, TcpStreamId, TopologyError,
     Transport, reset_for_unknown_stream,
 };
+use attached_bus::AttachedBus;
+use context::{Adapter, HostContext};
 use dyn_clone::DynClone;
+use event::{HostEventKind, HostEvents, ObservedPacket, PacketStage};
+use hardware::{Hardware, HardwareSpec, LocalDisk, QueuedPacket};
+use host::{Host, PARKED_MAX, ServiceSlot};
+use service::{Control, HostNotice, Received, Service};
 use std::any::{Any, TypeId};
 use std::cell::Cell;
 use std::collections::VecDeque;
@@ -197,7 +197,7 @@ impl World {
     }
 
     /// Returns an independent copy of the world, without its packet capture and its record of disk
-    /// writes. Check [`Cloner::has_rebound_all`] before the copy is used.
+    /// writes. Check [`World::is_fully_rebound`] before the copy is used.
     ///
     /// Returns `None` if a service [cannot be cloned](Service::try_clone), or if [`World::events`]
     /// has not been cleared.
@@ -238,8 +238,20 @@ impl World {
         Some(copy)
     }
 
+    /// Prepares a copy of this world that takes its random numbers from `rng_factory`, which must
+    /// have the same seed.
+    pub fn cloner(&self, rng_factory: RngFactory) -> Cloner {
+        Cloner { rng_factory, disks: SortedMap::new(), handles_before: self.handle_count() }
+    }
+
+    /// Returns `true` if every handle to this world that was cloned since [`World::cloner`] has been
+    /// rebound. If not, the copy must be discarded.
+    pub fn is_fully_rebound(&self, cloner: &Cloner) -> bool {
+        self.handle_count() == cloner.handles_before
+    }
+
     /// Returns the number of values that refer to this world's disks or random numbers.
-    pub(crate) fn handle_count(&self) -> usize {
+    fn handle_count(&self) -> usize {
         let mut count = self.rng_factory.handle_count();
         self.for_each_disk(|_, disk| count += disk.handle_count());
         count

@@ -3,6 +3,15 @@
 //! Decoding never panics and is lossless: a decoded value encodes to the same bytes. Unknown codes
 //! are preserved.
 //!
+//! Each module uses only those before it:
+//!
+//! | module | contents |
+//! | --- | --- |
+//! | `address`, `captured` | IPv4 addresses, and packets as a capture holds them |
+//! | `code_page`, `name`, `name_syntax` | NetBIOS names, their characters and their text syntax |
+//! | `name_service` | the messages of the name service on UDP port 137 |
+//! | `name_calls`, `name_notices` | what the services of one host tell each other about names |
+//!
 //! This crate is internal to winstorm and promises no stability.
 
 mod address;

@@ -9,7 +9,7 @@ mod cluster;
 mod names;
 
 use super::facts::*;
-use crate::network::is_public_resolver;
+use crate::facts::addresses::is_public_resolver;
 use addresses::Renumbering;
 use names::Pseudonyms;
 use std::net::Ipv4Addr;

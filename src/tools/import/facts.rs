@@ -3,6 +3,7 @@
 //! Nothing is merged, weighed or filled in here. `None` means that the export does not state the
 //! value.
 
+pub(crate) mod addresses;
 mod cluster;
 mod host_file;
 mod origin;

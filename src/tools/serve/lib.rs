@@ -2,17 +2,20 @@
 //! them. The command line is in `winstorm-wins`, and the settings and recordings are in
 //! `winstorm-wins-common`.
 //!
-//! | module | purpose |
+//! Each module uses only those before it:
+//!
+//! | module | contents |
 //! | --- | --- |
-//! | `options` | the options of a server, and its errors |
-//! | `startup`, `privileges` | opens the resources of a server, and changes its user |
-//! | `live`, `clock` | the event loop, in which one thread polls every socket |
-//! | `network` | UDP 137 and TCP 42, and their limits |
-//! | `database` | the database thread, its file and its backups |
+//! | `platform`, `clock` | differences between Unix and Windows, and the system clocks |
+//! | `log` | logging that never blocks |
 //! | `control` | the control socket and the commands of `winstorm-wins admin` |
-//! | `monitoring`, `log` | counters, logging and notifications |
+//! | `options` | the options of a server, and its errors |
+//! | `monitoring` | counters, metrics and notifications |
+//! | `database` | the database thread, its file and its backups |
+//! | `network` | UDP 137 and TCP 42, and their limits |
+//! | `privileges`, `takeover`, `startup` | the server's user, `--take-over`, and the opening of resources |
+//! | `live` | the event loop, in which one thread polls every socket |
 //! | `fuzz` | entry points for the fuzz targets |
-//! | `platform` | differences between Unix and Windows |
 //!
 //! # Guarantees
 //!
@@ -48,7 +51,7 @@ mod privileges;
 #[cfg(unix)]
 mod startup;
 #[cfg(unix)]
-pub(crate) mod takeover;
+mod takeover;
 
 pub use clock::time_of_day;
 #[doc(hidden)]

@@ -33,16 +33,17 @@ use crate::database::backups::{check_backup_path, check_not_lost};
 use crate::database::commit::Committer;
 use crate::database::disk::Disk;
 use crate::database::static_files::StaticFiles;
-use crate::takeover;
-use crate::monitoring::counters::LiveCounters;
+use crate::monitoring::counters::{LiveCounters, log_counters};
 use crate::monitoring::hook::Hook;
 use crate::monitoring::metrics;
 use crate::monitoring::scrape::MetricsPort;
 use crate::monitoring::security_log::{SecurityLog, warn_of_open_access};
 use crate::network::effects::{DELETIONS_SHOWN, LiveEffects};
-use crate::network::flood::{DEFAULT_RATE, RateLimiter};
+use crate::network::flood::RateLimiter;
 use crate::network::listeners;
 use crate::network::streams::StreamTable;
+use crate::options::DEFAULT_RATE;
+use crate::takeover;
 use mio::event::Event;
 use mio::net::TcpListener;
 use mio::{Events, Poll, Token, Waker};
@@ -515,7 +516,7 @@ impl LiveServer {
     fn show_counters(&self) {
         let LiveEffects { counters, streams, now, .. } = &self.effects;
         let waiting = self.host.answers_waiting();
-        log::counters(counters, self.wins_server(), streams.len(), waiting, now.time);
+        log_counters(counters, self.wins_server(), streams.len(), waiting, now.time);
     }
 }
 

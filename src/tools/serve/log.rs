@@ -5,13 +5,12 @@
 mod limit;
 mod queue;
 
-pub(super) use limit::BULK;
+pub(super) use limit::{BULK, COUNTERS};
 pub(super) use queue::dropped_lines;
 pub use queue::{flush, queue_message};
 
-use crate::monitoring::counters::LiveCounters;
 use clap::ValueEnum;
-use limit::{COUNTERS, RateLimit};
+use limit::RateLimit;
 use queue::QueueWriter;
 use std::backtrace::{Backtrace, BacktraceStatus};
 use tracing::field::display;
@@ -22,7 +21,7 @@ use tracing_subscriber::util::SubscriberInitExt;
 use winstorm_base::{
     EscapingWriter, SimDuration, SimTime, SortedMap, escape_controls, escape_json_controls,
 };
-use winstorm_netbios::wins::{EventSubject, WinsEvent, WinsServer, WinsVersion};
+use winstorm_netbios::wins::{EventSubject, WinsEvent, WinsVersion};
 use winstorm_wire::CodePage;
 
 /// The minimum interval between two log lines about the same kind of event. Lines within the
@@ -144,60 +143,6 @@ impl EventLog {
             _ => tracing::warn!(target: BULK, id, name, peer, left_out, "{message}"),
         }
     }
-}
-
-/// Logs one line with all counters, the number of open `streams`, and the number of responses
-/// `waiting` for the disk.
-pub(crate) fn counters(
-    c: &LiveCounters,
-    wins: &WinsServer,
-    streams: usize,
-    waiting: usize,
-    now: SimTime,
-) {
-    let lag = wins.replication().last_pulls().map(|(_, at)| now.since(at).secs()).max();
-    tracing::info!(
-        target: COUNTERS,
-        uptime_s = now.since(SimTime::ZERO).secs(),
-        records = wins.core().names.len(),
-        registrations = c.registrations.ok,
-        registrations_failed = c.registrations.failed,
-        registrations_dropped = c.registrations.dropped,
-        refreshes = c.refreshes.ok,
-        refreshes_failed = c.refreshes.failed,
-        releases = c.releases.ok,
-        releases_failed = c.releases.failed,
-        queries_ok = c.queries.ok,
-        queries_failed = c.queries.failed,
-        host_answers = c.host_answers,
-        host_defended = c.defended,
-        refused = c.refused.values().sum::<u64>(),
-        holder_changes = c.holder_changes,
-        burst = c.burst,
-        challenges = c.challenges,
-        challenges_held = c.challenges_held,
-        challenging = wins.challenges_in_progress(),
-        conflicts = c.conflicts,
-        replicas = c.replicas,
-        replication_lag_s = lag,
-        scavenged = c.scavenged,
-        streams,
-        associations = wins.replication().associations(),
-        streams_accepted = c.accepted,
-        streams_opened = c.opened,
-        streams_turned_away = c.rejected,
-        streams_stalled = c.stalled,
-        received = c.received,
-        sent = c.sent,
-        send_failures = c.send_failures,
-        malformed = c.malformed,
-        flood_drops = c.flood_drops,
-        answers_waiting = waiting,
-        commits = c.commits,
-        hooks_lost = c.hooks_lost,
-        log_lines_dropped = dropped_lines(),
-        "counters"
-    );
 }
 
 #[cfg(test)]

@@ -1,7 +1,6 @@
 //! The startup options of a live server, and the errors that stop it or prevent it from starting.
 
 use super::log::LogFormat;
-use crate::network::flood::DEFAULT_RATE;
 use clap::Args;
 use std::collections::BTreeMap;
 use std::ffi::OsString;
@@ -14,6 +13,10 @@ use winstorm_base::parse::parse_duration;
 use winstorm_netbios::wins::{StoreError, WinsConfig, is_host_address};
 use winstorm_wins_common::client::ClientError;
 use winstorm_wins_common::settings::{SettingError, Settings};
+
+/// The default rate limit, in requests per second from one address. Even a site router that hides a
+/// thousand hosts behind one address stays far below this limit.
+pub(crate) const DEFAULT_RATE: u32 = 10_000;
 
 /// The options of `winstorm-wins serve` that are not part of its settings. `display_order` places
 /// each file option next to the related setting in the help.

@@ -4,10 +4,10 @@
 //! any time. The file is either absent; or a complete copy, which a newer copy may replace; or a
 //! database that a server has claimed, which this module leaves untouched.
 
+use crate::clock::time_of_day;
 use crate::database::backups::existing_backups;
 use crate::database::copy::{DatabaseCopy, copy_database, put, reserve_above};
 use crate::database::store_file::{StoreFile, has_content, journal_path};
-use crate::clock::time_of_day;
 use crate::monitoring::scrape;
 use crate::network::sockets;
 use crate::options::{LiveOptions, ServeError};

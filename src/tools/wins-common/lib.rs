@@ -4,12 +4,14 @@
 //! A recording holds only a server's inputs. Reading it means running the same host again, so this
 //! crate also defines that host and its settings. The event loop is in `winstorm-serve`.
 //!
-//! | module | purpose |
+//! Each module uses only those before it:
+//!
+//! | module | contents |
 //! | --- | --- |
-//! | [`client`], [`partner`] | what all clients share, and the pull of a database |
-//! | [`settings`], `access` | validated settings, access lists and record limits |
-//! | [`input`], [`change`] | the served host and its inputs, including an administrator's changes |
-//! | [`record`], [`replay`], `tap` | records every input to a file, and replays it |
+//! | `client`, `partner` | what all clients share, and the pull of a database |
+//! | `access`, `settings` | access lists, record limits and validated settings |
+//! | `change`, `input` | an administrator's changes, and the served host with all its inputs |
+//! | `record`, `tap`, `replay` | records every input to a file, and replays it |
 //!
 //! This crate is not optimized. What the server calls for each packet is generic or `#[inline]`, and
 //! so is compiled with the server.

@@ -1,6 +1,14 @@
 //! The command line of `winstorm-wins`: a real WINS server, its administration, and clients for any
 //! WINS server. The program contains no simulator.
 //!
+//! Each module uses only those before it:
+//!
+//! | module | contents |
+//! | --- | --- |
+//! | `files` | keeps a new database from replacing a file |
+//! | `client` | the commands that send requests to any WINS server or NetBIOS computer |
+//! | `server` | the commands that run and operate a real WINS server |
+//!
 //! This crate is a library only so that a benchmark can start the server. It promises no stability.
 
 #[macro_use]

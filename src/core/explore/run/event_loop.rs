@@ -1,10 +1,10 @@
 //! Advances a simulation to its end, from pause to pause and in batches of events.
 
 use super::execution::early_end::EarlyEnd;
+use super::execution::observers::EventMonitor;
 use super::execution::simulation::{RunState, Simulation};
 use super::execution::world_builder::RunError;
 use crate::run::recording::name_history::NameHistory;
-use super::execution::observers::EventMonitor;
 use crate::run::recording::tracer::{Timetable, TraceLine, Tracer};
 use crate::run::snapshots::Snapshots;
 use std::ops::ControlFlow;

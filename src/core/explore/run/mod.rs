@@ -3,30 +3,43 @@
 //! A run builds the world or resumes from a snapshot, dispatches the events, and evaluates what the
 //! observers have recorded. Tracers and monitors must not change the course of the run, because a
 //! diagnosis replays a failure with them attached.
+//!
+//! Each module uses only those before it:
+//!
+//! | module | contents |
+//! | --- | --- |
+//! | `schedule` | the times and targets of the faults and steps |
+//! | `recording` | turns events into histories, timelines and traces |
+//! | `verdicts` | decides whether the expectations hold |
+//! | `results` | computes figures, tables and files from the histories |
+//! | `execution` | builds the world, performs faults and steps in it, and passes its events on |
+//! | `snapshots` | copies of a run in progress |
+//! | `event_loop` | advances a simulation to its end |
+//! | `tracked_value` | repeats a finished run, to read the values that its charts show |
 
+mod event_loop;
 pub(crate) mod execution;
 pub(crate) mod recording;
 pub(crate) mod results;
-pub(crate) mod snapshots;
-pub(crate) mod verdicts;
 pub(crate) mod schedule;
-pub(crate) mod event_loop;
+pub(crate) mod snapshots;
 pub(crate) mod tracked_value;
+pub(crate) mod verdicts;
 
 use crate::run::execution::driver::Driver;
 use crate::run::execution::early_end::EarlyEnd;
-use event_loop::{Ending, EventLoop, Inspectors};
-use schedule::{Course, Schedule, WaitingEntry};
 use crate::run::execution::simulation::{RunState, Simulation};
 use crate::run::execution::world_builder::RunError;
 use crate::run::recording::episodes::ConfirmedCauses;
 use crate::run::recording::name_history::NameHistory;
-use execution::observers::{EventMonitor, Recorded, RunObservers};
 use crate::run::recording::tracer::Tracer;
 use crate::run::results::fault_metrics::idle_faults_warning;
 use crate::run::results::investigation::Investigation;
 use crate::run::snapshots::Snapshots;
 use crate::run::verdicts::caveats::{approximations, mark_assumed_metrics};
+use event_loop::{Ending, EventLoop, Inspectors};
+use execution::observers::{EventMonitor, Recorded, RunObservers};
+use schedule::{Course, Schedule, WaitingEntry};
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, Fork, Scheduler, SimDuration, SimTime};
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;

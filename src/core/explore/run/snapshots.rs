@@ -1,9 +1,9 @@
 //! Copies of a run in progress, from which a similar run can continue instead of starting at zero.
 
-use crate::pool::threads;
-use super::schedule::{Course, Schedule};
-use crate::run::execution::simulation::{Provisions, Simulation};
 use super::execution::observers::Recorded;
+use super::schedule::{Course, Schedule};
+use crate::pool::threads;
+use crate::run::execution::simulation::{Provisions, Simulation};
 use std::sync::{Arc, Mutex, PoisonError};
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Plan;

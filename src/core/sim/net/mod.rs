@@ -26,6 +26,7 @@ mod outage;
 mod packet;
 mod packet_event;
 mod paths;
+mod round_trip;
 mod routes;
 mod rules;
 mod stream;
@@ -35,16 +36,19 @@ pub use arp::{ArpAging, ArpConfig, OfflineAddresses};
 pub use capture::{Capture, Frame, FrameLocation, Station};
 pub use counters::{DropCause, MediumCounters};
 pub use messages::{ContentTest, MessageEffect, MessageEnds, MessageRule};
-pub use network::{Delivery, MessageWatch, NETWORK_EVENT, Network, RoundTrip, SendError};
+pub use network::{Delivery, MessageWatch, NETWORK_EVENT, Network, SendError};
 pub use outage::Carrier;
-pub use packet::{PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, TTL_DEFAULT, Transport};
+pub use packet::{
+    PAYLOAD_MAX, PacketHandle, PacketHeader, PacketView, TTL_DEFAULT, TcpSegment, Transport,
+};
 pub use packet_event::PacketEvent;
+pub use round_trip::RoundTrip;
 pub use rules::{
     BurstLoss, Endpoint, Impairment, PacketFilter, Rule, RuleCounters, RuleEffect, RuleId,
     RuleScope, SideMembers,
 };
 pub use stream::{
-    Keepalive, StreamError, StreamEvent, StreamOutput, TcpConfig, TcpSegment, TcpStack, TcpStreamId,
+    Keepalive, StreamError, StreamEvent, StreamOutput, TcpConfig, TcpStack, TcpStreamId,
 };
 pub(crate) use stream::{TcpOutbox, reset_for_unknown_stream};
 pub use topology::{

@@ -31,8 +31,6 @@ mod routing;
 mod unrouted;
 mod watches;
 
-pub use quality::RoundTrip;
-
 pub use watches::MessageWatch;
 
 use super::address::PrefixTable;

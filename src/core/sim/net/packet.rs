@@ -4,7 +4,6 @@
 //! entirely. Longer payloads go into spill buffers, which are reused in the same way. Nothing is
 //! allocated in the steady state.
 
-use super::stream::TcpSegment;
 use super::topology::InterfaceId;
 use std::cell::Cell;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -43,6 +42,37 @@ pub enum Transport {
         /// The sequence number of the request.
         sequence: u32,
     },
+}
+
+/// A TCP header without ports and options.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct TcpSegment {
+    /// The sequence number of the segment's first byte.
+    pub sequence: u32,
+    /// The next byte expected, if [`TcpSegment::ACK`] is set.
+    pub acknowledgement: u32,
+    /// The control bits: a combination of FIN, SYN, RST, PSH and ACK.
+    pub flags: u8,
+    /// The receive window: the number of bytes that the segment's sender can accept.
+    pub window: u16,
+}
+
+impl TcpSegment {
+    /// The flag that marks the end of the sender's data.
+    pub const FIN: u8 = 0x01;
+    /// The flag that opens a stream.
+    pub const SYN: u8 = 0x02;
+    /// The flag that resets a stream.
+    pub const RST: u8 = 0x04;
+    /// The flag that asks the receiver to pass on buffered data.
+    pub const PSH: u8 = 0x08;
+    /// The flag that marks the acknowledgement number as valid.
+    pub const ACK: u8 = 0x10;
+
+    /// Returns `true` if `flag` is set.
+    pub const fn has(&self, flag: u8) -> bool {
+        self.flags & flag != 0
+    }
 }
 
 impl Transport {

@@ -1,7 +1,7 @@
 //! A shared SCSI bus with the hosts that are attached to it.
 
-use crate::shared::{SharedBus, Signature};
 use crate::host_state::HostId;
+use crate::shared::{SharedBus, Signature};
 use winstorm_base::{SuspendedRngStream, TimerId};
 
 /// A shared bus together with the hosts attached to it.

@@ -4,9 +4,9 @@
 use super::event::{HostEventKind, PacketStage, ProtocolEvent};
 use super::hardware::Hardware;
 use super::service::{Received, ServicePlacement};
-use crate::host_state::{Halt, HostId, HostState};
 use super::system::SystemPart;
 use crate::disk::Drive;
+use crate::host_state::{Halt, HostId, HostState};
 use crate::kernel::Kernel;
 use crate::net::{InterfaceId, PacketHeader, Station, SubnetId};
 use crate::ports::{Sniffer, Subscription, Topic};

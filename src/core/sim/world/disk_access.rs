@@ -1,8 +1,8 @@
 //! The `World` methods that concern all the disks of a host: its own, and the shared disks that it
 //! has mounted.
 
-use crate::disk::{Disk, DiskPlace, DiskWrite, PendingWrites, WriteLog};
 use super::World;
+use crate::disk::{Disk, DiskPlace, DiskWrite, PendingWrites, WriteLog};
 use crate::host_state::HostId;
 
 impl World {

@@ -6,11 +6,11 @@
 use super::hardware::{Hardware, LocalDisk};
 use super::service::Service;
 use super::sockets::StreamSockets;
-use crate::host_state::HostState;
 use super::system::SystemPart;
 use crate::clock::Clock;
 use crate::cloning::{Cloner, Handle};
 use crate::disk::Disk;
+use crate::host_state::HostState;
 use crate::net::{InterfaceId, PacketHandle, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;

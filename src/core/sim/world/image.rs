@@ -5,8 +5,8 @@
 //! part of an image.
 
 use super::event::DiskRestored;
-use crate::host_state::{HostId, HostState};
 use crate::disk::{Disk, DiskSnapshot};
+use crate::host_state::{HostId, HostState};
 use crate::kernel::Kernel;
 use crate::world::World;
 use std::any::Any;

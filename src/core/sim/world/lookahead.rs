@@ -4,8 +4,8 @@
 //! fires. Its state lies behind a chain of pointers, each of which can be followed only after the
 //! previous one has been loaded, so the links are prefetched in successive calls.
 
-use crate::kind;
 use super::World;
+use crate::kind;
 use winstorm_base::{Event, SimTime, prefetch, prefetch_all};
 
 /// The number of hosts up to which their state is assumed to stay in the caches.

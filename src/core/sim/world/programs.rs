@@ -4,8 +4,8 @@
 use super::event::HostEventKind;
 use super::pending_steps::{PendingProgramStep, ProgramStep};
 use super::service::HostNotice;
-use crate::host_state::{HostState, StopKind};
 use super::system::{Program, ProgramState, ProgramWrite, SystemPart};
+use crate::host_state::{HostState, StopKind};
 use crate::kernel::Kernel;
 use crate::kind;
 use crate::world::World;

@@ -5,11 +5,11 @@
 //! communicate by typed notices, which are delivered when the sender's callback returns.
 
 use super::host::Host;
-use crate::host_state::StopKind;
 use crate::HostContext;
 use crate::cloning::{Cloner, Handle};
 use crate::cpu::CpuWork;
 use crate::disk::DiskLease;
+use crate::host_state::StopKind;
 use crate::net::{InterfaceId, PacketHandle, StreamEvent, SubnetId, TcpStreamId};
 use std::any::Any;
 use std::fmt::Debug;

@@ -3,8 +3,8 @@
 use super::event::ProtocolEvent;
 use super::host::Host;
 use super::service::{Control, Service};
-use crate::host_state::{HostId, HostState};
 use super::system::ProgramState;
+use crate::host_state::{HostId, HostState};
 use crate::kernel::Kernel;
 use crate::world::World;
 use winstorm_base::Scheduler;

@@ -4,16 +4,19 @@
 //! A shared bus is hardware, so the world updates it directly when a host's power state changes,
 //! without involving the host's services.
 
-use super::attached_bus::AttachedBus;
-use crate::disk::DiskLease;
-use crate::kernel::Kernel;
-use crate::kind;
-use crate::shared::{BusEventKind, BusFault, BusParams, BusViolation, Flush, Initiator, ResetScope, SharedBus, SharedDiskSpec, Signature};
 use super::World;
+use super::attached_bus::AttachedBus;
 use super::context::HostContext;
 use super::event::{HostEventKind, LogEntry};
+use crate::disk::DiskLease;
 use crate::host_state::{HostId, StopKind};
+use crate::kernel::Kernel;
+use crate::kind;
 use crate::net::InterfaceId;
+use crate::shared::{
+    BusEventKind, BusFault, BusParams, BusViolation, Flush, Initiator, ResetScope, SharedBus,
+    SharedDiskSpec, Signature,
+};
 use std::net::Ipv4Addr;
 use winstorm_base::{ActorId, Scheduler, SimTime, SuspendedRngStream};
 

@@ -2,8 +2,8 @@
 
 use super::event::HostEventKind;
 use super::hardware::LocalDisk;
-use crate::host_state::{HostId, StopKind};
 use super::system::{SystemPart, SystemSpec};
+use crate::host_state::{HostId, StopKind};
 use crate::kernel::Kernel;
 use crate::net::TopologyError;
 use crate::world::World;

@@ -5,7 +5,6 @@ use super::text::lines::lines;
 use super::text::mentions::mentions_wins;
 use super::text::terminal::unify_encoding;
 use crate::facts::{Export, ExportWarning, ExportWarningKind};
-use crate::network::comma_list;
 use std::net::Ipv4Addr;
 use winstorm_netbios::wire::lmhosts::decode_text;
 use winstorm_wire::CodePage;
@@ -36,7 +35,7 @@ pub fn read_or_describe(name: &str, bytes: &[u8], code_page: CodePage) -> Export
                 at: export.cite(line),
                 kind: ExportWarningKind::NotUnderstood,
                 why: "the line mentions WINS",
-                text: if found.is_empty() { String::new() } else { comma_list(found) },
+                text: Vec::from_iter(found.iter().map(ToString::to_string)).join(", "),
             });
         }
         export

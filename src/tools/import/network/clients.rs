@@ -1,8 +1,8 @@
 //! Determines each host's configuration: DHCP or static, its servers, its OS version and its name
 //! in the scenario.
 
-use super::types::{ImportedHost, ImportedNetwork, ImportedSubnet, is_usable};
 use super::records::can_be_written;
+use super::types::{ImportedHost, ImportedNetwork, ImportedSubnet, is_usable};
 use super::zones::is_dns_name;
 use crate::facts::{ClientFact, Export, OptionFacts, ScopeFact};
 use std::net::Ipv4Addr;

@@ -4,8 +4,9 @@
 //! failover protocol is not simulated. Instead, one server is active in each run and leases all
 //! addresses, and a guess repeats the run with each server whose options differ.
 
+use super::subnets::{OVERLAPPING_SITES_HINT, describe_options};
 use super::types::{Findings, ImportedHost, ImportedNetwork, ImportedSubnet};
-use super::subnets::{OVERLAPPING_SITES_HINT, describe_options, merge_ranges, subtract_ranges};
+use crate::facts::addresses::{merge_ranges, subtract_ranges};
 use crate::facts::{Citation, Export, FailoverFact, MachineRef, OptionFacts, ScopeFact, ScopeKind};
 use std::cmp::Reverse;
 use std::net::Ipv4Addr;

@@ -1,9 +1,7 @@
 //! Determines which hosts exist and which names each of them owns.
 
-use super::types::{
-    ImportedNetwork, NameHolder, ScopedName, StatedSetting, comma_list, is_usable,
-};
 use super::records::can_be_written;
+use super::types::{ImportedNetwork, NameHolder, ScopedName, StatedSetting, comma_list, is_usable};
 use crate::facts::{Citation, ClientFact, MachineRef, RecordFact};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;

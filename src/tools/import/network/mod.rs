@@ -1,4 +1,4 @@
-//! Merges the facts from any number of sources into one network model.
+//! Merges the facts from any number of sources into one network.
 
 mod caches;
 mod clients;
@@ -9,23 +9,21 @@ mod duplicates;
 mod evidence;
 mod host_files;
 mod machines;
-mod types;
 mod partners;
 mod pools;
 mod records;
 mod samba;
 mod servers;
 mod subnets;
+mod types;
 mod zone_servers;
 mod zones;
 
 pub(super) use clients::PLACEHOLDER_SERVER;
 pub(super) use dhcp_partners::{OTHER_SERVERS_MAX, PlacedScope};
 pub(super) use types::*;
-pub(super) use pools::move_scope;
-pub(super) use subnets::{merge_ranges, subtract_ranges};
 pub(super) use zone_servers::{Forwarder, Forwarding};
-pub(super) use zones::{GLOBAL_NAMES, is_public_resolver};
+pub(super) use zones::GLOBAL_NAMES;
 
 use super::facts::{Export, MachineRef};
 use winstorm_wire::CodePage;

@@ -4,7 +4,7 @@
 //! subnets. Because addresses in a scenario are unique, such a pool gets invented addresses.
 
 use super::types::{ImportedNetwork, is_usable};
-use super::subnets::subtract_ranges;
+use crate::facts::addresses::{move_scope, subtract_ranges};
 use crate::facts::{Citation, Export, ScopeFact, ScopeKind};
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedMap};
@@ -74,26 +74,4 @@ impl ImportedNetwork {
     fn is_vacant(&self, subnet: Prefix) -> bool {
         self.overlapping(subnet).next().is_none() && self.machines_on(subnet).next().is_none()
     }
-}
-
-/// Moves `scope` to `subnet`. Its ranges keep their offsets as far as they fit; if none is left, the
-/// scope leases the whole subnet.
-pub(crate) fn move_scope(scope: &mut ScopeFact, subnet: Prefix) {
-    // The offset just below the broadcast address.
-    let offset_max = !subnet.mask() - 1;
-    let old_offset = |address: Ipv4Addr| address.to_bits() & !scope.subnet.mask();
-    let new_address = |offset: u32| Ipv4Addr::from_bits(subnet.network().to_bits() + offset);
-    let mut ranges = Vec::new();
-    for &(first, last) in &scope.ranges {
-        let first = old_offset(first);
-        let last = old_offset(last).min(offset_max);
-        if first <= last {
-            ranges.push((new_address(first), new_address(last)));
-        }
-    }
-    if ranges.is_empty() {
-        ranges.push((new_address(2), new_address(offset_max)));
-    }
-    scope.ranges = ranges;
-    scope.subnet = subnet;
 }

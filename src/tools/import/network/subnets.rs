@@ -2,12 +2,10 @@
 //! every host has a subnet.
 
 use super::types::{ImportedNetwork, ImportedSubnet, comma_list, is_usable};
+use crate::facts::addresses::{merge_ranges, next_address, subtract_ranges};
 use crate::facts::{Citation, DhcpServerFact, Export, OptionFacts, ScopeFact, ScopeKind};
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedSet, sorted_by_key};
-
-/// Sorted, non-adjacent address ranges, each given by its first and last address.
-pub(crate) type AddressRanges = Vec<(Ipv4Addr, Ipv4Addr)>;
 
 /// The preferred prefix length of a guessed subnet.
 const DEFAULT_PREFIX_LEN: u8 = 24;
@@ -264,42 +262,4 @@ fn has_room(prefix: Prefix, taken: &SortedSet<Ipv4Addr>) -> bool {
 
 fn first_free(prefix: Prefix, taken: &SortedSet<Ipv4Addr>) -> Option<Ipv4Addr> {
     (next_address(prefix.network())..prefix.broadcast()).find(|address| !taken.contains(address))
-}
-
-fn next_address(address: Ipv4Addr) -> Ipv4Addr {
-    Ipv4Addr::from_bits(address.to_bits().saturating_add(1))
-}
-
-/// Merges `ranges` into the smallest number of ranges that cover the same addresses.
-pub(crate) fn merge_ranges(ranges: impl Iterator<Item = (Ipv4Addr, Ipv4Addr)>) -> AddressRanges {
-    let mut all = AddressRanges::new();
-    for (first, last) in SortedSet::from_iter(ranges.filter(|(first, last)| first <= last)) {
-        match all.last_mut() {
-            Some((_, end)) if first <= next_address(*end) => *end = last.max(*end),
-            _ => all.push((first, last)),
-        }
-    }
-    all
-}
-
-/// Returns the addresses in `ranges` that are not in any of `holes`.
-pub(crate) fn subtract_ranges(
-    ranges: &[(Ipv4Addr, Ipv4Addr)],
-    holes: &[(Ipv4Addr, Ipv4Addr)],
-) -> AddressRanges {
-    let holes = merge_ranges(holes.iter().copied());
-    let mut left = AddressRanges::new();
-    for (mut first, last) in merge_ranges(ranges.iter().copied()) {
-        let later = &holes[holes.partition_point(|&(_, to)| to < first)..];
-        for &(from, to) in later.iter().take_while(|&&(from, _)| from <= last) {
-            if first < from {
-                left.push((first, Ipv4Addr::from_bits(from.to_bits() - 1)));
-            }
-            first = next_address(to);
-        }
-        if first <= last {
-            left.push((first, last));
-        }
-    }
-    left
 }

@@ -1,4 +1,4 @@
-//! The merged model of the network that the sources describe.
+//! The merged network and its parts: subnets, hosts, servers and zones.
 
 use crate::facts::*;
 use std::fmt::Display;

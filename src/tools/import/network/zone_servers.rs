@@ -6,7 +6,8 @@
 
 use super::clients::MODERN_SERVER_PROFILES;
 use super::types::{ImportedNetwork, ImportedZone, is_usable};
-use super::zones::{GLOBAL_NAMES, is_public_resolver};
+use super::zones::GLOBAL_NAMES;
+use crate::facts::addresses::is_public_resolver;
 use crate::facts::{Export, MachineRef, ZoneFact};
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;

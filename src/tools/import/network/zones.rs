@@ -6,6 +6,7 @@
 use super::evidence::lookups;
 use super::machines::DNS_SERVERS;
 use super::types::{ImportedName, ImportedNetwork, comma_list, is_usable};
+use crate::facts::addresses::is_public_resolver;
 use crate::facts::{
     Citation, ClientFact, Export, MachineRef, OptionFacts, TtlFact, WinsLookupFact, ZoneFact,
 };
@@ -15,23 +16,6 @@ use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 use winstorm_dns::{CONTROLLERS, DnsName};
 
 pub(crate) const GLOBAL_NAMES: &str = "globalnames";
-
-/// The /24 networks of well-known public resolvers: Cloudflare, Level 3, Google, Comodo, Quad9,
-/// NextDNS, UltraDNS, Control D, Yandex, AdGuard, 114DNS, DNSPod, CleanBrowsing, OpenDNS and AliDNS.
-#[rustfmt::skip]
-const PUBLIC_RESOLVERS: &[[u8; 3]] = &[
-    [1, 0, 0], [1, 1, 1], [4, 2, 2], [8, 8, 4], [8, 8, 8], [8, 20, 247], [8, 26, 56], [9, 9, 9],
-    [149, 112, 112], [45, 90, 28], [45, 90, 30], [64, 6, 64], [64, 6, 65], [76, 76, 2],
-    [76, 76, 10], [77, 88, 8], [94, 140, 14], [94, 140, 15], [114, 114, 114], [114, 114, 115],
-    [119, 29, 29], [185, 228, 168], [185, 228, 169], [208, 67, 220], [208, 67, 222], [223, 5, 5],
-    [223, 6, 6],
-];
-
-/// Returns `true` if `address` is a well-known public DNS resolver, which knows none of a site's
-/// names.
-pub(crate) fn is_public_resolver(address: Ipv4Addr) -> bool {
-    PUBLIC_RESOLVERS.iter().any(|network| address.octets().starts_with(network))
-}
 
 /// Returns `true` if a scenario parses `text` as exactly this DNS name.
 pub(super) fn is_dns_name(text: &str) -> bool {

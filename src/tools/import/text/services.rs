@@ -3,10 +3,11 @@
 
 use super::page::{TomlWriter, address_texts, name_text, range_text, toml_array, toml_string};
 use super::templates::templates;
+use crate::facts::addresses::{merge_ranges, subtract_ranges};
 use crate::facts::{RecordFact, ScopeFact, SettingValue};
 use crate::network::{
     FOREVER, Forwarder, Forwarding, ImportedName, ImportedNetwork, ImportedSubnet, ImportedZone,
-    PartnerSettings, PlacedScope, merge_ranges, subtract_ranges,
+    PartnerSettings, PlacedScope,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap, keyword_of, sorted_by_key};

@@ -1,4 +1,4 @@
-//! The database on disk: commits, backups, restores and takeovers.
+//! The database on disk: commits, backups, restores and copies.
 
 #[cfg(unix)]
 pub(crate) mod backups;

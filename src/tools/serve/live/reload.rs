@@ -6,8 +6,8 @@
 use super::LiveServer;
 use crate::database::static_files::{StaticFiles, is_stored};
 use crate::monitoring::systemd::Notifier;
-use crate::network::flood::{DEFAULT_RATE, RateLimiter};
-use crate::options::{LiveOptions, OptionLoader};
+use crate::network::flood::RateLimiter;
+use crate::options::{DEFAULT_RATE, LiveOptions, OptionLoader};
 use crate::platform::reload_flag;
 use crate::startup::read_statics;
 use std::collections::BTreeSet;

@@ -17,7 +17,7 @@ use winstorm_base::{SimDuration, SimTime};
 pub(crate) const BULK: &str = "bulk";
 /// The log target of the counters. Counters are explicitly requested, so they are shown at every
 /// log level and have a generous limit.
-pub(super) const COUNTERS: &str = "counters";
+pub(crate) const COUNTERS: &str = "counters";
 
 const ORDINARY: Rate = Rate { burst: 10, interval: SimDuration::from_secs(1) };
 const GENEROUS: Rate = Rate { burst: 10_000, interval: SimDuration::from_millis(1) };

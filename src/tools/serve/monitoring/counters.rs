@@ -1,7 +1,8 @@
 //! The counters of a live server.
 
-use winstorm_base::SortedMap;
-use winstorm_netbios::wins::{Observation, Refusal, RequestKind};
+use crate::log::{COUNTERS, dropped_lines};
+use winstorm_base::{SimTime, SortedMap};
+use winstorm_netbios::wins::{Observation, Refusal, RequestKind, WinsServer};
 
 /// Outcome counts for one kind of request.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -102,4 +103,58 @@ impl LiveCounters {
             RequestKind::Query => &mut self.queries,
         }
     }
+}
+
+/// Logs one line with all counters, the number of open `streams`, and the number of responses
+/// `waiting` for the disk.
+pub(crate) fn counters(
+    c: &LiveCounters,
+    wins: &WinsServer,
+    streams: usize,
+    waiting: usize,
+    now: SimTime,
+) {
+    let lag = wins.replication().last_pulls().map(|(_, at)| now.since(at).secs()).max();
+    tracing::info!(
+        target: COUNTERS,
+        uptime_s = now.since(SimTime::ZERO).secs(),
+        records = wins.core().names.len(),
+        registrations = c.registrations.ok,
+        registrations_failed = c.registrations.failed,
+        registrations_dropped = c.registrations.dropped,
+        refreshes = c.refreshes.ok,
+        refreshes_failed = c.refreshes.failed,
+        releases = c.releases.ok,
+        releases_failed = c.releases.failed,
+        queries_ok = c.queries.ok,
+        queries_failed = c.queries.failed,
+        host_answers = c.host_answers,
+        host_defended = c.defended,
+        refused = c.refused.values().sum::<u64>(),
+        holder_changes = c.holder_changes,
+        burst = c.burst,
+        challenges = c.challenges,
+        challenges_held = c.challenges_held,
+        challenging = wins.challenges_in_progress(),
+        conflicts = c.conflicts,
+        replicas = c.replicas,
+        replication_lag_s = lag,
+        scavenged = c.scavenged,
+        streams,
+        associations = wins.replication().associations(),
+        streams_accepted = c.accepted,
+        streams_opened = c.opened,
+        streams_turned_away = c.rejected,
+        streams_stalled = c.stalled,
+        received = c.received,
+        sent = c.sent,
+        send_failures = c.send_failures,
+        malformed = c.malformed,
+        flood_drops = c.flood_drops,
+        answers_waiting = waiting,
+        commits = c.commits,
+        hooks_lost = c.hooks_lost,
+        log_lines_dropped = dropped_lines(),
+        "counters"
+    );
 }

@@ -14,9 +14,6 @@ const SOURCES_MAX: usize = 4096;
 /// The number of table slots that the rate limiter searches to find or store the token bucket of a
 /// source address.
 const WAYS: usize = 4;
-/// The default rate limit, in requests per second from one address. Even a site router that hides a
-/// thousand hosts behind one address stays far below this limit.
-pub(crate) const DEFAULT_RATE: u32 = 10_000;
 
 /// The token bucket of one source address.
 #[derive(Copy, Clone, Debug, Default)]

@@ -5,10 +5,10 @@
 //! only if that run would have been the same as the original up to the pause. In case of doubt, an
 //! earlier snapshot is used, or none.
 
-use crate::run::schedule::{Course, PlannedOccurrence, Schedule, WaitingEntry};
+use super::observers::Recorded;
 use super::simulation::{RunState, Simulation};
 use super::world_builder::fault_actor_name;
-use super::observers::Recorded;
+use crate::run::schedule::{Course, PlannedOccurrence, Schedule, WaitingEntry};
 use std::sync::Arc;
 use winstorm_scenario::{AwaitedEvent, EntryRef, FaultPlan, Plan};
 use winstorm_sim::{Cloner, Handle};
@@ -18,7 +18,7 @@ impl Simulation {
     /// part cannot be cloned.
     pub(crate) fn try_clone(&self, course: &Course, recorded: Recorded) -> Option<Simulation> {
         let RunState { world, driver, observers, schedule, triggers } = &self.state;
-        let cloner = &mut Cloner::new(world, course.streams());
+        let cloner = &mut world.cloner(course.streams());
         let mut state = RunState {
             world: world.try_clone(cloner)?,
             observers: observers.try_clone(recorded)?,
@@ -27,7 +27,7 @@ impl Simulation {
             triggers: triggers.clone(),
         };
         state.driver.rebind(cloner);
-        cloner.has_rebound_all(world).then(|| Simulation {
+        world.is_fully_rebound(cloner).then(|| Simulation {
             kernel: self.kernel.clone(),
             state,
             actor_names: self.actor_names.clone(),

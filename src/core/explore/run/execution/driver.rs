@@ -13,11 +13,11 @@
 //! due. The run is thus unchanged up to the entry's first effect.
 
 use super::agenda::Agenda;
-use crate::run::schedule::{Course, Schedule};
 use super::simulation::Provisions;
-use crate::run::schedule::swarm::Budgets;
 use crate::run::recording::formatting::describe_packet;
 use crate::run::recording::timeline::Timeline;
+use crate::run::schedule::swarm::Budgets;
+use crate::run::schedule::{Course, Schedule};
 use std::sync::Arc;
 use winstorm_base::{Event, RngStreamPool, Scheduler, SimTime, prefetch};
 use winstorm_scenario::metrics::IncidentKind;

@@ -1,6 +1,7 @@
 //! Passes the events of a run to the histories, and then to the observers that read them. Observers
 //! never affect the run.
 
+use crate::run::execution::driver::Driver;
 use crate::run::recording::formatting::{describe_host_event, describe_lookup};
 use crate::run::recording::histories::Histories;
 use crate::run::recording::lanes::LaneRecorder;
@@ -8,11 +9,11 @@ use crate::run::recording::lookup_history::LookupHistory;
 use crate::run::recording::probes::Probes;
 use crate::run::recording::suspects::FaultView;
 use crate::run::recording::timeline::Timeline;
-use crate::run::execution::driver::Driver;
-use crate::run::schedule::{Moments, Schedule};
 use crate::run::results::fault_metrics::EndedRun;
 use crate::run::results::investigation::Investigation;
 use crate::run::results::run_metrics::common_readings;
+use crate::run::schedule::{Moments, Schedule};
+use crate::run::verdicts::caveats::has_estimated_workload;
 use crate::run::verdicts::evaluator::Evaluator;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime};
@@ -146,7 +147,9 @@ impl RunObservers {
         driver: &Driver,
         world: &World,
     ) -> (Readings, Vec<FaultSpan>) {
-        let impact = self.histories.lookups.impact.take().map(|impact| impact.end(&self.plan, end));
+        let impact = self.histories.lookups.impact.take();
+        let impact =
+            impact.map(|impact| impact.end(&self.plan, end, has_estimated_workload(&self.plan)));
         let view = self.histories.view(&self.plan, world);
         let lookups = &self.histories.lookups;
         let mut readings = common_readings(end, &view, lookups, impact);

@@ -5,11 +5,11 @@
 //! only there, and can then still accept any fault that begins at `t` or later.
 
 use super::driver::Driver;
-use crate::run::schedule::{Course, Schedule};
+use super::observers::{Recorded, RunObservers};
 use super::stall::StallDetector;
 use super::triggers::Triggers;
 use super::world_builder::{BuiltWorld, RunError, build};
-use super::observers::{Recorded, RunObservers};
+use crate::run::schedule::{Course, Schedule};
 use std::sync::Arc;
 use winstorm_base::{Event, RngFactory, Scheduler, SimDuration, SimTime};
 use winstorm_scenario::{DrawnActions, Plan};

@@ -3,11 +3,11 @@
 //! A trigger is *armed* from the time at which it begins to wait until it fires. The network counts
 //! messages, and the evaluator counts how often a condition becomes true.
 
-use crate::run::schedule::{Firings, WaitingEntry};
 use crate::run::recording::wire_watch::write_kind;
+use crate::run::schedule::{Firings, WaitingEntry, due_time};
 use crate::run::verdicts::evaluator::Evaluator;
 use winstorm_base::figures::pluralize;
-use winstorm_base::{RngFactory, SimDuration, SimTime};
+use winstorm_base::{RngFactory, SimTime};
 use winstorm_scenario::{ActionState, AwaitedEvent, EntryRef, Plan, Trigger};
 use winstorm_sim::disk::DiskWrite;
 use winstorm_sim::net::MessageWatch;
@@ -122,24 +122,6 @@ impl Triggers {
         }
         warnings
     }
-}
-
-/// Returns the time at which the fault or step `entry` is due, if its trigger fires at `fired`.
-pub(crate) fn due_time(
-    entry: EntryRef,
-    fired: SimTime,
-    plan: &Plan,
-    streams: &RngFactory,
-) -> SimTime {
-    let trigger = plan.trigger_of(entry).expect("only a trigger fires");
-    if trigger.intercepts {
-        return fired;
-    }
-    let mut stream = streams.stream(&format!("trigger/{}/delay", plan.label_of(entry)));
-    let delay =
-        trigger.delay.map_or(SimDuration::ZERO, |range| stream.duration(range.low, range.high));
-    // The hosts first finish all that they do at the instant of the trigger.
-    fired + delay.max(SimDuration(1))
 }
 
 /// Returns a clause that says why `entry` cannot occur at the time `due`, if it cannot.

@@ -199,11 +199,11 @@ impl ImpactHistory {
         }
     }
 
-    /// Returns the impact of the change in a run that ends at `end`.
-    pub(crate) fn end(self, plan: &Plan, end: SimTime) -> Impact {
+    /// Returns the impact of the change in a run that ends at `end`. `is_estimated` tells whether the
+    /// lookup traffic is a guess.
+    pub(crate) fn end(self, plan: &Plan, end: SimTime, is_estimated: bool) -> Impact {
         let entries =
             SortedMap::from_iter(plan.by_group().map(|(_, hosts)| (hosts[0].group, hosts)));
-        let is_estimated = crate::run::verdicts::caveats::has_estimated_workload(plan);
         let hosts_without_address = self.without_address.len() as u64;
         let mut impact = Impact {
             since_ns: self.since.0,

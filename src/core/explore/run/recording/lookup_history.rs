@@ -1,8 +1,8 @@
 //! The history of the lookups of a run, whichever protocol answered them.
 
 use super::episodes::Episodes;
-use super::suspects::FaultView;
 use super::impact::ImpactHistory;
+use super::suspects::FaultView;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::LostName;

@@ -1,7 +1,7 @@
 //! Samples probes: the chart series that a scenario requests, with a point at each interval.
 
+use super::members::Members;
 use super::subscribers::Subscribers;
-use crate::run::verdicts::tracking::Members;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::Series;

@@ -6,7 +6,8 @@
 
 use super::checked::Checked;
 use super::signal::{Mode, Observation};
-use super::tracking::{Members, Tracking};
+use super::tracking::Tracking;
+use crate::run::recording::members::Members;
 use crate::run::schedule::Moments;
 use std::net::Ipv4Addr;
 use std::sync::Arc;

@@ -11,8 +11,8 @@ use super::tallies::{
     failed_interval,
 };
 use super::tracking::{Aggregate, Evidence, Tracking};
-use crate::run::schedule::Moments;
 use crate::run::recording::formatting::describe_lookup;
+use crate::run::schedule::Moments;
 use winstorm_base::SimTime;
 use winstorm_base::figures::pluralize;
 use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};

@@ -23,8 +23,8 @@
 //! | CLOSING | yes | yes | yes | no |
 //! | LAST-ACK | yes | no | yes | no |
 
-use super::{StreamEvent, StreamOutput, TcpConfig, TcpOutbox, TcpSegment, TcpStreamId};
-use crate::net::packet::PacketHeader;
+use super::{StreamEvent, StreamOutput, TcpConfig, TcpOutbox, TcpStreamId};
+use crate::net::packet::{PacketHeader, TcpSegment};
 use std::collections::VecDeque;
 use std::net::SocketAddrV4;
 use winstorm_base::{SimDuration, SimTime, SortedMap, earliest};

@@ -13,9 +13,10 @@ use super::policy::{ALWAYS, Condition, ConditionId, Setting};
 use super::{leases, options as code};
 use crate::facts::{DhcpServerFact, Export, FailoverFact, MachineRef, Origin, OriginLevel};
 use crate::formats::text::fields;
-use crate::formats::text::fields::{address, before_comment, is_among, starts_with_any};
+use crate::formats::text::fields::{address, is_among, starts_with_any};
 use crate::formats::text::keywords::is_listed;
-use crate::formats::text::lines::{ExportLine, LineIssue, LineResult, lines};
+use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
+use crate::formats::text::statements::{Statement, statements};
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
 use winstorm_dhcp::keys::software::DhcpSoftware;
@@ -39,14 +40,6 @@ const HARMLESS: &str = "abandon-lease-time adaptive-lease-time-threshold always-
 /// The requests that `allow`, `deny` and `ignore` may name outside a pool.
 const REQUESTS: &str = "booting bootp client-updates declines duplicates dynamic+bootp \
     *known-clients *known+clients leasequery";
-
-/// A statement: the text up to the next semicolon, brace or the end of the file. Commas outside
-/// quotes are replaced by spaces.
-pub(crate) struct Statement<'a> {
-    pub line: ExportLine<'a>,
-    pub text: String,
-    pub end: Option<char>,
-}
 
 /// The position of a statement.
 #[derive(Copy, Clone)]
@@ -116,41 +109,6 @@ pub(crate) fn read(text: &str, export: &mut Export) {
     conf.policy.report(&mut conf.server, export);
     export.dhcp.push(conf.server);
     export.failover.extend(conf.failover.into_values());
-}
-
-/// Splits a file in the syntax of ISC DHCP into statements.
-pub(crate) fn statements(text: &str) -> Vec<Statement<'_>> {
-    let mut statements = Vec::new();
-    // The text and the first line of the statement that has not ended yet.
-    let mut open = String::new();
-    let mut first = None;
-    // The type in the definition of an option may stand in braces.
-    let mut is_definition = false;
-    for line in lines(text) {
-        let (mut quoted, mut escaped) = (false, false);
-        for letter in before_comment(line.text, '#').chars() {
-            quoted ^= letter == '"' && !escaped;
-            escaped = letter == '\\' && !escaped;
-            is_definition |= letter == '=' && open.starts_with("option");
-            let is_block_brace = matches!(letter, '{' | '}') && !is_definition;
-            if !quoted && (letter == ';' || is_block_brace) {
-                let line = first.take().unwrap_or(line);
-                let text = std::mem::take(&mut open);
-                statements.push(Statement { line, text, end: Some(letter) });
-                is_definition = false;
-            } else if first.is_some() || !letter.is_whitespace() {
-                first.get_or_insert(line);
-                open.push(if letter == ',' && !quoted { ' ' } else { letter });
-            }
-        }
-        if first.is_some() {
-            open.push(' ');
-        }
-    }
-    if let Some(line) = first {
-        statements.push(Statement { line, text: open, end: None });
-    }
-    statements
 }
 
 impl<'a> Parser<'a, '_> {

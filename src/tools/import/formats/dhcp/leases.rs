@@ -3,11 +3,11 @@
 //!
 //! Both files are logs, in which a later lease replaces an earlier one.
 
-use super::dhcpd::Statement;
 use super::options as code;
 use crate::facts::{ClientFact, Export, MachineRef};
 use crate::formats::text::fields;
 use crate::formats::text::lines::{LineIssue, LineResult};
+use crate::formats::text::statements::Statement;
 use winstorm_base::SortedMap;
 
 /// The first words of the statements that do not affect name resolution.

@@ -3,10 +3,10 @@
 //! No setting is imported, and no line is quoted, because the file may hold keys.
 
 use crate::facts::{Export, ZoneFact};
-use crate::formats::dhcp::dhcpd::statements;
 use crate::formats::text::fields::without_comments;
 use crate::formats::text::keywords::is_listed;
 use crate::formats::text::lines::{ExportLine, LineIssue};
+use crate::formats::text::statements::statements;
 use winstorm_dns::DnsSoftware;
 
 /// The beginnings of statements that occur in no other supported format.

@@ -12,12 +12,12 @@ use super::router::{
 };
 use super::sections::{Section, by_name, of_kind};
 use super::unread::{Harmless, has_dhcp_or_dns_keyword};
+use crate::facts::addresses::merge_ranges;
 use crate::facts::{Export, OptionFacts, OptionSyntax, Origin, OriginLevel, VpnKind};
 use crate::formats::dhcp::options::{DNS_SERVERS, DOMAIN, LEASE, NODE_TYPE, ROUTERS, WINS_SERVERS};
 use crate::formats::text::fields::{address, is_among, number, starts_with_any};
 use crate::formats::text::keywords::is_listed;
 use crate::formats::text::lines::{ExportLine, LineIssue, lines};
-use crate::network::merge_ranges;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedMap, SortedSet};
 use winstorm_dhcp::keys::software::DhcpSoftware;

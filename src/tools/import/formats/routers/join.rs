@@ -1,9 +1,9 @@
 //! Joins the files of an OpenWrt router, whose pools and interfaces are in different files.
 
 use super::router::{OTHER_DNS_SERVER, is_first_dns_server};
+use crate::facts::addresses::move_scope;
 use crate::facts::{DhcpServerFact, Export, MachineRef, OptionFacts, ScopeFact, ScopeKind};
 use crate::formats::text::lines::LineIssue;
-use crate::network::move_scope;
 use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::net::Ipv4Addr;

@@ -7,7 +7,7 @@
 
 use super::fields::contains_any;
 use super::lines::LineIssue;
-use crate::network::is_public_resolver;
+use crate::facts::addresses::is_public_resolver;
 
 impl LineIssue {
     /// Returns the issue for the DHCP or DNS setting `words`, which is not imported.

@@ -4,8 +4,7 @@ use super::{RESTORE_WINS_BY_HAND, Script, Shell, append, join, ps, sh};
 use crate::network::is_placeholder_address;
 use crate::retire::changes::{GLOBAL_NAMES, RecordData};
 use std::net::Ipv4Addr;
-use winstorm_dns::DnsSoftware;
-use winstorm_dns::WinsLookup;
+use winstorm_dns::{DnsSoftware, WinsLookup};
 
 const ENABLE_GLOBAL_NAMES: &str = "Set-DnsServerGlobalNameZone -Enable $true";
 

@@ -5,8 +5,7 @@ use crate::facts::Export;
 use crate::network::{Forwarding, GLOBAL_NAMES};
 use crate::text::page::toml_string;
 use std::net::Ipv4Addr;
-use winstorm_base::SortedSet;
-use winstorm_base::keyword_of;
+use winstorm_base::{SortedSet, keyword_of};
 use winstorm_dns::DnsSoftware;
 use winstorm_language::document::quoted_key;
 

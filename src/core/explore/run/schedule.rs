@@ -5,9 +5,8 @@
 
 pub(crate) mod swarm;
 
-use swarm::thin_out;
-use super::execution::triggers::due_time;
 use std::sync::Arc;
+use swarm::thin_out;
 use winstorm_base::{Fork, RngFactory, RngStream, SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::{
     AwaitedEvent, EntryRef, FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan,
@@ -296,4 +295,22 @@ impl<'a> Moments<'a> {
         };
         starts.map(|from| (from, end_after(from))).collect()
     }
+}
+
+/// Returns the time at which the fault or step `entry` is due, if its trigger fires at `fired`.
+pub(crate) fn due_time(
+    entry: EntryRef,
+    fired: SimTime,
+    plan: &Plan,
+    streams: &RngFactory,
+) -> SimTime {
+    let trigger = plan.trigger_of(entry).expect("only a trigger fires");
+    if trigger.intercepts {
+        return fired;
+    }
+    let mut stream = streams.stream(&format!("trigger/{}/delay", plan.label_of(entry)));
+    let delay =
+        trigger.delay.map_or(SimDuration::ZERO, |range| stream.duration(range.low, range.high));
+    // The hosts first finish all that they do at the instant of the trigger.
+    fired + delay.max(SimDuration(1))
 }
