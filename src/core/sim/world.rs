@@ -137,7 +137,7 @@ pub struct World {
     /// The first request of an external program to end the run.
     pub halt: Option<Halt>,
     pub(super) hosts: Vec<Host>,
-    pub(super) buses: Vec<AttachedBus>,
+    buses: Vec<AttachedBus>,
     pub(super) rng_factory: RngFactory,
     /// The timer phase of each host that has one, until the host first goes down, with the index of
     /// its first service that has never started.

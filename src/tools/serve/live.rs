@@ -24,11 +24,11 @@ use self::storage::StorageState;
 use super::clock::RealClock;
 use super::log::EventLog;
 use super::options::{LiveOptions, OptionLoader, ServeError};
+use super::privileges;
 use super::startup::{
     NAMES, REPLICATION, SIGNALS, SignalFlags, back_up_restored, create_poll, finish_recording,
     is_imported, open_store, read_statics, survive_file_size_limit,
 };
-use super::{log, privileges};
 use crate::database::backups::{check_backup_path, check_not_lost};
 use crate::database::commit::Committer;
 use crate::database::disk::Disk;

@@ -1,4 +1,5 @@
-//! The audit as JSON and CSV, without truncation. `docs/reference/appendix.md` describes the keys and columns.
+//! The audit as JSON and CSV, without truncation. `docs/reference/appendix.md` describes
+//! the keys and columns.
 
 use super::clients::{AuditedClient, Dependence, EvaluatedQuestion, NoiseCount, WinsAudit};
 use crate::traffic::SeenAnswers;

@@ -107,7 +107,7 @@ impl LiveCounters {
 
 /// Logs one line with all counters, the number of open `streams`, and the number of responses
 /// `waiting` for the disk.
-pub(crate) fn counters(
+pub(crate) fn log_counters(
     c: &LiveCounters,
     wins: &WinsServer,
     streams: usize,

@@ -11,7 +11,7 @@ use super::world_builder::fault_actor_name;
 use crate::run::schedule::{Course, PlannedOccurrence, Schedule, WaitingEntry};
 use std::sync::Arc;
 use winstorm_scenario::{AwaitedEvent, EntryRef, FaultPlan, Plan};
-use winstorm_sim::{Cloner, Handle};
+use winstorm_sim::Handle;
 
 impl Simulation {
     /// Returns an independent copy that draws the random numbers of `course`, or `None` if some

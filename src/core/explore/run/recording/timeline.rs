@@ -27,7 +27,7 @@ const MORE_OUTCOMES: &str = "; and more (use --trace)";
 /// of the event being processed.
 #[derive(Clone)]
 pub(crate) struct Timeline {
-    pub(super) plan: Arc<Plan>,
+    pub(crate) plan: Arc<Plan>,
     pub(crate) notable: Vec<NotableEvent>,
     pub(crate) notable_left_out: u64,
     /// Whether [`LONG_NOTABLE_MAX`] applies.
