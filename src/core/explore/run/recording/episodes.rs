@@ -9,8 +9,13 @@
 //! Counts are charged with each lookup, but the recovery from failures only when their episode
 //! ends. The damage is therefore complete only after [`Episodes::end`]. A slow lookup is an episode
 //! by itself, and is never stored as a current one.
+//!
+//! A client may never ask for a failed name again, so its lookups of other names serve as evidence,
+//! in two independent ways. `other_name_resolved` bounds the [`Damage`] of an episode that is still
+//! open at the end of the run. [`Repair`] bounds the [`LostName`] that the lanes show.
 
-use super::suspects::{FaultView, Involvement, Suspects};
+use super::damage::{Charges, Damage};
+use super::suspects::{FaultView, Involvement, Rank, Suspects};
 use std::collections::BTreeSet;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime, SortedMap};
@@ -20,27 +25,6 @@ use winstorm_scenario::{CompletedLookup, HostHistory, Occurrence, Plan};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupOutcome;
-
-/// The harm to lookups that is charged to one fault occurrence.
-#[derive(Copy, Clone, Default, Debug)]
-pub(crate) struct Damage {
-    /// The number of lookups that were slow or failed.
-    pub(crate) harmed: u64,
-    /// The number of lookups without an answer.
-    pub(crate) failed: u64,
-    /// The number of answers that did not lead to a running owner of the name.
-    pub(crate) stale: u64,
-    /// The number of lookups that clients missed because they were down.
-    pub(crate) missed: u64,
-    /// The end of the last episode of slow or failed lookups, if there was one.
-    pub(crate) recovered: Option<SimTime>,
-    /// The number of episodes of failed lookups that had not ended when the run did.
-    pub(crate) not_recovered: u64,
-    /// Whether another fault may have caused some of the damage.
-    pub(crate) is_shared: bool,
-    /// Whether the fault is charged with some lookups only because of its timing.
-    pub(crate) is_inferred: bool,
-}
 
 /// The identity of a lookup in the runs of one plan and seed.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -62,8 +46,7 @@ pub(crate) struct Episodes {
     /// The names that are slow without any fault, so that no later fault is charged with them.
     /// They are kept out of `current`, because every correct answer visits its client's episodes.
     always_slow: BTreeSet<ClientName>,
-    /// The damage of each fault occurrence.
-    damage: Vec<Damage>,
+    charges: Charges,
     suspects: Suspects,
     /// Set only in the replay that confirms the costs of the faults.
     pub(crate) confirmed: Option<Arc<ConfirmedCauses>>,
@@ -133,6 +116,7 @@ impl Episode {
 
     /// Adds a further harmed lookup, which refutes any sign that the episode had ended.
     fn continue_with(&mut self, lookup: &Lookup, harm: Harm) {
+        assert!(self.harm != Harm::Slow, "a slow lookup was stored as a current episode");
         self.harm = harm;
         self.last = lookup.ended;
         self.fails_independently |= self.other_name_resolved.take().is_some();
@@ -147,6 +131,7 @@ impl Episode {
         if !self.harm.is_failure() {
             return None;
         }
+        // A client may ask for the name again only long after the repair, so the earlier sign wins.
         let until = match self.repair {
             Repair::Presumed(at) => Some(at),
             Repair::Unknown | Repair::Disproved => ended,
@@ -172,7 +157,7 @@ impl Episodes {
         Episodes {
             current: Vec::new(),
             always_slow: BTreeSet::new(),
-            damage: Vec::new(),
+            charges: Charges::default(),
             suspects: Suspects::new(plan),
             confirmed: None,
         }
@@ -180,13 +165,13 @@ impl Episodes {
 
     /// Adapts to a change among the `occurrences` that have not begun.
     pub(crate) fn reschedule(&mut self, plan: &Arc<Plan>, occurrences: &[Occurrence]) {
-        self.damage.resize(occurrences.len(), Damage::default());
+        self.charges.damage.resize(occurrences.len(), Damage::default());
         self.suspects.reschedule(plan, occurrences);
     }
 
     /// Returns the damage of the fault occurrence `index`.
     pub(crate) fn damage(&self, index: usize) -> &Damage {
-        &self.damage[index]
+        &self.charges.damage[index]
     }
 
     /// Returns the number of pairs of a client and a name whose latest lookup has failed.
@@ -220,12 +205,15 @@ impl Episodes {
         let is_local = matches!(completed.method, LookupOutcome::Cache | LookupOutcome::Own);
         let has_episodes =
             self.current.get(lookup.client as usize).is_some_and(|episodes| !episodes.is_empty());
+        // This is not a case of the match below, because a correct answer counts even if it is slow.
         if lookup.answer == LookupResult::Right && has_episodes {
             self.note_success(lookup, is_local, faults.occurrences);
         }
         let ended = match lookup.harm() {
             Some(Harm::ClientDown) => {
-                self.charge_missed(lookup, faults);
+                // A missed lookup says nothing about the name, so it neither continues nor ends an episode.
+                let causes = self.suspects.of_missed(lookup, faults);
+                self.charges.count(&causes, Harm::ClientDown);
                 None
             }
             // A name that is not found while its owner is down is not charged to any fault.
@@ -254,9 +242,9 @@ impl Episodes {
             for episode in episodes.values().filter(|episode| episode.harm.is_failure()) {
                 let recovery = episode.other_name_resolved.filter(|_| !episode.fails_independently);
                 let open_until = if hosts.is_up(client) { end } else { episode.last };
+                self.charges.extend(&episode.causes, recovery.unwrap_or(open_until));
                 for &index in &episode.causes {
-                    self.damage[index].extend_to(recovery.unwrap_or(open_until));
-                    self.damage[index].not_recovered += u64::from(recovery.is_none());
+                    self.charges.damage[index].not_recovered += u64::from(recovery.is_none());
                 }
             }
         }
@@ -292,6 +280,8 @@ impl Episodes {
     /// Ends and returns the episode, if any, that the harmless lookup `completed` interrupts.
     fn end_episode(&mut self, completed: &CompletedLookup<'_>, is_local: bool) -> Option<Episode> {
         let CompletedLookup { lookup, name, .. } = completed;
+        // A local answer ends failures, because the client has the name again. It does not show that
+        // the servers have stopped giving out the address of an owner that is down.
         if is_local && !self.of_client(lookup).get(name)?.harm.is_failure() {
             return None;
         }
@@ -306,9 +296,7 @@ impl Episodes {
             // If the owner has gone down, the client's recovery can no longer be seen.
             let is_answered = lookup.answer == LookupResult::Right;
             let until = if is_answered { lookup.ended } else { episode.last };
-            for &index in &episode.causes {
-                self.damage[index].extend_to(until);
-            }
+            self.charges.extend(&episode.causes, until);
         }
     }
 
@@ -320,10 +308,12 @@ impl Episodes {
         faults: FaultView<'_>,
     ) -> Option<Episode> {
         let CompletedLookup { lookup, name, .. } = completed;
+        assert!(harm != Harm::ClientDown, "missed lookups form no episodes");
         let client_name = ClientName::of(completed);
         if harm != Harm::Slow {
             self.always_slow.remove(&client_name);
         } else if self.always_slow.contains(&client_name) {
+            // There is no episode to end: any other harm would have removed the name from the set.
             return None;
         }
 
@@ -343,34 +333,30 @@ impl Episodes {
             None => {}
         }
 
-        let ends_failures = ended.as_ref().is_some_and(|ended| ended.harm.is_failure());
         let causes = self.causes_of(completed, harm, previous_causes, faults);
-        for &index in &causes {
-            let damage = &mut self.damage[index];
-            damage.harmed += u64::from(harm != Harm::OwnerDown);
-            damage.is_shared |= causes.len() > 1;
-            match harm {
-                Harm::Failed => damage.failed += 1,
-                Harm::WrongAddress | Harm::OwnerDown => damage.stale += 1,
-                // The wait belongs to the faults that caused the failures before it.
-                Harm::Slow if ends_failures => {}
-                Harm::Slow => damage.extend_to(lookup.ended),
-                Harm::ClientDown => unreachable!("missed lookups form no episodes"),
-            }
-        }
-        // A slow lookup is a complete episode.
+        self.charges.count(&causes, harm);
         if harm != Harm::Slow {
             episode.first_cause = episode.first_cause.or(causes.first().copied());
             episode.causes = causes;
             self.of_client(lookup).insert(*name, episode);
-        } else if causes.is_empty() {
+            return ended;
+        }
+
+        // A slow lookup is a complete episode. If it ends failures, the wait has just been charged
+        // to their causes.
+        let ends_failures = ended.as_ref().is_some_and(|ended| ended.harm.is_failure());
+        if !ends_failures {
+            self.charges.extend(&causes, lookup.ended);
+        }
+        if causes.is_empty() {
             self.always_slow.insert(client_name);
         }
         ended
     }
 
-    /// Returns the fault occurrences that are charged with a lookup. `previous` has the causes of the
-    /// episode that the lookup continues, if any.
+    /// Returns the fault occurrences that are charged with a lookup, and releases those that no longer
+    /// are. `previous` has the causes of the episode that the lookup continues: `None` for a new
+    /// episode, and an empty list for one that began without a suspect.
     fn causes_of(
         &mut self,
         completed: &CompletedLookup<'_>,
@@ -379,6 +365,8 @@ impl Episodes {
         faults: FaultView<'_>,
     ) -> Vec<usize> {
         let lookup = &completed.lookup;
+
+        // 1. A run without a fault is proof, so it limits what the later rules may infer.
         let mut candidates = None;
         if let Some(confirmed) = &self.confirmed {
             let id = LookupId {
@@ -390,63 +378,62 @@ impl Episodes {
             let mut causes = previous.unwrap_or_default();
             // From here on, the episode would go on without these faults too.
             for cleared in causes.extract_if(.., |index| !confirmed.contains(index)) {
-                if harm.is_failure() {
-                    self.damage[cleared].extend_to(lookup.started);
-                }
+                self.charges.release(cleared, harm, lookup.started);
             }
+            // An episode without causes counts as new, or rule 2 would acquit a confirmed fault.
             previous = (!causes.is_empty()).then_some(causes);
             candidates = Some(confirmed);
         }
+
+        // 2. A fault is not charged with what was already wrong, however directly it is involved.
         let began_without_suspect = previous.as_ref().is_some_and(Vec::is_empty);
         // A planned move begins the episode, but a fault that hides its announcement prolongs it.
         let is_misled =
             || faults.world.net.was_misled_by_arp(ActorId(lookup.client), lookup.started);
-        if self.damage.is_empty() || began_without_suspect && !is_misled() {
+        let has_faults = !self.charges.damage.is_empty();
+        if !has_faults || began_without_suspect && !is_misled() {
             return Vec::new();
         }
+
+        // 3. Harm can outlast its fault, so an episode keeps its causes. Only a fault that would
+        // explain this lookup by itself takes it over.
         let (suspects, rank) = self.suspects.of(lookup, harm, candidates, faults);
-        let takes_over = rank.is_some_and(|rank| rank.is_direct_and_active());
-        let previous = match previous {
+        assert_eq!(rank.is_none(), suspects.is_empty(), "only suspects have a rank");
+        let takes_over = rank.is_some_and(Rank::is_direct_and_active);
+        match previous {
             Some(causes) if !takes_over => return causes,
-            previous => previous.unwrap_or_default(),
-        };
-        for &index in &suspects {
-            let fault = &faults.occurrences[index];
-            let damage = &mut self.damage[index];
-            if candidates.is_some() || damage.is_inferred {
-                continue;
-            }
-            let is_indirect = rank.is_some_and(|rank| rank.involvement == Involvement::Indirect);
-            // A fault on the path may have let the packets of this lookup through.
-            let has_rival = suspects.len() > 1 && fault.acts_on_network();
-            damage.is_inferred =
-                is_indirect || has_rival || self.suspects.includes_step(lookup, fault.from, faults);
+            Some(causes) => self.charges.hand_over(&causes, &suspects, harm, lookup.started),
+            None => {}
         }
-        for &replaced in previous.iter().filter(|index| !suspects.contains(index)) {
-            // The client never recovered in between, so it is unknown when each cause ceased.
-            for &index in suspects.iter().chain([&replaced]) {
-                self.damage[index].is_shared = true;
-            }
-            if harm.is_failure() {
-                self.damage[replaced].extend_to(lookup.started);
-            }
+
+        // 4. The suspects are charged. Unless a run has confirmed them, the charge may be doubtful.
+        if let Some(rank) = rank
+            && candidates.is_none()
+        {
+            self.mark_inferred(&suspects, rank, lookup, faults);
         }
         suspects
     }
 
-    /// Charges a lookup that its client missed because it was down.
-    fn charge_missed(&mut self, lookup: &Lookup, faults: FaultView<'_>) {
-        let causes = self.suspects.of_missed(lookup, faults);
-        for &index in &causes {
-            self.damage[index].is_shared |= causes.len() > 1;
-            self.damage[index].missed += 1;
+    /// Marks those `suspects` of `lookup` for which something else may be the true cause.
+    fn mark_inferred(
+        &mut self,
+        suspects: &[usize],
+        rank: Rank,
+        lookup: &Lookup,
+        faults: FaultView<'_>,
+    ) {
+        for &index in suspects {
+            let fault = &faults.occurrences[index];
+            let damage = &mut self.charges.damage[index];
+            if damage.is_inferred {
+                continue;
+            }
+            // A fault on the path may have let the packets of this lookup through.
+            let has_rival = suspects.len() > 1 && fault.acts_on_network();
+            damage.is_inferred = rank.involvement == Involvement::Indirect
+                || has_rival
+                || self.suspects.includes_step(lookup, fault.from, faults);
         }
-    }
-}
-
-impl Damage {
-    /// Records that an episode of slow or failed lookups lasted until `until`.
-    fn extend_to(&mut self, until: SimTime) {
-        self.recovered = self.recovered.max(Some(until));
     }
 }

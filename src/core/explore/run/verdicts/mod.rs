@@ -8,3 +8,5 @@ mod outcome;
 pub(crate) mod signal;
 pub(crate) mod tallies;
 pub(crate) mod tracking;
+mod violation;
+mod wording;

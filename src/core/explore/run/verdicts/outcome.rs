@@ -1,26 +1,24 @@
-//! Gives the verdict on one expectation at the end of a run, and describes its violation.
+//! Decides the verdict on one expectation, and whether the rest of a run could change it.
 //!
-//! The recorded [`Evidence`] first yields a verdict of its own, which allows for `never` and for a
-//! run that was cut short. [`Expectation::verdict`] then applies the rules on missing evidence. The
-//! violation is derived last, because only a verdict that is still a failure has one.
+//! 1. The recorded [`Evidence`] yields a verdict of its own, which allows for `never` and for a run
+//!    that was cut short.
+//! 2. [`Expectation::gap`] overrules that verdict if evidence is missing. Missing evidence never
+//!    yields a pass, and never lifts a failure.
+//! 3. [`Expectation::reported_verdict`] allows for expectations that another seed may satisfy.
+//!
+//! No decision reads a text. [`super::wording`] describes the [`Outcome`], and [`super::violation`]
+//! locates a failure.
 
 use super::expectation::Expectation;
-use super::signal::{FailedPeriod, Mode, Observation, Signal, VerdictWithDetail};
+use super::signal::{Mode, Signal, VerdictWithDetail};
 use super::tallies::{
     account_for_empty_windows, evaluate_intervals, evaluate_metric, evaluate_tallies,
-    failed_interval,
 };
 use super::tracking::{Aggregate, Evidence, Tracking};
-use crate::run::recording::formatting::describe_lookup;
 use crate::run::schedule::Moments;
 use winstorm_base::SimTime;
-use winstorm_base::figures::pluralize;
-use winstorm_scenario::metrics::{ExpectationResult, Metric, Verdict, Violation};
-use winstorm_scenario::{
-    CompletedLookup, ExpectKind, FailedLookup, MetricCondition, Offenders, Plan, View,
-    hosts_by_name,
-};
-use winstorm_sim::HostId;
+use winstorm_scenario::metrics::{Metric, Verdict};
+use winstorm_scenario::{ExpectKind, Plan, View};
 
 /// The run on which verdicts are given.
 #[derive(Copy, Clone)]
@@ -29,6 +27,47 @@ pub(super) struct FinishedRun<'a> {
     pub end: SimTime,
     pub metrics: &'a [Metric],
     pub view: &'a View<'a>,
+}
+
+/// The verdict on an expectation in one run, and its grounds.
+pub(super) struct Outcome {
+    pub verdict: Verdict,
+    /// What the evidence shows, in the words of its signal or aggregate.
+    pub finding: String,
+    /// The missing evidence that has decided the verdict in place of the finding, if any.
+    pub gap: Option<Gap>,
+}
+
+/// Evidence that a verdict needs, and that the run did not provide.
+#[derive(Copy, Clone)]
+pub(super) enum Gap {
+    /// The checked period has ended with fewer lookups than `lookups_min`, which is `least`.
+    TooFewLookups { least: u64 },
+    /// There were fewer lookups than `least`, but the run ended before the checked period did.
+    TooFewLookupsSoFar { least: u64 },
+    /// A goal still waits for its step to take effect.
+    StepWithoutEffect,
+    /// None of the hosts that the condition is about has ever been up.
+    NeverPoweredOn,
+    /// Lookups that are still in progress would violate the expectation if they failed.
+    OverdueLookups,
+    /// The run ended before `until`, up to which an aggregate could have changed.
+    CutShort { until: SimTime },
+}
+
+impl Outcome {
+    fn of_evidence((verdict, finding): VerdictWithDetail) -> Outcome {
+        Outcome { verdict, finding, gap: None }
+    }
+
+    fn overruled_by(self, gap: Gap) -> Outcome {
+        let verdict = match gap {
+            // A scenario sets `lookups_min` in order to fail instead of being inconclusive.
+            Gap::TooFewLookups { .. } => Verdict::Fail,
+            _ => Verdict::Inconclusive,
+        };
+        Outcome { verdict, gap: Some(gap), ..self }
+    }
 }
 
 /// The intervals of an [`Aggregate`] that count toward a verdict.
@@ -40,38 +79,32 @@ enum Counted {
 }
 
 impl Expectation {
-    /// Returns the result of the expectation, without caveats.
-    pub(super) fn result(&self, run: FinishedRun<'_>) -> ExpectationResult {
-        let expect = &self.plan;
-        let (mut verdict, mut detail) = self.verdict(run);
-        if verdict == Verdict::Fail
-            && let Some(final_state) = &expect.condition.final_state
-        {
-            detail += &format!("; {}", final_state(run.view));
-        }
-        if verdict == Verdict::Fail && expect.is_for_some_run() {
-            verdict = Verdict::Inconclusive;
-            detail += "; another seed may reach it, so only `winstorm sweep` can decide";
-        }
+    /// Decides the expectation for `run` alone.
+    pub(super) fn outcome(&self, run: FinishedRun<'_>) -> Outcome {
+        let found = match self.evidence() {
+            // A signal allows for `never` and for incomplete intervals itself.
+            Evidence::Signal(signal) => Outcome::of_evidence(signal.evaluate(run.end)),
+            Evidence::Aggregate(aggregate) => self.aggregate_outcome(aggregate, run),
+        };
+        let Some(gap) = self.gap(found.verdict, run) else { return found };
+        let has_failed = found.verdict == Verdict::Fail;
+        let outcome = found.overruled_by(gap);
+        assert!(!has_failed || outcome.verdict == Verdict::Fail, "a gap has lifted a failure");
+        outcome
+    }
 
-        let violation = (verdict == Verdict::Fail).then(|| self.violation(run, &detail));
-        // The verdict on an invariant quotes the violation, including its excuse.
-        if let Some(Violation { invariant: None, excuse: Some(excuse), .. }) = &violation {
-            detail += &format!(" ({excuse})");
-        }
-
-        ExpectationResult {
-            name: expect.name.clone(),
-            kind: expect.kind.keyword(),
-            verdict,
-            detail,
-            caveats: Vec::new(),
-            violation,
+    /// Returns the verdict for the run's result. One run cannot refute `in = "some-run"`.
+    pub(super) fn reported_verdict(&self, outcome: &Outcome) -> Verdict {
+        match outcome.verdict {
+            Verdict::Fail if self.plan.is_for_some_run() => Verdict::Inconclusive,
+            verdict => verdict,
         }
     }
 
     /// Returns whether a trigger that fires later can overturn `verdict`, by moving the checked period.
     pub(super) fn is_provisional(&self, verdict: Verdict, moments: &Moments<'_>) -> bool {
+        // One instant refutes `always` and `never`, or satisfies `reach`. Only the opposite verdict
+        // depends on where the period ends.
         let (period, needs_whole_period) = match &self.plan.kind {
             ExpectKind::Goal { after, .. } => return moments.is_provisional(*after),
             ExpectKind::Always(period) | ExpectKind::Never(period) => {
@@ -97,15 +130,19 @@ impl Expectation {
     pub(super) fn is_at_rest(&self, run: FinishedRun<'_>) -> bool {
         let now = run.end;
         let verdict = self.final_verdict(run);
+        // After a final pass, the value of the condition no longer matters.
         if verdict == Some(Verdict::Pass) {
             return true;
         }
+        // A system in the wrong state has not recovered, even if the failure is already final.
         if matches!(self.evidence(), Evidence::Signal(signal) if signal.is_wrong_now()) {
             return false;
         }
         if verdict == Some(Verdict::Fail) {
             return true;
         }
+        // An undecided `reach` or goal fails if nothing happens, and an interval that has not begun
+        // has not been tested.
         let must_only_continue = matches!(self.mode, Mode::Always | Mode::Never);
         let has_begun = self.checked.intervals.iter().all(|&(from, _)| from < now);
         let holds_so_far = match self.evidence() {
@@ -125,10 +162,11 @@ impl Expectation {
             Evidence::Signal(signal) => signal.is_past_final(run.end),
             Evidence::Aggregate(aggregate) => !matches!(aggregate, Aggregate::Metric(_)),
         };
+        // A goal that waits for a step gets a new interval when the step takes effect.
         if !is_final || !self.awaits.is_empty() {
             return None;
         }
-        let (verdict, _) = self.verdict(run);
+        let verdict = self.outcome(run).verdict;
         // A signal passes if some of its intervals do, although others are still open.
         let is_open =
             matches!(self.evidence(), Evidence::Signal(signal) if signal.may_still_fail(run.end));
@@ -139,56 +177,45 @@ impl Expectation {
         }
     }
 
-    fn evidence(&self) -> Evidence<'_> {
+    pub(super) fn evidence(&self) -> Evidence<'_> {
         self.tracking.evidence(&self.plan.condition.evaluation)
     }
 
-    /// Returns the verdict on the condition, unless evidence is missing. The rules are in order of
-    /// precedence: the first that applies decides.
-    fn verdict(&self, run: FinishedRun<'_>) -> VerdictWithDetail {
+    /// Returns the gap that overrules the verdict `found` of the evidence. The first rule that applies
+    /// decides.
+    fn gap(&self, found: Verdict, run: FinishedRun<'_>) -> Option<Gap> {
         let FinishedRun { end, view, .. } = run;
-        let (verdict, detail) = match self.evidence() {
-            // A signal allows for `never` and for incomplete intervals itself.
-            Evidence::Signal(signal) => signal.evaluate(end),
-            Evidence::Aggregate(aggregate) => self.aggregate_verdict(aggregate, run),
-        };
-        let is_complete = self.until(view.plan) <= end;
-        let about = &self.plan.condition.about;
-        let were_never_on =
-            !about.is_empty() && about.iter().all(|&host| view.hosts.first_up(host).is_none());
+        let unmet_minimum = self.plan.lookups_min.filter(|&least| self.tracking.lookups() < least);
 
-        match (verdict, self.lookup_shortfall()) {
-            (_, Some(shortfall)) if is_complete => (Verdict::Fail, shortfall),
-            // A failure stands, whatever evidence is missing.
-            (Verdict::Fail, _) => (Verdict::Fail, detail),
-            (_, Some(shortfall)) => {
-                (Verdict::Inconclusive, format!("{shortfall} before the run ended at {end:#}"))
-            }
-            // The state before the step says nothing about the time after it.
-            (Verdict::Pass, None) if !self.awaits.is_empty() => {
-                (Verdict::Inconclusive, "the step never took effect".into())
-            }
-            (_, None) if were_never_on => {
-                let hosts = hosts_by_name(view.plan, about);
-                (Verdict::Inconclusive, format!("never powered on: {hosts}"))
-            }
-            (Verdict::Pass, None) if self.depends_on_overdue_lookups(end) => {
-                let open = pluralize(self.overdue, "slow lookup");
-                let detail = format!("{detail}, but {open} had not finished when the run ended");
-                (Verdict::Inconclusive, detail)
-            }
-            (_, None) => (verdict, detail),
+        // This rule is first because it alone fails the expectation, whatever the few lookups show.
+        if let Some(least) = unmet_minimum
+            && self.until(view.plan) <= end
+        {
+            return Some(Gap::TooFewLookups { least });
         }
-    }
+        // The remaining gaps are inconclusive, and would hide a failure that was observed.
+        if found == Verdict::Fail {
+            return None;
+        }
 
-    /// Describes the number of lookups, if it is less than `lookups_min` requires.
-    fn lookup_shortfall(&self) -> Option<String> {
-        let seen = self.tracking.lookups();
-        let least = self.plan.lookups_min.filter(|&least| seen < least)?;
-        Some(match seen {
-            0 => format!("no lookups (at least {least} required)"),
-            _ => format!("only {} (at least {least} required)", pluralize(seen, "lookup")),
-        })
+        // From here on, the order selects only the reason that is reported.
+        if let Some(least) = unmet_minimum {
+            return Some(Gap::TooFewLookupsSoFar { least });
+        }
+        // The state before the step says nothing about the time after it.
+        if found == Verdict::Pass && !self.awaits.is_empty() {
+            return Some(Gap::StepWithoutEffect);
+        }
+        // This also replaces an inconclusive finding, such as "no lookups", by its cause.
+        let about = &self.plan.condition.about;
+        if !about.is_empty() && about.iter().all(|&host| view.hosts.first_up(host).is_none()) {
+            return Some(Gap::NeverPoweredOn);
+        }
+        // This rule is last because it only qualifies the finding, which the others make void.
+        if found == Verdict::Pass && self.depends_on_overdue_lookups(end) {
+            return Some(Gap::OverdueLookups);
+        }
+        None
     }
 
     /// Returns whether the lookups that are overdue at the `end` of the run can still violate the
@@ -211,23 +238,17 @@ impl Expectation {
 
     /// Returns the verdict on `aggregate`. If the run was cut short, the verdict is inconclusive
     /// unless the rest of the run could not have changed it.
-    fn aggregate_verdict(
-        &self,
-        aggregate: Aggregate<'_>,
-        run: FinishedRun<'_>,
-    ) -> VerdictWithDetail {
-        let so_far = self.evaluate(aggregate, Counted::All, run);
-        let (verdict, detail) = if let Aggregate::Tally(tally, windows) = aggregate
+    fn aggregate_outcome(&self, aggregate: Aggregate<'_>, run: FinishedRun<'_>) -> Outcome {
+        let mut so_far = self.evaluate(aggregate, Counted::All, run);
+        if let Aggregate::Tally(tally, windows) = aggregate
             && tally.window.is_some()
         {
-            account_for_empty_windows(so_far, self.mode, windows)
-        } else {
-            so_far
-        };
-        let end = run.end;
+            so_far = account_for_empty_windows(so_far, self.mode, windows);
+        }
+        let so_far = Outcome::of_evidence(so_far);
         let until = self.until(run.view.plan);
-        if until <= end || verdict == Verdict::Inconclusive {
-            return (verdict, detail);
+        if until <= run.end || so_far.verdict == Verdict::Inconclusive {
+            return so_far;
         }
 
         // One settled interval is enough for this verdict; the opposite needs all the intervals.
@@ -235,11 +256,11 @@ impl Expectation {
             Mode::Always | Mode::Never => Verdict::Fail,
             Mode::Reach | Mode::Goal { .. } => Verdict::Pass,
         };
-        let (settled_verdict, settled_detail) = self.evaluate(aggregate, Counted::Settled, run);
-        if settled_verdict == final_verdict {
-            return (settled_verdict, settled_detail);
+        let settled = Outcome::of_evidence(self.evaluate(aggregate, Counted::Settled, run));
+        if settled.verdict == final_verdict {
+            return settled;
         }
-        (Verdict::Inconclusive, format!("{detail}, but the run ended at {end:#}, before {until:#}"))
+        so_far.overruled_by(Gap::CutShort { until })
     }
 
     /// Returns the verdict over the `counted` intervals of `aggregate`.
@@ -280,92 +301,6 @@ impl Expectation {
         (self.mode.verdict_from(of_condition), detail)
     }
 
-    /// Returns the violation of an expectation that has failed with the verdict text `detail`.
-    fn violation(&self, run: FinishedRun<'_>, detail: &str) -> Violation {
-        let FinishedRun { end, view, .. } = run;
-        let mut violation = self.recorded_violation(end, view).unwrap_or_else(|| {
-            let period = self.failed_period(end, view);
-            match self.violation_by_lookup(period.at, view) {
-                // A `reach` fails over its whole interval, of which the lookup is only an example.
-                Some(by_lookup) if self.mode == Mode::Reach => by_lookup.since(period.since),
-                Some(by_lookup) => by_lookup,
-                None => self.violation_by_state(period, view, detail),
-            }
-        });
-
-        violation.condition = Some(self.plan.keyword);
-        if violation.objects.is_empty() {
-            violation.objects.clone_from(&self.plan.condition.objects);
-        }
-        violation
-    }
-
-    /// Returns the violation that an interval condition has recorded itself, if it has.
-    fn recorded_violation(&self, end: SimTime, view: &View<'_>) -> Option<Violation> {
-        let Tracking::Intervals(intervals) = &self.tracking else { return None };
-        // The condition records only what made it false.
-        if !self.mode.wanted_value() {
-            return None;
-        }
-        let find = self.plan.condition.first_violation.as_ref()?;
-        let mut begun = intervals.iter().filter(|&&(from, _)| from <= end);
-        begun.find_map(|&(from, until)| find(view, (from, until.min(end))))
-    }
-
-    /// Returns the period in which the expectation failed. That is the whole run for a metric, and
-    /// if there were too few lookups.
-    fn failed_period(&self, end: SimTime, view: &View<'_>) -> FailedPeriod {
-        let wanted = self.mode.wanted_value();
-        let unobserved =
-            |(since, at)| FailedPeriod { since, at, observation: Observation::default() };
-        let period = match self.evidence() {
-            Evidence::Signal(signal) => signal.first_violation(end),
-            Evidence::Aggregate(Aggregate::Tally(tally, windows)) => windows
-                .iter()
-                .find(|(_, counted)| counted.all > 0 && counted.holds(tally) != wanted)
-                .and_then(|((from, _), counted)| Some(unobserved((from, counted.changed_at?)))),
-            Evidence::Aggregate(Aggregate::Intervals(condition, intervals)) => {
-                failed_interval(condition, wanted, intervals, view, end).map(unobserved)
-            }
-            Evidence::Aggregate(Aggregate::Metric(metric)) => {
-                let offenders = Some(subjects_of(metric, view.plan));
-                let observation = Observation { offenders, ..Observation::default() };
-                Some(FailedPeriod { since: SimTime::ZERO, at: end, observation })
-            }
-        };
-        period.unwrap_or_else(|| unobserved((SimTime::ZERO, end)))
-    }
-
-    /// Returns the violation by the state observed in `period`. `detail` stands in for a missing
-    /// description of the state.
-    fn violation_by_state(&self, period: FailedPeriod, view: &View<'_>, detail: &str) -> Violation {
-        let condition = &self.plan.condition;
-        let FailedPeriod { since, at, observation } = period;
-        let Observation { description, offenders, changed_by } = observation;
-        let offenders = offenders.or_else(|| condition.offenders.as_ref().map(|find| find(view)));
-        // The event of an unrelated host may merely be the first to reveal a change.
-        let is_only_lead = offenders.is_none() && condition.about.is_empty();
-        let changed_by = changed_by.filter(|host| is_only_lead || condition.about.contains(host));
-        let violation = Violation::at(at, description.unwrap_or(detail.into())).since(since);
-        match offenders {
-            Some(Offenders { hosts, objects, excuse }) => {
-                let violation = violation.with_hosts(hosts).with_hosts(changed_by);
-                Violation { objects, excuse, ..violation }
-            }
-            None => violation.with_hosts(changed_by).with_hosts(condition.about.clone()),
-        }
-    }
-
-    /// Returns the violation by the lookup that ended at `at`, if one violated the expectation.
-    fn violation_by_lookup(&self, at: SimTime, view: &View<'_>) -> Option<Violation> {
-        let suspect =
-            self.suspect_lookups.iter().find(|suspect| suspect.ended.lookup.ended == at)?;
-        let ended = CompletedLookup { found: &suspect.found, ..suspect.ended };
-        let client = view.plan.name_of(HostId(ended.lookup.client));
-        let description = format!("{client} {}", describe_lookup(&ended).description);
-        Some(Violation::at(at, description).with_lookup(FailedLookup::from(&ended)))
-    }
-
     /// Returns the last time that is relevant to the expectation.
     fn until(&self, plan: &Plan) -> SimTime {
         let last = match &self.tracking {
@@ -377,19 +312,4 @@ impl Expectation {
         };
         last.unwrap_or(SimTime::ZERO)
     }
-}
-
-/// Returns the hosts and objects in the name of a metric, such as the server of `server.hub.pulls`.
-fn subjects_of(metric: &MetricCondition, plan: &Plan) -> Offenders {
-    let mut subjects = Offenders::default();
-    let Some(definition) = metric.definition else { return subjects };
-    let parts = definition.parts(&metric.name).unwrap_or_default();
-    for (placeholder, part) in definition.placeholders().zip(parts) {
-        match placeholder {
-            "SERVER" | "HOST" => subjects.hosts.extend(plan.host(part)),
-            "GROUP" | "NAME" => subjects.objects.push(part.to_string()),
-            _ => {}
-        }
-    }
-    subjects
 }

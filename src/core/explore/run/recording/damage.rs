@@ -1,0 +1,76 @@
+//! Adds up the harm to lookups for each fault occurrence. [`super::episodes`] decides which
+//! occurrences are charged; they are given by their indices.
+
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::lookups::Harm;
+
+/// The harm to lookups that is charged to one fault occurrence.
+#[derive(Copy, Clone, Default, Debug)]
+pub(crate) struct Damage {
+    /// The number of lookups that were slow or failed.
+    pub(crate) harmed: u64,
+    /// The number of lookups without an answer.
+    pub(crate) failed: u64,
+    /// The number of answers that did not lead to a running owner of the name.
+    pub(crate) stale: u64,
+    /// The number of lookups that clients missed because they were down.
+    pub(crate) missed: u64,
+    /// The end of the last episode of slow or failed lookups, if there was one.
+    pub(crate) recovered: Option<SimTime>,
+    /// The number of episodes of failed lookups that had not ended when the run did.
+    pub(crate) not_recovered: u64,
+    /// Whether another fault may have caused some of the damage.
+    pub(crate) is_shared: bool,
+    /// Whether the fault is charged with some lookups only because of its timing.
+    pub(crate) is_inferred: bool,
+}
+
+/// The damage of each fault occurrence.
+#[derive(Clone, Default)]
+pub(super) struct Charges {
+    pub damage: Vec<Damage>,
+}
+
+impl Charges {
+    /// Counts one lookup in full for each of its `causes`.
+    pub(super) fn count(&mut self, causes: &[usize], harm: Harm) {
+        for &index in causes {
+            let damage = &mut self.damage[index];
+            damage.is_shared |= causes.len() > 1;
+            damage.harmed += u64::from(harm.is_failure() || harm == Harm::Slow);
+            match harm {
+                Harm::Failed => damage.failed += 1,
+                Harm::WrongAddress | Harm::OwnerDown => damage.stale += 1,
+                Harm::ClientDown => damage.missed += 1,
+                Harm::Slow => {}
+            }
+        }
+    }
+
+    /// Records that slow or failed lookups due to `causes` lasted until `until`.
+    pub(super) fn extend(&mut self, causes: &[usize], until: SimTime) {
+        for &index in causes {
+            // Episodes are not charged in the order of their ends.
+            let recovered = &mut self.damage[index].recovered;
+            *recovered = (*recovered).max(Some(until));
+        }
+    }
+
+    /// Records that the fault `cause` is not charged with an episode of `harm` from the time `at` on.
+    pub(super) fn release(&mut self, cause: usize, harm: Harm, at: SimTime) {
+        if harm.is_failure() {
+            self.extend(&[cause], at);
+        }
+    }
+
+    /// Records that the faults `new` take an episode of `harm` over from `old` at the time `at`.
+    pub(super) fn hand_over(&mut self, old: &[usize], new: &[usize], harm: Harm, at: SimTime) {
+        for &replaced in old.iter().filter(|index| !new.contains(index)) {
+            // The client never recovered in between, so it is unknown when each cause ceased.
+            for &index in new.iter().chain([&replaced]) {
+                self.damage[index].is_shared = true;
+            }
+            self.release(replaced, harm, at);
+        }
+    }
+}
