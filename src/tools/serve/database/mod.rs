@@ -1,4 +1,4 @@
-//! The database on disk: commits, backups, restores and takeovers.
+//! The database on disk: commits, backups, restores and copies.
 
 #[cfg(unix)]
 pub(crate) mod backups;
@@ -11,5 +11,3 @@ pub(crate) mod restore;
 #[cfg(unix)]
 pub(crate) mod static_files;
 pub(crate) mod store_file;
-#[cfg(unix)]
-pub(crate) mod takeover;

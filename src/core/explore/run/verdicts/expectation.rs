@@ -6,8 +6,9 @@
 
 use super::checked::Checked;
 use super::signal::{Mode, Observation};
-use super::tracking::{Members, Tracking};
-use crate::run::execution::schedule::Moments;
+use super::tracking::Tracking;
+use crate::run::recording::members::Members;
+use crate::run::schedule::Moments;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
