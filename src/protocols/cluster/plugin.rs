@@ -3,11 +3,10 @@
 
 use crate::explain::{exports, key_history, packets, resilience, state, topology};
 use crate::history;
-use crate::history::invariants::list;
+use crate::keys::{invariant, faults, plan, setup};
 use crate::history::{conditions, metrics};
 use crate::host::events;
 use crate::keys::steps::{self, repairs};
-use crate::keys::{faults, plan, setup};
 use winstorm_scenario::metrics::{Caption, Heading, Rank};
 use winstorm_scenario::{
     Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing,
@@ -61,7 +60,7 @@ const CLUSTER: Plugin = Plugin {
         history: history::history,
         metrics: &[(Heading::FAILOVER, metrics::METRICS)],
         measure: history::measure,
-        invariant_sets: &[list::SET],
+        invariant_sets: &[invariant::SET],
         ..Instrumentation::EMPTY
     },
     tracing: Tracing {

@@ -9,28 +9,21 @@
 //!
 //! This crate is internal to winstorm and promises no stability.
 
+mod host;
+mod keys;
+mod history;
+mod explain;
+
 // Most of a program's plan is used only to run it.
 #![cfg_attr(
     not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")),
     allow(dead_code)
 )]
 
-mod events;
-mod exports;
-mod history;
-mod invariants;
-mod investigator;
-mod keywords;
-#[cfg_attr(
-    not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")),
-    path = "unsupported.rs"
-)]
-mod linux;
-mod observers;
-mod plan;
-mod presets;
-mod setup;
 
+use keys::{keywords, setup};
+use history::{recorder, invariants};
+use explain::{state, exports};
 use winstorm_scenario::metrics::Heading;
 use winstorm_scenario::{Instrumentation, Investigator, Keywords, Plugin, Reporting};
 
@@ -44,21 +37,21 @@ const EXTERNAL: Plugin = Plugin {
     keywords: Keywords { conditions: &[keywords::PROGRAM_LOGGED], ..Keywords::EMPTY },
     setup: Some(&setup::ProgramSetup),
     instrumentation: Instrumentation {
-        history: history::history,
-        metrics: &[(Heading::NETWORK, history::METRICS)],
-        measure: history::measure,
+        history: recorder::history,
+        metrics: &[(Heading::NETWORK, recorder::METRICS)],
+        measure: recorder::measure,
         invariant_sets: invariants::SETS,
         ..Instrumentation::EMPTY
     },
     investigator: Investigator {
-        answer: history::answer,
+        answer: recorder::answer,
         // The other histories would take a host with a program for one without a server.
         answers_first: true,
         ..Investigator::EMPTY
     },
     reporting: Reporting {
-        state: observers::state,
-        lane: observers::lane,
+        state: state::state,
+        lane: state::lane,
         topology: setup::topology,
         approximations: setup::approximations,
         programs: setup::identities,

@@ -6,7 +6,7 @@
 
 use super::exports::CALLER;
 use super::topology::{checkpointed_keys, display_name};
-use crate::history::key_parts::{PartContent, differences};
+use crate::history::checkpoints::parts::{PartContent, differences};
 use crate::host::admin::ClusterWorld;
 use crate::host::current::{member_service, name_of, stored_database};
 use crate::host::site::ClusterSite;

@@ -9,7 +9,7 @@
 use crate::history::ObservedCluster;
 use crate::history::describe::{QUORUM, describe_inaction, describe_state};
 use crate::history::inspector::{ClusterInspector, ClusterStateView};
-use crate::history::key_parts::differences;
+use crate::history::checkpoints::parts::differences;
 use crate::history::node_events::NodeEventKind;
 use crate::host::current::resource;
 use crate::host::events::{ClusterProtocolEvent, KeyEvent};

@@ -5,12 +5,12 @@ use super::groups::{GaveUp, GroupHistory, Outage};
 use super::guesses::Guesses;
 use super::inspector::{ClusterInspector, ClusterStateView};
 use super::invariants::Invariants;
-use super::keys::KeyTracker;
+use super::checkpoints::tracker::KeyTracker;
 use super::membership::Membership;
 use super::metrics;
 use super::node_events::NodeEvents;
 use super::owners::Owners;
-use super::vote_state::mark_lanes;
+use super::lanes::mark_lanes;
 use crate::host::current::{is_service_exit, name_of, online_nodes, resource};
 use crate::host::events::ClusterProtocolEvent::{
     Down, HangTimedOut, Observed, Replica, ResourceError,

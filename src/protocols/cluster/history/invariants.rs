@@ -18,12 +18,12 @@
 
 mod checkpoints;
 mod epochs;
-pub(crate) mod list;
 mod updates;
 
+use crate::keys::invariant;
 use super::describe::{QUORUM, describe_overwrite};
 use super::inspector::{CheckContext, Checks, Quirk, removal_detection_time};
-use super::listed_keys::CheckpointId;
+use super::checkpoints::listed::CheckpointId;
 use crate::host::events::ClusterProtocolEvent;
 use crate::machines::config::QuorumStore;
 use crate::machines::quorum::LOG;
@@ -289,7 +289,7 @@ impl Invariants {
         let violation = Violation {
             hosts: vec![plan.host(writer), plan.host(last)],
             objects: Vec::from_iter(config.map(|disk| disk.name.clone())),
-            ..cx.violation(list::ONE_WRITER, detail)
+            ..cx.violation(invariant::ONE_WRITER, detail)
         };
         cx.report(violation, quirk);
     }
@@ -298,7 +298,7 @@ impl Invariants {
     fn watch_quorum(&mut self, cx: &mut CheckContext) {
         // A local quorum cannot be lost.
         if cx.plan.config.store() != QuorumStore::OwnDisk {
-            cx.out.checked(list::QUORUM_HELD);
+            cx.out.checked(invariant::QUORUM_HELD);
         }
         if cx.cluster.lacks_quorum(cx.node, self.holders.contains(cx.node)) {
             self.without_quorum.entry(cx.node).or_insert_with(|| allow_time_to_halt(cx));
@@ -313,7 +313,7 @@ impl Invariants {
             return self.watch_quorum(cx);
         }
         if cx.cluster.lacks_quorum(cx.node, self.holders.contains(cx.node)) {
-            let violation = cx.blame(list::QUORUM_HELD, "keeps running the cluster without quorum");
+            let violation = cx.blame(invariant::QUORUM_HELD, "keeps running the cluster without quorum");
             cx.report(violation.with_object(QUORUM), None);
         }
     }
@@ -424,7 +424,7 @@ impl Invariants {
         let node = cx.node;
         if why == Some(HaltReason::UpdateFailed) {
             let action = "cannot apply an update that other nodes have applied";
-            let mut violation = cx.blame(list::UPDATE_ORDER, action);
+            let mut violation = cx.blame(invariant::UPDATE_ORDER, action);
             if let Some(last) = self.last_applied.get(&node) {
                 violation = violation.with_object(update_name(last.sequence + 1));
             }
@@ -469,7 +469,7 @@ impl Invariants {
             return;
         }
         for other in plan.config.node_ids().filter(|&other| other != node) {
-            cx.out.checked(list::ONE_OWNER);
+            cx.out.checked(invariant::ONE_OWNER);
             let Some(other_resource) = cluster.running_resource_of(other, group) else { continue };
             // Determine which node was removed: the other one, or this one, which is restarting
             // what it still owns. A node that is paused or hung counts as removed.
@@ -489,7 +489,7 @@ impl Invariants {
             let other_name =
                 cluster.running(other, other_resource).map_or(String::new(), |(_, name)| name);
             let action = format!("starts {name} while {} runs {other_name}", cluster.node(other));
-            let violation = cx.blame(list::ONE_OWNER, &action).with_hosts([plan.host(other)]);
+            let violation = cx.blame(invariant::ONE_OWNER, &action).with_hosts([plan.host(other)]);
             return cx.report(violation.with_object(name), self.split_quirk(cx.profile()));
         }
     }
@@ -502,7 +502,7 @@ impl Invariants {
         if !watched {
             return;
         }
-        cx.out.checked(list::ONE_WATCHER);
+        cx.out.checked(invariant::ONE_WATCHER);
         let others = *nodes;
         nodes.insert(node);
         // If either node has removed the other, `one-owner` limits the time for which both may go on.
@@ -518,7 +518,7 @@ impl Invariants {
             let resource = cluster.resource(node, resource);
             let detail =
                 format!("{first} and {second} both watch checkpoint {number} of {resource}");
-            let violation = cx.violation(list::ONE_WATCHER, detail).with_object(resource);
+            let violation = cx.violation(invariant::ONE_WATCHER, detail).with_object(resource);
             cx.report(violation.with_hosts([plan.host(other)]), self.split_quirk(cx.profile()));
         }
     }
@@ -536,7 +536,7 @@ impl Invariants {
         }
         let name = cluster.running(removed, resource).map_or(String::new(), |(_, name)| name);
         let action = format!("still runs {name}, which {} owns", cluster.node(owner));
-        let mut violation = cx.blame(list::ONE_OWNER, &action).with_hosts([plan.host(owner)]);
+        let mut violation = cx.blame(invariant::ONE_OWNER, &action).with_hosts([plan.host(owner)]);
         // Forcing quorum, or losing the record of evictions, lets two nodes count different voters.
         let voters = |node| cluster.switches(node).force_quorum.unwrap_or(cluster.nodes(node));
         if plan.config.is_failover_cluster() {
@@ -617,7 +617,7 @@ impl Invariants {
             }
             ClusterObservation::DiskHeld { disk, held } => {
                 // The bus examines every write to a disk that a node has taken.
-                cx.out.checked(list::ONE_WRITER);
+                cx.out.checked(invariant::ONE_WRITER);
                 self.track_mount(node, disk, held);
                 if plan.config.quorum_disk() == Some(disk) {
                     self.holders.remove(node);
@@ -694,7 +694,7 @@ impl Invariants {
     /// Checks that no other node holds the quorum disk, which the current node has just reserved.
     fn check_one_holder(&mut self, cx: &mut CheckContext) {
         let CheckContext { at, node, plan, cluster, .. } = *cx;
-        cx.out.checked(list::ONE_HOLDER);
+        cx.out.checked(invariant::ONE_HOLDER);
         // After a reset that was not part of this attempt, a holder may not know of its loss.
         let may_be_unaware = match self.resets.remove(&node) {
             Some(resets) => resets > 1,
@@ -710,7 +710,7 @@ impl Invariants {
         // A starting NT 4.0 node does not wait for a defender.
         let boots = !self.in_cluster.contains(node) && cx.profile().booting_node_takes_quorum;
         let quirk = if boots { Some("Q248663") } else { self.split_quirk(cx.profile()) };
-        let violation = cx.blame(list::ONE_HOLDER, &action).with_hosts([plan.host(other)]);
+        let violation = cx.blame(invariant::ONE_HOLDER, &action).with_hosts([plan.host(other)]);
         cx.report(violation.with_object(QUORUM), quirk);
     }
 
@@ -725,7 +725,7 @@ impl Invariants {
         // A node that was paused in the meantime may stop at this same instant.
         let Some(loaded) = cluster.sequence(node) else { return };
         if !self.committed.is_empty() {
-            cx.out.checked(list::NOTHING_COMMITTED_LOST);
+            cx.out.checked(invariant::NOTHING_COMMITTED_LOST);
         }
         let newest = self.committed.last_key_value().map_or(0, |(newest, _)| *newest);
         // A restored node that finds no quorum log to replay cannot know what it has lost, and
@@ -776,7 +776,7 @@ impl Invariants {
     /// Reports that the node forms the cluster without the confirmed update `sequence`.
     fn report_loss(&self, cx: &mut CheckContext, sequence: u64, action: &str, quirk: Quirk) {
         let commit = self.committed[&sequence];
-        let violation = cx.blame(list::NOTHING_COMMITTED_LOST, action);
+        let violation = cx.blame(invariant::NOTHING_COMMITTED_LOST, action);
         let mut violation = violation.with_object(update_name(sequence)).since(commit.at);
         violation.excuse = self.excuse_for(commit);
         cx.report(violation, commit.quirk.or(quirk).or(self.logging_quirk(cx)));

@@ -3,7 +3,7 @@
 //! In metric names, CLUSTER is omitted if there is only one cluster. GROUP is the group's name in
 //! lower case with dashes.
 
-use super::invariants::list;
+use crate::keys::invariant;
 use super::{Downtime, GroupHistory, ObservedCluster, Outage};
 use crate::explain::topology::{checkpointed_keys, display_name, lane_name};
 use crate::host::admin::ClusterWorld;
@@ -459,7 +459,7 @@ impl Measurement<'_> {
         counts.add(&LOST_CHANGES, keys.losses.iter().map(|loss| loss.count).sum());
         let mut by_invariant = SortedMap::new();
         let mut by_article = SortedMap::new();
-        for violation in list::violations_in(self.cluster, self.view) {
+        for violation in invariant::violations_in(self.cluster, self.view) {
             counts.add(&VIOLATIONS, 1);
             let invariant = violation.invariant.expect("this is the violation of an invariant");
             *by_invariant.entry(invariant).or_insert(0) += 1;

@@ -20,16 +20,13 @@ mod groups;
 mod guesses;
 pub(crate) mod inspector;
 pub(crate) mod invariants;
-mod key_lineage;
-pub(crate) mod key_parts;
-mod keys;
-mod listed_keys;
 mod membership;
 pub(crate) mod metrics;
 pub(crate) mod node_events;
 mod owners;
 pub(crate) mod questions;
-pub(crate) mod vote_state;
+pub(crate) mod lanes;
+pub(crate) mod checkpoints;
 
 pub(crate) use cluster::ObservedCluster;
 pub(crate) use describe::{
@@ -37,7 +34,7 @@ pub(crate) use describe::{
 };
 pub(crate) use downtime::Downtime;
 pub(crate) use groups::{GroupHistory, Outage, OutageCause};
-pub(crate) use keys::KeyLoss;
+pub(crate) use checkpoints::tracker::KeyLoss;
 pub(crate) use node_events::{NodeEvent, NodeEventKind, NodeEvents};
 
 use crate::explain::causes;

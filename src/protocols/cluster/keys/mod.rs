@@ -10,3 +10,4 @@ pub mod plan;
 mod publish;
 pub(crate) mod setup;
 pub(crate) mod steps;
+pub(crate) mod invariant;

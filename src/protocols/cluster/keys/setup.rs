@@ -6,8 +6,7 @@ use super::lowering::refs::{cluster_named, dynamic_node_target};
 use super::lowering::servers::{check_ineffective_cluster_settings, clustered_servers};
 use super::lowering::{read_clusters, reserve_virtual_addresses};
 use super::plan::{ClusterPlan, ClusterPlanExt};
-use super::{describe, faults, grammar};
-use crate::history::invariants::list;
+use super::{describe, faults, grammar, invariant};
 use crate::host::admin::ClusterWorld;
 use crate::host::site::{ClusterSpec, WitnessServer};
 use crate::machines::wire::{CLOUD_PORT, SHARE_PORT};
@@ -124,7 +123,7 @@ impl Setup for ClusterSetup {
                     .map(|group| slug(&group.name))
                     .collect()
             }
-            "INVARIANT" => list::ALL.iter().map(|invariant| invariant.name.into()).collect(),
+            "INVARIANT" => invariant::ALL.iter().map(|invariant| invariant.name.into()).collect(),
             _ => return None,
         })
     }

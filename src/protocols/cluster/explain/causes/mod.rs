@@ -18,7 +18,7 @@ mod owners;
 mod quorum;
 mod replicas;
 
-use crate::history::invariants::list;
+use crate::keys::invariant;
 use crate::history::questions::{ClusterCheck, OwnerlessGroup, Subject};
 use crate::history::{NodeEventKind, ObservedCluster, Outage, metrics};
 use crate::host::current::{at_owner, name_of, resource};
@@ -82,15 +82,15 @@ impl Case<'_, '_> {
         } else if let Some(&UnexpectedEvent(id, ref hosts)) = question.downcast_ref() {
             hosts.iter().find_map(|&host| self.logged(self.node_of(host)?, id.try_into().ok()?))
         } else if let Some(FailedInvariant(name)) = question.downcast_ref() {
-            let splits = [list::ONE_OWNER, list::ONE_HOLDER, list::ONE_WRITER];
+            let splits = [invariant::ONE_OWNER, invariant::ONE_HOLDER, invariant::ONE_WRITER];
             let scope = self.inquiry.violation.as_ref().and_then(|failed| failed.scope.as_ref());
             let is_own = scope.is_none_or(|scope| *scope == self.plan.name);
             let is_split = splits.iter().any(|split| split.name == *name);
-            if is_own && *name == list::NEWEST_IS_RESTORED.name && config.is_failover_cluster() {
+            if is_own && *name == invariant::NEWEST_IS_RESTORED.name && config.is_failover_cluster() {
                 return self.lost_change(None);
             }
             let excuse = self.inquiry.violation.as_ref().and_then(|failed| failed.excuse.as_ref());
-            if is_own && excuse == Some(&list::FORCED_QUORUM) {
+            if is_own && excuse == Some(&invariant::FORCED_QUORUM) {
                 return self.quorum_forced();
             }
             if is_own && is_split { self.split_brain() } else { None }

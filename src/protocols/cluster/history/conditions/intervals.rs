@@ -1,7 +1,7 @@
 //! The conditions on what happened to a cluster during an interval: downtime, lost registry changes
 //! and violations of invariants.
 
-use crate::history::invariants::list;
+use crate::keys::invariant;
 use crate::history::questions::{ClusterCheck, Subject};
 use crate::history::{Downtime, KeyLoss, describe_give_up, describe_outage_cause, observed};
 use crate::host::admin::ClusterWorld;
@@ -346,7 +346,7 @@ struct Violations {
 impl Violations {
     /// Returns the first violation that decides the condition.
     fn decisive<'a>(&self, view: &View<'a>, (from, until): Interval) -> Option<&'a Violation> {
-        list::violations_in(self.cluster, view).find(|violation| {
+        invariant::violations_in(self.cluster, view).find(|violation| {
             let is_listed = matches!(violation.excuse,
                 Some(Excuse::Defect(article)) if self.articles.iter().any(|own| own == article));
             (from..=until).contains(&violation.at) && is_listed == self.is_wanted
@@ -361,7 +361,7 @@ impl IntervalCheck for Violations {
             if self.is_wanted {
                 return (false, format!("no such violation{during}"));
             }
-            let untested = view.invariants.describe_untested(list::ALL);
+            let untested = view.invariants.describe_untested(invariant::ALL);
             return (true, format!("no violation{during}{untested}"));
         };
         let name = violation.invariant.expect("this is the violation of an invariant");
@@ -376,7 +376,7 @@ impl IntervalCheck for Violations {
             Some(InvariantLog::EARLIER_VIOLATION)
         } else if !observed(self.cluster, view).membership.was_formed {
             Some("the cluster was never formed")
-        } else if !list::ALL.iter().any(|&own| view.invariants.has_checked(own)) {
+        } else if !invariant::ALL.iter().any(|&own| view.invariants.has_checked(own)) {
             Some("nothing in the run put the cluster invariants to the test")
         } else {
             None

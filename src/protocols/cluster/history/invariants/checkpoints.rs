@@ -11,11 +11,11 @@
 //! file of its own. State that must end with a node's service belongs in [`TrackedNode`]; the rest
 //! describes the quorum, and outlives the nodes.
 
-use super::list;
+use crate::keys::invariant;
 use crate::history::inspector::{
     CheckContext, Checks, ClusterInspector, Quirk, SeenCheckpoint, removal_detection_time,
 };
-use crate::history::listed_keys::CheckpointId;
+use crate::history::checkpoints::listed::CheckpointId;
 use crate::host::events::KeyEvent;
 use crate::machines::checkpoint::RETRY;
 use crate::machines::config::QuorumStore;
@@ -183,7 +183,7 @@ impl CheckpointChecker {
             let name = cx.cluster.resource(cx.node, resource);
             let action =
                 format!("finds no file for checkpoint {number} of {name}, which was saved");
-            let mut violation = cx.blame(list::NEWEST_IS_RESTORED, &action).with_object(name);
+            let mut violation = cx.blame(invariant::NEWEST_IS_RESTORED, &action).with_object(name);
             violation.excuse = file.excuse.clone();
             cx.report(violation, None);
         }
@@ -229,7 +229,7 @@ impl CheckpointChecker {
                 let changed = SimTime(due.0 - allowed.0);
                 let key = cluster.key(node, key);
                 let action = format!("has not saved a change to {key}");
-                let violation = cx.blame(list::CHANGES_ARE_SAVED, &action);
+                let violation = cx.blame(invariant::CHANGES_ARE_SAVED, &action);
                 cx.report(violation.with_object(key).since(changed), None);
             }
             unsaved.earliest = unsaved.due.values().copied().min().unwrap_or(at);
@@ -275,10 +275,10 @@ impl CheckpointChecker {
             KeyEvent::Spoilt => {
                 let key = cluster.key(node, key);
                 let action = format!("failed to restore {key} and corrupted the key");
-                let violation = cx.blame(list::FAILED_RESTORE_CHANGES_NOTHING, &action);
+                let violation = cx.blame(invariant::FAILED_RESTORE_CHANGES_NOTHING, &action);
                 cx.report(violation.with_object(key), None);
             }
-            KeyEvent::NotRestored => cx.out.checked(list::FAILED_RESTORE_CHANGES_NOTHING),
+            KeyEvent::NotRestored => cx.out.checked(invariant::FAILED_RESTORE_CHANGES_NOTHING),
             KeyEvent::Changed | KeyEvent::Watched => {}
         }
     }
@@ -291,7 +291,7 @@ impl CheckpointChecker {
         // A further change does not extend the deadline of the first.
         if !unsaved.due.contains_key(&key) {
             unsaved.due.insert(key, due);
-            cx.out.checked(list::CHANGES_ARE_SAVED);
+            cx.out.checked(invariant::CHANGES_ARE_SAVED);
             cx.out.set_deadline(due.max(unsaved.postponed));
         }
         unsaved.earliest = unsaved.earliest.min(due);
@@ -308,7 +308,7 @@ impl CheckpointChecker {
     /// Checks that a key was restored to a content that has been saved.
     fn check_was_saved(&self, cx: &mut CheckContext, key: u64, digest: u64) {
         let Some(saved) = self.saved.get(&key) else { return };
-        cx.out.checked(list::RESTORED_WAS_SAVED);
+        cx.out.checked(invariant::RESTORED_WAS_SAVED);
         // A full set may lack the digest of a later save.
         if saved.len() == SAVES_MAX || saved.contains(&digest) {
             return;
@@ -322,7 +322,7 @@ impl CheckpointChecker {
         let quirk = checkpoints.iter().find_map(|listed| torn_write_quirk(cx, listed));
         let key = cx.cluster.key(cx.node, key);
         let action = format!("restored {key} to a state that was never saved");
-        let mut violation = cx.blame(list::RESTORED_WAS_SAVED, &action);
+        let mut violation = cx.blame(invariant::RESTORED_WAS_SAVED, &action);
         violation.excuse = if checkpoints.iter().any(is_undone) {
             Some(Excuse::Rule("log/all-up"))
         } else {
@@ -352,7 +352,7 @@ impl CheckpointChecker {
             ClusterObservation::CheckpointRestored { resource, number, digest } => {
                 let precondition = self.node_mut(node).take_precondition(resource, number);
                 if precondition == Some(StartPrecondition::Restored) {
-                    cx.out.checked(list::RESTORED_BEFORE_START);
+                    cx.out.checked(invariant::RESTORED_BEFORE_START);
                 }
                 if let Some(digest) = digest {
                     self.check_restored(cx, resource, number, digest);
@@ -501,7 +501,7 @@ impl CheckpointChecker {
             if was_owed && !exempt.iter().any(lists_key) && cluster.is_up(node, at) {
                 let key = cluster.key(node, checkpoint.key);
                 let action = format!("stopped watching {key} without saving its changes");
-                let violation = cx.blame(list::SAVED_IS_RESTORED, &action);
+                let violation = cx.blame(invariant::SAVED_IS_RESTORED, &action);
                 cx.report(violation.with_object(key), None);
             }
         }
@@ -532,10 +532,10 @@ impl CheckpointChecker {
         };
         let file = self.files.entry((resource, number)).or_default();
         if file.final_save.is_some() {
-            cx.out.checked(list::SAVED_IS_RESTORED);
+            cx.out.checked(invariant::SAVED_IS_RESTORED);
         }
         if file.completed.is_some() {
-            cx.out.checked(list::NEWEST_IS_RESTORED);
+            cx.out.checked(invariant::NEWEST_IS_RESTORED);
         }
         let is_unfinished_write = file.unfinished.values().flatten().any(|&begun| begun == digest);
         let lacks_final_save = file.final_save.take().is_some_and(|save| {
@@ -546,20 +546,20 @@ impl CheckpointChecker {
         if lacks_final_save {
             let action =
                 format!("restored {} to a state that differs from the saved state", subject());
-            report(cx, list::SAVED_IS_RESTORED, action, true);
+            report(cx, invariant::SAVED_IS_RESTORED, action, true);
         } else if file.completed.is_some_and(|saved| saved != digest) && !is_unfinished_write {
             let action = format!("restored {} to a state older than the last save", subject());
-            report(cx, list::NEWEST_IS_RESTORED, action, true);
+            report(cx, invariant::NEWEST_IS_RESTORED, action, true);
         }
         file.completed = Some(digest);
         file.excuse = None;
         if let Some(SeenCheckpoint { file, .. }) = &checkpoint {
-            cx.out.checked(list::NOTHING_COMES_FROM_NOTHING);
+            cx.out.checked(invariant::NOTHING_COMES_FROM_NOTHING);
             if cluster.has_file(node, file) == Some(false)
                 && !is_being_removed(cx, resource, number)
             {
                 let action = format!("restored {file}, which does not exist");
-                report(cx, list::NOTHING_COMES_FROM_NOTHING, action, false);
+                report(cx, invariant::NOTHING_COMES_FROM_NOTHING, action, false);
             }
         }
     }
@@ -613,17 +613,17 @@ impl CheckpointChecker {
                     let file = self.files.get(&(resource, number));
                     let lost = file.filter(|file| file.completed.is_none());
                     let excuse = lost.and_then(|file| file.excuse.clone());
-                    Violation { excuse, ..cx.blame(list::RESTORED_BEFORE_START, &action) }
+                    Violation { excuse, ..cx.blame(invariant::RESTORED_BEFORE_START, &action) }
                 }
                 StartPrecondition::Kept { digest, .. } if checkpoint.digest != digest => {
                     let node = cluster.node(node);
                     let detail = format!(
                         "checkpoint {number} of {name} has no file, but its key changed on {node}"
                     );
-                    cx.violation(list::NOTHING_COMES_FROM_NOTHING, detail)
+                    cx.violation(invariant::NOTHING_COMES_FROM_NOTHING, detail)
                 }
                 StartPrecondition::Kept { .. } => {
-                    cx.out.checked(list::NOTHING_COMES_FROM_NOTHING);
+                    cx.out.checked(invariant::NOTHING_COMES_FROM_NOTHING);
                     continue;
                 }
             };
@@ -641,17 +641,17 @@ impl CheckpointChecker {
         if listed.is_empty() && files.is_empty() {
             return;
         }
-        cx.out.checked(list::NOTHING_LEFT_BEHIND);
+        cx.out.checked(invariant::NOTHING_LEFT_BEHIND);
         let resources = SortedSet::from_iter(cluster.resources(node));
         if let Some(left) = listed.iter().find(|entry| !resources.contains(&entry.resource)) {
             let detail =
                 format!("checkpoint {} of a deleted resource is still listed", left.number);
-            let violation = cx.violation(list::NOTHING_LEFT_BEHIND, detail);
+            let violation = cx.violation(invariant::NOTHING_LEFT_BEHIND, detail);
             cx.report(violation.with_object(cluster.key(node, left.key)), None);
         }
         if let Some(file) = files.iter().min_by_key(|file| quirk_of(file).is_some()) {
             let detail = format!("{file} does not belong to any checkpoint");
-            let violation = cx.violation(list::NOTHING_LEFT_BEHIND, detail);
+            let violation = cx.violation(invariant::NOTHING_LEFT_BEHIND, detail);
             cx.report(violation.with_object(file), quirk_of(file));
         }
     }

@@ -6,7 +6,8 @@
 //! Forced quorum or a restored disk can start a second history. That excuses a violation only if a node
 //! takes part that may still have the other history; see [`Fork`].
 
-use super::{Invariants, UPDATES_MAX, list};
+use super::{Invariants, UPDATES_MAX};
+use crate::keys::invariant;
 use crate::history::describe::QUORUM;
 use crate::history::inspector::CheckContext;
 use crate::{ClusterObservation, NodeId, NodeSet};
@@ -113,7 +114,7 @@ impl Invariants {
     fn excuse_unsafe_start(&mut self, cx: &CheckContext) {
         let restored_members = cx.cluster.members(cx.node).intersection(self.restored);
         let excuse = if cx.cluster.switches(cx.node).force_quorum.is_some() {
-            list::FORCED_QUORUM
+            invariant::FORCED_QUORUM
         } else if let Some(node) = restored_members.lowest() {
             Excuse::NothingPromised(format!(
                 "the cluster was formed with {}, which had been restored from an image",
@@ -188,20 +189,20 @@ impl Invariants {
     /// Checks that the epoch that `members` begin at `start` has every committed change.
     fn check_new_epoch(&self, cx: &mut CheckContext, start: Position, members: NodeSet) {
         let Some((&last, &commit)) = self.epochs.commits.last_key_value() else { return };
-        cx.out.checked(list::NOTHING_COMMITTED_LOST);
+        cx.out.checked(invariant::NOTHING_COMMITTED_LOST);
         if last > start.changes {
             let action = format!(
                 "gets quorum with its database as of change {}, but change {last} was committed",
                 start.changes
             );
-            let mut violation = cx.blame(list::NOTHING_COMMITTED_LOST, &action);
+            let mut violation = cx.blame(invariant::NOTHING_COMMITTED_LOST, &action);
             violation.excuse = self.epochs.excuse(members.union(NodeSet::only(commit.node)));
             cx.report(violation.with_object(QUORUM).since(commit.at), None);
         }
     }
 
     fn check_commit(&mut self, cx: &mut CheckContext, position: Position) {
-        cx.out.checked(list::ONE_PARTITION_COMMITS);
+        cx.out.checked(invariant::ONE_PARTITION_COMMITS);
         let Epochs { newest, commits, .. } = &mut self.epochs;
         let successor =
             newest.filter(|start| start.epoch > position.epoch && start.changes < position.changes);
@@ -217,7 +218,7 @@ impl Invariants {
             "commits a change, although {} has continued the cluster without it",
             cx.cluster.node(rival.node)
         );
-        let mut violation = cx.blame(list::ONE_PARTITION_COMMITS, &action);
+        let mut violation = cx.blame(invariant::ONE_PARTITION_COMMITS, &action);
         violation.excuse = self.epochs.excuse(NodeSet::from_iter([cx.node, rival.node]));
         cx.report(violation.with_hosts([cx.plan.host(rival.node)]).with_object(QUORUM), None);
     }

@@ -1,9 +1,8 @@
 //! Checks each global update that a node applies: the members apply the same updates in the same
 //! order, and no node carries on after reusing the sequence number of a confirmed update.
 
-use super::{
-    AppliedUpdate, Invariants, SequenceReuse, UPDATES_MAX, allow_time_to_halt, list, update_name,
-};
+use super::{AppliedUpdate, Invariants, SequenceReuse, UPDATES_MAX, allow_time_to_halt, update_name};
+use crate::keys::invariant;
 use crate::NodeId;
 use crate::history::inspector::CheckContext;
 
@@ -11,12 +10,12 @@ impl Invariants {
     /// Checks that the node applies updates without gaps, and the same ones as the other members.
     pub(super) fn on_applied(&mut self, cx: &mut CheckContext, sequence: u64, digest: u64) {
         let node = cx.node;
-        cx.out.checked(list::UPDATE_ORDER);
+        cx.out.checked(invariant::UPDATE_ORDER);
         let update = AppliedUpdate { sequence, digest };
         let last = self.last_applied.insert(node, update).map(|last| last.sequence);
         if let Some(last) = last.filter(|last| sequence != last + 1) {
             let action = format!("applied update {sequence} after update {last}");
-            let violation = cx.blame(list::UPDATE_ORDER, &action);
+            let violation = cx.blame(invariant::UPDATE_ORDER, &action);
             cx.report(violation.with_object(update_name(sequence)), None);
         }
         // A sequence number that no remaining member has applied is reused. Also, no other node
@@ -42,7 +41,7 @@ impl Invariants {
         }
         let update = update_name(reuse.sequence);
         let action = format!("continues without committed {update}");
-        let violation = cx.blame(list::NOTHING_COMMITTED_LOST, &action);
+        let violation = cx.blame(invariant::NOTHING_COMMITTED_LOST, &action);
 
         let quirk = reuse.quirk.or(self.split_quirk(cx.profile()));
         cx.report(violation.with_object(update).since(reuse.since), quirk);
@@ -66,7 +65,7 @@ impl Invariants {
         let CheckContext { at, node, .. } = *cx;
         let AppliedUpdate { sequence, digest } = update;
         if !self.committed.is_empty() {
-            cx.out.checked(list::NOTHING_COMMITTED_LOST);
+            cx.out.checked(invariant::NOTHING_COMMITTED_LOST);
         }
         if let Some(commit) = self.committed.get(&sequence)
             && commit.digest != digest
@@ -97,7 +96,7 @@ impl Invariants {
             let action =
                 format!("applied a different change as update {sequence} than the other nodes did");
             let members = self.members_of(node);
-            let violation = cx.blame(list::UPDATE_ORDER, &action);
+            let violation = cx.blame(invariant::UPDATE_ORDER, &action);
             let violation = violation.with_hosts(members.iter().map(|member| plan.host(member)));
             cx.report(violation.with_object(update_name(sequence)), self.split_quirk(cx.profile()));
         }

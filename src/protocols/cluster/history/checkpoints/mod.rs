@@ -1,0 +1,7 @@
+//! TODO
+
+pub(super) mod tracker;
+mod lineage;
+pub(crate) mod parts;
+pub(super) mod listed;
+

@@ -1,0 +1,6 @@
+//! TODO
+
+pub(crate) mod causes;
+pub(crate) mod state;
+pub(crate) mod exports;
+

@@ -1,0 +1,5 @@
+//! TODO
+
+pub(crate) mod recorder;
+pub(crate) mod invariants;
+
