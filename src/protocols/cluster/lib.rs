@@ -1,31 +1,22 @@
 //! The cluster service (MSCS): membership, quorum, global updates, failover and registry
 //! checkpoints.
 //!
-//! [`ClusterNode`] is the service on one node, written as a sans-IO state machine. Its inputs are
-//! datagrams, disk command completions and administrator calls. Its outputs are datagrams, SCSI
-//! commands, file and registry operations, resource DLL calls and event log entries (`io`). It
-//! consists of independent parts that communicate through notices (`context`):
+//! Each folder uses only those before it:
 //!
-//! | part | purpose |
+//! | folder | contents |
 //! | --- | --- |
-//! | `membership` | heartbeats, regroup and its stages, leave and poison messages; reliable messaging between nodes |
-//! | `votes` | the rule that decides which partition is the cluster |
-//! | `election` | the choice of the node that forms a majority node set |
-//! | `witness` | the disk, file share or cloud witness of a failover cluster |
-//! | `disks` | the cluster disk driver: reservation renewal and mounts |
-//! | `quorum` | arbitration, the quorum log, hive checkpoints, and log replay by the forming node |
-//! | `global_update` | a single update order for all members, with recovery when the sender or locker fails |
-//! | `database` | the cluster database: a registry hive and its typed view |
-//! | `failover` | resources and groups: states, polling, restarts, failover and failback |
-//! | `checkpoint` | registry checkpoints of resources (Q174070) |
-//! | `node` | start, join, form and stop; routing of notices |
+//! | `machines` | [`ClusterNode`], the service on one node, as a sans-IO state machine |
+//! | `host` | the service on a simulated node, with its disks, its registry and the code of its resources |
+//! | `keys` | scenario keys, faults and steps, and the plan that is read from them |
+//! | `history` | what happened in a run, and the metrics, conditions and invariants that judge it |
+//! | `explain` | traces, state tables, diagrams, causes and remedies |
+//! | `plugin` | the declaration of all these to the simulator |
 //!
-//! *Server clusters* (up to Server 2003) keep quorum with `election` and `quorum`. *Failover clusters*
-//! (from Server 2008 R2) use `witness` and `machines::node::majority` instead, and share all other parts.
+//! Only `machines` is compiled without the feature `simulator`.
 //!
 //! Sources: Q174070, Q217147, KB 309186, MS-CMRP, the SDK pages on server clusters, FTCS-28 (1998)
 //! on the design, US6163855 (global updates), US6449734 (duplicate sequence numbers in the log) and
-//! US6279032 (arbitration). The wire format between nodes was never published, so [`crate::machines::wire`]
+//! US6279032 (arbitration). The wire format between nodes was never published, so [`wire`]
 //! is winstorm's own.
 //!
 //! This crate is internal to winstorm and promises no stability.

@@ -1,12 +1,10 @@
-//! The binding of the cluster service to the simulator and the scenario language. The service
-//! itself depends on neither.
+//! Declares the plugins for clusters and for their repair.
 
-use crate::explain::{exports, key_history, packets, resilience, state, topology};
-use crate::history;
-use crate::keys::{invariant, faults, plan, setup};
-use crate::history::{conditions, metrics};
+use crate::explain::{causes, exports, key_history, packets, resilience, state, topology, trace};
+use crate::history::{catalogue, conditions, invariants, metrics, recorder};
 use crate::host::events;
 use crate::keys::steps::{self, repairs};
+use crate::keys::{faults, setup};
 use winstorm_scenario::metrics::{Caption, Heading, Rank};
 use winstorm_scenario::{
     Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing,
@@ -57,10 +55,10 @@ const CLUSTER: Plugin = Plugin {
     },
     setup: Some(&setup::ClusterSetup),
     instrumentation: Instrumentation {
-        history: history::history,
-        metrics: &[(Heading::FAILOVER, metrics::METRICS)],
-        measure: history::measure,
-        invariant_sets: &[invariant::SET],
+        history: recorder::history,
+        metrics: &[(Heading::FAILOVER, catalogue::METRICS)],
+        measure: metrics::measure,
+        invariant_sets: &[invariants::SET],
         ..Instrumentation::EMPTY
     },
     tracing: Tracing {
@@ -84,11 +82,11 @@ const CLUSTER: Plugin = Plugin {
                 has_file: |path| path.contains("MSCS"),
             },
         ],
-        describe: history::describe,
-        cause: history::cause,
+        describe: trace::describe,
+        cause: trace::cause,
     },
     investigator: Investigator {
-        answer: history::answer,
+        answer: causes::answer,
         documented_causes: &[
             "cluster.behind-witness",
             "cluster.failover-threshold",
@@ -150,7 +148,7 @@ const CLUSTER: Plugin = Plugin {
         name_reader: key_history::name_reader,
         lane: state::lane,
         topology: topology::topology,
-        approximations: plan::approximations,
+        approximations: metrics::approximations,
         resilience: resilience::resilience,
         exports: exports::exports,
         ..Reporting::EMPTY

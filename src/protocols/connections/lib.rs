@@ -19,7 +19,20 @@
 //! assert!(matches!(out.items.last(), Some(ClientOutput::Resolve(_))));
 //! ```
 //!
-//! Only `model` depends on the simulator. This crate is internal to winstorm and promises no stability.
+//! Each folder uses only those before it:
+//!
+//! | folder | contents |
+//! | --- | --- |
+//! | `machines` | [`Client`] and the presets |
+//! | `host` | the programs on a simulated host, and the server that answers them |
+//! | `keys` | the workload `connections`, the step `reconnect`, and their plan |
+//! | `history` | the connect calls and outages of a run, and their metrics |
+//! | `explain` | traces, causes and remedies |
+//! | `plugin` | the declaration of all these to the simulator |
+//!
+//! Only `machines` is compiled without the feature `simulator`.
+//!
+//! This crate is internal to winstorm and promises no stability.
 
 #[cfg(feature = "simulator")]
 mod explain;

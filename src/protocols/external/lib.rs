@@ -7,12 +7,19 @@
 //! Programs run only on Linux on x86-64. The scenario keys and the invariants exist on every platform.
 //! See `docs/guide/programs.md`.
 //!
+//! Each folder uses only those before it:
+//!
+//! | folder | contents |
+//! | --- | --- |
+//! | `host` | the service that runs a real process on a simulated host |
+//! | `keys` | the host key `program`, the presets, and their plan |
+//! | `history` | what the programs did, and the metrics, conditions and invariants that judge it |
+//! | `explain` | state tables, diagrams, exported files and causes |
+//! | `plugin` | the declaration of all these to the simulator |
+//!
+//! There is no folder `machines`, because the programs take the place of state machines.
+//!
 //! This crate is internal to winstorm and promises no stability.
-
-mod host;
-mod keys;
-mod history;
-mod explain;
 
 // Most of a program's plan is used only to run it.
 #![cfg_attr(
@@ -20,43 +27,10 @@ mod explain;
     allow(dead_code)
 )]
 
+mod explain;
+mod history;
+mod host;
+mod keys;
+mod plugin;
 
-use keys::{keywords, setup};
-use history::{recorder, invariants};
-use explain::{state, exports};
-use winstorm_scenario::metrics::Heading;
-use winstorm_scenario::{Instrumentation, Investigator, Keywords, Plugin, Reporting};
-
-/// Returns the plugin. It must follow the plugins whose services a program replaces.
-#[inline(never)]
-pub fn plugin() -> &'static Plugin {
-    &EXTERNAL
-}
-
-const EXTERNAL: Plugin = Plugin {
-    keywords: Keywords { conditions: &[keywords::PROGRAM_LOGGED], ..Keywords::EMPTY },
-    setup: Some(&setup::ProgramSetup),
-    instrumentation: Instrumentation {
-        history: recorder::history,
-        metrics: &[(Heading::NETWORK, recorder::METRICS)],
-        measure: recorder::measure,
-        invariant_sets: invariants::SETS,
-        ..Instrumentation::EMPTY
-    },
-    investigator: Investigator {
-        answer: recorder::answer,
-        // The other histories would take a host with a program for one without a server.
-        answers_first: true,
-        ..Investigator::EMPTY
-    },
-    reporting: Reporting {
-        state: state::state,
-        lane: state::lane,
-        topology: setup::topology,
-        approximations: setup::approximations,
-        programs: setup::identities,
-        exports: exports::exports,
-        ..Reporting::EMPTY
-    },
-    ..Plugin::named("external")
-};
+pub use plugin::plugin;

@@ -48,8 +48,8 @@ fn quoted_articles(text: &str) -> SortedSet<&str> {
 /// An exemption would have no effect if it cited an article that no invariant ever reports.
 #[test]
 fn violations_are_excused_only_by_articles_that_invariants_name() {
-    let rules = ["invariant", "history/invariants", "history/checkpoint_invariants"]
-        .map(|file| read_file(format!("src/protocols/cluster/model/{file}.rs")))
+    let rules = ["keys/invariant", "history/invariants", "history/invariants/checkpoints"]
+        .map(|file| read_file(format!("src/protocols/cluster/{file}.rs")))
         .concat();
     let named = quoted_articles(&rules);
     assert!(named.len() >= 4, "the invariants name {named:?}");

@@ -105,7 +105,8 @@ fn unix_only_code_is_guarded_and_has_an_alternative() {
         "tools/serve/monitoring/hook.rs",
     ];
     for (file, text) in sources("src") {
-        if UNIX_ONLY.contains(&file.as_str()) || file.starts_with("protocols/external/linux/") {
+        if UNIX_ONLY.contains(&file.as_str()) || file.starts_with("protocols/external/host/linux/")
+        {
             continue;
         }
         let has_alternative = text.contains("#[cfg(windows)]") || text.contains("#[cfg(not(");

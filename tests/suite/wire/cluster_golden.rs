@@ -367,7 +367,7 @@ fn every_kind_of_message_is_its_golden_bytes() {
 #[test]
 fn no_enum_with_a_layout_is_without_samples() {
     let here = include_str!("cluster_golden.rs");
-    let sources = files_in(&["src/protocols/cluster/wire"], &[".rs"]);
+    let sources = files_in(&["src/protocols/cluster/machines/wire"], &[".rs"]);
     let text: String = sources.iter().map(read_file).collect();
     let names =
         text.split("layout!(enum ").skip(1).filter_map(|rest| rest.split([' ', '<']).next());

@@ -5,12 +5,13 @@
 //! rights and subkeys without values are not shown.
 
 use super::exports::CALLER;
-use super::topology::{checkpointed_keys, display_name};
 use crate::history::checkpoints::parts::{PartContent, differences};
 use crate::host::admin::ClusterWorld;
 use crate::host::current::{member_service, name_of, stored_database};
 use crate::host::site::ClusterSite;
 use crate::host::storage::own_path;
+use crate::keys::describe::display_name;
+use crate::keys::facts::checkpointed_keys;
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
 use crate::{Database, QuorumKind};
 use std::cell::RefCell;

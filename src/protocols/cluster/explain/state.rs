@@ -2,9 +2,9 @@
 //! checkpointed keys and their files), and the labels of its lane in the report.
 
 use super::key_history::{decode, file_bytes, file_holder};
-use crate::history::conditions::replicas;
+use super::vote_tables;
 use crate::history::checkpoints::parts::differences;
-use crate::history::lanes;
+use crate::history::conditions::replicas;
 use crate::host::admin::{ClusterWorld, ClusteredHost};
 use crate::host::current::{is_online_on, member_service, name_of, service};
 use crate::host::events::ClusterProtocolEvent;
@@ -29,13 +29,13 @@ const FILES: StateTableHeader = ("checkpoint files", KEYS.1);
 pub(crate) fn state(view: &HostView<'_>, out: &mut StateTables) {
     match site_of(view) {
         Some(site) if site.spec().config.is_failover_cluster() => {
-            lanes::node_row(view, site, out)
+            vote_tables::node_row(view, site, out)
         }
         Some(site) => node_row(view, site, out),
         None => {}
     }
     for site in view.world.clusters() {
-        lanes::witness_row(view, site, out);
+        vote_tables::witness_row(view, site, out);
     }
     member_state(view, out);
     checkpoint_files(view, out);
@@ -137,7 +137,7 @@ pub(crate) fn lane(event: &HostEventKind, view: &HostView<'_>, out: &mut dyn Lan
         Some(Observed(Formed | Joined | Members(_))) => (LaneTone::Serving, "cluster member"),
         _ => return,
     };
-    // See `lanes::mark_lanes` for the others.
+    // See `history::lanes` for the others.
     if site_of(view).is_some_and(|site| !site.spec().config.is_failover_cluster()) {
         out.set_host_state("cluster", Some((tone, label.into())));
     }

@@ -1,14 +1,13 @@
 //! The nodes, disks and groups of clusters for network diagrams, with the steps and faults that a
 //! user can apply to them.
 
+use crate::keys::describe::{display_name, lane_name};
+use crate::keys::facts::checkpointed_keys;
 use crate::keys::faults::{AffectedDisk, PullsCables};
-use crate::keys::lowering::refs::group_key;
-use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
-use crate::keys::steps::AddedKey;
-use crate::{Database, DiskId, GroupId, ResourceKind, WitnessKind};
-use winstorm_base::{ActorId, SortedSet};
+use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef, group_key};
+use crate::{DiskId, GroupId, ResourceKind, WitnessKind};
+use winstorm_base::ActorId;
 use winstorm_language::document::quoted;
-use winstorm_registry::KeyPath;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{
     CompositePart, EntryKind, Equipment, EquipmentPlace, HostComposite, OfferedAction, Topology,
@@ -85,31 +84,6 @@ fn equipment(plan: &Plan, cluster: &ClusterPlan) -> Vec<Equipment> {
         }
     }
     all
-}
-
-/// Returns the keys that a cluster checkpoints initially or after an `add_checkpoint` step, without
-/// duplicates.
-pub(crate) fn checkpointed_keys(plan: &Plan, cluster: ClusterRef) -> Vec<KeyPath> {
-    let initial = Database::initial_checkpoints(&plan.cluster(cluster).config);
-    let mut keys = Vec::from_iter(initial.into_iter().map(|checkpoint| checkpoint.key));
-    for (_, added) in plan.facts::<AddedKey>() {
-        if added.cluster == cluster {
-            keys.push(added.key.clone());
-        }
-    }
-    let mut seen = SortedSet::new();
-    keys.retain(|key| seen.insert(key.clone()));
-    keys
-}
-
-/// Returns the name of the timeline lane of the group called `group`.
-pub(crate) fn lane_name(plan: &Plan, cluster: &ClusterPlan, group: &str) -> String {
-    display_name(plan, cluster, format!("group \"{}\"", group_key(group)))
-}
-
-/// Returns `name`, followed by ` of CLUSTER` if the plan has several clusters.
-pub(crate) fn display_name(plan: &Plan, cluster: &ClusterPlan, name: String) -> String {
-    if plan.clusters().len() > 1 { format!("{name} of {}", cluster.name) } else { name }
 }
 
 fn disk(plan: &Plan, of: ClusterRef, id: DiskId) -> CompositePart {

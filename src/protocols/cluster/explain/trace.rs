@@ -7,28 +7,78 @@
 //! and must be spelled like the objects of violations, such as [`QUORUM`] or `update 7`.
 
 use crate::history::ObservedCluster;
+use crate::history::checkpoints::parts::differences;
 use crate::history::describe::{QUORUM, describe_inaction, describe_state};
 use crate::history::inspector::{ClusterInspector, ClusterStateView};
-use crate::history::checkpoints::parts::differences;
 use crate::history::node_events::NodeEventKind;
+use crate::history::recorder::ClusterHistory;
+use crate::host::admin::ClusterWorld;
 use crate::host::current::resource;
 use crate::host::events::{ClusterProtocolEvent, KeyEvent};
 use crate::host::resources::codes::PROCESS_ABORTED;
 use crate::keys::describe::group_phrase;
 use crate::{
-    ClusterObservation, DiskId, NodeId, NodeSet, RegistryCheckpoint, ResourceId, ResourceState,
+    ClusterObservation, DiskId, GroupId, NodeId, NodeSet, RegistryCheckpoint, ResourceId,
+    ResourceState,
 };
 use winstorm_base::figures::abbreviate_list;
 use winstorm_registry::{KeyPath, RegKey};
-use winstorm_scenario::Annotation;
 use winstorm_scenario::metrics::IncidentKind::{self, Change, Decision, Lifecycle, Routine};
+use winstorm_scenario::{Annotation, View};
+use winstorm_sim::HostEvent;
 
 /// The maximum number of updates that are listed as the subjects of a repair.
 const REPAIR_SUBJECTS_MAX: usize = 4;
 
+/// Describes an event of a cluster service, or returns `None` if the timeline says enough.
+pub(crate) fn describe(event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
+    let history = view.history::<ClusterHistory>()?;
+    let (cluster, node) = history.nodes[event.host.index()]?;
+    let now = ClusterStateView {
+        at: event.at,
+        scenario: view.plan,
+        plan: &history.plans[cluster.index()],
+        site: &view.world.clusters()[cluster.index()],
+        world: view.world,
+        hosts: view.hosts,
+    };
+    history.clusters[cluster.index()].describe(*event.kind.protocol_event()?, node, &now)
+}
+
+/// Describes an event as the cause of a condition becoming true or false.
+pub(crate) fn cause(event: &HostEvent<'_>, view: &View<'_>) -> Option<String> {
+    use ClusterProtocolEvent::{Down, Key, Observed, Up};
+    let history = view.history::<ClusterHistory>()?;
+    let host = view.plan.name_of(event.host);
+    let (cluster, _) = history.nodes[event.host.index()]?;
+    let config = &history.plans[cluster.index()].config;
+    let group =
+        |id: GroupId| config.groups.get(usize::from(id.0)).map_or("a group", |group| &group.name);
+    Some(match *event.kind.protocol_event::<ClusterProtocolEvent>()? {
+        Key { event: KeyEvent::Restored, .. } => format!("a key was restored on {host}"),
+        Key { .. } => format!("a checkpointed key was accessed on {host}"),
+        Up => format!("the cluster service starts on {host}"),
+        Down(_) => format!("the cluster service stops on {host}"),
+        Observed(ClusterObservation::GroupTaken(id)) => {
+            format!("{host} takes ownership of {}", group(id))
+        }
+        Observed(ClusterObservation::GroupGiven(id)) => format!("{host} hands over {}", group(id)),
+        Observed(ClusterObservation::Resource { resource, state }) => {
+            let resource = config.resources.get(usize::from(resource.0));
+            let name = resource.map_or("a resource", |resource| resource.name.as_str());
+            format!("{name} {} on {host}", describe_state(state))
+        }
+        Observed(ClusterObservation::Formed) => format!("{host} forms the cluster"),
+        Observed(ClusterObservation::Joined) => format!("{host} joins the cluster"),
+        Observed(ClusterObservation::Members(_)) => format!("{host} sees a membership change"),
+        Observed(_) => format!("a cluster service event on {host}"),
+        _ => format!("an event on {host}"),
+    })
+}
+
 impl ObservedCluster {
     /// Describes an event on `node` that has not been recorded yet.
-    pub(crate) fn describe(
+    fn describe(
         &self,
         event: ClusterProtocolEvent,
         node: NodeId,

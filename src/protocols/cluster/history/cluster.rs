@@ -1,16 +1,16 @@
 //! The history of one cluster. It passes each event to its parts, and writes the timeline.
 
+use super::catalogue;
+use super::checkpoints::tracker::KeyTracker;
 use super::describe::{describe_count, describe_give_up, describe_halt, describe_overwrite};
 use super::groups::{GaveUp, GroupHistory, Outage};
 use super::guesses::Guesses;
 use super::inspector::{ClusterInspector, ClusterStateView};
 use super::invariants::Invariants;
-use super::checkpoints::tracker::KeyTracker;
+use super::lanes::mark_lanes;
 use super::membership::Membership;
-use super::metrics;
 use super::node_events::NodeEvents;
 use super::owners::Owners;
-use super::lanes::mark_lanes;
 use crate::host::current::{is_service_exit, name_of, online_nodes, resource};
 use crate::host::events::ClusterProtocolEvent::{
     Down, HangTimedOut, Observed, Replica, ResourceError,
@@ -77,7 +77,7 @@ impl ObservedCluster {
             overlap: None,
             halt_while_serving: None,
             keys: KeyTracker::new(&plan.config),
-            counts: metrics::counts(),
+            counts: catalogue::counts(),
             events: NodeEvents::default(),
             invariants: Invariants::default(),
             changes_seen: 0,
@@ -115,7 +115,7 @@ impl ObservedCluster {
         if run.detail > Detail::Metrics {
             self.events.record(event, node, now.site, now.world);
         }
-        metrics::count(event.kind, &mut self.counts);
+        catalogue::count(event.kind, &mut self.counts);
         let is_news = self.membership.is_news(event.kind, node);
         self.membership.record(event.kind, node, now);
         self.owners.record(event.kind, node, now);

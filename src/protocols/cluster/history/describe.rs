@@ -2,14 +2,12 @@
 //! expectations.
 
 use super::groups::{Outage, OutageCause};
-use crate::host::events::{ClusterProtocolEvent, KeyEvent};
 use crate::keys::describe::describe_votes;
 use crate::machines::votes::{Verdict, Votes};
 use crate::machines::wire::Weights;
 use crate::machines::wire::errors::CALL_FAILED;
 use crate::{
-    ClusterConfig, ClusterError, ClusterObservation, GiveUpReason, GroupId, HaltReason, Inaction,
-    NodeId, NodeSet, ResourceId, ResourceState,
+    ClusterError, GiveUpReason, HaltReason, Inaction, NodeId, NodeSet, ResourceId, ResourceState,
 };
 use winstorm_sim::shared::Signature;
 
@@ -138,33 +136,6 @@ pub(crate) fn describe_inaction(
         Inaction::FailbackWaits(to, wait) => {
             fail_back(to, format!("the failback window opens only after {wait}"))
         }
-    }
-}
-
-/// Describes an event as the cause of a condition becoming true or false.
-pub(crate) fn cause(event: &ClusterProtocolEvent, host: &str, config: &ClusterConfig) -> String {
-    use ClusterProtocolEvent::{Down, Key, Observed, Up};
-    let group =
-        |id: GroupId| config.groups.get(usize::from(id.0)).map_or("a group", |group| &group.name);
-    match *event {
-        Key { event: KeyEvent::Restored, .. } => format!("a key was restored on {host}"),
-        Key { .. } => format!("a checkpointed key was accessed on {host}"),
-        Up => format!("the cluster service starts on {host}"),
-        Down(_) => format!("the cluster service stops on {host}"),
-        Observed(ClusterObservation::GroupTaken(id)) => {
-            format!("{host} takes ownership of {}", group(id))
-        }
-        Observed(ClusterObservation::GroupGiven(id)) => format!("{host} hands over {}", group(id)),
-        Observed(ClusterObservation::Resource { resource, state }) => {
-            let resource = config.resources.get(usize::from(resource.0));
-            let name = resource.map_or("a resource", |resource| resource.name.as_str());
-            format!("{name} {} on {host}", describe_state(state))
-        }
-        Observed(ClusterObservation::Formed) => format!("{host} forms the cluster"),
-        Observed(ClusterObservation::Joined) => format!("{host} joins the cluster"),
-        Observed(ClusterObservation::Members(_)) => format!("{host} sees a membership change"),
-        Observed(_) => format!("a cluster service event on {host}"),
-        _ => format!("an event on {host}"),
     }
 }
 

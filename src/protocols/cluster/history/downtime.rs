@@ -4,8 +4,8 @@
 use super::ObservedCluster;
 use super::groups::{GroupHistory, Outage, OutageCause};
 use crate::GroupId;
+use crate::host::access::{Client, ClientSet};
 use crate::host::site::ClusterSite;
-use crate::keys::clients::{Client, ClientSet};
 use std::cmp::Reverse;
 use winstorm_base::{SimDuration, SimTime, SortedMap, earliest, sort_by_key};
 use winstorm_scenario::metrics::ClientDowntime;

@@ -6,6 +6,7 @@
 
 use super::inspector::ClusterStateView;
 use super::membership::{Membership, Split};
+use crate::host::access::Cohort;
 use crate::host::current::{
     GroupState, client_state, crashed_resource, group_online, group_state, has_quorum,
     is_path_impaired, member_service, runs_for_clients,
@@ -13,7 +14,6 @@ use crate::host::current::{
 use crate::host::events::ClusterProtocolEvent::{Down, Observed, ResourceError};
 use crate::host::resources::codes::{LEASE_EXPIRED, PROCESS_ABORTED};
 use crate::host::site::ClusterSite;
-use crate::keys::clients::Cohort;
 use crate::{
     ClusterObservation, GiveUpReason, GroupId, NodeId, NodeSet, ResourceId, ResourceState,
 };

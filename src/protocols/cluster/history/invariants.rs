@@ -20,11 +20,13 @@ mod checkpoints;
 mod epochs;
 mod updates;
 
-use crate::keys::invariant;
+use super::catalogue::VIOLATIONS;
+use super::checkpoints::listed::CheckpointId;
 use super::describe::{QUORUM, describe_overwrite};
 use super::inspector::{CheckContext, Checks, Quirk, removal_detection_time};
-use super::checkpoints::listed::CheckpointId;
 use crate::host::events::ClusterProtocolEvent;
+use crate::keys::invariant;
+use crate::keys::plan::{ClusterPlanExt, ClusterRef};
 use crate::machines::config::QuorumStore;
 use crate::machines::quorum::LOG;
 use crate::{
@@ -34,6 +36,7 @@ use crate::{
 use checkpoints::{CheckpointChecker, unlisted_files};
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{Excuse, Violation};
+use winstorm_scenario::{Checking, InvariantSet, View};
 use winstorm_sim::shared::{BusViolation, Initiator, Signature};
 use winstorm_sim::{DiskRestored, HostEventKind};
 
@@ -44,6 +47,26 @@ const UPDATES_MAX: usize = 4096;
 const DAMAGED_LOG: [u16; 3] = [1015, 1016, 1019];
 /// The article on the arbitration that lets two nodes win.
 const UNSAFE_ARBITRATION: &str = "Q289863";
+
+/// The invariants as the plugin registers them.
+pub(crate) const SET: InvariantSet = InvariantSet {
+    invariants: invariant::ALL,
+    checking: Checking::Always { title: "cluster invariants hold", violations: &VIOLATIONS },
+    apply_to: |plan| !plan.clusters().is_empty(),
+    ledger: None,
+};
+
+/// Returns the violations of the invariants of `cluster` so far, including the expected ones.
+pub(crate) fn violations_in<'a>(
+    cluster: ClusterRef,
+    view: &View<'a>,
+) -> impl Iterator<Item = &'a Violation> + use<'a> {
+    let name = &view.plan.cluster(cluster).name;
+    view.invariants.violations().iter().filter(move |violation| {
+        violation.scope.as_ref() == Some(name)
+            && invariant::ALL.iter().any(|&own| violation.is_of(own))
+    })
+}
 
 /// A confirmed change to the cluster database.
 #[derive(Copy, Clone, Debug)]
@@ -313,7 +336,8 @@ impl Invariants {
             return self.watch_quorum(cx);
         }
         if cx.cluster.lacks_quorum(cx.node, self.holders.contains(cx.node)) {
-            let violation = cx.blame(invariant::QUORUM_HELD, "keeps running the cluster without quorum");
+            let violation =
+                cx.blame(invariant::QUORUM_HELD, "keeps running the cluster without quorum");
             cx.report(violation.with_object(QUORUM), None);
         }
     }

@@ -1,186 +1,107 @@
-//! The cluster metrics, charts and lanes, which are all computed from the history.
-//!
-//! In metric names, CLUSTER is omitted if there is only one cluster. GROUP is the group's name in
-//! lower case with dashes.
+//! Computes the metrics, charts and lanes of clusters from the history. The metrics are defined in
+//! [`super::catalogue`].
 
-use crate::keys::invariant;
+use super::catalogue::{
+    ARBITRATE, BROKEN, DETECT, DOWNTIME, DOWNTIME_SHARE, GROUP_DOWNTIME, LOST_CHANGES,
+    OF_GROUP_DOWNTIME, ONLINE, QUIRK, RECOVERY_POINT, TOTAL_DOWNTIME, VIOLATIONS,
+};
+use super::invariants::violations_in;
+use super::recorder::ClusterHistory;
 use super::{Downtime, GroupHistory, ObservedCluster, Outage};
-use crate::explain::topology::{checkpointed_keys, display_name, lane_name};
+use crate::host::access::Client;
 use crate::host::admin::ClusterWorld;
 use crate::host::current::GroupState;
-use crate::host::events::ClusterProtocolEvent::Observed;
-use crate::keys::clients::Client;
-use crate::keys::lowering::CLUSTER_GROUP_NAME;
-use crate::keys::lowering::refs::group_key;
-use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
-use crate::{ClusterObservation, GroupId, ResourceState};
+use crate::keys::describe::{display_name, lane_name};
+use crate::keys::facts::checkpointed_keys;
+use crate::keys::plan::{CLUSTER_GROUP_NAME, ClusterPlan, ClusterPlanExt, ClusterRef, group_key};
+use crate::{ClusterProfile, ClusterVersion, GroupId};
 use std::cmp::Reverse;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
-use winstorm_scenario::metrics::definition::{MetricDefinition, metrics, slug};
+use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{
-    ClusteredService, Counts, Excuse, Failover, Heading, Headline, Interruptions, LaneTone,
-    Readings, Subject, TimeLane, TrackedValue, ValueLoss,
+    ClusteredService, Excuse, Failover, Heading, Headline, Interruptions, LaneTone, Readings,
+    Subject, TimeLane, TrackedValue, ValueLoss,
 };
-use winstorm_scenario::{Plan, View, VirtualServerRef};
-use winstorm_sim::HostEventKind;
-
-metrics! {
-    GROUP_DOWNTIME = each incident "cluster.CLUSTER?.GROUP.downtime", "Downtime of group \"{GROUP}\"",
-        "s", Less, always, Cost,
-        "The length of each period in which a client could not use the group: a resource that it needs \
-         was not online or had crashed, or the owner was paused or out of its reach. Of clients that \
-         were out together, the one that fared worst counts; those in a site that was lost or cut off \
-         do not. Before the group is first online, an outage begins in a run with faults when \
-         one of its resources fails or every node has stopped.";
-    TOTAL_DOWNTIME = latest "cluster.CLUSTER?.GROUP.total_downtime", "Total downtime of group \"{GROUP}\"",
-        "s", Less, always,
-        "The sum of the periods of downtime, for the client with the largest sum.";
-    DOWNTIME_SHARE = latest "cluster.CLUSTER?.GROUP.downtime_share", "Share of the run without group \"{GROUP}\"",
-        "%", Less, always,
-        "The total downtime of the group, as a percentage of the length of the run.";
-    DOWNTIME = each incident "cluster.CLUSTER?.downtime", "Downtime of any group", "s", Less, always,
-        "The length of each period of downtime of any group of the cluster.";
-    DETECT = each "cluster.CLUSTER?.detection_time", "Time to detect a node failure",
-        "s", Less, always, Cost,
-        "The time from when a cluster member stopped, was paused or was cut off from another \
-         until the next regroup, or until the run ended. A node that announces its stop has no value.";
-    ARBITRATE = each "cluster.CLUSTER?.arbitration_time", "Quorum arbitration time",
-        "s", Less, always,
-        "The duration of each successful arbitration for the quorum resource.";
-    ONLINE = each "cluster.CLUSTER?.online_time", "Time to bring a group online", "s", Less, always,
-        "The time from when a node took ownership of a group that should be online until all \
-         resources of the group were online on any node, or until the run ended.";
-    RECOVERY_POINT = each "cluster.CLUSTER?.recovery_point", "Span of lost registry changes",
-        "s", Less, always, Cost,
-        "The time span of the registry changes that were missing from a restored checkpoint (the \
-         recovery point).";
-    LOST_CHANGES = "cluster.CLUSTER?.lost_changes", "Lost registry changes",
-        "changes", Less, always, Cost,
-        "The number of changes to checkpointed registry keys that are missing from the version with \
-         which the resource continues. A lower bound if the run ends with unsaved changes to a \
-         resource that runs nowhere.";
-    ARBITRATIONS_LOST = "cluster.CLUSTER?.arbitrations_lost", "Quorum arbitrations lost",
-        "1", Neither, always,
-        "The number of arbitrations for the quorum resource that a node lost.";
-    ARBITRATIONS_WON = "cluster.CLUSTER?.arbitrations_won", "Quorum arbitrations won",
-        "1", Neither, always,
-        "The number of arbitrations for the quorum resource that a node won.";
-    BUS_RESETS = "cluster.CLUSTER?.bus_resets", "Shared bus resets", "1", Neither, always,
-        "The number of resets of the shared bus, whether caused by nodes or by faults.";
-    CHALLENGES = "cluster.CLUSTER?.challenges", "Quorum disk challenges", "1", Neither, always,
-        "The number of arbitrations that challenged another node's reservation of the quorum \
-         disk.";
-    CHECKPOINT_FAILURES = "cluster.CLUSTER?.checkpoint_failures", "Failed checkpoint restores",
-        "1", Less, always, Cost,
-        "The number of registry checkpoints that could not be restored (event 1024).";
-    CHECKPOINT_RESTORES = "cluster.CLUSTER?.checkpoint_restores", "Checkpoint restores",
-        "1", Neither, always,
-        "The number of registry checkpoints that a new owner restored or tried to restore.";
-    CHECKPOINT_SAVES = "cluster.CLUSTER?.checkpoint_saves", "Checkpoints saved",
-        "1", Neither, always,
-        "The number of registry checkpoints that were written to the quorum resource.";
-    FORMED = "cluster.CLUSTER?.formed", "Times the cluster was formed", "1", Neither, always,
-        "The number of times that a node formed the cluster instead of joining it.";
-    JOINED = "cluster.CLUSTER?.joined", "Cluster joins", "1", Neither, always,
-        "The number of times that a node joined the cluster.";
-    LOG_REPLAYS = "cluster.CLUSTER?.log_replays", "Quorum log replays", "1", Neither, always,
-        "The number of times that a node replayed the quorum log while forming the cluster.";
-    REGROUPS = "cluster.CLUSTER?.regroups", "Cluster regroups", "1", Neither, always,
-        "The number of regroups that nodes started.";
-    REPLAYED_CHANGES = "cluster.CLUSTER?.replayed_changes", "Changes replayed from the quorum log",
-        "1", Neither, always,
-        "The number of changes to the cluster database that were recovered from the quorum log.";
-    RESOURCE_FAILURES = "cluster.CLUSTER?.resource_failures", "Resource failures",
-        "1", Less, always, Cost,
-        "The number of times that a cluster resource failed.";
-    VIOLATIONS = "cluster.CLUSTER?.violations", "Cluster invariant violations",
-        "1", Less, always, Cost,
-        "The number of times that a cluster invariant was violated. Only the first 10,000 \
-         violations of each invariant are counted.";
-    BROKEN = "cluster.CLUSTER?.violated.INVARIANT", "Violations of invariant {INVARIANT}",
-        "1", Less, always, Cost,
-        "The number of times that this invariant was violated, including violations that a \
-         documented defect explains.";
-    QUIRK = "cluster.CLUSTER?.quirk.ARTICLE", "Violations explained by {ARTICLE}",
-        "1", Less, always, Cost,
-        "The number of invariant violations that the defect documented in this article explains.";
-}
-
-/// The metrics that are computed from the downtime of one group.
-pub(crate) const OF_GROUP_DOWNTIME: [&MetricDefinition; 3] =
-    [&GROUP_DOWNTIME, &TOTAL_DOWNTIME, &DOWNTIME_SHARE];
+use winstorm_scenario::{Approximation, Plan, View, VirtualServerRef};
 
 /// The most lanes that show a group as some of its clients experienced it.
 const CLIENT_LANES_MAX: usize = 3;
 
-/// Returns the counters of a cluster as a whole, all zero.
-pub(crate) fn counts() -> Counts {
-    Counts::of(METRICS, |metric| !metric.each && metric.placeholders().count() == 1)
-}
-
-/// Adds `event` to the counters of its kind.
-pub(crate) fn count(event: HostEventKind, counts: &mut Counts) {
-    let metric = match (event, event.protocol_event()) {
-        (HostEventKind::BusReset { .. }, _) => &BUS_RESETS,
-        (_, Some(&Observed(observation))) => match observation {
-            ClusterObservation::Formed => &FORMED,
-            ClusterObservation::Joined => &JOINED,
-            ClusterObservation::RegroupBegan => &REGROUPS,
-            ClusterObservation::ArbitrationBegan { challenge: true } => &CHALLENGES,
-            ClusterObservation::ArbitrationEnded { won: true } => &ARBITRATIONS_WON,
-            ClusterObservation::ArbitrationEnded { won: false } => &ARBITRATIONS_LOST,
-            ClusterObservation::CheckpointRestored { digest, .. } => {
-                counts.add(&CHECKPOINT_FAILURES, u64::from(digest.is_none()));
-                &CHECKPOINT_RESTORES
-            }
-            ClusterObservation::CheckpointSaved { .. } => &CHECKPOINT_SAVES,
-            ClusterObservation::Resource { state: ResourceState::Failed, .. } => &RESOURCE_FAILURES,
-            ClusterObservation::ReplayBegan { .. } => &LOG_REPLAYS,
-            ClusterObservation::Replayed { .. } => &REPLAYED_CHANGES,
-            _ => return,
-        },
-        _ => return,
-    };
-    counts.add(metric, 1);
-}
-
-/// Adds the metrics, charts, lanes and warnings of one cluster in a run that ended at `end`.
-pub(super) fn measure(
-    cluster: ClusterRef,
-    observed: &ObservedCluster,
-    end: SimTime,
-    view: &View<'_>,
-    out: &mut Readings,
-) {
-    let plan = view.plan.cluster(cluster);
-    let name = name_in_metrics(view.plan, plan);
-    let site = &view.world.clusters()[cluster.index()];
-    let downtimes =
-        observed.groups.iter().map(|group| observed.downtime(group.id, end, site, view)).collect();
-    let measurement = Measurement { cluster, plan, name, observed, downtimes, end, view };
-    measurement.warnings(out);
-    let mut virtual_servers = measurement.virtual_servers_by_group();
-    for group in &observed.groups {
-        measurement.downtime(group, out);
-        let own_servers = virtual_servers.remove(&group.id).unwrap_or_default();
-        out.services.push(measurement.service(group, own_servers));
-        measurement.failovers(group, out);
-        measurement.owner_chart(group, out);
-        out.resource_lanes.push(measurement.lane(group, ""));
-        out.resource_lanes.extend(measurement.client_lanes(group));
+/// Adds the metrics, charts, lanes and warnings of each cluster in a run that ended at `end`.
+pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
+    let Some(history) = view.history::<ClusterHistory>() else { return };
+    for (cluster, observed) in (0..).map(ClusterRef).zip(&history.clusters) {
+        let plan = view.plan.cluster(cluster);
+        let name = name_in_metrics(view.plan, plan);
+        let site = &view.world.clusters()[cluster.index()];
+        let downtimes = observed
+            .groups
+            .iter()
+            .map(|group| observed.downtime(group.id, end, site, view))
+            .collect();
+        let measurement = Measurement { cluster, plan, name, observed, downtimes, end, view };
+        measurement.warnings(out);
+        let mut virtual_servers = measurement.virtual_servers_by_group();
+        for group in &observed.groups {
+            measurement.downtime(group, out);
+            let own_servers = virtual_servers.remove(&group.id).unwrap_or_default();
+            out.services.push(measurement.service(group, own_servers));
+            measurement.failovers(group, out);
+            measurement.owner_chart(group, out);
+            out.resource_lanes.push(measurement.lane(group, ""));
+            out.resource_lanes.extend(measurement.client_lanes(group));
+        }
+        measurement.totals(out);
+        measurement.mark_examined(out);
+        measurement.headlines(out);
+        measurement.track_value(out);
+        measurement.assumptions(out);
     }
-    measurement.totals(out);
-    measurement.mark_examined(out);
-    measurement.headlines(out);
-    measurement.track_value(out);
-    measurement.assumptions(out);
+}
+
+/// Returns the results that depend on a guess, or on something that is not simulated.
+pub(crate) fn approximations(plan: &Plan) -> Vec<Approximation> {
+    let mut approximations = nt40_approximations(plan);
+    for cluster in plan.clusters() {
+        let metrics = incomplete_downtimes(plan, cluster);
+        if !metrics.is_empty() {
+            approximations.push(Approximation {
+                hosts: cluster.hosts.clone(),
+                reason: "parts of the cluster are not simulated",
+                metrics,
+                conditions: &["downtime", "group_online"],
+            });
+        }
+    }
+    approximations
+}
+
+/// Returns the results that depend on the number of heartbeats that an NT 4.0 node may miss, which
+/// is not published. A scenario that changes the number makes no such assumption.
+fn nt40_approximations(plan: &Plan) -> Vec<Approximation> {
+    let assumed = ClusterProfile::new(ClusterVersion::Nt40, 0);
+    let is_assumed = |cluster: &&ClusterPlan| {
+        let profile = &cluster.config.profile;
+        (profile.version, profile.node_lost_after) == (assumed.version, assumed.node_lost_after)
+    };
+    let approximation = |cluster: &ClusterPlan| Approximation {
+        hosts: cluster.hosts.clone(),
+        reason: "NT 4.0 timeout assumed",
+        // The name of a metric omits the cluster if there is only one.
+        metrics: vec![
+            "cluster.detection_time".into(),
+            format!("cluster.{}.detection_time", cluster.name),
+        ],
+        conditions: &[],
+    };
+    plan.clusters().iter().filter(is_assumed).map(approximation).collect()
 }
 
 /// Returns the names of the downtime metrics that cover a group with `not_simulated`.
-pub(crate) fn incomplete_downtimes(plan: &Plan, cluster: &ClusterPlan) -> Vec<String> {
+fn incomplete_downtimes(plan: &Plan, cluster: &ClusterPlan) -> Vec<String> {
     let name = name_in_metrics(plan, cluster);
     let mut metrics = Vec::new();
     for (group, missing) in cluster.config.groups.iter().zip(&cluster.not_simulated) {
@@ -459,7 +380,7 @@ impl Measurement<'_> {
         counts.add(&LOST_CHANGES, keys.losses.iter().map(|loss| loss.count).sum());
         let mut by_invariant = SortedMap::new();
         let mut by_article = SortedMap::new();
-        for violation in invariant::violations_in(self.cluster, self.view) {
+        for violation in violations_in(self.cluster, self.view) {
             counts.add(&VIOLATIONS, 1);
             let invariant = violation.invariant.expect("this is the violation of an invariant");
             *by_invariant.entry(invariant).or_insert(0) += 1;

@@ -1,6 +1,8 @@
 //! What happened to the clusters of a run. Metrics, conditions, lanes, traces and explanations all
 //! read this history.
 //!
+//! [`recorder`] passes each event to its [`cluster`], which consists of these parts:
+//!
 //! | part | what it keeps |
 //! | --- | --- |
 //! | [`groups`] | the states and outages of each group |
@@ -8,10 +10,14 @@
 //! | [`membership`] | failure detection and quorum arbitration |
 //! | [`guesses`] | the guessed parameters that have had a say |
 //! | [`owners`] | the owners that the scenario leaves open |
-//! | [`keys`] | changes to checkpointed registry keys, and their losses |
+//! | [`checkpoints`] | changes to checkpointed registry keys, and their losses |
 //! | [`invariants`] | what the invariants need to remember |
 //! | [`node_events`] | the events of the nodes, only while a run is traced or explained |
+//!
+//! [`metrics`] and [`conditions`] read the parts, and no part uses them.
 
+pub(crate) mod catalogue;
+pub(crate) mod checkpoints;
 mod cluster;
 pub(crate) mod conditions;
 pub(crate) mod describe;
@@ -20,202 +26,19 @@ mod groups;
 mod guesses;
 pub(crate) mod inspector;
 pub(crate) mod invariants;
+mod lanes;
 mod membership;
 pub(crate) mod metrics;
 pub(crate) mod node_events;
 mod owners;
 pub(crate) mod questions;
-pub(crate) mod lanes;
-pub(crate) mod checkpoints;
+pub(crate) mod recorder;
 
+pub(crate) use checkpoints::tracker::KeyLoss;
 pub(crate) use cluster::ObservedCluster;
 pub(crate) use describe::{
     describe_count, describe_give_up, describe_halt, describe_inaction, describe_outage_cause,
 };
 pub(crate) use downtime::Downtime;
 pub(crate) use groups::{GroupHistory, Outage, OutageCause};
-pub(crate) use checkpoints::tracker::KeyLoss;
 pub(crate) use node_events::{NodeEvent, NodeEventKind, NodeEvents};
-
-use crate::explain::causes;
-use crate::host::admin::ClusterWorld;
-use crate::host::events::ClusterProtocolEvent;
-use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
-use crate::{ClusterError, NodeId};
-use conditions::intervals::ExpectedQuirks;
-use inspector::{Checks, ClusterStateView, Findings};
-use invariants::Invariants;
-use std::any::Any;
-use std::sync::Arc;
-use winstorm_base::SimTime;
-use winstorm_scenario::metrics::{Excuse, Readings, Violation};
-use winstorm_scenario::{Annotation, Detail, History, Inquiry, Invariant, Plan, Recording, View};
-use winstorm_sim::{HostEvent, HostId};
-
-/// The history of all clusters of a run.
-#[derive(Clone, Debug)]
-struct ClusterHistory {
-    /// The cluster and node number of each host that is a node, indexed by host.
-    nodes: Vec<Option<(ClusterRef, NodeId)>>,
-    /// The clusters of the plan, which are too slow to look up there for every event.
-    plans: Vec<ClusterPlan>,
-    clusters: Vec<ObservedCluster>,
-}
-
-/// Creates the history, or returns `None` if `plan` has no cluster.
-pub(crate) fn history(plan: &Arc<Plan>, _: Detail) -> Option<Box<dyn History>> {
-    plan.clusters().first()?;
-    let mut nodes = vec![None; plan.hosts.len()];
-    for (cluster, own) in (0..).map(ClusterRef).zip(plan.clusters()) {
-        for (node, host) in own.config.node_ids().zip(&own.hosts) {
-            nodes[host.index()] = Some((cluster, node));
-        }
-    }
-    let clusters = plan.clusters().iter().map(ObservedCluster::new).collect();
-    Some(Box::new(ClusterHistory { nodes, plans: plan.clusters().to_vec(), clusters }))
-}
-
-/// Returns what has happened to `cluster` so far.
-pub(crate) fn observed<'a>(cluster: ClusterRef, view: &View<'a>) -> &'a ObservedCluster {
-    let history = view.history::<ClusterHistory>().expect("a plan with a cluster has its history");
-    &history.clusters[cluster.index()]
-}
-
-impl History for ClusterHistory {
-    fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
-        let Some((cluster, node)) = self.nodes[event.host.index()] else { return };
-        if let Some(&ClusterProtocolEvent::Answer { request, error }) = event.kind.protocol_event()
-        {
-            run.request_completed(request, &|| {
-                Some(describe::failed_request(ClusterError(error?)))
-            });
-        }
-        self.check(cluster, run, |invariants, checks| {
-            invariants.on_event(event.kind, &mut checks.of(node));
-        });
-        let now = state_of(&self.plans, cluster, run);
-        self.clusters[cluster.index()].record(event, node, &now, run);
-    }
-
-    fn settle(&mut self, _: Option<HostId>, run: &mut Recording<'_>) {
-        for (cluster, observed) in (0..).map(ClusterRef).zip(&mut self.clusters) {
-            if observed.keys.has_changes() {
-                observed.keys.record_changes(&state_of(&self.plans, cluster, run));
-            }
-        }
-    }
-
-    fn on_deadline(&mut self, run: &mut Recording<'_>) {
-        for cluster in (0..self.clusters.len() as u32).map(ClusterRef) {
-            self.check(cluster, run, Invariants::on_deadline);
-        }
-    }
-
-    fn is_recovering(&self, _: SimTime, view: &View<'_>) -> bool {
-        self.clusters.iter().zip(view.world.clusters()).any(|(observed, site)| {
-            observed.groups.iter().any(|group| group.is_recovering(site, view.world))
-        })
-    }
-
-    fn end(&mut self, run: &mut Recording<'_>) {
-        for cluster in (0..self.clusters.len() as u32).map(ClusterRef) {
-            self.check(cluster, run, Invariants::end);
-            self.clusters[cluster.index()].keys.end(&state_of(&self.plans, cluster, run));
-        }
-    }
-}
-
-pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
-    let Some(history) = view.history::<ClusterHistory>() else { return };
-    for (cluster, observed) in (0..).map(ClusterRef).zip(&history.clusters) {
-        metrics::measure(cluster, observed, end, view, out);
-    }
-}
-
-pub(crate) fn describe(event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
-    let history = view.history::<ClusterHistory>()?;
-    let (cluster, node) = history.nodes[event.host.index()]?;
-    let now = ClusterStateView {
-        at: event.at,
-        scenario: view.plan,
-        plan: &history.plans[cluster.index()],
-        site: &view.world.clusters()[cluster.index()],
-        world: view.world,
-        hosts: view.hosts,
-    };
-    history.clusters[cluster.index()].describe(*event.kind.protocol_event()?, node, &now)
-}
-
-pub(crate) fn cause(event: &HostEvent<'_>, view: &View<'_>) -> Option<String> {
-    let history = view.history::<ClusterHistory>()?;
-    let host = view.plan.name_of(event.host);
-    let (cluster, _) = history.nodes[event.host.index()]?;
-    let config = &history.plans[cluster.index()].config;
-    Some(describe::cause(event.kind.protocol_event()?, host, config))
-}
-
-pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-    let Some(history) = inquiry.view.history::<ClusterHistory>() else { return };
-    for (cluster, observed) in (0..).map(ClusterRef).zip(&history.clusters) {
-        causes::answer(cluster, observed, question, inquiry);
-    }
-}
-
-impl ClusterHistory {
-    /// Calls `check` with the invariant checker of `cluster`, whose findings go to `run`.
-    #[inline]
-    fn check(
-        &mut self,
-        cluster: ClusterRef,
-        run: &mut Recording<'_>,
-        check: impl FnOnce(&mut Invariants, &mut Checks<'_>),
-    ) {
-        let now = state_of(&self.plans, cluster, run);
-        let out = &mut RunFindings { cluster, run };
-        let checks = &mut Checks { at: now.at, plan: now.plan, cluster: &now, out };
-        check(&mut self.clusters[cluster.index()].invariants, checks);
-    }
-}
-
-/// Returns the current state of `cluster`.
-fn state_of<'a, 'run: 'a>(
-    plans: &'a [ClusterPlan],
-    cluster: ClusterRef,
-    run: &Recording<'run>,
-) -> ClusterStateView<'a> {
-    ClusterStateView {
-        at: run.now,
-        scenario: run.plan,
-        plan: &plans[cluster.index()],
-        site: &run.world.clusters()[cluster.index()],
-        world: run.world,
-        hosts: run.hosts,
-    }
-}
-
-/// Passes the findings about one cluster to the run.
-struct RunFindings<'a, 'run> {
-    cluster: ClusterRef,
-    run: &'a mut Recording<'run>,
-}
-
-impl Findings for RunFindings<'_, '_> {
-    fn checked(&mut self, invariant: Invariant) {
-        self.run.checked(invariant);
-    }
-
-    fn violated(&mut self, mut violation: Violation) {
-        if let Some(Excuse::Defect(article)) = violation.excuse {
-            let expects = self.run.plan.expects.iter();
-            let mut expected = expects.flat_map(|expect| expect.condition.facts.of());
-            violation.is_expected = expected.any(|ExpectedQuirks(cluster, articles)| {
-                *cluster == self.cluster && articles.iter().any(|listed| listed == article)
-            });
-        }
-        self.run.violated(violation);
-    }
-
-    fn set_deadline(&mut self, at: SimTime) {
-        self.run.set_deadline(at);
-    }
-}

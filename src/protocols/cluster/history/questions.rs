@@ -1,4 +1,4 @@
-//! The facts through which cluster conditions and steps address the cluster investigator.
+//! The questions that cluster conditions put to the investigator when they fail.
 
 use crate::keys::plan::{ClusterPlan, ClusterRef};
 use crate::{GroupId, NodeId, ResourceId, ResourceState};
@@ -7,12 +7,6 @@ use winstorm_scenario::{Bounds, CountRange};
 
 /// The question why a condition on a cluster has the unwanted result.
 pub(crate) struct ClusterCheck(pub ClusterRef, pub Subject);
-
-/// The question why no node has a group online.
-pub(crate) struct OwnerlessGroup {
-    pub cluster: ClusterRef,
-    pub group: GroupId,
-}
 
 /// The subject of a condition on a cluster.
 pub(crate) enum Subject {
@@ -58,9 +52,3 @@ impl Subject {
         }
     }
 }
-
-/// Marks a step that moves a group.
-pub(crate) struct MovesGroup(pub ClusterRef, pub GroupId);
-
-/// Marks a step that forces a resource to fail.
-pub(crate) struct FailsResource(pub ClusterRef, pub ResourceId);

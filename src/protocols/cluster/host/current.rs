@@ -9,7 +9,7 @@ use super::resources::codes::{LEASE_EXPIRED, PROCESS_ABORTED};
 use super::service::ClusterHost;
 use super::site::ClusterSite;
 use super::storage::own_path;
-use crate::keys::clients::{Cohort, Path};
+use crate::host::access::{Cohort, Path};
 use crate::machines::votes::Votes;
 use crate::{
     CLUSDB, ClusterNode, Database, GroupId, NodeId, NodeSet, ResourceConfig, ResourceId,

@@ -6,7 +6,7 @@ use super::service::{CLUSTER_KEY, Card, ClusterHost};
 use super::shares::ShareServer;
 use super::site::{ClusterSite, ClusterSpec, Clusters, GroupChanges};
 use super::storage::own_path;
-use crate::keys::clients::Access;
+use crate::host::access::Access;
 use crate::machines::config::QuorumStore;
 use crate::machines::wire::{Wire, WitnessRecord};
 use crate::machines::witness;

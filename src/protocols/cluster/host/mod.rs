@@ -1,5 +1,17 @@
-//! TODO
+//! The cluster service on simulated hosts.
+//!
+//! | module | contents |
+//! | --- | --- |
+//! | `site` | what the nodes of a cluster share, including the clients' paths to them (`access`) |
+//! | `service` | the service on one node; `dispatch` carries out the outputs of its state machine |
+//! | `storage` | its local and shared disks; `shares` reaches quorum shares and witnesses |
+//! | `registry` | its use of the node's registry, with the index `key_watches` |
+//! | `resources` | the code of each type of resource |
+//! | `events` | what the service reports to the history |
+//! | `admin` | the installation of a cluster (`install`), and calls from outside |
+//! | `current` | queries on the current state of a cluster |
 
+pub(crate) mod access;
 pub mod admin;
 pub mod current;
 mod dispatch;

@@ -1,6 +1,6 @@
 //! A cluster's specification, and the state that its nodes share apart from the bus.
 
-use crate::keys::clients::Access;
+use crate::host::access::Access;
 use crate::{ClusterConfig, DiskId, GroupId, NodeId, NodeSet, ResourceId, StartSwitches};
 use std::net::SocketAddrV4;
 use std::sync::Arc;

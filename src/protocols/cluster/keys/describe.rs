@@ -2,7 +2,7 @@
 //! group.
 
 use super::grammar::StartSwitch;
-use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef, SharedDiskPlan};
+use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef, SharedDiskPlan, group_key};
 use crate::machines::votes::Electorate;
 use crate::machines::wire::Weights;
 use crate::{
@@ -14,7 +14,7 @@ use winstorm_base::{SortedMap, keyword_of};
 use winstorm_netbios::keys::wins::describe::server_lines;
 use winstorm_netbios::keys::wins::plan::ClusteredWins;
 use winstorm_scenario::amounts::{drawn, plural, size, time};
-use winstorm_scenario::{Cells, Describer, PlanBuilder, changes};
+use winstorm_scenario::{Cells, Describer, Plan, PlanBuilder, changes};
 
 /// Returns the table row that describes a cluster.
 pub(crate) fn cluster(describer: &Describer<'_>, cluster: &ClusterPlan) -> Cells {
@@ -376,4 +376,14 @@ pub(super) fn version_name(version: ClusterVersion) -> &'static str {
         ClusterVersion::W2022 => "Server 2022",
         ClusterVersion::W2025 => "Server 2025",
     }
+}
+
+/// Returns the name of the timeline lane of the group called `group`.
+pub(crate) fn lane_name(plan: &Plan, cluster: &ClusterPlan, group: &str) -> String {
+    display_name(plan, cluster, format!("group \"{}\"", group_key(group)))
+}
+
+/// Returns `name`, followed by ` of CLUSTER` if the plan has several clusters.
+pub(crate) fn display_name(plan: &Plan, cluster: &ClusterPlan, name: String) -> String {
+    if plan.clusters().len() > 1 { format!("{name} of {}", cluster.name) } else { name }
 }

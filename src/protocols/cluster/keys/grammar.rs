@@ -1,7 +1,6 @@
 //! The scenario keys for clusters: nodes, networks, disks, groups, resources and version-specific
 //! behaviour.
 
-use super::lowering::availability::AvailabilityKeys;
 use crate::{ClusterProfile, NetworkRole, ResourceType, RestartAction};
 use std::net::Ipv4Addr;
 use winstorm_base::{DurationRange, SimDuration};
@@ -318,6 +317,56 @@ pub(crate) struct SelectorKeys<'a> {
     pub cluster: Option<&'a Item>,
 }
 
+/// The keys of an `availability-group` resource.
+#[derive(Keys, Copy, Clone)]
+pub(crate) struct AvailabilityKeys<'a> {
+    /// The timeout of the lease between the primary of an `availability-group` and its cluster service. See
+    /// also the cluster's `lease_lasts_half`.
+    #[key(default = "20s")]
+    pub lease_timeout: Spanned<'a, SimDuration>,
+    /// The time without a health report after which an `availability-group` fails.
+    #[key(default = "30s")]
+    pub health_check_timeout: Spanned<'a, SimDuration>,
+    /// The silence after which the primary of an `availability-group` disconnects a secondary.
+    #[key(default = "10s")]
+    pub session_timeout: Spanned<'a, SimDuration>,
+    /// The time that an `availability-group` takes to come online. It depends on the installation.
+    #[key(default = "5s")]
+    pub starts_in: Spanned<'a, SimDuration>,
+    /// The time that a secondary of an `availability-group` takes to catch up after it has reconnected. It
+    /// depends on the installation.
+    #[key(default = "10s")]
+    pub synchronizes_in: Spanned<'a, SimDuration>,
+    /// The modes of the replicas of an `availability-group`, by node. Every possible owner has a replica.
+    /// Default: synchronous commit and automatic failover.
+    #[key(kind = Named("host", &Table(ReplicaKeys::SPEC)))]
+    pub replica: &'a Table,
+}
+
+#[derive(Keys)]
+#[keys(table = "an availability replica")]
+pub(super) struct ReplicaKeys<'a> {
+    /// Whether the primary waits for this replica. Only a replica with synchronous commit is ever
+    /// synchronized.
+    #[key(default = "synchronous-commit")]
+    pub availability_mode: AvailabilityMode,
+    /// Whether the cluster may fail over to and from this replica by itself. Default: "automatic" with
+    /// synchronous commit, otherwise "manual".
+    pub failover_mode: Spanned<'a, Option<FailoverMode>>,
+}
+
+#[derive(Copy, Clone, PartialEq)]
+pub(super) enum AvailabilityMode {
+    Synchronous,
+    Asynchronous,
+}
+
+#[derive(Copy, Clone, PartialEq)]
+pub(super) enum FailoverMode {
+    Automatic,
+    Manual,
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -342,3 +391,10 @@ mod tests {
         assert_eq!(keys.online_at_start, config.online_at_start);
     }
 }
+
+keyword_enum! { AvailabilityMode {
+    "synchronous-commit" => Synchronous,
+    "asynchronous-commit" => Asynchronous,
+} }
+
+keyword_enum! { FailoverMode { "automatic" => Automatic, "manual" => Manual } }

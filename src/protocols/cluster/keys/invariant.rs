@@ -1,16 +1,8 @@
-//! The cluster invariants, which every run with a cluster checks.
+//! The names and meanings of the cluster invariants. A scenario uses the names in those of metrics, and
+//! `history::invariants` checks the invariants in every run with a cluster.
 
-use crate::history::metrics::VIOLATIONS;
-use crate::keys::plan::{ClusterPlanExt, ClusterRef};
-use winstorm_scenario::metrics::{Excuse, Violation};
-use winstorm_scenario::{Checking, Invariant, InvariantSet, View};
-
-pub(crate) const SET: InvariantSet = InvariantSet {
-    invariants: ALL,
-    checking: Checking::Always { title: "cluster invariants hold", violations: &VIOLATIONS },
-    apply_to: |plan| !plan.clusters().is_empty(),
-    ledger: None,
-};
+use winstorm_scenario::Invariant;
+use winstorm_scenario::metrics::Excuse;
 
 /// The excuse for what a failover cluster loses after quorum was forced.
 pub(crate) const FORCED_QUORUM: Excuse = Excuse::Defect("Q947713");
@@ -116,14 +108,3 @@ pub(crate) const CHANGES_ARE_SAVED: Invariant = Invariant {
     name: "changes-are-saved",
     description: "every change to a watched key is saved once the save delay has passed",
 };
-
-/// Returns the violations of the invariants of `cluster` so far, including the expected ones.
-pub(crate) fn violations_in<'a>(
-    cluster: ClusterRef,
-    view: &View<'a>,
-) -> impl Iterator<Item = &'a Violation> + use<'a> {
-    let name = &view.plan.cluster(cluster).name;
-    view.invariants.violations().iter().filter(move |violation| {
-        violation.scope.as_ref() == Some(name) && ALL.iter().any(|&own| violation.is_of(own))
-    })
-}

@@ -6,18 +6,15 @@
 //! [`Selection`](winstorm_scenario::Selection).
 
 use super::grammar::GroupKeys;
-use super::lowering::refs::group_key;
+use crate::machines::config::dependency_closure;
 use crate::{
-    ClusterConfig, ClusterProfile, ClusterVersion, GroupConfig, NodeId, ResourceConfig, ResourceId,
-    ResourceKind, StartSwitches,
+    ClusterConfig, GroupConfig, NodeId, ResourceConfig, ResourceId, ResourceKind, StartSwitches,
 };
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SimTime, SortedSet, index_type};
+use winstorm_base::{SimDuration, SimTime, index_type};
 use winstorm_language::document::{quoted, quoted_key};
 use winstorm_netbios::keys::wins::plan::WinsPlan;
-use winstorm_scenario::{
-    Approximation, Boot, DurationRange, Edit, ParameterOverride, Plan, WorldPlan,
-};
+use winstorm_scenario::{Boot, DurationRange, Edit, ParameterOverride, Plan, WorldPlan};
 use winstorm_sim::HostId;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::SubnetId;
@@ -81,44 +78,6 @@ pub trait ClusterPlanExt {
 
     /// Returns the cluster that has `host` as a node.
     fn cluster_of(&self, host: HostId) -> Option<&ClusterPlan>;
-}
-
-/// Returns the results that depend on a guess, or on something that is not simulated.
-pub(crate) fn approximations(plan: &Plan) -> Vec<Approximation> {
-    let mut approximations = nt40_approximations(plan);
-    for cluster in plan.clusters() {
-        let metrics = crate::history::metrics::incomplete_downtimes(plan, cluster);
-        if !metrics.is_empty() {
-            approximations.push(Approximation {
-                hosts: cluster.hosts.clone(),
-                reason: "parts of the cluster are not simulated",
-                metrics,
-                conditions: &["downtime", "group_online"],
-            });
-        }
-    }
-    approximations
-}
-
-/// Returns the results that depend on the number of heartbeats that an NT 4.0 node may miss, which
-/// is not published. A scenario that changes the number makes no such assumption.
-fn nt40_approximations(plan: &Plan) -> Vec<Approximation> {
-    let assumed = ClusterProfile::new(ClusterVersion::Nt40, 0);
-    let is_assumed = |cluster: &&ClusterPlan| {
-        let profile = &cluster.config.profile;
-        (profile.version, profile.node_lost_after) == (assumed.version, assumed.node_lost_after)
-    };
-    let approximation = |cluster: &ClusterPlan| Approximation {
-        hosts: cluster.hosts.clone(),
-        reason: "NT 4.0 timeout assumed",
-        // The name of a metric omits the cluster if there is only one.
-        metrics: vec![
-            "cluster.detection_time".into(),
-            format!("cluster.{}.detection_time", cluster.name),
-        ],
-        conditions: &[],
-    };
-    plan.clusters().iter().filter(is_assumed).map(approximation).collect()
 }
 
 impl ClusterPlanExt for WorldPlan {
@@ -283,26 +242,6 @@ impl ClusterPlan {
     }
 }
 
-/// Returns `resource` and all of its transitive dependencies, in depth-first order. `all` is
-/// indexed by resource ID, and IDs beyond its end are skipped.
-pub(crate) fn dependency_closure<T>(
-    resource: ResourceId,
-    all: &[T],
-    config: fn(&T) -> &ResourceConfig,
-) -> Vec<ResourceId> {
-    let mut seen = SortedSet::new();
-    let mut found = Vec::new();
-    let mut next = vec![resource];
-    while let Some(id) = next.pop() {
-        let index = usize::from(id.0);
-        if index < all.len() && seen.insert(id) {
-            found.push(id);
-            next.extend(&config(&all[index]).depends_on);
-        }
-    }
-    found
-}
-
 /// The properties of a shared disk other than its name, signature and drive letter.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct SharedDiskPlan {
@@ -314,4 +253,15 @@ pub struct SharedDiskPlan {
     pub chkdsk: Option<SimDuration>,
     /// Whether the volume is dirty at the start of the run.
     pub dirty: bool,
+}
+
+/// The scenario key of the group that every cluster has.
+pub(super) const CLUSTER_GROUP_KEY: &str = "cluster-group";
+
+/// The display name of the group that every cluster has.
+pub(crate) const CLUSTER_GROUP_NAME: &str = "Cluster Group";
+
+/// Returns the scenario key of the group with this display name.
+pub(crate) fn group_key(name: &str) -> &str {
+    if name == CLUSTER_GROUP_NAME { CLUSTER_GROUP_KEY } else { name }
 }

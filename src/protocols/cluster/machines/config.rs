@@ -7,7 +7,7 @@ use crate::{
     ClusterProfile, ClusterVersion, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId,
 };
 use std::net::Ipv4Addr;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedSet};
 
 /// The initial configuration of a cluster.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -544,4 +544,24 @@ impl ClusterConfig {
             }
         })
     }
+}
+
+/// Returns `resource` and all of its transitive dependencies, in depth-first order. `all` is
+/// indexed by resource ID, and IDs beyond its end are skipped.
+pub(crate) fn dependency_closure<T>(
+    resource: ResourceId,
+    all: &[T],
+    config: fn(&T) -> &ResourceConfig,
+) -> Vec<ResourceId> {
+    let mut seen = SortedSet::new();
+    let mut found = Vec::new();
+    let mut next = vec![resource];
+    while let Some(id) = next.pop() {
+        let index = usize::from(id.0);
+        if index < all.len() && seen.insert(id) {
+            found.push(id);
+            next.extend(&config(&all[index]).depends_on);
+        }
+    }
+    found
 }

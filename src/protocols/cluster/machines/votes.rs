@@ -7,7 +7,8 @@
 //! | disk, with [`SurvivalRule::PreviousMajority`] | holds the disk, and has most of the previous members | FTCS-28 (1998) |
 //! | one vote | has more than half of the votes, if necessary by winning the witness | Microsoft, "Understanding cluster and pool quorum" |
 //!
-//! Where the database is kept is a separate matter; see [`QuorumStore`](crate::machines::config::QuorumStore).
+//! Where the database is kept is a separate matter; see
+//! [`QuorumStore`](crate::machines::config::QuorumStore).
 
 mod adjustment;
 

@@ -4,7 +4,7 @@
 //! old address, did not notice that its connection was dead, or tried the wrong address.
 
 use crate::history::metrics::{FAILED_CONNECTS, OUTAGE, OUTAGE_SHARE, TOTAL_OUTAGE};
-use crate::history::{ConnectionsHistory, Wait, describe};
+use crate::history::recorder::{ConnectionsHistory, Wait, describe_failure};
 use crate::keys::keywords::{CONNECTIONS, ConnectionsKeys};
 use crate::keys::plan::{ConnectionsPlan, Server, workloads};
 use crate::{AddressOrder, PORT};
@@ -23,7 +23,9 @@ use winstorm_scenario::{
 /// The request timeout that is suggested for a driver that is slow to notice a dead connection.
 const SUGGESTED_TIMEOUT: SimDuration = SimDuration::from_secs(10);
 
-pub(crate) fn answer(history: &ConnectionsHistory, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+/// Explains the longest outage of a workload, if `question` is about one of its metrics.
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<ConnectionsHistory>() else { return };
     let Some(FailedMetric(metric)) = question.downcast_ref() else { return };
     for (workload, plan) in history.workloads.iter().zip(workloads(inquiry.view.plan)) {
         let part = plan.metric_part();
@@ -144,7 +146,7 @@ impl Case<'_> {
             AddressOrder::FirstThenParallel => "tries the first alone",
         };
         let outcome = match self.wait.last_failure {
-            Some(why) => format!("Connect calls fail, because {}", describe(why)),
+            Some(why) => format!("Connect calls fail, because {}", describe_failure(why)),
             None => "An offline address delays it".into(),
         };
         let summary = format!(

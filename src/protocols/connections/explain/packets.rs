@@ -1,10 +1,7 @@
-//! The requests of simulated programs, and their description in traces.
-//!
-//! A request holds the time that the server is to take, in nanoseconds, as a 64-bit big-endian number.
-//! The answer is the same bytes.
+//! Describes the packets of programs in traces.
 
 use crate::PORT;
-use winstorm_base::SimDuration;
+use crate::host::requests::decode_request;
 use winstorm_scenario::metrics::{PacketDescription, PacketFields};
 use winstorm_scenario::{PacketFormat, Plan};
 use winstorm_sim::net::{PacketHeader, Transport};
@@ -15,14 +12,6 @@ const KEEPALIVE: &str = "keepalive";
 
 pub(crate) const FORMAT: PacketFormat =
     PacketFormat { kinds: &[REQUEST, ANSWER, KEEPALIVE], describe, fields };
-
-pub(crate) fn encode_request(takes: SimDuration) -> [u8; 8] {
-    takes.nanos().to_be_bytes()
-}
-
-pub(crate) fn decode_request(bytes: &[u8]) -> Option<SimDuration> {
-    Some(SimDuration::from_nanos(u64::from_be_bytes(bytes.try_into().ok()?)))
-}
 
 fn describe(_: &Plan, header: &PacketHeader, payload: &[u8]) -> Option<PacketDescription> {
     if !header.has_port(PORT) || !matches!(header.transport, Transport::Tcp(_)) {

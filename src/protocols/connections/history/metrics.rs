@@ -1,6 +1,6 @@
 //! The metrics of the programs, and the split of their outages into phases.
 
-use super::{ConnectionsHistory, Wait, WorkloadHistory};
+use super::recorder::{ConnectionsHistory, Wait, WorkloadHistory};
 use crate::keys::plan::{ConnectionsPlan, Server, workloads};
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
@@ -44,12 +44,8 @@ fn has_connections(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
 }
 
 /// Adds the metrics and the outages of all workloads to `out`, which must already have the services.
-pub(super) fn measure(
-    history: &ConnectionsHistory,
-    end: SimTime,
-    view: &View<'_>,
-    out: &mut Readings,
-) {
+pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
+    let Some(history) = view.history::<ConnectionsHistory>() else { return };
     let rank = |outage: &ClientOutage| (!outage.is_apart, outage.length());
     let mut longest: Option<(ClientOutage, String)> = None;
     for (workload, plan) in history.workloads.iter().zip(workloads(view.plan)) {

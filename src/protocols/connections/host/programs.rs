@@ -1,6 +1,6 @@
 //! The client programs of a simulated host.
 
-use crate::explain::packets::encode_request;
+use super::requests::encode_request;
 use crate::{
     Behavior, Client, ClientEvent, ClientInput, ClientOutput, Failure, OperationId, PORT, Usage,
 };

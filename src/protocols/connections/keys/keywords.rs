@@ -1,7 +1,6 @@
 //! The keyword `connections` of a workload, and the step `reconnect`.
 
 use super::plan::{ConnectionsPlan, Server, workloads};
-use crate::history::unanswered;
 use crate::host::listener::CONNECTIONS_MAX;
 use crate::host::programs::ProgramService;
 use crate::{AddressOrder, Behavior, Driver, Evidence, KeepaliveTimes, Retries, Usage};
@@ -13,9 +12,10 @@ use winstorm_language::parameters::EnumKind;
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_language::{Keys, Spanned};
 use winstorm_netbios::keys::nbt::targets::lookup_target;
+use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::{
     ActionContext, ConnectsTo, ConnectsToHost, Keyword, NextWork, PlanBuilder, Step, View,
-    Workload, amounts, keyword, table_keyword, unavailable_reason,
+    Workload, amounts, keyword, unavailable_reason,
 };
 use winstorm_sim::HostId;
 
@@ -31,12 +31,9 @@ pub(crate) const CONNECTIONS: Key = key(
     "Runs a program that connects to a server, keeps sending requests, and reconnects after errors.",
 );
 
-pub(crate) const WORKLOADS: &[Keyword<Workload>] = &[table_keyword(
-    CONNECTIONS,
-    "An application uses a database or a file share. After a failover, its driver decides how long the \
-     users wait.",
-    connections,
-)];
+/// What the workload [`CONNECTIONS`] stands for in a real network.
+pub(crate) const CONNECTIONS_HELP: &str = "An application uses a database or a file share. After a \
+    failover, its driver decides how long the users wait.";
 
 pub(crate) const STEPS: &[Keyword<Step>] = &[keyword(
     key(
@@ -104,7 +101,13 @@ pub(crate) struct ConnectionsKeys<'a> {
     pool_blocks: Option<bool>,
 }
 
-fn connections(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
+/// Reads a workload of connections. `unanswered` computes [`ConnectsTo::unanswered`] from the history, for
+/// the workload whose index is its first argument.
+pub(crate) fn connections(
+    builder: &mut PlanBuilder<'_>,
+    table: &Table,
+    unanswered: fn(usize, HostId, SimTime, &View<'_>) -> Vec<Period>,
+) -> Option<Workload> {
     let keys = ConnectionsKeys::read(table);
     let period = builder.window(keys.from, keys.until);
     let plan = read_plan(builder, table, &keys)?;

@@ -1,141 +1,43 @@
 //! Explains the failures in which a program takes part, from its packets and its output.
 
-use crate::host::events::{ProgramEvent, likely_complaint, log_of};
-use crate::history::invariants::{NameMessage, is_wins_server};
-use crate::keys::plan::{SERVICE, describe, is_broadcast, pull_partners};
+use crate::history::evidence::{Answer, Evidence};
+use crate::history::recorder::ProgramHistory;
+use crate::host::events::{likely_complaint, log_of};
+use crate::host::program::SERVICE;
+use crate::keys::plan::{describe, pull_partners};
 use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{SimTime, SortedMap, SortedSet, unique_in_order};
+use winstorm_base::{SimTime, unique_in_order};
 use winstorm_dhcp::SERVER_PORT;
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
 use winstorm_netbios::keys::wins::plan::WinsPlanExt;
 use winstorm_netbios::wire::replication;
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::{
-    CrashedService, FailedLookup, HostHistory, HostUnavailable, Inquiry, MissingAddress, Plan,
-    Port, Recording, Unreachable, host_at,
+    CrashedService, FailedLookup, HostUnavailable, Inquiry, MissingAddress, Port, Unreachable,
+    host_at,
 };
-use winstorm_sim::{HostEvent, HostId, ObservedPacket, PacketStage};
-use winstorm_wire::NetbiosName;
-use winstorm_wire::name_service::{self, Opcode, Rcode};
+use winstorm_sim::HostId;
+use winstorm_wire::{NetbiosName, name_service};
 
-const DNS_PORT: u16 = 53;
-
-/// The facts about the packets and programs of a run that explanations need.
-#[derive(Clone, Default)]
-pub(crate) struct Evidence {
-    /// The time of each host's latest datagram to each address and port.
-    sent: SortedMap<HostId, SortedMap<SocketAddrV4, SimTime>>,
-    /// The latest answer that each client has been sent for each name.
-    answers: SortedMap<(HostId, NetbiosName), Answer>,
-    /// The latest response of any WINS server to a registration or release of each name.
-    decisions: SortedMap<NetbiosName, Decision>,
-    /// The latest time at which each program ended while its host kept running.
-    ended: SortedMap<HostId, SimTime>,
-    /// The UDP ports that each program has ever bound.
-    ports: SortedSet<(u16, HostId)>,
-}
-
-/// A WINS server's answer to a query.
-#[derive(Clone)]
-struct Answer {
-    server: HostId,
-    at: SimTime,
-    /// Empty if the answer is negative.
-    addresses: Vec<Ipv4Addr>,
-}
-
-/// A WINS server's response to a registration or release.
-#[derive(Clone)]
-struct Decision {
-    server: HostId,
-    at: SimTime,
-    code: &'static str,
-    description: String,
+/// Answers `question` if it is about a lookup or an address in which a program takes part.
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<ProgramHistory>() else { return };
+    let Some(evidence) = &history.evidence else { return };
+    if let Some(lookup) = question.downcast_ref() {
+        evidence.failed_lookup(lookup, inquiry);
+    } else if let Some(&MissingAddress(client)) = question.downcast_ref() {
+        let world = inquiry.view.world;
+        let is_far = |server: &HostId| world.host(*server).subnet() != world.host(client).subnet();
+        let servers =
+            evidence.ports.iter().filter(|&&(port, _)| port == SERVER_PORT).map(|&(_, host)| host);
+        if let Some(server) = servers.min_by_key(is_far) {
+            evidence.no_result(client, server, SERVER_PORT, inquiry.at, "an address", inquiry);
+        }
+    }
 }
 
 impl Evidence {
-    pub(crate) fn record(
-        &mut self,
-        &HostEvent { at, host, kind }: &HostEvent<'_>,
-        run: &Recording<'_>,
-    ) {
-        match kind.protocol_event() {
-            Some(ProgramEvent::Ended) => _ = self.ended.insert(host, at),
-            Some(&ProgramEvent::Bound(port)) => _ = self.ports.insert((port, host)),
-            _ => {}
-        }
-        let Some(packet) = kind.protocol_event::<ObservedPacket>() else { return };
-        if !packet.is_udp() || packet.stage != PacketStage::Sent {
-            return;
-        }
-        let to = packet.header.destination;
-        self.sent.entry(host).or_default().insert(to, at);
-        if !is_wins_server(run.plan, host) {
-            return;
-        }
-        let Some(NameMessage { key, opcode, result: Some(result), addresses, .. }) =
-            NameMessage::of(packet)
-        else {
-            return;
-        };
-        let (code, verb) = match (opcode, result == Rcode::Ok) {
-            (Opcode::Query, _) => {
-                if let Some(client) = host_at(*to.ip(), run.world) {
-                    self.answers.insert((client, key.name), Answer { server: host, at, addresses });
-                }
-                return;
-            }
-            (Opcode::Registration, true) => ("program.name-granted", "granted the name to"),
-            (Opcode::Registration, false) => ("program.name-refused", "refused the name to"),
-            (Opcode::Release, true) => {
-                ("program.name-released", "confirmed the release of the name by")
-            }
-            _ => return,
-        };
-        let description = format!("At {at}, {} {verb} {}", run.name_of(host), to.ip());
-        self.decisions.insert(key.name, Decision { server: host, at, code, description });
-    }
-
-    pub(crate) fn answer(&self, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-        if let Some(lookup) = question.downcast_ref() {
-            self.failed_lookup(lookup, inquiry);
-        } else if let Some(&MissingAddress(client)) = question.downcast_ref() {
-            let world = inquiry.view.world;
-            let is_far =
-                |server: &HostId| world.host(*server).subnet() != world.host(client).subnet();
-            let servers =
-                self.ports.iter().filter(|&&(port, _)| port == SERVER_PORT).map(|&(_, host)| host);
-            if let Some(server) = servers.min_by_key(is_far) {
-                self.no_result(client, server, SERVER_PORT, inquiry.at, "an address", inquiry);
-            }
-        }
-    }
-
-    /// Returns the time and the description of the latest stop of `host` or its program.
-    fn latest_stop(&self, host: HostId, hosts: &HostHistory) -> Option<(SimTime, &'static str)> {
-        let of_program = self.ended.get(&host).map(|&at| (at, "stops its program"));
-        let of_host = hosts
-            .latest_stop(host)
-            .and_then(|outage| Some((outage.from, outage.stop?.description())));
-        of_program.into_iter().chain(of_host).max_by_key(|&(at, _)| at)
-    }
-
-    /// Returns the destinations of the unicast datagrams that `client` has sent to name servers
-    /// since the time `since`: first WINS, then DNS.
-    fn asked_servers(&self, client: HostId, since: SimTime, plan: &Plan) -> Vec<SocketAddrV4> {
-        let mut servers = Vec::new();
-        let Some(sent) = self.sent.get(&client) else { return servers };
-        for port in [name_service::PORT, DNS_PORT] {
-            for (&to, &at) in sent {
-                if to.port() == port && at >= since && !is_broadcast(plan, *to.ip()) {
-                    servers.push(to);
-                }
-            }
-        }
-        servers
-    }
-
     fn failed_lookup(
         &self,
         &FailedLookup { client, name, started, .. }: &FailedLookup,

@@ -1,7 +1,8 @@
 //! The lanes and state tables of programs.
 
 use crate::host::events::{ProgramEvent, log_of};
-use crate::keys::plan::{SERVICE, program_of};
+use crate::host::program::SERVICE;
+use crate::keys::plan::program_of;
 use winstorm_scenario::HostView;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTables};
 use winstorm_sim::{HostEventKind, ProgramState};

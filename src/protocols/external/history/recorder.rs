@@ -1,51 +1,27 @@
-//! The history and the metrics of external programs.
+//! Records the packets, the output and the failures of programs.
 
-use crate::host::events::{Incident, ProgramEvent};
+use super::evidence::Evidence;
 use super::invariants::PROGRAM_RUNS;
-use crate::explain::causes::Evidence;
+use crate::host::events::{Incident, ProgramEvent};
 use crate::keys::plan::{is_broadcast, program_of};
-use std::any::Any;
-use std::cmp::Reverse;
 use std::net::SocketAddrV4;
 use std::sync::Arc;
-use winstorm_base::figures::pluralize;
-use winstorm_base::{SimTime, SortedMap, SortedSet, sorted_by_key};
-use winstorm_scenario::metrics::definition::metrics;
-use winstorm_scenario::metrics::{Heading, Readings, Violation};
-use winstorm_scenario::{Detail, FaultPlan, History, Inquiry, Plan, Recording, View, host_at};
+use winstorm_base::{SortedMap, SortedSet};
+use winstorm_scenario::metrics::Violation;
+use winstorm_scenario::{Detail, History, Plan, Recording, host_at};
 use winstorm_sim::{HostEvent, HostId, ObservedPacket, PacketStage};
-
-/// The number of destinations of undelivered packets that get a warning.
-const WARNINGS_MAX: usize = 5;
-/// The number of refused requests that get a warning of their own.
-const REFUSALS_MAX: usize = 20;
-
-metrics! {
-    FAILURES = "program.failures", "Program failures", "1", Less, has_programs, Cost,
-        "The number of external programs that ended the run, for example by crashing or hanging.";
-    SENT = "program.packets", "Packets sent by programs", "packets", Neither, has_programs, Headline,
-        "The number of UDP datagrams and TCP segments that hosts with external programs sent.";
-    UNDELIVERED = "program.undelivered", "Packets without a receiver", "packets", Less, has_programs, Headline,
-        "The number of unicast datagrams from or to external programs that went to an address without a \
-         host or to a port without a socket, overflowed a socket, or were too large. Packets that a \
-         fault drops are counted in `net.dropped` instead.";
-}
-
-fn has_programs(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
-    (!plan.has_programs()).then_some("no host has a `program`")
-}
 
 /// The history of the external programs of a run.
 #[derive(Clone, Default)]
-struct ProgramHistory {
+pub(crate) struct ProgramHistory {
     /// The number of packets that hosts with programs have sent.
-    sent: u64,
+    pub sent: u64,
     /// The number of datagrams without a receiver, by destination and reason.
-    undelivered: SortedMap<(SocketAddrV4, &'static str), u64>,
+    pub undelivered: SortedMap<(SocketAddrV4, &'static str), u64>,
     /// The warnings about refused requests. Each appears once, however many hosts have caused it.
-    refusals: SortedSet<String>,
+    pub refusals: SortedSet<String>,
     /// `None` unless the run has [`Detail::Answers`].
-    evidence: Option<Evidence>,
+    pub evidence: Option<Evidence>,
 }
 
 /// Creates the history, or returns `None` if the plan has no programs.
@@ -67,34 +43,6 @@ impl History for ProgramHistory {
         if let Some(evidence) = &mut self.evidence {
             evidence.record(event, run);
         }
-    }
-}
-
-pub(crate) fn measure(_: SimTime, view: &View<'_>, out: &mut Readings) {
-    let Some(history) = view.history::<ProgramHistory>() else { return };
-    for (metric, count) in [
-        (&FAILURES, view.invariants.count(PROGRAM_RUNS) as u64),
-        (&SENT, history.sent),
-        (&UNDELIVERED, history.undelivered.values().sum()),
-    ] {
-        out.under(Heading::NETWORK).push(metric.count(&[], count as f64));
-    }
-    out.warnings.extend(history.refusals.iter().take(REFUSALS_MAX).cloned());
-    if history.refusals.len() > REFUSALS_MAX {
-        let others = pluralize((history.refusals.len() - REFUSALS_MAX) as u64, "other request");
-        out.warnings.push(format!("winstorm refused {others} of programs"));
-    }
-    let worst = sorted_by_key(&history.undelivered, |&(_, &count)| Reverse(count));
-    for ((to, reason), &count) in worst.into_iter().take(WARNINGS_MAX) {
-        let packets = pluralize(count, "packet");
-        out.warnings.push(format!("{packets} to {to} had no receiver: {reason}"));
-    }
-}
-
-pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-    let Some(history) = inquiry.view.history::<ProgramHistory>() else { return };
-    if let Some(evidence) = &history.evidence {
-        evidence.answer(question, inquiry);
     }
 }
 

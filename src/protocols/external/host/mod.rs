@@ -1,4 +1,6 @@
-//! TODO
+//! Runs a [`program`] on a simulated host, and reports its [`events`].
+//!
+//! Only [`linux`] uses real processes and files. On other platforms, `unsupported.rs` takes its place.
 
 pub(crate) mod events;
 #[cfg_attr(
@@ -6,4 +8,4 @@ pub(crate) mod events;
     path = "unsupported.rs"
 )]
 pub(crate) mod linux;
-
+pub(crate) mod program;

@@ -1,7 +1,8 @@
 //! Stands in for the module `linux` on other platforms, where the loader rejects every program.
 
-use crate::keys::plan::{Executable, InitialFile, ProgramPlan};
+use super::program::{Executable, InitialFile, ProgramPlan};
 use std::path::PathBuf;
+use std::sync::Arc;
 use winstorm_scenario::WorldBuilder;
 use winstorm_sim::{Host, HostId};
 
@@ -19,7 +20,7 @@ pub(crate) fn version(_: &ProgramPlan) -> Option<String> {
     None
 }
 
-pub(crate) fn install(_: &mut WorldBuilder<'_>, _: HostId) {}
+pub(crate) fn install(_: &mut WorldBuilder<'_>, _: HostId, _: Arc<ProgramPlan>) {}
 
 pub(crate) fn written_files(_: &Host) -> Vec<(PathBuf, Vec<u8>)> {
     Vec::new()

@@ -8,7 +8,7 @@ mod dhcpd;
 
 use super::keywords::ProgramEntry;
 use crate::host::linux::{find_domain, find_executable};
-use super::plan::{ProgramPlan, START_SCRIPT};
+use crate::host::program::{ProgramPlan, START_SCRIPT};
 use std::net::Ipv4Addr;
 use winstorm_base::unique_in_order;
 use winstorm_browser::keys::keywords::BrowserHostKeys;

@@ -7,13 +7,14 @@
 //!
 //! Reading a program inspects the real machine, and so must not happen if `refusal` objects.
 
-use crate::host::events::Executables;
 use super::keywords::{Interface, KEYS, ProgramEntry};
-use crate::host::linux;
-use super::plan::{InitialFile, ProgramPlan, SERVICE, program_of, programs, pull_partners};
+use super::plan::{program_of, programs, pull_partners};
 use super::presets::{Configuration, Preset};
+use crate::host::events::Executables;
+use crate::host::linux;
+use crate::host::program::{InitialFile, ProgramPlan, SERVICE};
 use std::sync::Arc;
-use winstorm_base::{ActorId, sorted_by_key};
+use winstorm_base::sorted_by_key;
 use winstorm_browser::keys::keywords::BrowserHostKeys;
 use winstorm_dhcp::keys::server::SERVER_KEY;
 use winstorm_language::document::{Item, Toml};
@@ -26,7 +27,7 @@ use winstorm_netbios::keys::setup::NetbiosKeys;
 use winstorm_netbios::keys::wins::keywords::ServerKeys;
 use winstorm_netbios::keys::wins::plan::{WinsPlan, WinsPlanExt};
 use winstorm_netbios::nbt::NameUse;
-use winstorm_scenario::metrics::{ProgramIdentity, Topology};
+use winstorm_scenario::metrics::ProgramIdentity;
 use winstorm_scenario::{
     Approximation, Diagnostic, ExplainSections, InputFile, MemoryUse, Plan, PlanBuilder, ReadPass,
     RunsProgram, ServiceDescription, Setup, WorldBuilder, WorldPlan,
@@ -120,25 +121,12 @@ impl Setup for ProgramSetup {
     }
 
     fn install(&self, builder: &mut WorldBuilder<'_>) -> Result<(), NameError> {
-        for (host, _) in programs(builder.plan) {
+        for (host, program) in programs(builder.plan) {
             builder.world.emits_packets = true;
-            linux::install(builder, host);
+            linux::install(builder, host, program.clone());
         }
         Ok(())
     }
-}
-
-pub(crate) fn topology(plan: &Plan) -> Topology {
-    let mut topology = Topology::default();
-    let named = |host: HostId| (ActorId(host.0), plan.server_name(host));
-    for (host, program) in programs(plan) {
-        topology.roles.push((ActorId(host.0), program.title.clone()));
-        for &(partner, _) in program.wins_partners.iter().flatten() {
-            topology.title = "WINS replication partners";
-            topology.flows.push([named(partner), named(host)]);
-        }
-    }
-    topology
 }
 
 /// Marks the results that are computed from the state of simulated servers alone.

@@ -7,11 +7,11 @@
 
 use super::REQUEST_TIME;
 use super::case::{Case, Reported};
-use crate::history::questions::FailsResource;
 use crate::history::{NodeEvent, NodeEventKind, describe_give_up};
 use crate::host::current::resource;
 use crate::host::events::ClusterProtocolEvent::{ResourceError, ResourceRuns};
 use crate::host::resources::codes;
+use crate::keys::facts::FailsResource;
 use crate::keys::grammar::{GroupKeys, PropertyKeys, ResourceKeys};
 use crate::{ClusterProfile, GiveUpReason, NodeId, ResourceId, ResourceKind, ResourceState};
 use winstorm_base::{SimDuration, SimTime};

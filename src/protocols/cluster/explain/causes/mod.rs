@@ -18,13 +18,14 @@ mod owners;
 mod quorum;
 mod replicas;
 
-use crate::keys::invariant;
-use crate::history::questions::{ClusterCheck, OwnerlessGroup, Subject};
-use crate::history::{NodeEventKind, ObservedCluster, Outage, metrics};
+use crate::history::questions::{ClusterCheck, Subject};
+use crate::history::recorder::ClusterHistory;
+use crate::history::{NodeEventKind, Outage, catalogue};
 use crate::host::current::{at_owner, name_of, resource};
 use crate::host::resources::program_of;
-use crate::keys::lowering::refs::group_key;
-use crate::keys::plan::{ClusterPlanExt, ClusterRef};
+use crate::keys::facts::OwnerlessGroup;
+use crate::keys::invariant;
+use crate::keys::plan::{ClusterPlanExt, ClusterRef, group_key};
 use crate::{GroupId, NodeId, ResourceId, ResourceState};
 use case::{Case, Reported};
 use std::any::Any;
@@ -44,14 +45,12 @@ const WHOLE_CLUSTER: NodeId = NodeId(1);
 /// The longest time from an administrator's request to its first effect on the group's owner.
 const REQUEST_TIME: SimDuration = SimDuration::from_secs(1);
 
-/// Answers `question` if it concerns `cluster`.
-pub(crate) fn answer(
-    cluster: ClusterRef,
-    observed: &ObservedCluster,
-    question: &dyn Any,
-    inquiry: &mut Inquiry<'_>,
-) {
-    Case::new(cluster, observed, inquiry).answer(question);
+/// Answers `question` for each cluster that it concerns.
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<ClusterHistory>() else { return };
+    for (cluster, observed) in (0..).map(ClusterRef).zip(&history.clusters) {
+        Case::new(cluster, observed, inquiry).answer(question);
+    }
 }
 
 impl Case<'_, '_> {
@@ -86,7 +85,8 @@ impl Case<'_, '_> {
             let scope = self.inquiry.violation.as_ref().and_then(|failed| failed.scope.as_ref());
             let is_own = scope.is_none_or(|scope| *scope == self.plan.name);
             let is_split = splits.iter().any(|split| split.name == *name);
-            if is_own && *name == invariant::NEWEST_IS_RESTORED.name && config.is_failover_cluster() {
+            if is_own && *name == invariant::NEWEST_IS_RESTORED.name && config.is_failover_cluster()
+            {
                 return self.lost_change(None);
             }
             let excuse = self.inquiry.violation.as_ref().and_then(|failed| failed.excuse.as_ref());
@@ -247,30 +247,30 @@ impl Case<'_, '_> {
 
         let own = if self.inquiry.view.plan.clusters().len() > 1 { &self.plan.name } else { "" };
         let is = |metric: &MetricDefinition| metric.named(&[own]) == name;
-        if is(&metrics::LOST_CHANGES) || is(&metrics::RECOVERY_POINT) {
+        if is(&catalogue::LOST_CHANGES) || is(&catalogue::RECOVERY_POINT) {
             self.lost_change(None)
-        } else if is(&metrics::CHECKPOINT_FAILURES) {
+        } else if is(&catalogue::CHECKPOINT_FAILURES) {
             self.failed_restore(self.history.events().rfind(|event| event.is_failed_restore())?)
-        } else if is(&metrics::RESOURCE_FAILURES) {
+        } else if is(&catalogue::RESOURCE_FAILURES) {
             self.failure(self.history.events().rfind(|event| event.failed().is_some())?)
-        } else if is(&metrics::DETECT) {
+        } else if is(&catalogue::DETECT) {
             self.slow_detection(WHOLE_CLUSTER, "The cluster is slow to detect a node failure")
-        } else if is(&metrics::ARBITRATE) {
+        } else if is(&catalogue::ARBITRATE) {
             self.slow_arbitration(WHOLE_CLUSTER, "The quorum arbitration is slow")
         } else if let Some(failover) = self.failover_that_exceeds(name) {
             self.outage(failover, None)
         } else {
             let groups = (0..).map(GroupId).zip(&self.plan.config.groups).filter(|(_, group)| {
-                is(&metrics::DOWNTIME)
-                    || is(&metrics::ONLINE)
-                    || metrics::OF_GROUP_DOWNTIME
+                is(&catalogue::DOWNTIME)
+                    || is(&catalogue::ONLINE)
+                    || catalogue::OF_GROUP_DOWNTIME
                         .iter()
                         .any(|metric| metric.named(&[own, &slug(&group.name)]) == name)
             });
             let mut outages: Vec<Outage> = Vec::new();
             for (group, _) in groups {
                 let history = self.observed.group(group);
-                if is(&metrics::ONLINE) {
+                if is(&catalogue::ONLINE) {
                     outages.extend(&history.outages);
                     outages.push(history.first_start());
                 } else {

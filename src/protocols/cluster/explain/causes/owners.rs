@@ -7,10 +7,10 @@
 
 use super::REQUEST_TIME;
 use super::case::{Case, Reported};
-use crate::history::questions::MovesGroup;
 use crate::history::{NodeEvent, NodeEventKind, Outage, describe_inaction};
 use crate::host::current::{GroupState, at_owner, group_online, group_state, resource, service};
 use crate::host::events::ClusterProtocolEvent::Answer;
+use crate::keys::facts::MovesGroup;
 use crate::keys::grammar::{GroupKeys, ResourceKeys};
 use crate::{
     ClusterError, ClusterObservation, Failback, GroupId, Inaction, NodeId, ResourceConfig,

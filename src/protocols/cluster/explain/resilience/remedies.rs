@@ -4,8 +4,7 @@
 //! A remedy is only a candidate. The survival table simulates it, and reports what it does.
 
 use crate::keys::clients::assumes_clients;
-use crate::keys::grammar::{ClusterKeys, PropertyKeys, VotingKeys};
-use crate::keys::lowering::availability::AvailabilityKeys;
+use crate::keys::grammar::{AvailabilityKeys, ClusterKeys, PropertyKeys, VotingKeys};
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
 use crate::machines::membership::{HeartbeatTiming, RouteScope};
 use crate::{ClusterProfile, ClusterVersion, ResourceId, ResourceKind};

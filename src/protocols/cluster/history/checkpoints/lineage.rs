@@ -4,8 +4,8 @@
 //! it overwrote. The tree branches when two nodes continue from the same version. A write extends
 //! the branch of its node, and a restore moves the node to the branch of the restored content.
 
-use super::parts::{KeyPart, PartContent, PartPath, content_at, differences};
 use super::listed::CheckpointId;
+use super::parts::{KeyPart, PartContent, PartPath, content_at, differences};
 use crate::{NodeId, NodeSet};
 use winstorm_base::{SimTime, SortedMap, SortedSet, sorted_by_key};
 use winstorm_registry::{KeyPath, RegKey};

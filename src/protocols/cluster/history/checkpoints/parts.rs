@@ -15,7 +15,7 @@ pub(crate) struct PartPath {
 }
 
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(super) enum KeyPart {
+pub(crate) enum KeyPart {
     /// The existence of the key itself.
     Key,
     Rights,

@@ -20,7 +20,11 @@
 //! instant. Whatever replaces a key without being an edit, such as a boot or a restore, must
 //! therefore call [`KeyTracker::reset_baseline`] before then.
 
+use super::lineage::{KeyLineage, Succession, Successor, Write};
+use super::listed::{CheckpointId, FEW_KEYS, ListedKeys, visit_changed};
+use super::parts::{PartContent, PartPath, content_at, display_value};
 use crate::history::inspector::{ClusterInspector, ClusterStateView};
+use crate::host::current::{name_of, owner_of};
 use crate::host::events::{ClusterProtocolEvent, KeyEvent};
 use crate::{ClusterConfig, ClusterObservation, Database, NodeId, NodeSet, ResourceId, SaveCause};
 use std::sync::Arc;
@@ -28,11 +32,6 @@ use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_registry::{KeyPath, RegKey, Registry};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_sim::{HostEventKind, HostState};
-
-use super::lineage::{KeyLineage, Succession, Successor, Write};
-use super::parts::{PartContent, PartPath, content_at, display_value};
-use super::listed::{CheckpointId, FEW_KEYS, ListedKeys, visit_changed};
-use crate::host::current::{name_of, owner_of};
 
 /// The maximum number of saves of a constantly changing key that the timeline shows. Further saves
 /// are only counted.

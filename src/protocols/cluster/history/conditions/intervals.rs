@@ -1,13 +1,16 @@
 //! The conditions on what happened to a cluster during an interval: downtime, lost registry changes
 //! and violations of invariants.
 
-use crate::keys::invariant;
+use crate::history::invariants::violations_in;
 use crate::history::questions::{ClusterCheck, Subject};
-use crate::history::{Downtime, KeyLoss, describe_give_up, describe_outage_cause, observed};
+use crate::history::recorder::observed;
+use crate::history::{Downtime, KeyLoss, describe_give_up, describe_outage_cause};
 use crate::host::admin::ClusterWorld;
 use crate::host::current::{name_of, resource};
 use crate::keys::describe::{describe_group, describe_resource};
+use crate::keys::facts::ExpectedQuirks;
 use crate::keys::grammar::SelectorKeys;
+use crate::keys::invariant;
 use crate::keys::lowering::refs::{cluster_named, group_named, resource_named};
 use crate::keys::plan::{ClusterPlanExt, ClusterRef};
 use crate::{GroupId, NodeId, ResourceId};
@@ -27,10 +30,6 @@ const LOSSES_MAX: usize = 3;
 
 /// The start and the end of the period in which a condition is checked.
 type Interval = (SimTime, SimTime);
-
-/// A cluster and the documented Windows defects, such as Q289863, that the scenario expects to
-/// violate its invariants.
-pub(crate) struct ExpectedQuirks(pub ClusterRef, pub Vec<String>);
 
 #[derive(Keys)]
 #[keys(table = "a downtime condition")]
@@ -346,7 +345,7 @@ struct Violations {
 impl Violations {
     /// Returns the first violation that decides the condition.
     fn decisive<'a>(&self, view: &View<'a>, (from, until): Interval) -> Option<&'a Violation> {
-        invariant::violations_in(self.cluster, view).find(|violation| {
+        violations_in(self.cluster, view).find(|violation| {
             let is_listed = matches!(violation.excuse,
                 Some(Excuse::Defect(article)) if self.articles.iter().any(|own| own == article));
             (from..=until).contains(&violation.at) && is_listed == self.is_wanted

@@ -9,8 +9,8 @@
 pub(super) mod intervals;
 pub(crate) mod replicas;
 
-use super::observed;
 use super::questions::{ClusterCheck, Subject};
+use super::recorder::observed;
 use crate::host::admin::{ClusterWorld, ClusteredHost};
 use crate::host::current::{
     self, at_owner, crashed_resource, group_serves, group_state, is_service_exit, member_service,

@@ -11,12 +11,12 @@
 //! file of its own. State that must end with a node's service belongs in [`TrackedNode`]; the rest
 //! describes the quorum, and outlives the nodes.
 
-use crate::keys::invariant;
+use crate::history::checkpoints::listed::CheckpointId;
 use crate::history::inspector::{
     CheckContext, Checks, ClusterInspector, Quirk, SeenCheckpoint, removal_detection_time,
 };
-use crate::history::checkpoints::listed::CheckpointId;
 use crate::host::events::KeyEvent;
+use crate::keys::invariant;
 use crate::machines::checkpoint::RETRY;
 use crate::machines::config::QuorumStore;
 use crate::{ClusterObservation, ClusterProfile, NodeId, NodeSet, ResourceId, ResourceState};

@@ -7,9 +7,9 @@
 //! takes part that may still have the other history; see [`Fork`].
 
 use super::{Invariants, UPDATES_MAX};
-use crate::keys::invariant;
 use crate::history::describe::QUORUM;
 use crate::history::inspector::CheckContext;
+use crate::keys::invariant;
 use crate::{ClusterObservation, NodeId, NodeSet};
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::Excuse;

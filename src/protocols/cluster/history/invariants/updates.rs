@@ -1,10 +1,12 @@
 //! Checks each global update that a node applies: the members apply the same updates in the same
 //! order, and no node carries on after reusing the sequence number of a confirmed update.
 
-use super::{AppliedUpdate, Invariants, SequenceReuse, UPDATES_MAX, allow_time_to_halt, update_name};
-use crate::keys::invariant;
+use super::{
+    AppliedUpdate, Invariants, SequenceReuse, UPDATES_MAX, allow_time_to_halt, update_name,
+};
 use crate::NodeId;
 use crate::history::inspector::CheckContext;
+use crate::keys::invariant;
 
 impl Invariants {
     /// Checks that the node applies updates without gaps, and the same ones as the other members.

@@ -24,7 +24,7 @@ pub(crate) use availability::Replicas;
 
 use super::events::ClusterProtocolEvent;
 use super::service::{ClusterHost, ScheduledWork};
-use crate::keys::plan::dependency_closure;
+use crate::machines::config::dependency_closure;
 use crate::{
     ClusterInput, FailureCause, GroupId, ResourceCall, ResourceConfig, ResourceEvent, ResourceId,
     ResourceKind,

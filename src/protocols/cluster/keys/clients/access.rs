@@ -1,15 +1,13 @@
-//! The paths from the clients to the nodes, as of the latest fault or step.
-//!
-//! Clients that have always had the same paths form a [`Cohort`], which needs only one history. All clients
-//! of a group begin in one cohort, and a fault that treats them differently splits it for good.
+//! Updates the clients' [`Access`] to each cluster after a fault or step.
 
-use super::client_set::{Client, ClientSet, Site, client_sets};
-use super::peers::{Adapter, Sides};
+use super::client_set::client_sets;
+use crate::host::access::{
+    Access, Adapter, Client, ClientSet, Cohort, Path, Position, Sides, Site,
+};
 use crate::host::admin::ClusterWorld;
 use crate::host::site::{ClusterSpec, Clusters};
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
-use crate::{GroupId, NodeId, NodeSet};
-use std::sync::Arc;
+use crate::{NodeId, NodeSet};
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::observation::serving::{
     ASSUMED_CLIENT, AccessChanged, endpoint, is_server, set_unreachable,
@@ -25,64 +23,6 @@ const USABLE_PPM: u32 = 100_000;
 const CLEAR_PPM: u32 = 950_000;
 /// The added time of a round trip from which a program notices the delay.
 const NOTICEABLE_DELAY: SimDuration = winstorm_scenario::metrics::lookups::NOTICEABLE;
-
-/// The state of the path from a client to an adapter of a node, from worst to best.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Path {
-    /// There would be no route even without faults.
-    NoRoute,
-    Cut,
-    /// Packets are lost or late. Whether that stops a client depends on its program.
-    Impaired,
-    Clear,
-}
-
-/// The access of all clients to one cluster.
-#[derive(Clone, Default, Debug)]
-pub(crate) struct Access {
-    adapters: Arc<[Adapter]>,
-    client_sets: Arc<[ClientSet]>,
-    /// The index of each group's client set.
-    client_set_of: Arc<[usize]>,
-    /// The cohorts of each client set. New ones are only appended.
-    cohorts: Vec<Vec<Cohort>>,
-    /// Whether each of `adapters` was unplugged at the latest update.
-    was_unplugged: Vec<bool>,
-    /// Whether the latest update found no fault that concerns the paths.
-    was_calm: bool,
-    pub sides: Sides,
-    /// The first host that a partition has separated from a node without any effect on a client, although
-    /// the scenario names no clients. Its author probably meant that host as one.
-    pub separated_bystander: Option<HostId>,
-}
-
-/// Clients that have always had the same access.
-#[derive(Clone, Debug)]
-pub(crate) struct Cohort {
-    /// Indices into [`ClientSet::clients`].
-    pub clients: Arc<[usize]>,
-    /// The index of the cohort from which this one split off, and whose past it shares.
-    pub parent: usize,
-    pub position: Position,
-}
-
-/// The access of one client.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) struct Position {
-    /// The path to each adapter, without regard to whether the adapter is unplugged.
-    paths: Vec<Path>,
-    /// Whether nothing says on which side of a partition the client is, so that it joins the side that
-    /// keeps quorum.
-    pub follows_quorum: bool,
-    /// Whether the client's site is without power, or is cut off from all nodes outside it.
-    pub is_site_lost: bool,
-}
-
-impl Position {
-    pub(crate) fn has_impaired_path(&self) -> bool {
-        self.paths.contains(&Path::Impaired)
-    }
-}
 
 /// See [`Setup::update_access`](winstorm_scenario::Setup::update_access).
 pub(crate) fn update_access(plan: &Plan, world: &mut World, now: SimTime) -> Vec<HostId> {
@@ -179,59 +119,12 @@ impl Access {
         }
     }
 
-    /// Returns the clients of `group`.
-    pub(crate) fn client_set(&self, group: GroupId) -> &ClientSet {
-        &self.client_sets[self.client_set_index(group)]
-    }
-
-    /// Returns the cohorts into which the clients of `group` are divided. There is at least one.
-    pub(crate) fn cohorts(&self, group: GroupId) -> &[Cohort] {
-        &self.cohorts[self.client_set_index(group)]
-    }
-
-    /// Returns the path from `cohort` to the adapter of `node` on `subnet` or, without a subnet, the best
-    /// path to the node on a client network.
-    pub(crate) fn path(
-        &self,
-        cohort: &Cohort,
-        node: NodeId,
-        subnet: Option<SubnetId>,
-        world: &World,
-    ) -> Path {
-        let mut best = Path::NoRoute;
-        for (adapter, &path) in self.adapters.iter().zip(&cohort.position.paths) {
-            let is_meant =
-                subnet.map_or(adapter.carries_clients, |subnet| subnet == adapter.subnet);
-            if adapter.node == node && is_meant {
-                // A node that boots without its cable causes no update, so the link is read now.
-                best =
-                    best.max(if adapter.is_unplugged(world) { path.min(Path::Cut) } else { path });
-            }
-        }
-        best
-    }
-
-    /// Returns `true` if `cohort` can reach `node` on a client network.
-    pub(crate) fn reaches(&self, cohort: &Cohort, node: NodeId, world: &World) -> bool {
-        self.path(cohort, node, None, world) > Path::Cut
-    }
-
-    /// Returns `true` if some client of `group` can reach `node` on a client network.
-    pub(crate) fn is_reached(&self, group: GroupId, node: NodeId, world: &World) -> bool {
-        self.cohorts(group).iter().any(|cohort| self.reaches(cohort, node, world))
-    }
-
     /// Returns `true` if all clients are assumed, and no fault separates any of them or any nodes.
     fn is_unharmed_and_assumed(&self) -> bool {
         let mut cohorts = self.cohorts.iter().flatten();
         self.client_sets.iter().all(ClientSet::is_assumed)
             && self.sides.unheard.is_empty()
             && cohorts.all(|cohort| !cohort.position.paths.contains(&Path::Cut))
-    }
-
-    fn client_set_index(&self, group: GroupId) -> usize {
-        // A group that was created during the run has the clients of the Cluster Group.
-        *self.client_set_of.get(usize::from(group.0)).unwrap_or(&self.client_set_of[0])
     }
 
     fn update(&mut self, spec: &ClusterSpec, plan: &Plan, world: &World, now: SimTime) -> Changes {

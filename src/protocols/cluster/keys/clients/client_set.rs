@@ -1,44 +1,12 @@
 //! Finds the clients of each group in the plan.
 
+use crate::host::access::{Client, ClientSet, Site};
 use crate::keys::plan::ClusterPlan;
 use crate::{NetworkId, ResourceKind, WitnessKind};
-use winstorm_base::{SortedMap, SortedSet, unique_in_order};
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_scenario::{ConnectsTo, HostPlan, NamesWanted, Plan};
 use winstorm_sim::net::SubnetId;
 use winstorm_sim::{HostId, World};
-
-/// A client of a group.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub(crate) enum Client {
-    /// A host that the group's key `clients` or a workload names. `port` is the TCP port to which a
-    /// program on it connects, if it has one.
-    Named { host: HostId, port: Option<u16> },
-    /// The client that a group without named ones gets on each subnet which has a route to it, and has
-    /// neither a node nor a cloud witness.
-    Assumed(SubnetId),
-    /// The client that is assumed if there is no such subnet, or only that of a witness in a site. It is on
-    /// the client network of whichever node has the group.
-    BesideOwner,
-}
-
-/// The clients of one or more groups.
-#[derive(Debug)]
-pub(crate) struct ClientSet {
-    /// There is at least one client, and either all or none are named.
-    pub clients: Vec<Client>,
-    /// The indices of the workloads that name some of the clients.
-    pub workloads: Vec<usize>,
-    /// The sites that have clients.
-    pub(super) sites: Vec<Site>,
-}
-
-/// The parts of a site that matter to a group.
-#[derive(Debug)]
-pub(super) struct Site {
-    /// Indices into [`ClientSet::clients`].
-    pub clients: Vec<usize>,
-    pub nodes: crate::NodeSet,
-}
 
 /// Everything that the clients of a group follow from. A cluster may have thousands of groups, most of
 /// which agree in this.
@@ -51,7 +19,7 @@ struct Sources {
 }
 
 /// Returns the distinct client sets of `cluster`, and for each group the index of its client set.
-pub(super) fn client_sets(
+pub(crate) fn client_sets(
     cluster: &ClusterPlan,
     plan: &Plan,
     world: &World,
@@ -78,47 +46,6 @@ pub(super) fn client_sets(
 pub(crate) fn assumes_clients(cluster: &ClusterPlan, plan: &Plan) -> bool {
     let all = sources_by_group(cluster, plan);
     all.iter().any(|sources| named_clients(sources, cluster, plan).is_empty())
-}
-
-impl Client {
-    /// Returns the subnet on which the plan puts the client, unless it follows the owner.
-    pub(crate) fn subnet(self, plan: &Plan) -> Option<SubnetId> {
-        match self {
-            Client::Named { host, .. } => Some(plan.hosts[host.index()].subnet),
-            Client::Assumed(subnet) => Some(subnet),
-            Client::BesideOwner => None,
-        }
-    }
-}
-
-impl ClientSet {
-    /// Returns `true` if the scenario names none of the clients.
-    pub(crate) fn is_assumed(&self) -> bool {
-        !matches!(self.clients[0], Client::Named { .. })
-    }
-
-    /// Returns the names of the clients at `indices`. The name of a subnet stands for all of its clients.
-    pub(crate) fn names(&self, indices: &[usize], plan: &Plan) -> Vec<String> {
-        let selected = SortedSet::from_iter(indices.iter().copied());
-        let mut has_others = SortedSet::new();
-        for (index, client) in self.clients.iter().enumerate() {
-            if !selected.contains(&index) {
-                has_others.extend(client.subnet(plan));
-            }
-        }
-        let mut names = Vec::new();
-        for &index in &selected {
-            let client = self.clients[index];
-            names.push(match (client, client.subnet(plan)) {
-                (Client::Named { host, .. }, Some(subnet)) if has_others.contains(&subnet) => {
-                    plan.name_of(host)
-                }
-                (_, Some(subnet)) => &plan.subnets[subnet.index()].name,
-                (_, None) => "the owner's subnet",
-            });
-        }
-        unique_in_order(names.into_iter().map(String::from))
-    }
 }
 
 fn sources_by_group(cluster: &ClusterPlan, plan: &Plan) -> Vec<Sources> {

@@ -6,6 +6,6 @@ mod client_set;
 mod needs;
 mod peers;
 
-pub(crate) use access::{Access, Cohort, Path, update_access};
-pub(crate) use client_set::{Client, ClientSet, assumes_clients};
+pub(crate) use access::update_access;
+pub(crate) use client_set::assumes_clients;
 pub(crate) use needs::auxiliary_resources;

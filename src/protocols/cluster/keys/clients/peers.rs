@@ -1,37 +1,14 @@
-//! The adapters of the nodes, and the sides into which faults divide the nodes.
+//! Finds the adapters of the nodes, and the sides into which faults divide the nodes.
 
+use crate::host::access::{Adapter, Sides};
 use crate::host::current::service;
 use crate::host::site::ClusterSpec;
 use crate::machines::votes::{Partition, Verdict};
 use crate::{NetworkId, NodeId, NodeSet};
-use std::net::Ipv4Addr;
-use winstorm_base::{ActorId, SimTime, SortedMap};
-use winstorm_scenario::observation::serving::{ASSUMED_CLIENT, endpoint, is_unplugged};
-use winstorm_sim::net::{Endpoint, SubnetId};
-use winstorm_sim::{HostId, World};
-
-/// The adapter of a node on one of the cluster's networks.
-#[derive(Copy, Clone, Debug)]
-pub(super) struct Adapter {
-    pub node: NodeId,
-    pub host: HostId,
-    pub subnet: SubnetId,
-    pub carries_clients: bool,
-    carries_heartbeats: bool,
-    address: Ipv4Addr,
-}
-
-/// How faults divide the nodes. A node that is separated from no other has no entries.
-#[derive(Clone, Default, PartialEq, Eq, Debug)]
-pub(crate) struct Sides {
-    /// For each node, the nodes with which it cannot exchange heartbeats.
-    pub unheard: SortedMap<NodeId, NodeSet>,
-    /// For each node, the nodes on other sides of a partition: they are separated from it on all networks,
-    /// but a client beside them would reach them.
-    opposite: SortedMap<NodeId, NodeSet>,
-    /// The members whose side cannot keep quorum, while another side can.
-    pub(super) outvoted: NodeSet,
-}
+use winstorm_base::SimTime;
+use winstorm_scenario::observation::serving::{ASSUMED_CLIENT, endpoint};
+use winstorm_sim::World;
+use winstorm_sim::net::Endpoint;
 
 impl Adapter {
     /// Returns the adapters of all nodes, ordered by node.
@@ -53,15 +30,6 @@ impl Adapter {
             }
         }
         adapters
-    }
-
-    pub(super) fn endpoint(&self) -> Endpoint {
-        (self.subnet, ActorId(self.host.0))
-    }
-
-    pub(super) fn is_unplugged(&self, world: &World) -> bool {
-        let interface = world.net.interface_at(self.address);
-        interface.is_some_and(|interface| is_unplugged(self.host, interface, world))
     }
 
     fn reaches(&self, other: Endpoint, world: &World, now: SimTime) -> bool {
@@ -121,11 +89,6 @@ impl Sides {
             }
         }
         sides
-    }
-
-    /// Returns the nodes that a partition puts on another side than `node`.
-    pub(crate) fn opposite_of(&self, node: NodeId) -> NodeSet {
-        self.opposite.get(&node).copied().unwrap_or_default()
     }
 }
 

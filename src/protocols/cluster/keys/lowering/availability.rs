@@ -3,73 +3,17 @@
 use super::draft::Draft;
 use super::features::require_version;
 use super::node_list;
+use crate::keys::grammar::{AvailabilityKeys, AvailabilityMode, FailoverMode, ReplicaKeys};
 use crate::machines::membership::HeartbeatTiming;
 use crate::{AvailabilityGroup, ClusterVersion, NodeId, NodeSet, ReplicaRecord, ResourceId};
 use winstorm_base::SimDuration;
 use winstorm_language::diagnose::Diagnostic;
-use winstorm_language::document::{Item, Span, Table, text_node};
-use winstorm_language::parameters::keyword_enum;
+use winstorm_language::document::{Item, Span, text_node};
 use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::PlanBuilder;
 
 /// The longest of the times of an availability group. The database stores them as 32-bit milliseconds.
 const TIME_MAX: SimDuration = SimDuration::from_hours(24);
-
-/// The keys of an `availability-group` resource.
-#[derive(Keys, Copy, Clone)]
-pub(crate) struct AvailabilityKeys<'a> {
-    /// The timeout of the lease between the primary of an `availability-group` and its cluster service. See
-    /// also the cluster's `lease_lasts_half`.
-    #[key(default = "20s")]
-    pub lease_timeout: Spanned<'a, SimDuration>,
-    /// The time without a health report after which an `availability-group` fails.
-    #[key(default = "30s")]
-    pub health_check_timeout: Spanned<'a, SimDuration>,
-    /// The silence after which the primary of an `availability-group` disconnects a secondary.
-    #[key(default = "10s")]
-    pub session_timeout: Spanned<'a, SimDuration>,
-    /// The time that an `availability-group` takes to come online. It depends on the installation.
-    #[key(default = "5s")]
-    pub starts_in: Spanned<'a, SimDuration>,
-    /// The time that a secondary of an `availability-group` takes to catch up after it has reconnected. It
-    /// depends on the installation.
-    #[key(default = "10s")]
-    pub synchronizes_in: Spanned<'a, SimDuration>,
-    /// The modes of the replicas of an `availability-group`, by node. Every possible owner has a replica.
-    /// Default: synchronous commit and automatic failover.
-    #[key(kind = Named("host", &Table(ReplicaKeys::SPEC)))]
-    pub replica: &'a Table,
-}
-
-#[derive(Keys)]
-#[keys(table = "an availability replica")]
-struct ReplicaKeys<'a> {
-    /// Whether the primary waits for this replica. Only a replica with synchronous commit is ever
-    /// synchronized.
-    #[key(default = "synchronous-commit")]
-    availability_mode: AvailabilityMode,
-    /// Whether the cluster may fail over to and from this replica by itself. Default: "automatic" with
-    /// synchronous commit, otherwise "manual".
-    failover_mode: Spanned<'a, Option<FailoverMode>>,
-}
-
-#[derive(Copy, Clone, PartialEq)]
-enum AvailabilityMode {
-    Synchronous,
-    Asynchronous,
-}
-
-#[derive(Copy, Clone, PartialEq)]
-enum FailoverMode {
-    Automatic,
-    Manual,
-}
-
-keyword_enum! { AvailabilityMode {
-    "synchronous-commit" => Synchronous,
-    "asynchronous-commit" => Asynchronous,
-} }
-keyword_enum! { FailoverMode { "automatic" => Automatic, "manual" => Manual } }
 
 /// Reads an availability group whose `type` is at `span`. An empty list of `owners` means all nodes.
 pub(super) fn availability_group(

@@ -7,11 +7,6 @@ use winstorm_base::SortedMap;
 use winstorm_language::document::{Span, Table};
 use winstorm_netbios::keys::wins::plan::WinsPlan;
 
-/// The scenario key of the group that every cluster has.
-pub(super) const CLUSTER_GROUP_KEY: &str = "cluster-group";
-/// The display name of the group that every cluster has.
-pub(crate) const CLUSTER_GROUP_NAME: &str = "Cluster Group";
-
 /// A cluster definition that is still being read from the scenario file. The draft keeps the file's
 /// tables so that errors can point to their source.
 pub(super) struct Draft<'a> {

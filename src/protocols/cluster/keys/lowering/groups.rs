@@ -1,9 +1,10 @@
 //! Lowers a cluster's groups and their placement policies, including the group that the setup
 //! program creates.
 
-use super::draft::{CLUSTER_GROUP_KEY, CLUSTER_GROUP_NAME, Draft, DraftGroup, DraftResource};
+use super::draft::{Draft, DraftGroup, DraftResource};
 use super::{node_list, node_of};
 use crate::keys::grammar::{GroupKeys, ResourceKeys};
+use crate::keys::plan::{CLUSTER_GROUP_KEY, CLUSTER_GROUP_NAME};
 use crate::machines::config::FIRST_OWNER_WAIT;
 use crate::{Failback, GroupConfig, GroupId, NodeId, ResourceId, ResourceType};
 use winstorm_base::{SimDuration, SortedMap, unique_in_order};

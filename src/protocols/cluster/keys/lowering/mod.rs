@@ -23,8 +23,6 @@ pub(crate) mod resources;
 pub(crate) mod servers;
 mod voting;
 
-pub(crate) use draft::CLUSTER_GROUP_NAME;
-
 use super::describe::describe_profile;
 use super::grammar::{
     ClusterKeys, ClusterScenarioKeys, ClusterServiceKeys, GroupKeys, ResourceKeys, SharedDiskKeys,

@@ -4,12 +4,11 @@
 //! An unambiguous name needs no prefix. Otherwise it is qualified with its group or cluster:
 //! `files/disk`, `mars/files/disk`.
 
-use super::draft::{CLUSTER_GROUP_KEY, CLUSTER_GROUP_NAME};
 use super::node_of;
-use crate::history::questions::OwnerlessGroup;
 use crate::host::current::{is_owned, owner_now};
 use crate::keys::describe::{describe_group, describe_quorum_of};
-use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
+use crate::keys::facts::OwnerlessGroup;
+use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef, group_key};
 use crate::{DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use std::sync::Arc;
 use winstorm_language::diagnose::{Basis, Diagnostic, listed, nearest};
@@ -274,9 +273,4 @@ fn owner_target(
 fn among(builder: &PlanBuilder<'_>, of: ClusterRef, selection: Selection) -> Option<HostTarget> {
     let hosts = builder.plan.cluster(of).hosts.clone();
     (!hosts.is_empty()).then_some(HostTarget { hosts, selection })
-}
-
-/// Returns the scenario key of the group with this display name.
-pub(crate) fn group_key(name: &str) -> &str {
-    if name == CLUSTER_GROUP_NAME { CLUSTER_GROUP_KEY } else { name }
 }

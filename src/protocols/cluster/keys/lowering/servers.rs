@@ -1,8 +1,7 @@
 //! Clustered WINS servers: their configuration, and how a scenario refers to them.
 
-use super::refs::group_key;
 use crate::keys::grammar::{ClusterKeys, ClusterScenarioKeys, ResourceKeys};
-use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
+use crate::keys::plan::{ClusterPlan, ClusterPlanExt, group_key};
 use crate::{ResourceKind, ResourceType};
 use winstorm_language::Keys;
 use winstorm_netbios::keys::wins::plan::{ClusteredWins, WINS_SERVICE, WinsPlanExt};

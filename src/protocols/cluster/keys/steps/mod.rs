@@ -6,12 +6,12 @@ mod maintenance;
 pub(crate) mod repairs;
 
 use super::describe::{describe_group, describe_resource, node_names};
+use super::facts::{AddedKey, FailsResource, MovesGroup};
 use super::grammar::SelectorKeys;
 use super::keywords::ANY_CLUSTER;
 use super::lowering::features::require_server_cluster;
 use super::lowering::refs::{cluster_named, group_named, node_named, read_member, resource_named};
 use super::plan::{ClusterPlanExt, ClusterRef};
-use crate::history::questions::{FailsResource, MovesGroup};
 use crate::host::admin::ClusterWorld;
 use crate::host::current::{at_owner, group_online, member, service, state_of};
 use crate::host::site::ClusterSite;
@@ -199,13 +199,6 @@ pub(crate) const STEPS: &[Keyword<Step>] = &[
         set_quorum_log_max,
     ),
 ];
-
-/// Records in the plan that some step adds this registry key as a checkpoint, so that other steps
-/// and conditions may refer to the key.
-pub(crate) struct AddedKey {
-    pub cluster: ClusterRef,
-    pub key: KeyPath,
-}
 
 /// The view of the cluster from the node to which a scenario step sends its request.
 pub(super) struct RequestView<'a> {

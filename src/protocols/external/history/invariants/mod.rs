@@ -9,7 +9,7 @@ mod leases;
 mod masters;
 mod names;
 
-use super::recorder::FAILURES;
+use super::catalogue::FAILURES;
 use winstorm_scenario::{Checking, Invariant, InvariantSet};
 
 pub(crate) use names::{NameMessage, is_wins_server};

@@ -12,7 +12,7 @@
 
 use super::file_times::{FileTimes, wall_time};
 use super::supervision::{Cleanup, Failure};
-use crate::keys::plan::InitialFile;
+use crate::host::program::InitialFile;
 use nix::sys::statvfs::{FsFlags, statvfs};
 use std::ffi::OsStr;
 use std::fs::{self, File, Metadata, Permissions};

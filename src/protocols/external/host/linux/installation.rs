@@ -3,7 +3,7 @@
 use super::folder::Folder;
 use super::supervision::Failure;
 use super::trace::{Interface, System};
-use crate::keys::plan::{Executable, InitialFile, ProgramPlan, START_SCRIPT};
+use crate::host::program::{Executable, InitialFile, ProgramPlan, START_SCRIPT};
 use data_encoding::HEXLOWER;
 use sha2::{Digest, Sha256};
 use std::os::unix::fs::MetadataExt;

@@ -15,7 +15,7 @@ use super::json_lines::LineProgram;
 use super::supervision::Failure;
 use super::trace::{Datagram, Interface, System};
 use crate::host::events::{Executables, Incident, Logs, ProgramEvent, likely_complaint};
-use crate::keys::plan::{ProgramPlan, SERVICE, program_of};
+use crate::host::program::{ProgramPlan, SERVICE};
 use serde_json::json;
 use std::any::Any;
 use std::io::Read;
@@ -48,8 +48,8 @@ const RESOLVER_FILES: [(&str, &str); 4] = [
     ("etc/nsswitch.conf", "passwd: files\ngroup: files\nhosts: files {dns}\n"),
 ];
 
-pub(crate) fn install(builder: &mut WorldBuilder<'_>, host: HostId) {
-    let program = program_of(builder.plan, host).expect("the host has a program").clone();
+/// Adds the service that runs `program` to `host`.
+pub(crate) fn install(builder: &mut WorldBuilder<'_>, host: HostId, program: Arc<ProgramPlan>) {
     let planned = &builder.plan.hosts[host.index()];
     // nmbd counts whole seconds, and hosts whose seconds begin together tie in elections.
     let mut rng =

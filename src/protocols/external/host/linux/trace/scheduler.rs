@@ -14,7 +14,7 @@ use super::vdso;
 use crate::host::events::Incident;
 use crate::host::linux::folder::Folder;
 use crate::host::linux::supervision::{Failure, Watchdog, is_crash};
-use crate::keys::plan::ProgramPlan;
+use crate::host::program::ProgramPlan;
 use std::ffi::OsString;
 use std::fs::{self, File};
 use std::os::unix::ffi::OsStringExt;
@@ -67,7 +67,11 @@ impl System {
     }
 
     /// Gives the program one turn at the time `now`: runs its processes until none can continue.
-    pub(in crate::host::linux) fn run(&mut self, now: Now, folder: &mut Folder) -> Result<(), Failure> {
+    pub(in crate::host::linux) fn run(
+        &mut self,
+        now: Now,
+        folder: &mut Folder,
+    ) -> Result<(), Failure> {
         (self.now, self.turns) = (now, self.turns + 1);
         for process in self.processes.values_mut() {
             if let Some((_, interval)) = process.alarm.take_if(|(at, _)| *at <= now.time) {
