@@ -1,6 +1,7 @@
 //! Fake hardware for test nodes: a bus with disks, files that can be torn, full or damaged, and a
 //! registry. Nodes are numbered from 0.
 
+use crate::machines::quorum;
 use crate::machines::wire::{ShareRequest, ShareResponse};
 use crate::*;
 use winstorm_base::SortedMap;
