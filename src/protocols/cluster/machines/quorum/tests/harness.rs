@@ -89,7 +89,7 @@ pub(crate) struct Node {
     pub generation: u32,
     pub paused_until: Option<SimTime>,
     pub disks: DiskDriver,
-    pub quorum: Quorum,
+    pub(super) quorum: Quorum,
     pub database: Database,
     pub clusdb: Option<Vec<u8>>,
     pub formed: bool,
