@@ -7,6 +7,18 @@
 //! Programs run only on Linux on x86-64. The scenario keys and the invariants exist on every platform.
 //! See `docs/guide/programs.md`.
 //!
+//! Each folder uses only those before it:
+//!
+//! | folder | contents |
+//! | --- | --- |
+//! | `host` | the service that runs a real process on a simulated host |
+//! | `keys` | the host key `program`, the presets, and their plan |
+//! | `history` | what the programs did, and the metrics, conditions and invariants that judge it |
+//! | `explain` | state tables, diagrams, exported files and causes |
+//! | `plugin` | the declaration of all these to the simulator |
+//!
+//! There is no folder `machines`, because the programs take the place of state machines.
+//!
 //! This crate is internal to winstorm and promises no stability.
 
 // Most of a program's plan is used only to run it.
@@ -15,55 +27,10 @@
     allow(dead_code)
 )]
 
-mod events;
-mod exports;
+mod explain;
 mod history;
-mod invariants;
-mod investigator;
-mod keywords;
-#[cfg_attr(
-    not(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu")),
-    path = "unsupported.rs"
-)]
-mod linux;
-mod observers;
-mod plan;
-mod presets;
-mod setup;
+mod host;
+mod keys;
+mod plugin;
 
-use winstorm_scenario::metrics::Heading;
-use winstorm_scenario::{Instrumentation, Investigator, Keywords, Plugin, Reporting};
-
-/// Returns the plugin. It must follow the plugins whose services a program replaces.
-#[inline(never)]
-pub fn plugin() -> &'static Plugin {
-    &EXTERNAL
-}
-
-const EXTERNAL: Plugin = Plugin {
-    keywords: Keywords { conditions: &[keywords::PROGRAM_LOGGED], ..Keywords::EMPTY },
-    setup: Some(&setup::ProgramSetup),
-    instrumentation: Instrumentation {
-        history: history::history,
-        metrics: &[(Heading::NETWORK, history::METRICS)],
-        measure: history::measure,
-        invariant_sets: invariants::SETS,
-        ..Instrumentation::EMPTY
-    },
-    investigator: Investigator {
-        answer: history::answer,
-        // The other histories would take a host with a program for one without a server.
-        answers_first: true,
-        ..Investigator::EMPTY
-    },
-    reporting: Reporting {
-        state: observers::state,
-        lane: observers::lane,
-        topology: setup::topology,
-        approximations: setup::approximations,
-        programs: setup::identities,
-        exports: exports::exports,
-        ..Reporting::EMPTY
-    },
-    ..Plugin::named("external")
-};
+pub use plugin::plugin;
