@@ -1,13 +1,5 @@
 //! The Computer Browser service (MS-BRWS) and the NetBIOS datagram service that it uses.
 //!
-//! | part | purpose |
-//! | --- | --- |
-//! | [`BrowserHost`] | everything one host does on ports 138 and 139, in scenarios and on real sockets |
-//! | `endpoint` | the browser of one adapter: announcements, elections, roles, list exchanges and user requests |
-//! | [`BrowserProfile`] | differences between versions, and configurable settings |
-//! | [`datagram`] | mailslot messages addressed by NetBIOS name |
-//! | [`fetch`] | the SMB1 client and server that transfer browse lists |
-//!
 //! NetBT owns the names; the browser requests name operations through its outputs.
 //!
 //! Guarantees: no input causes a panic; every table that peers can fill is bounded; each user
@@ -15,6 +7,19 @@
 //!
 //! Not modelled: transports other than TCP/IP, and a browser that fetches another domain's list for
 //! its client.
+//!
+//! Each folder uses only those before it:
+//!
+//! | folder | contents |
+//! | --- | --- |
+//! | `machines` | [`BrowserHost`]: elections, roles, lists and datagrams |
+//! | `host` | ports 138 and 139 of a simulated host, and its registry settings |
+//! | `keys` | scenario keys, steps and workloads, and the plan that is read from them |
+//! | `history` | what happened in a run, and the metrics, conditions and invariants that judge it |
+//! | `explain` | traces, state tables and causes |
+//! | `plugin` | the declaration of all these to the simulator |
+//!
+//! Only `machines` is compiled without the feature `simulator`.
 //!
 //! This crate is internal to winstorm and promises no stability.
 

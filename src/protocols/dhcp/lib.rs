@@ -11,6 +11,19 @@
 //! Not implemented: authorization in Active Directory, option classes, BOOTP, DNS updates and
 //! DHCPv6.
 //!
+//! Each folder uses only those before it:
+//!
+//! | folder | contents |
+//! | --- | --- |
+//! | `machines` | the client, the server and the relay agent |
+//! | `host` | their services on simulated hosts and routers |
+//! | `keys` | scenario keys and steps, and the checks of the plan |
+//! | `history` | what happened in a run, and the metrics and invariants that judge it |
+//! | `explain` | traces, state tables and causes |
+//! | `plugin` | the declaration of all these to the simulator |
+//!
+//! Only `machines` is compiled without the feature `simulator`.
+//!
 //! This crate is internal to winstorm and promises no stability.
 
 // Some helpers of the state machines are used only by the plugin.

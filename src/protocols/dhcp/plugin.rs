@@ -1,11 +1,10 @@
-//! The binding of DHCP to the simulator and the scenario language: clients, servers and their
-//! scopes, and relay agents on hosts and routers.
+//! Declares the DHCP plugin.
 
-use crate::explain::{packets, state};
-use crate::history::{invariants, metrics};
+use crate::explain::{causes, packets, state, trace};
+use crate::history::{invariants, metrics, recorder};
 use crate::host::events;
 use crate::keys::{keywords, setup};
-use crate::{CLIENT_PORT, SERVER_PORT, history};
+use crate::{CLIENT_PORT, SERVER_PORT};
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{
     Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing,
@@ -27,9 +26,9 @@ const DHCP: Plugin = Plugin {
     },
     setup: Some(&setup::DhcpSetup),
     instrumentation: Instrumentation {
-        history: history::history,
+        history: recorder::history,
         metrics: &[(Heading::NAMES, metrics::METRICS)],
-        measure: history::measure,
+        measure: metrics::measure,
         invariant_sets: invariants::INVARIANT_SETS,
         ..Instrumentation::EMPTY
     },
@@ -40,10 +39,10 @@ const DHCP: Plugin = Plugin {
             name: "DHCP database",
             has_file: |path| path.to_lowercase().ends_with("dhcp.mdb"),
         }],
-        describe: history::describe,
+        describe: trace::describe,
         ..Tracing::EMPTY
     },
-    investigator: Investigator { answer: history::answer, ..Investigator::EMPTY },
+    investigator: Investigator { answer: causes::answer, ..Investigator::EMPTY },
     reporting: Reporting {
         ranks: &[("dhcp.", Rank::First(25))],
         state: state::state,

@@ -9,7 +9,20 @@
 //! [`DnsServer`] supports zones, dynamic update, forwarders, the GlobalNames zone and WINS lookup
 //! records. Both are sans-IO state machines; `docs/protocols/dns.md` lists the sources.
 //!
-//! No packet causes a panic. Only `model` depends on the simulator.
+//! No packet causes a panic.
+//!
+//! Each folder uses only those before it:
+//!
+//! | folder | contents |
+//! | --- | --- |
+//! | `machines` | the resolver and the server |
+//! | `host` | their services on simulated hosts |
+//! | `keys` | scenario keys and steps, and the plan that is read from them |
+//! | `history` | what happened in a run, and the metrics that follow from it |
+//! | `explain` | traces, state tables and causes |
+//! | `plugin` | the declaration of all these to the simulator |
+//!
+//! Only `machines` is compiled without the feature `simulator`.
 //!
 //! This crate is internal to winstorm and promises no stability.
 

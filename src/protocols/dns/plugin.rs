@@ -1,12 +1,12 @@
-//! The DNS plugin: host resolvers, and servers with their zones, in scenarios.
+//! Declares the DNS plugin.
 
-use crate::explain::{packets, state};
-use crate::history::metrics;
+use crate::explain::{causes, packets, state, trace};
+use crate::history::{catalogue, metrics, recorder};
 use crate::keys::keywords::DnsHostKeys;
 use crate::keys::resolver_config::ResolverKeys;
 use crate::keys::zones::ServerKeys;
 use crate::keys::{setup, steps};
-use crate::{CLIENT_PORT, LLMNR_PORT, MDNS_PORT, PORT, history};
+use crate::{CLIENT_PORT, LLMNR_PORT, MDNS_PORT, PORT};
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{
     Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing,
@@ -32,13 +32,13 @@ const DNS: Plugin = Plugin {
     },
     setup: Some(&setup::DnsSetup),
     instrumentation: Instrumentation {
-        history: history::history,
-        metrics: &[(Heading::SERVERS, metrics::METRICS)],
-        measure: history::measure,
+        history: recorder::history,
+        metrics: &[(Heading::SERVERS, catalogue::METRICS)],
+        measure: metrics::measure,
         ..Instrumentation::EMPTY
     },
-    tracing: Tracing { packets: packets::FORMAT, describe: history::describe, ..Tracing::EMPTY },
-    investigator: Investigator { answer: history::answer, ..Investigator::EMPTY },
+    tracing: Tracing { packets: packets::FORMAT, describe: trace::describe, ..Tracing::EMPTY },
+    investigator: Investigator { answer: causes::answer, ..Investigator::EMPTY },
     reporting: Reporting {
         ranks: &[("dns.", Rank::Middle)],
         state: state::state,

@@ -1,12 +1,20 @@
 //! NetBIOS name resolution (RFC 1001, RFC 1002) and the Windows Internet Name Service (WINS).
 //!
-//! [`nbt`] is the NetBIOS over TCP/IP client, [`wins`] the server with its database and replication,
-//! and [`nameserver`] the host that runs both on port 137. [`wire`] holds the formats of
-//! replication, partner discovery and LMHOSTS files.
-//!
 //! The state machines use no sockets or clocks, so the simulator and `winstorm-wins serve` run the same
-//! code. No packet causes a panic. Only the `model` modules, which the feature of that name enables,
-//! depend on the simulator.
+//! code. No packet causes a panic.
+//!
+//! Each folder uses only those before it:
+//!
+//! | folder | contents |
+//! | --- | --- |
+//! | `machines` | the client ([`nbt`]), the server ([`wins`]), and the host that runs both ([`nameserver`]) |
+//! | `host` | port 137 of a simulated host, with the server's processor queue and disk |
+//! | `keys` | scenario keys, steps and workloads, and the plan that is read from them |
+//! | `history` | what happened in a run, and the metrics, conditions and invariants that judge it |
+//! | `explain` | traces, state tables and causes |
+//! | `plugin` | the declaration of all these to the simulator |
+//!
+//! Only `machines` is compiled without the feature `simulator`.
 //!
 //! This crate is internal to winstorm and promises no stability.
 

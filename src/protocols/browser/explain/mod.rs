@@ -1,7 +1,7 @@
-//! TODO
+//! The text of browser events ([`trace`]) and [`packets`], the [`state`] tables, and the [`causes`] of
+//! wrong roles and lists.
 
 pub(crate) mod causes;
-pub(crate) mod descriptions;
 pub(crate) mod packets;
 pub(crate) mod state;
-pub(crate) mod tracing;
+pub(crate) mod trace;

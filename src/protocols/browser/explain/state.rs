@@ -1,6 +1,6 @@
 //! State tables for browser roles and lists, the entries for one name, and the label of a browser's lane.
 
-use super::descriptions::{describe_electorate, describe_role};
+use crate::history::describe::{describe_electorate, describe_role};
 use crate::host::events::{EventKind, event_of};
 use crate::host::service::{browser_status, browser_statuses, lists, machine_of};
 use crate::{BrowseEntry, ListKind};

@@ -9,14 +9,16 @@
 //! `BrowserCheck` is the question for the investigator, and `ExpectedServers` and `CountedFrames`
 //! tell the history what to record.
 
-use super::BrowserHistory;
+pub(crate) mod mailslots;
+mod stranded;
+
 use super::census::ElectorateState;
+use super::describe::{describe_electorate, describe_role};
 use super::frames::CountedFrames;
 use super::invariants::SeveralMasters;
 use super::questions::BrowserCheck;
+use super::recorder::BrowserHistory;
 use super::requests::ExpectedServers;
-use super::stranded::LeasedBrowsers;
-use crate::explain::descriptions::{describe_electorate, describe_role};
 use crate::host::events::{BrowseRequestEvent, BrowserStatus, EventKind, event_of};
 use crate::host::service::{browser_statuses, lists};
 use crate::keys::plan::{BrowserPlanExt, BrowsingHosts, ElectorateFilter};
@@ -26,6 +28,7 @@ use crate::keys::targets::{
 use crate::machines::wire::browse::FrameKind;
 use crate::{BrowserRole, ListKind};
 use std::sync::Arc;
+use stranded::LeasedBrowsers;
 use winstorm_base::keyword_of;
 use winstorm_language::diagnose::{Basis, Diagnostic};
 use winstorm_language::document::{Entry, Item, Span, Table, Toml};

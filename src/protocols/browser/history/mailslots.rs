@@ -1,12 +1,13 @@
 //! The history and the metrics of the datagrams that steps send.
 
-use crate::machines::datagram::{DatagramDiscarded, DatagramNotSent};
-use std::any::Any;
+use crate::host::mailslots::DatagramEvent;
+use crate::keys::mailslots::CountedDatagrams;
+use crate::machines::datagram::DatagramNotSent;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::{Heading, Readings};
-use winstorm_scenario::{History, Inquiry, Recording, View};
-use winstorm_sim::{HostEvent, HostId, ProtocolEvent};
+use winstorm_scenario::{History, Recording, View};
+use winstorm_sim::{HostEvent, HostId};
 use winstorm_wire::NetbiosName;
 
 metrics! {
@@ -21,35 +22,6 @@ metrics! {
          fragment was missing.";
 }
 
-/// A datagram event on a host.
-#[derive(Copy, Clone, Debug)]
-pub(crate) enum DatagramEvent {
-    Received { from: NetbiosName, to: NetbiosName, bytes: usize },
-    NotSent(NetbiosName, DatagramNotSent),
-    Discarded(DatagramDiscarded),
-}
-
-impl DatagramEvent {
-    /// Describes the event as a phrase whose subject is the host.
-    pub(crate) fn description(self) -> String {
-        match self {
-            DatagramEvent::Received { from, to, bytes } => {
-                let from = from.text();
-                let to = describe_destination(to);
-                format!("receives {bytes} bytes that {from} sent to {to}")
-            }
-            DatagramEvent::NotSent(to, why) => {
-                format!("cannot send its datagram to {}: {why}", describe_destination(to))
-            }
-            DatagramEvent::Discarded(why) => {
-                format!("discards a received datagram: {why}")
-            }
-        }
-    }
-}
-
-impl ProtocolEvent for DatagramEvent {}
-
 #[derive(Clone, Default)]
 pub(crate) struct DatagramHistory {
     /// The sender and destination name of each message, keyed by receiving host.
@@ -58,11 +30,6 @@ pub(crate) struct DatagramHistory {
     pub last_unsent: SortedMap<(HostId, NetbiosName), (SimTime, DatagramNotSent)>,
     not_sent: usize,
     discarded: usize,
-}
-
-/// Formats a destination name, with `*` for the wildcard.
-pub(crate) fn describe_destination(to: NetbiosName) -> String {
-    if to == NetbiosName::ANY { "*".into() } else { to.to_string() }
 }
 
 impl DatagramHistory {
@@ -89,25 +56,19 @@ impl History for DatagramHistory {
     }
 }
 
-pub(crate) fn cause(event: &HostEvent<'_>, view: &View<'_>) -> Option<String> {
-    let host = view.plan.name_of(event.host);
-    let event: &DatagramEvent = event.kind.protocol_event()?;
-    Some(format!("{host} {}", event.description()))
-}
-
-pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-    let Some(history) = inquiry.view.history::<DatagramHistory>() else { return };
-    if let Some(check) = question.downcast_ref()
-        && inquiry.is_wanted
-    {
-        history.explain_missing(check, inquiry);
-    }
-}
-
 pub(crate) fn measure(_: SimTime, view: &View<'_>, out: &mut Readings) {
     let Some(history) = view.history::<DatagramHistory>() else { return };
     let received = history.received.values().map(Vec::len).sum();
     let counts =
         [(&RECEIVED, received), (&NOT_SENT, history.not_sent), (&DISCARDED, history.discarded)];
     out.under(Heading::CLIENTS).extend(counts.map(|(metric, n)| metric.count(&[], n as f64)));
+}
+
+impl CountedDatagrams {
+    /// Returns the number of selected datagrams that `host` has received.
+    pub(crate) fn received_by(&self, host: HostId, view: &View<'_>) -> u64 {
+        let all =
+            view.history::<DatagramHistory>().map_or(&[][..], |history| history.received_by(host));
+        all.iter().filter(|(from, to)| self.include(*from, *to)).count() as u64
+    }
 }

@@ -1,7 +1,7 @@
 //! The browse requests of users, and their results.
 
+use super::describe::describe_browse_outcome;
 use crate::BrowseFailure;
-use crate::explain::descriptions::describe_browse_outcome;
 use crate::host::events::BrowseRequestEvent;
 use crate::machines::fetch::FetchedList;
 use winstorm_base::{SimTime, SortedMap, SortedSet};

@@ -2,10 +2,10 @@
 
 use crate::machines::fetch::{FetchFailure, FetchedList};
 use crate::machines::wire::browse::FrameKind;
-use crate::{BrowseFailure, BrowserRole, ElectionCause, ElectionStep, ListKind};
+use crate::{BrowseFailure, BrowserEvent, BrowserRole, ElectionCause, ElectionStep, ListKind};
 use winstorm_base::SimDuration;
 use winstorm_sim::net::{InterfaceId, SubnetId};
-use winstorm_sim::{HostEventKind, HostId, ProtocolEvent};
+use winstorm_sim::{HostEventKind, HostId, LogEntry, ProtocolEvent};
 use winstorm_wire::{NetbiosName, ScopeId};
 
 /// Identifies a browser by its host and adapter index.
@@ -106,3 +106,11 @@ impl ProtocolEvent for ForeignRequest {}
 pub(crate) struct SessionBytes(pub usize);
 
 impl ProtocolEvent for SessionBytes {}
+
+pub(crate) fn log_entry(event: BrowserEvent) -> LogEntry {
+    LogEntry::new(event as u16, event.message())
+}
+
+pub(crate) fn events() -> Vec<LogEntry> {
+    BrowserEvent::ALL.iter().copied().map(log_entry).collect()
+}

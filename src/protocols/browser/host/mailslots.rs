@@ -1,9 +1,9 @@
 //! The program that writes to its mailslot on other hosts and reads its own. It has one datagram
 //! service per adapter.
 
-use crate::history::mailslots::DatagramEvent;
 use crate::machines::datagram::{
-    DatagramInput, DatagramOutput, DatagramProfile, DatagramRoute, DatagramService, NameHolders,
+    DatagramDiscarded, DatagramInput, DatagramNotSent, DatagramOutput, DatagramProfile,
+    DatagramRoute, DatagramService, NameHolders,
 };
 use crate::machines::wire::datagram::{DatagramFlags, PORT, peek_destination};
 use crate::machines::wire::mailslot::{MailslotStyle, MailslotWrite};
@@ -14,7 +14,8 @@ use winstorm_netbios::nbt::NbtProfile;
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{InterfaceId, PacketHeader, SubnetId};
 use winstorm_sim::{
-    Addressees, Cloner, HostContext, Received, Service, StopKind, Subscription, Topic,
+    Addressees, Cloner, HostContext, ProtocolEvent, Received, Service, StopKind, Subscription,
+    Topic,
 };
 use winstorm_wire::name_calls::{NameCall, NameReply};
 use winstorm_wire::name_notices::NetbiosSwitched;
@@ -248,4 +249,38 @@ impl Service for MailslotProgram {
             _ => {}
         }
     }
+}
+
+/// A datagram event on a host.
+#[derive(Copy, Clone, Debug)]
+pub(crate) enum DatagramEvent {
+    Received { from: NetbiosName, to: NetbiosName, bytes: usize },
+    NotSent(NetbiosName, DatagramNotSent),
+    Discarded(DatagramDiscarded),
+}
+
+impl DatagramEvent {
+    /// Describes the event as a phrase whose subject is the host.
+    pub(crate) fn description(self) -> String {
+        match self {
+            DatagramEvent::Received { from, to, bytes } => {
+                let from = from.text();
+                let to = describe_destination(to);
+                format!("receives {bytes} bytes that {from} sent to {to}")
+            }
+            DatagramEvent::NotSent(to, why) => {
+                format!("cannot send its datagram to {}: {why}", describe_destination(to))
+            }
+            DatagramEvent::Discarded(why) => {
+                format!("discards a received datagram: {why}")
+            }
+        }
+    }
+}
+
+impl ProtocolEvent for DatagramEvent {}
+
+/// Formats a destination name, with `*` for the wildcard.
+pub(crate) fn describe_destination(to: NetbiosName) -> String {
+    if to == NetbiosName::ANY { "*".into() } else { to.to_string() }
 }

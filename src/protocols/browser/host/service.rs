@@ -12,13 +12,11 @@
 
 use super::events::{
     AdapterEvent, BrowseRequestEvent, BrowserId, BrowserStatus, Electorate, EventKind,
-    ForeignRequest,
+    ForeignRequest, log_entry,
 };
+use super::registry::{BrowserPlan, configured};
 use super::sessions::SessionStreams;
 use super::sniffing::Sniffing;
-use crate::explain::descriptions::log_entry;
-use crate::keys::plan::BrowserPlan;
-use crate::keys::registry::configured;
 use crate::machines::fetch::{SESSION_PORT, SessionEvent};
 use crate::machines::host::RunningSettings;
 use crate::machines::wire::browse::{FrameKind, peek_frame};

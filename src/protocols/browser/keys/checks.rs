@@ -2,6 +2,7 @@
 
 use super::keywords::{BrowserHostKeys, BrowserKeys};
 use super::plan::BrowserPlanExt;
+use crate::host::registry::{BrowserPlan, IgnoredValue, read};
 use crate::{BrowserProfile, DomainRole, MaintainServerList};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_language::Keys;
@@ -11,7 +12,8 @@ use winstorm_netbios::keys::nbt::keywords::ClientKeys;
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
 use winstorm_netbios::keys::setup::NetbiosKeys;
 use winstorm_netbios::nbt::Role;
-use winstorm_scenario::{Boot, PlanBuilder};
+use winstorm_registry::services::browser::{self, READS};
+use winstorm_scenario::{Boot, PlanBuilder, RegistryValues, known_key};
 use winstorm_sim::HostId;
 
 /// Keys that apply only to nmbd.
@@ -218,6 +220,23 @@ fn two_primaries(builder: &mut PlanBuilder<'_>) {
         } else {
             builder.out.warn(diagnostic);
         }
+    }
+}
+
+/// Warns about registry values that are invalid or have no effect.
+pub(crate) fn check_values(
+    builder: &mut PlanBuilder<'_>,
+    plan: &BrowserPlan,
+    text: &RegistryValues<'_>,
+) {
+    builder.warn_unusable_values(text.origin, &browser::read(&text.registry).diagnostics);
+    for service in &READS {
+        builder.warn_unread_values(text, service);
+    }
+    for IgnoredValue { key, name, why } in read(plan, &text.registry).ignored {
+        let message = format!("`{name}` has no effect");
+        let warning = builder.registry_diagnostic(text.origin, &known_key(key), name, message);
+        builder.out.warn(warning.hint(why));
     }
 }
 

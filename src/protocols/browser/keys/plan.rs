@@ -1,26 +1,14 @@
 //! The browser parts of a plan: which hosts run the service, and with which settings.
 
+use crate::DomainRole;
 use crate::host::events::Electorate;
-use crate::{BrowserConfig, DomainRole};
+use crate::host::registry::BrowserPlan;
 use std::sync::Arc;
 use winstorm_netbios::keys::nbt::plan::{DomainRef, NbtPlanExt};
-use winstorm_scenario::{ParameterOverride, WorldPlan};
+use winstorm_scenario::WorldPlan;
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{CodePage, NetbiosName, Suffix};
-
-/// The browser settings of the hosts of one scenario entry.
-#[derive(Debug)]
-pub(crate) struct BrowserPlan {
-    /// The configuration from the Windows version and the scenario keys, before the registry is
-    /// applied.
-    pub config: Arc<BrowserConfig>,
-    pub role: DomainRole,
-    /// The keys set in the scenario entry. They take precedence over the registry.
-    pub keys: Vec<String>,
-    /// The keys whose values differ from the defaults.
-    pub changed: Vec<ParameterOverride>,
-}
 
 /// The hosts that make browse requests.
 pub(crate) struct BrowsingHosts(pub Vec<HostId>);

@@ -1,11 +1,12 @@
 //! Reads, explains and installs the `browser` key of a host.
 
+use super::checks::check_values;
 use super::keywords::{BrowserHostKeys, KEYS};
 use super::memory::browser_memory;
-use super::plan::{BrowserPlan, BrowserPlanExt, ExternalBrowser};
-use super::registry::{check_values, configured};
+use super::plan::{BrowserPlanExt, ExternalBrowser};
 use super::targets;
 use crate::host::ports;
+use crate::host::registry::{BrowserPlan, configured};
 use crate::host::service::BrowserService;
 use crate::machines::wire::browse::FrameKind;
 use crate::{

@@ -4,17 +4,17 @@
 //! If a plan sends any datagram, the program is installed on every host with NetBT, whether or not
 //! it runs a browser.
 
-use crate::history::mailslots::{DatagramHistory, METRICS};
-use crate::host::mailslots::MailslotProgram;
+use crate::explain::causes::mailslots::answer;
+use crate::explain::trace;
+use crate::history::conditions::mailslots::CONDITIONS;
+use crate::history::mailslots::{DatagramHistory, METRICS, measure};
 use crate::keys::mailslots;
-use crate::keys::mailslots::PlannedDatagram;
-use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
+use crate::keys::mailslots::MailslotSetup;
+use winstorm_scenario::Setup;
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{
-    Instrumentation, Investigator, Keywords, Plan, PlanBuilder, Plugin, Port, ReadPass, Reporting,
-    Setup, Tracing, WorldBuilder,
+    Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing,
 };
-use winstorm_wire::NameError;
 
 /// Returns the plugin for mailslot datagrams.
 #[inline(never)]
@@ -26,7 +26,7 @@ const MAILSLOTS: Plugin = Plugin {
     ports: &[Port::Udp(crate::machines::wire::datagram::PORT)],
     keywords: Keywords {
         steps: mailslots::STEPS,
-        conditions: mailslots::CONDITIONS,
+        conditions: CONDITIONS,
         aliases: &[(&["net_send", "mailslot", "datagram"], &["send_datagram"])],
         ..Keywords::EMPTY
     },
@@ -36,38 +36,11 @@ const MAILSLOTS: Plugin = Plugin {
             MailslotSetup.is_used_by(plan).then(|| Box::<DatagramHistory>::default() as _)
         },
         metrics: &[(Heading::CLIENTS, METRICS)],
-        measure: crate::history::mailslots::measure,
+        measure: measure,
         ..Instrumentation::EMPTY
     },
-    tracing: Tracing { cause: crate::history::mailslots::cause, ..Tracing::EMPTY },
-    investigator: Investigator { answer: crate::history::mailslots::answer, ..Investigator::EMPTY },
+    tracing: Tracing { cause: trace::datagram_cause, ..Tracing::EMPTY },
+    investigator: Investigator { answer: answer, ..Investigator::EMPTY },
     reporting: Reporting { ranks: &[("datagrams.", Rank::First(25))], ..Reporting::EMPTY },
     ..Plugin::named("mailslots")
 };
-
-struct MailslotSetup;
-
-impl Setup for MailslotSetup {
-    fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {
-        if pass == ReadPass::Checks {
-            mailslots::check(builder);
-        }
-    }
-
-    fn is_used_by(&self, plan: &Plan) -> bool {
-        !plan.parts.of::<PlannedDatagram>().is_empty()
-    }
-
-    fn install(&self, builder: &mut WorldBuilder<'_>) -> Result<(), NameError> {
-        if builder.plan.parts.of::<PlannedDatagram>().is_empty() {
-            return Ok(());
-        }
-        crate::host::ports::open_ports(builder.world);
-        for host in builder.plan.host_refs() {
-            let Some(nbt) = builder.plan.nbt_of(host) else { continue };
-            let program = MailslotProgram::new(builder.plan.identity(host)?.computer, &nbt.profile);
-            builder.world.add_service(host, Box::new(program));
-        }
-        Ok(())
-    }
-}

@@ -1,11 +1,10 @@
-//! The browser plugin: the browser and datagram services of simulated hosts, with their scenario
-//! keywords, steps, expectations, metrics and invariants.
+//! Declares the plugins for browsers and for [`mailslots`].
 
 pub(crate) mod mailslots;
 
-use crate::explain::{descriptions, packets, state};
-use crate::history;
-use crate::history::{conditions, invariants, metrics};
+use crate::explain::{causes, packets, state, trace};
+use crate::history::{catalogue, conditions, invariants, metrics, recorder};
+use crate::host::events;
 use crate::keys::{setup, steps};
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{
@@ -38,23 +37,23 @@ const BROWSERS: Plugin = Plugin {
     },
     setup: Some(&setup::BrowserSetup),
     instrumentation: Instrumentation {
-        history: history::history,
+        history: recorder::history,
         metrics: &[
             (Heading::NAMES, metrics::requests::METRICS),
-            (Heading::NAMES, metrics::METRICS),
+            (Heading::NAMES, catalogue::METRICS),
         ],
-        measure: history::measure,
+        measure: metrics::measure,
         invariant_sets: &[invariants::SET],
         ..Instrumentation::EMPTY
     },
     tracing: Tracing {
-        events: descriptions::events,
+        events: events::events,
         packets: packets::FORMAT,
-        describe: history::describe,
-        cause: history::cause,
+        describe: trace::describe,
+        cause: trace::cause,
         ..Tracing::EMPTY
     },
-    investigator: Investigator { answer: history::answer, ..Investigator::EMPTY },
+    investigator: Investigator { answer: causes::answer, ..Investigator::EMPTY },
     reporting: Reporting {
         ranks: &[
             ("browser.subnet.", Rank::Detail(10)),

@@ -1,11 +1,11 @@
 //! DHCP metrics: how long hosts go without an address, and counts of server events.
 
-use super::DhcpHistory;
+use super::recorder::DhcpHistory;
 use crate::keys::setup::{RelayFact, ServerFact, facts};
 use winstorm_base::SimTime;
-use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::{Heading, Readings};
+use winstorm_scenario::{Plan, View};
 use winstorm_sim::HostId;
 
 metrics! {
@@ -35,7 +35,8 @@ metrics! {
 }
 
 /// Adds the metrics, the chart and the outages of a run that ended at `end`.
-pub(crate) fn add(history: &DhcpHistory, end: SimTime, plan: &Plan, out: &mut Readings) {
+pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
+    let Some(history) = view.history::<DhcpHistory>() else { return };
     if !history.has_events {
         return;
     }
@@ -43,7 +44,7 @@ pub(crate) fn add(history: &DhcpHistory, end: SimTime, plan: &Plan, out: &mut Re
     let servers = &history.servers.counts;
     out.steps("addresses", "hosts with a leased address", "hosts", clients.served_series.clone());
 
-    let providers = providers(plan);
+    let providers = providers(view.plan);
     let mut outages = Vec::new();
     for wait in clients.outages.iter().chain(clients.waiting.values()) {
         if wait.is_outage() {

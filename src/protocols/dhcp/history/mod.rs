@@ -1,78 +1,12 @@
-//! The history of DHCP in a run.
+//! What the DHCP clients and servers did in a run ([`recorder`]), and the [`metrics`] and [`invariants`]
+//! that judge it.
 
 mod clients;
 pub(crate) mod invariants;
 mod leases;
 pub(crate) mod metrics;
+pub(crate) mod recorder;
 mod servers;
 
-pub(crate) use clients::{ClientHistory, Wait};
-pub(crate) use leases::GrantedLeases;
-pub(crate) use servers::{Conflict, Refused, ServerHistory};
-
-use crate::explain::{causes, descriptions};
-use crate::host::server::ServerStartFailed;
-use crate::keys::setup::DhcpSetup;
-use invariants::OF_SERVERS;
-use std::any::Any;
-use std::sync::Arc;
-use winstorm_base::SimTime;
-use winstorm_scenario::metrics::Readings;
-use winstorm_scenario::{Annotation, Detail, History, Inquiry, Plan, Recording, Setup, View};
-use winstorm_sim::{HostEvent, HostEventKind};
-
-/// The history of the DHCP clients and servers.
-#[derive(Clone, Default)]
-pub(crate) struct DhcpHistory {
-    /// Whether any client or server has emitted an event.
-    pub has_events: bool,
-    pub clients: ClientHistory,
-    pub servers: ServerHistory,
-    /// `None` unless traces or the invariants of servers need every lease.
-    pub leases: Option<GrantedLeases>,
-}
-
-/// Creates the history, or returns `None` if the plan does not use DHCP.
-pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn History>> {
-    if !DhcpSetup.is_used_by(plan) {
-        return None;
-    }
-    let needs_leases = detail.is_traced() || OF_SERVERS.is_requested_by(plan);
-    let leases = needs_leases.then(GrantedLeases::default);
-    Some(Box::new(DhcpHistory { leases, ..DhcpHistory::default() }))
-}
-
-impl History for DhcpHistory {
-    fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
-        let &HostEvent { at, host, kind } = event;
-        if let HostEventKind::Down(_) = kind {
-            self.clients.host_stopped(host, at);
-        } else if let Some(&event) = kind.protocol_event() {
-            self.has_events = true;
-            self.clients.record(host, event, run);
-        } else if let Some(&event) = kind.protocol_event() {
-            self.has_events = true;
-            self.servers.record(host, event, run);
-        } else if let Some(ServerStartFailed) = kind.protocol_event() {
-            run.note(host, "cannot start DHCP: the lease file is unreadable".into());
-        }
-        if let Some(leases) = &mut self.leases {
-            leases.record(event, run);
-        }
-    }
-}
-
-pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
-    let Some(history) = view.history::<DhcpHistory>() else { return };
-    metrics::add(history, end, view.plan, out);
-}
-
-pub(crate) fn describe(event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
-    let history = view.history::<DhcpHistory>()?;
-    descriptions::describe(event, history.leases.as_ref()?, view)
-}
-
-pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
-    let Some(history) = inquiry.view.history::<DhcpHistory>() else { return };
-    causes::answer(history, question, inquiry);
-}
+pub(crate) use clients::Wait;
+pub(crate) use servers::{Conflict, Refused};

@@ -1,4 +1,4 @@
-//! TODO
+//! The DHCP [`client`], [`server`] and [`relay`] agent as services of simulated hosts.
 
 pub(crate) mod addressing;
 pub(crate) mod client;

@@ -1,4 +1,5 @@
-//! TODO
+//! What a scenario can say about DHCP: its `keywords`, the keys of a `server`, and the checks of the
+//! whole plan (`setup`).
 
 pub mod keywords;
 pub mod origins;

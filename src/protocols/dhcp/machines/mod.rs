@@ -1,4 +1,4 @@
-//! TODO
+//! The state machines of DHCP: [`client`], [`server`] and [`relay`] agent, with their [`message`] format.
 
 pub(crate) mod client;
 pub(crate) mod client_id;

@@ -1,5 +1,7 @@
-//! TODO
+//! The text of DNS events ([`trace`]) and [`packets`], the [`state`] tables, and the [`causes`] of failed
+//! lookups.
 
 pub(crate) mod causes;
 pub(crate) mod packets;
 pub(crate) mod state;
+pub(crate) mod trace;

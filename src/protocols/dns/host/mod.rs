@@ -1,4 +1,4 @@
-//! TODO
+//! The resolver ([`client`]) and the DNS [`server`] as services of simulated hosts.
 
 pub(crate) mod client;
 pub(crate) mod server;

@@ -1,14 +1,10 @@
 //! The DNS server of a simulated host. Its zones survive everything except the loss of the disk.
 
 use crate::machines::cache::AnswerCache;
-use crate::{
-    DnsName, DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, DnsStatus, PORT,
-};
+use crate::{DnsName, DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, PORT};
 use std::any::Any;
 use std::net::SocketAddrV4;
 use winstorm_base::{Machine, Outbox, RngStream, SimTime, SpareOutbox};
-use winstorm_scenario::Annotation;
-use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{
@@ -23,33 +19,6 @@ pub(crate) const SERVICE: &str = "DNS";
 pub(crate) struct DnsProtocolEvent(pub DnsName, pub DnsServerEvent);
 
 impl ProtocolEvent for DnsProtocolEvent {}
-
-impl DnsProtocolEvent {
-    /// Describes the event for traces. An event that its packet shows in full is left out.
-    pub(crate) fn describe(&self) -> Option<Annotation> {
-        let DnsProtocolEvent(name, event) = self;
-        let (kind, description) = match event {
-            DnsServerEvent::Answered(DnsStatus::Done) | DnsServerEvent::ForwarderAnswered(_) => {
-                return None;
-            }
-            DnsServerEvent::Answered(_) => (Decision, format!("has no address for {name}")),
-            DnsServerEvent::WinsAnswered(Some(at)) => {
-                (Change, format!("learns from WINS that {name} is at {at}"))
-            }
-            DnsServerEvent::WinsAnswered(None) => {
-                (Routine, format!("gets a negative response from WINS for {name}"))
-            }
-            DnsServerEvent::WinsSilent => {
-                (Decision, format!("gets no response from WINS for {name}"))
-            }
-            DnsServerEvent::Updated => (Change, format!("accepts a dynamic update of {name}")),
-            DnsServerEvent::UpdateRefused(why) => {
-                (Decision, format!("refuses a dynamic update of {name}: {why}"))
-            }
-        };
-        Some(Annotation::new(kind, description, crate::explain::packets::about(name)))
-    }
-}
 
 #[derive(Clone, Debug)]
 pub(crate) struct DnsService {

@@ -1,4 +1,4 @@
-//! TODO
+//! What a scenario can say about resolvers, DNS servers and zones, and the plan that is read from it.
 
 pub mod keywords;
 pub mod plan;

@@ -1,4 +1,5 @@
-//! TODO
+//! The state machines of DNS: the resolver ([`client`]) and the [`server`], with their [`cache`] and
+//! [`message`] format.
 
 pub(crate) mod cache;
 pub(crate) mod client;

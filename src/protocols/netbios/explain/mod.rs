@@ -1,4 +1,5 @@
-//! TODO
+//! Traces and state tables of clients ([`nbt`]) and servers ([`wins`]), and the [`causes`] of missing and
+//! wrong names.
 
 pub(crate) mod causes;
 pub(crate) mod nbt;

@@ -1,4 +1,4 @@
-//! TODO
+//! What the NetBT clients (`nbt`) and the WINS servers (`wins`) did in a run.
 
 pub mod nbt;
 pub(crate) mod wins;

@@ -1,10 +1,10 @@
 //! The events that the NetBT client of a simulated host emits to observers.
 
-use crate::keys::nbt::possible_holders::LookupTarget;
 use crate::machines::nbt::NameState;
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
-use winstorm_sim::{LogEntry, ProtocolEvent};
+use winstorm_scenario::VirtualServerRef;
+use winstorm_sim::{HostId, LogEntry, ProtocolEvent};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome};
 
@@ -62,4 +62,16 @@ impl ProtocolEvent for NbtProtocolEvent {
                 | Self::ServerResponded(_)
         )
     }
+}
+
+/// A name to look up, with its expected owner.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct LookupTarget {
+    pub name: NetbiosName,
+    /// The host that should hold the name, if it is a host's name. That host's address is the
+    /// correct answer.
+    pub host: Option<HostId>,
+    /// The cluster's Network Name resource that should hold the name, or `None` if the name does
+    /// not belong to a cluster. A correct lookup returns the address of this resource.
+    pub resource: Option<VirtualServerRef>,
 }

@@ -9,6 +9,7 @@ use crate::machines::nbt::{NameUse, NbtClient, NbtInput, Role};
 use crate::machines::wins::{OperatorAction, WinsInput, WinsServer};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_base::SimTime;
 use winstorm_registry::Registry;
 use winstorm_registry::services::wins::WinsSettings;
 use winstorm_sim::kernel::Kernel;
@@ -232,4 +233,11 @@ fn with_names(
     if world.host(id).state() == HostState::On {
         world.with(id, sched, act);
     }
+}
+
+/// Returns whether `client` can currently reach `address` from any of its adapters.
+pub(crate) fn connects(client: HostId, address: Ipv4Addr, now: SimTime, world: &World) -> bool {
+    world.net.interface_at(address).is_some_and(|there| {
+        world.adapters(client).any(|(from, ..)| world.net.can_deliver(from, there, now))
+    })
 }

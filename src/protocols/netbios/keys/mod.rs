@@ -1,4 +1,5 @@
-//! TODO
+//! What a scenario can say about NetBT clients ([`nbt`]) and WINS servers ([`wins`]). Both form one
+//! service of a host, so `setup` reads and installs them together.
 
 pub mod nbt;
 pub mod setup;

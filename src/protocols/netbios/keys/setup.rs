@@ -1,7 +1,4 @@
-//! The scenario plugin for port 137.
-//!
-//! NetBT and WINS form one service of a host, so they are read, explained and installed together.
-//! The scenario keys of each are defined with that protocol.
+//! The hooks that read, describe and install NetBT and WINS, which form one service of a host.
 
 use super::nbt::client_config::{
     DomainListKeys, HostNameKeys, add_client, add_names, check_client_edit, needs_netbt,

@@ -1,4 +1,4 @@
-//! TODO
+//! Declares the plugin for port 137, which NetBT and WINS share.
 
 use crate::keys::setup::NameSetup;
 use winstorm_scenario::{Keywords, Plugin, Port};

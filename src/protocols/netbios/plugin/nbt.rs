@@ -1,8 +1,9 @@
-//! Binds NetBT to the simulator and the scenario language. The client state machine does not depend
-//! on this module.
+//! Declares the plugin for NetBT clients.
 
-use crate::explain::nbt::{packets, state};
-use crate::history::nbt::{self, conditions, invariants, metrics};
+use crate::explain::causes;
+use crate::explain::nbt::{packets, state, trace};
+use crate::history::nbt::{catalogue, conditions, invariants};
+use crate::history::nbt::{metrics, probes, recorder};
 use crate::host::nbt_events::EVENTS;
 use crate::keys::nbt::{lookups, steps};
 use winstorm_scenario::metrics::{Heading, Rank};
@@ -18,26 +19,27 @@ const NBT: Plugin = Plugin {
     keywords: Keywords {
         steps: steps::STEPS,
         workloads: lookups::WORKLOADS,
-        probes: lookups::PROBES,
+        probes: probes::PROBES,
         conditions: conditions::CONDITIONS,
         ..Keywords::EMPTY
     },
     instrumentation: Instrumentation {
-        history: nbt::history,
-        metrics: &[(Heading::CLIENTS, metrics::METRICS)],
-        measure: nbt::measure,
+        history: recorder::history,
+        metrics: &[(Heading::CLIENTS, catalogue::METRICS)],
+        measure: metrics::measure,
         invariant_sets: invariants::INVARIANT_SETS,
         ..Instrumentation::EMPTY
     },
     tracing: Tracing {
         events: || EVENTS.to_vec(),
         packets: packets::FORMAT,
-        describe: nbt::describe,
-        cause: nbt::cause,
+        describe: trace::describe,
+        cause: trace::cause,
         ..Tracing::EMPTY
     },
     investigator: Investigator {
-        answer: nbt::answer,
+        // This answers for WINS too, because the path of a name leads through both.
+        answer: causes::answer,
         documented_causes: &["nbt.not-switched-back"],
         ..Investigator::EMPTY
     },

@@ -1,8 +1,8 @@
-//! The binding of WINS to the simulator and the scenario language. The server itself does not
-//! depend on this module.
+//! Declares the plugin for WINS servers.
 
-use crate::explain::wins::{packets, state};
-use crate::history::wins::{self, conditions, convergence, invariants, lag, metrics};
+use crate::explain::wins::{packets, state, trace};
+use crate::history::wins::{catalogue, conditions, convergence, invariants, lag};
+use crate::history::wins::{metrics, recorder};
 use crate::host::wins_events;
 use crate::keys::wins::{plan, probes, steps};
 use winstorm_scenario::metrics::{Heading, Rank};
@@ -28,14 +28,14 @@ const WINS: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     instrumentation: Instrumentation {
-        history: wins::history,
+        history: recorder::history,
         metrics: &[
             (Heading::NAMES, lag::METRICS),
             (Heading::NAMES, convergence::METRICS),
-            (Heading::SERVERS, metrics::METRICS),
+            (Heading::SERVERS, catalogue::METRICS),
         ],
-        measure: wins::measure,
-        after_fault: wins::after_fault,
+        measure: metrics::measure,
+        after_fault: metrics::after_fault,
         invariant_sets: invariants::INVARIANT_SETS,
     },
     tracing: Tracing {
@@ -45,8 +45,8 @@ const WINS: Plugin = Plugin {
             name: "WINS database",
             has_file: |path| path.to_lowercase().ends_with("wins.mdb"),
         }],
-        describe: wins::describe,
-        cause: wins::cause,
+        describe: trace::describe,
+        cause: trace::cause,
     },
     investigator: Investigator {
         documented_causes: &[

@@ -1,7 +1,7 @@
 //! The context of one question about browsers, with the history and settings that answers quote.
 
-use crate::history::BrowserHistory;
 use crate::history::details::HostDetails;
+use crate::history::recorder::BrowserHistory;
 use crate::host::events::{BrowserStatus, Electorate};
 use crate::host::service::{SERVICE, browser_status, browser_statuses, machine_of};
 use crate::keys::plan::BrowserPlanExt;

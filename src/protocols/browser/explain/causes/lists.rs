@@ -9,7 +9,7 @@
 //! Hops that worked must be noted before the cause is reported, or they are not part of its path.
 
 use super::case::{Browser, Case, Entry, Reported, earlier_by};
-use crate::explain::descriptions::describe_role;
+use crate::history::describe::describe_role;
 use crate::host::events::Electorate;
 use crate::host::service::machine_of;
 use crate::keys::plan::{BrowserPlanExt, ElectorateFilter};

@@ -1,9 +1,12 @@
 //! Explains why a host has not received a datagram.
 
-use crate::history::mailslots::{DatagramHistory, describe_destination};
-use crate::keys::mailslots::{DatagramCheck, SendsDatagram};
+use crate::history::conditions::mailslots::DatagramCheck;
+use crate::history::mailslots::DatagramHistory;
+use crate::host::mailslots::describe_destination;
+use crate::keys::mailslots::SendsDatagram;
 use crate::machines::datagram::DatagramNotSent;
 use crate::machines::wire::datagram::PORT;
+use std::any::Any;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::history::nbt::questions::UnresolvedName;
 use winstorm_netbios::host::operations::NetbiosHostExt;
@@ -182,4 +185,13 @@ fn is_near(sender: HostId, receiver: HostId, view: &View<'_>) -> bool {
     let subnet = view.world.host(sender).subnet();
     view.world.host(receiver).subnet() == subnet
         || view.plan.hosts[receiver.index()].address_on(subnet).is_some()
+}
+
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<DatagramHistory>() else { return };
+    if let Some(check) = question.downcast_ref()
+        && inquiry.is_wanted
+    {
+        history.explain_missing(check, inquiry);
+    }
 }

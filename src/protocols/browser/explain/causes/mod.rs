@@ -7,14 +7,14 @@
 mod case;
 mod clients;
 mod lists;
-mod mailslots;
+pub(crate) mod mailslots;
 mod roles;
 mod transfers;
 
-use crate::history::BrowserHistory;
-use crate::history::metrics::{self, requests};
+use crate::history::metrics::requests;
 use crate::history::propagation::ChangeKind;
 use crate::history::questions::BrowserCheck;
+use crate::history::recorder::BrowserHistory;
 use crate::host::service::browser_statuses;
 use crate::keys::plan::{BrowserPlanExt, ElectorateFilter};
 use crate::{BrowserRole, ListKind};
@@ -26,7 +26,8 @@ use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NetbiosName, Suffix};
 
-pub(crate) fn answer(history: &BrowserHistory, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<BrowserHistory>() else { return };
     let View { plan, world, .. } = inquiry.view;
     Case { plan, world, now: inquiry.at, history, inquiry }.answer(question);
 }
@@ -184,17 +185,20 @@ impl Case<'_, '_> {
         };
         let all = |metric: &MetricDefinition| metric.parts(name).map(|_| ElectorateFilter::ALL);
 
-        if let Some(filter) = all(&metrics::COMPLETENESS).or(on(&metrics::COMPLETENESS_ON)) {
+        if let Some(filter) = all(&crate::history::catalogue::COMPLETENESS)
+            .or(on(&crate::history::catalogue::COMPLETENESS_ON))
+        {
             self.incomplete(filter)
-        } else if let Some(filter) =
-            all(&metrics::VACANT).or(all(&metrics::CONTESTED)).or(on(&metrics::VACANT_ON))
+        } else if let Some(filter) = all(&crate::history::catalogue::VACANT)
+            .or(all(&crate::history::catalogue::CONTESTED))
+            .or(on(&crate::history::catalogue::VACANT_ON))
         {
             self.masters(filter, 1)
-        } else if all(&metrics::LISTING_TIME).is_some() {
+        } else if all(&crate::history::catalogue::LISTING_TIME).is_some() {
             self.longest_delay(ChangeKind::Start)
-        } else if all(&metrics::STALE_TIME).is_some() {
+        } else if all(&crate::history::catalogue::STALE_TIME).is_some() {
             self.longest_delay(ChangeKind::Stop)
-        } else if all(&metrics::STALENESS).is_some() {
+        } else if all(&crate::history::catalogue::STALENESS).is_some() {
             let gone = self
                 .plan
                 .browsers()
@@ -202,7 +206,7 @@ impl Case<'_, '_> {
             let gone =
                 Vec::from_iter(gone.map(|host| (ListKind::Servers, self.plan.listed_as(host))));
             self.listed(&gone, None, false)
-        } else if all(&metrics::FAILED_FETCHES).is_some() {
+        } else if all(&crate::history::catalogue::FAILED_FETCHES).is_some() {
             let mut fetches = self.history.fetches.pairs();
             fetches.find_map(|(host, from)| self.failed_fetch(host, from))
         } else {

@@ -9,7 +9,7 @@
 //! a clause without a final period which states that there is no master.
 
 use super::case::{ATTEMPT, Browser, Case, Reported, earlier_by};
-use crate::explain::descriptions::{describe_electorate, describe_role};
+use crate::history::describe::{describe_electorate, describe_role};
 use crate::history::details::Contest;
 use crate::host::events::Electorate;
 use crate::host::service::{browser_statuses, machine_of};

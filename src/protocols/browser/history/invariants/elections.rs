@@ -6,7 +6,7 @@
 
 use super::note_violation;
 use crate::ElectionStep;
-use crate::explain::descriptions::describe_electorate;
+use crate::history::describe::describe_electorate;
 use crate::host::events::Electorate;
 use crate::keys::plan::BrowserPlanExt;
 use winstorm_base::{SimDuration, SimTime, SortedMap};

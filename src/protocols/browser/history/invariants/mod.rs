@@ -7,8 +7,8 @@ mod one_master;
 
 pub(crate) use one_master::SeveralMasters;
 
+use super::catalogue::VIOLATIONS;
 use super::census::BrowserCensus;
-use super::metrics::VIOLATIONS;
 use crate::ListKind;
 use crate::host::events::{BrowserId, EventKind};
 use crate::keys::plan::BrowserPlanExt;

@@ -10,8 +10,8 @@
 //! violation, because real subnets have none for minutes at a time.
 
 use super::note_violation;
-use crate::explain::descriptions::describe_electorate;
 use crate::history::census::BrowserCensus;
+use crate::history::describe::describe_electorate;
 use crate::host::events::{BrowserId, BrowserStatus, Electorate, EventKind};
 use crate::keys::plan::{BrowserPlanExt, ElectorateFilter};
 use crate::machines::wire::browse::FrameKind;

@@ -1,6 +1,6 @@
 //! An investigation in progress, with the servers, scopes and settings that its answers quote.
 
-use crate::history::DhcpHistory;
+use crate::history::recorder::DhcpHistory;
 use crate::host::server::{ServerService, server_of};
 use crate::keys::server::{ScopeKeys, ServerKeys, scope_key, server_key};
 use crate::keys::setup::ServerFact;

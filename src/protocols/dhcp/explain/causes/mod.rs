@@ -4,13 +4,14 @@ mod address;
 mod case;
 mod options;
 
-use crate::history::DhcpHistory;
 use crate::history::metrics::{ADDRESS_TIME, CONFLICTS, EXHAUSTED, LOST, REFUSED, WITHOUT};
+use crate::history::recorder::DhcpHistory;
 use case::Case;
 use std::any::Any;
 use winstorm_scenario::{FailedMetric, Inquiry, MissingAddress};
 
-pub(crate) fn answer(history: &DhcpHistory, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<DhcpHistory>() else { return };
     let plan = inquiry.view.plan;
     let world = inquiry.view.world;
     let mut case = Case { inquiry, plan, world, history };

@@ -9,7 +9,7 @@
 use super::case::{Blame, Case, zone_key};
 use super::lookup::Lookup;
 use super::path::{CacheHit, End, Trail};
-use crate::history::Query;
+use crate::history::recorder::Query;
 use crate::keys::keywords::{resolver_key, server_key};
 use crate::keys::resolver_config::ResolverKeys;
 use crate::keys::zones::{ServerKeys, ZoneKeys};

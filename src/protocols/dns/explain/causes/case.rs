@@ -1,7 +1,7 @@
 //! An investigation in progress: access to resolvers, servers and name owners, and the reporting of
 //! settings that are to blame.
 
-use crate::history::DnsHistory;
+use crate::history::recorder::DnsHistory;
 use crate::host::client::ResolverService;
 use crate::host::server::DnsService;
 use crate::keys::keywords::{resolver_key, server_key};

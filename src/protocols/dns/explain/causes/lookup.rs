@@ -11,7 +11,7 @@
 
 use super::case::{Blame, Case, Owner};
 use super::path::{End, Trail};
-use crate::history::{Attempt, Query};
+use crate::history::recorder::{Attempt, Query};
 use crate::keys::keywords::{DnsHostKeys, resolver_key};
 use crate::keys::plan::DnsPlanExt;
 use crate::keys::resolver_config::ResolverKeys;

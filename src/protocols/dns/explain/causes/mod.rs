@@ -10,14 +10,15 @@ mod path;
 mod records;
 
 use crate::DnsServerEvent;
-use crate::history::DnsHistory;
-use crate::history::metrics::{FROM_WINS, REFUSED, WINS_SILENT};
+use crate::history::catalogue::{FROM_WINS, REFUSED, WINS_SILENT};
+use crate::history::recorder::DnsHistory;
 use case::Case;
 use std::any::Any;
 use winstorm_scenario::{FailedMetric, Inquiry};
 
 /// Answers `question` if it is about a lookup or a metric of DNS.
-pub(crate) fn answer(history: &DnsHistory, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<DnsHistory>() else { return };
     let plan = inquiry.view.plan;
     let world = inquiry.view.world;
     let mut case = Case { inquiry, plan, world, history };

@@ -10,7 +10,7 @@
 
 use super::case::{Blame, Case, Owner, zone_key};
 use super::path::{Alias, Trail};
-use crate::history::Update;
+use crate::history::recorder::Update;
 use crate::keys::keywords::{DnsHostKeys, resolver_key, server_key};
 use crate::keys::resolver_config::{ResolverKeys, profile_of};
 use crate::keys::zones::{ServerKeys, ZoneChange, ZoneKeys};

@@ -9,8 +9,8 @@
 
 use super::case::{Case, Holder, Reason, clock, reason};
 use super::lookup::{Attempt, maps_name};
-use crate::history::nbt::ground_truth::connects;
 use crate::history::nbt::questions::ExpectedAnswer;
+use crate::host::operations::connects;
 use crate::keys::nbt::keywords::ClientKeys;
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::nbt::{NameState, NbtProfile};

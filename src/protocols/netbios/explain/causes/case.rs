@@ -1,12 +1,12 @@
 //! The context of one question: access to the world, and the reporting of causes.
 
-use crate::history::nbt::NbtHistory;
 use crate::history::nbt::details::ClientDetails;
-use crate::history::nbt::ground_truth::connects;
 use crate::history::nbt::questions::AddressWithoutNetbios;
-use crate::history::wins::WinsHistory;
+use crate::history::nbt::recorder::NbtHistory;
 use crate::history::wins::details::{ServerDetails, WinsDetails};
+use crate::history::wins::recorder::WinsHistory;
 use crate::host::NetbiosNameService;
+use crate::host::operations::connects;
 use crate::keys::wins::current::{current_host, wins_at};
 use crate::keys::wins::keywords::ServerKeys;
 use crate::keys::wins::plan::WinsPlanExt;

@@ -9,12 +9,12 @@
 //! record is explained in that case.
 
 use super::case::{Case, Holder, clock, reason};
+use crate::history::nbt::catalogue::{NAMES_IN_CONFLICT, TIME_UNTIL_FOUND};
 use crate::history::nbt::findable::is_registered;
-use crate::history::nbt::metrics::{NAMES_IN_CONFLICT, TIME_UNTIL_FOUND};
 use crate::history::nbt::questions::{NameCondition, RecordFilter};
+use crate::history::wins::catalogue::QUEUE_DROPPED;
 use crate::history::wins::convergence::DIVERGENCE_TIME;
 use crate::history::wins::lag::LAG;
-use crate::history::wins::metrics::QUEUE_DROPPED;
 use crate::host::operations::NetbiosHostExt;
 use crate::keys::nbt::keywords::ClientKeys;
 use crate::keys::wins::plan::WinsPlanExt;

@@ -16,7 +16,7 @@
 
 use super::case::{Case, Holder, Reason, clock, reason};
 use super::settings::OPTION_VENDOR;
-use crate::history::wins::queues::Queue;
+use crate::history::wins::backlogs::Queue;
 use crate::host::NetbiosNameService;
 use crate::host::operations::NetbiosHostExt;
 use crate::keys::nbt::client_config::HostNameKeys;

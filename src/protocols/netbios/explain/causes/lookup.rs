@@ -16,10 +16,9 @@
 //! reporting method is ignored, its cause is reported in addition to another one.
 
 use super::case::{Case, Holder, Reason, clock, reason};
-use crate::history::nbt::ground_truth::connects;
+use crate::history::wins::backlogs::Queue;
 use crate::history::wins::details::AnsweredQuery;
-use crate::history::wins::queues::Queue;
-use crate::host::operations::NetbiosHostExt;
+use crate::host::operations::{NetbiosHostExt, connects};
 use crate::keys::nbt::keywords::ClientKeys;
 use crate::keys::nbt::plan::NbtPlanExt;
 use crate::keys::nbt::resolver::ResolverHook;

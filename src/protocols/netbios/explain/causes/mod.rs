@@ -39,16 +39,17 @@ mod settings;
 mod switches;
 mod waits;
 
-use crate::history::nbt::NbtHistory;
 use crate::history::nbt::questions::{
     MissingRecord, RefusedName, ReusedAddress, UnresolvedName, WrongAddress,
 };
+use crate::history::nbt::recorder::NbtHistory;
 use case::Case;
 use std::any::Any;
 use winstorm_scenario::{FailedLookup, FailedMetric, Inquiry, MissingName, UnexpectedEvent};
 
 /// Answers `question` if it is about NetBT or WINS.
-pub(crate) fn answer(history: &NbtHistory, question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
+    let Some(history) = inquiry.view.history::<NbtHistory>() else { return };
     let mut case = Case::new(history, inquiry);
     if let Some(lookup) = question.downcast_ref::<FailedLookup>() {
         case.failed_lookup(lookup);

@@ -1,7 +1,7 @@
 //! Explains the answers that a long queue of a WINS server has delayed.
 
 use super::case::{Case, Reason, clock, reason};
-use crate::history::wins::queues::Queue;
+use crate::history::wins::backlogs::Queue;
 use crate::keys::wins::plan::WinsPlanExt;
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;

@@ -4,7 +4,7 @@ use super::case::{Case, clock, reason};
 use crate::history::nbt::failovers::ClientFailover;
 use crate::history::nbt::findable::{computer_name, unfindable_name};
 use crate::history::nbt::waits::HostWait;
-use crate::history::wins::queues::Queue;
+use crate::history::wins::backlogs::Queue;
 use crate::host::operations::NetbiosHostExt;
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::nbt::{NameState, NbtProfile, Registrar, RetryPolicy};

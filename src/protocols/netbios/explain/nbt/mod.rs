@@ -1,5 +1,5 @@
-//! TODO
+//! The text of a NetBT client's events ([`trace`]) and [`packets`], and its [`state`] tables.
 
-pub(crate) mod formatter;
 pub(crate) mod packets;
 pub(crate) mod state;
+pub(crate) mod trace;

@@ -1,9 +1,9 @@
 //! Conditions on names and lookups, as seen by clients.
 
-use super::NbtHistory;
 use super::findable::{has_all_names, is_registered, unfindable_name};
 use super::ground_truth::unregistered_name;
 use super::questions::{ExpectedAnswer, NameCondition};
+use super::recorder::NbtHistory;
 use crate::host::nbt_events::NbtProtocolEvent;
 use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::WinsProtocolEvent;

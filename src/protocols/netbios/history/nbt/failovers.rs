@@ -7,8 +7,7 @@
 //! If all its servers have failed, a client may not ask again for hours. Its wait then ends as soon
 //! as one of them could answer, so that the figure does not measure how rarely the client asks.
 
-use super::ground_truth::connects;
-use crate::host::operations::NetbiosHostExt;
+use crate::host::operations::{NetbiosHostExt, connects};
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::nbt::RetryPolicy;
 use std::net::Ipv4Addr;

@@ -4,8 +4,8 @@
 //! in burst mode acknowledges names that it does not store, and a slow server stores names after the
 //! client has given up.
 
+use super::catalogue::TIME_UNTIL_FOUND;
 use super::lost_names::LOST_AFTER;
-use super::metrics::TIME_UNTIL_FOUND;
 use super::waits::{HostWait, Waits};
 use crate::host::operations::NetbiosHostExt;
 use crate::keys::wins::plan::WinsPlanExt;

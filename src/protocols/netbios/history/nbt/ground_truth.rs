@@ -21,10 +21,11 @@
 //!   considered.
 
 use super::findable::uses_wins;
-use crate::host::operations::NetbiosHostExt;
+use crate::host::nbt_events::LookupTarget;
+use crate::host::operations::{NetbiosHostExt, connects};
 use crate::host::{NetbiosNameService, ScopesInUse};
 use crate::keys::nbt::plan::NbtPlanExt;
-use crate::keys::nbt::possible_holders::{Assignee, Holders, LookupTarget, NameHoldersExt};
+use crate::keys::nbt::possible_holders::{Assignee, Holders, NameHoldersExt};
 use crate::machines::nbt::{NameState, NameUse, NbtClient, OwnSubnet, Registrar, choose_address};
 use std::cell::OnceCell;
 use std::net::Ipv4Addr;
@@ -412,13 +413,6 @@ fn is_in_other_scope(client: HostId, host: HostId, world: &World) -> bool {
     let differ = || scope(client).zip(scope(host)).is_some_and(|(one, other)| one != other);
     // Few scenarios have scopes, and the other host's state is rarely in the processor's cache.
     world.shared::<ScopesInUse>().is_some() && differ()
-}
-
-/// Returns whether `client` can currently reach `address` from any of its adapters.
-pub(crate) fn connects(client: HostId, address: Ipv4Addr, now: SimTime, world: &World) -> bool {
-    world.net.interface_at(address).is_some_and(|there| {
-        world.adapters(client).any(|(from, ..)| world.net.can_deliver(from, there, now))
-    })
 }
 
 /// Returns whether `address` is an acceptable choice among the addresses of `host`. The choice is

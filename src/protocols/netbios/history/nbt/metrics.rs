@@ -1,33 +1,27 @@
-//! Metrics of NetBT client activity other than lookups.
+//! Takes the metrics of NetBT clients from the history.
 
+use super::catalogue::{NAMES_REGISTERED, REGISTER_TIME};
+use super::recorder::NbtHistory;
 use crate::keys::nbt::plan::NbtPlanExt;
-use winstorm_scenario::metrics::definition::metrics;
-use winstorm_scenario::{FaultPlan, Plan};
+use winstorm_base::SimTime;
+use winstorm_scenario::View;
+use winstorm_scenario::metrics::lookups::SUCCESS;
+use winstorm_scenario::metrics::{Heading, Readings};
 
-metrics! {
-    TIME_UNTIL_FOUND = each "client.time_until_found", "Time until a host can be found",
-        "s", Less, has_nbt, Headline,
-        "The time from the start of a host's services until one of its WINS servers would answer a \
-         query for its name with its address. If that never happened, the time until the host went \
-         down or the run ended, as a lower bound. A host that is configured without WINS has no \
-         value; for a DHCP client that is given no server, the time until it answers broadcasts. \
-         This is the main figure of a registration storm.";
-    REGISTER_TIME = each "client.register_time", "Time until names are acknowledged",
-        "s", Less, has_nbt,
-        "The time from the start of a host's services until it believed that all of its names were \
-         registered, with a WINS server if it has one. A server in burst mode acknowledges names \
-         without storing them; see `client.time_until_found`. If they never were acknowledged, the \
-         time until the host went down or the run ended.";
-    NAMES_REGISTERED = "client.names_registered", "Name registrations", "1", Neither, has_nbt,
-        "The number of times that a host registered a name.";
-    NAMES_IN_CONFLICT = "client.names_in_conflict", "Names in conflict", "1", Less, has_nbt, Cost,
-        "The number of names that hosts lost or could not register because another host owned \
-         them. A name counts again each time that a host tries in vain, as nmbd does with `<1B>`.";
-    SERVER_SWITCHES = "client.server_switches", "Switches to another WINS server",
-        "1", Neither, has_nbt,
-        "The number of times that a host switched to another of its WINS servers.";
-}
-
-fn has_nbt(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
-    (!plan.has_nbt()).then_some("no host has NetBIOS over TCP/IP")
+pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
+    let Some(history) = view.history::<NbtHistory>() else { return };
+    out.under(Heading::NAMES).extend(history.lost.metric(end));
+    history.failovers.report(view.plan, out);
+    out.name_servers_answered = history.counts.get(&NAMES_REGISTERED) > 0
+        && history.failovers.were_unneeded(view.plan, view.world);
+    if history.lookups.has_assumed_a_choice {
+        let caveat = "assumes that programs skip dead addresses; see `connections`";
+        out.metric_caveats.insert(SUCCESS.named(&[]), caveat.into());
+    }
+    if view.plan.host_refs().any(|host| view.plan.nbt_of(host).is_some()) {
+        history.found.report(view.plan, out);
+        let clients = out.under(Heading::CLIENTS);
+        clients.extend(REGISTER_TIME.summarize(&[], history.registering.lengths()));
+        clients.extend(history.counts.metrics(&[]));
+    }
 }

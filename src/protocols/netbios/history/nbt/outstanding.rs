@@ -1,9 +1,9 @@
 //! Follows each lookup from its start to its outcome, which it reports to the history of lookups.
 
 use super::details::ClientDetails;
-use super::ground_truth::{NameGroundTruth, connects, is_from_netbt};
-use crate::host::nbt_events::NbtProtocolEvent;
-use crate::keys::nbt::possible_holders::LookupTarget;
+use super::ground_truth::{NameGroundTruth, is_from_netbt};
+use crate::host::nbt_events::{LookupTarget, NbtProtocolEvent};
+use crate::host::operations::connects;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};

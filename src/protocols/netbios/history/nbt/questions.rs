@@ -1,6 +1,6 @@
 //! The questions about NetBIOS names that conditions and the investigators of other protocols ask.
 
-use super::NbtHistory;
+use super::recorder::NbtHistory;
 use crate::machines::wins::{NameRecord, RecordState};
 use std::net::Ipv4Addr;
 use winstorm_scenario::{CountRange, FailedLookup, View};

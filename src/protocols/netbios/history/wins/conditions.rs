@@ -11,8 +11,8 @@
 //! - A server is identified by one host, but a clustered server can run on any of its nodes. The
 //!   hosts that a condition watches or blames must therefore come from [`hosts_of`].
 
-use super::WinsHistory;
 use super::agreement::LASTING;
+use super::recorder::WinsHistory;
 use crate::history::nbt::questions::NameCondition;
 use crate::host::wins_events::{RecordView, WinsProtocolEvent};
 use crate::keys::nbt::client_config::NameScopeKeys;

@@ -1,6 +1,6 @@
 //! The part of the WINS history that only explanations need.
 
-use super::queues::{Backlogs, Queue};
+use super::backlogs::{Backlogs, Queue};
 use crate::host::wins_events::WinsProtocolEvent;
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::wins::{Observation, Owner, RecordState, RequestKind, VersionId, WinsEvent};

@@ -1,8 +1,8 @@
 //! What the lanes and the overview chart show of replication: which servers differ from their
 //! partners, and on how many names. [`Databases`] defines what a difference is.
 
-use super::ServerHistory;
 use super::databases::Databases;
+use super::recorder::ServerHistory;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
 use winstorm_base::figures::grouped;

@@ -1,6 +1,6 @@
 //! Replication lag: the time that each version of a record took to reach each other server.
 
-use super::ServerHistory;
+use super::recorder::ServerHistory;
 use crate::keys::wins::current::{running_wins_at, wins_at};
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::wins::{Owner, RecordState, VersionId};

@@ -1,12 +1,12 @@
 //! Reads the domains and NetBT clients of a scenario: their names, servers and registry settings.
 
-use super::keywords::ClientKeys;
+use super::keywords::{ClientKeys, key_of};
 use super::lmhosts::client_lmhosts;
 use super::plan::{AdditionalNames, DomainPlan, DomainRef, NbtPlan, NbtPlanExt, PlainNbt};
 use crate::keys::setup::NetbiosKeys;
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::keys::wins::server_config::check_server;
-use crate::machines::nameserver::netbt_keys::{key_of, set_netbt};
+use crate::machines::nameserver::netbt_keys::set_netbt;
 use crate::machines::nbt::{NameUse, NbtProfile, Role};
 use std::net::Ipv4Addr;
 use winstorm_language::diagnose::{Diagnostic, nearest};

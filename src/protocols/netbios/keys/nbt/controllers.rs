@@ -3,8 +3,7 @@
 use super::plan::NbtPlanExt;
 use super::possible_holders::{Assignee, NameAssignment};
 use super::steps::netbios_unavailable;
-use crate::history::nbt::ground_truth::connects;
-use crate::host::operations::{NetbiosHostExt, NetbiosWorldExt};
+use crate::host::operations::{NetbiosHostExt, NetbiosWorldExt, connects};
 use crate::machines::nbt::Role;
 use winstorm_language::document::Item;
 use winstorm_language::grammar::Kind::Ref;

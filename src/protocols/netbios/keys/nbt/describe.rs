@@ -1,7 +1,7 @@
 //! Describes domains, NetBT clients and their names for `winstorm check --expand`.
 
 use super::plan::{DomainRef, NbtPlan, NbtPlanExt};
-use super::possible_holders::LookupTarget;
+use crate::host::nbt_events::LookupTarget;
 use crate::keys::wins::describe::describe_server;
 use crate::machines::nbt::{NameUse, Role};
 use winstorm_scenario::amounts::plural;

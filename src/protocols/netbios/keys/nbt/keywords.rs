@@ -4,6 +4,8 @@ use crate::machines::nbt::{NamedService, NbtInjectedBug, NbtProfile, Role};
 use winstorm_language::document::Item;
 use winstorm_language::parameters::keyword_enum;
 use winstorm_language::{Keys, Overrides, Spanned};
+use winstorm_registry::services::ProfileValue;
+use winstorm_registry::services::netbt::{NetBtParameters as Names, PARAMETERS};
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_service::NodeType;
 
@@ -88,4 +90,13 @@ pub struct ClientKeys<'a> {
 /// scope.
 pub(crate) fn in_scope(scope: &ScopeId) -> String {
     if scope.is_none() { String::new() } else { format!(" in scope {}", scope.text()) }
+}
+
+/// Returns the scenario key that is equivalent to a NetBT registry value.
+pub(crate) fn key_of(name: &str) -> Option<&'static str> {
+    match name {
+        Names::NODE_TYPE => Some(ClientKeys::NODE_TYPE),
+        Names::SCOPE_ID => Some(ClientKeys::SCOPE),
+        _ => Some(ProfileValue::find(NbtProfile::REGISTRY_VALUES, PARAMETERS, name)?.key),
+    }
 }

@@ -1,13 +1,12 @@
-//! Name lookups as a workload, as a single step and as probes.
+//! Name lookups as a workload and as a single step.
 
 use super::describe::describe_targets;
 use super::plan::NbtPlanExt;
-use super::possible_holders::{LookedUpNames, LookupTarget};
+use super::possible_holders::LookedUpNames;
 use super::resolver::{LookupRequest, ResolverHook};
 use super::steps::netbios_unavailable;
 use super::targets::{QueriedNameKeys, lookup_targets};
-use crate::history::nbt::conditions::registration_of;
-use crate::host::nbt_events::NbtProtocolEvent;
+use crate::host::nbt_events::{LookupTarget, NbtProtocolEvent};
 use crate::host::operations::NetbiosWorldExt;
 use crate::machines::nbt::NbtInput;
 use winstorm_base::{RngStream, SortedSet, keyword_of, sorted_by_key};
@@ -16,8 +15,8 @@ use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::{Key, key};
 use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::{
-    ActionContext, Keyword, NamesWanted, NextWork, PaceKeys, PerformsLookups, PlanBuilder, Probe,
-    ProbeSource, Step, WorkPace, Workload, WorldPlan, keyword, table_keyword, unavailable_reason,
+    ActionContext, Keyword, NamesWanted, NextWork, PaceKeys, PerformsLookups, PlanBuilder, Step,
+    WorkPace, Workload, WorldPlan, table_keyword, unavailable_reason,
 };
 use winstorm_sim::{HostId, HostState, World};
 use winstorm_wire::Suffix;
@@ -42,56 +41,16 @@ pub(crate) const LOOKUP: Keyword<Step> = table_keyword(
     lookup_step,
 );
 
-/// The probes for lookups and registrations.
-pub(crate) const PROBES: &[Keyword<Probe>] = &[
-    keyword(
-        key("success", Hosts, "Samples the percentage of lookups by these hosts that succeed."),
-        "The share of attempts that find the computer that a user wants. Users complain when it \
-         drops.",
-        |builder, entry| {
-            let hosts = builder.host_set(&entry.node);
-            let description =
-                format!("successful lookups by {}", builder.describer().hosts(&hosts));
-            Some(Probe::new(description, "%", ProbeSource::Successes(hosts)))
-        },
-    ),
-    keyword(
-        key(
-            "registered",
-            Hosts,
-            "Samples the percentage of these hosts that have registered all their names. A host \
-             that uses WINS counts only while one of its servers has its computer names stored.",
-        ),
-        "The share of computers that can be found under all their names, for example after a \
-         morning boot storm.",
-        |builder, entry| {
-            let hosts = builder.host_set(&entry.node);
-            let who = builder.describer().hosts(&hosts);
-            let look = ProbeSource::Share(registration_of(builder, hosts));
-            Some(Probe::new(format!("share of {who} with all names registered"), "%", look))
-        },
-    ),
-    table_keyword(
-        key(
-            "lookup",
-            Table(OneLookupKeys::SPEC),
-            "Looks up a name at each sample and records how long the lookup takes.",
-        ),
-        "A monitoring tool looks up the same name repeatedly and records the response time.",
-        lookup_probe,
-    ),
-];
-
 #[derive(Keys)]
 #[keys(table = "a lookup")]
-struct OneLookupKeys<'a> {
+pub(crate) struct OneLookupKeys<'a> {
     /// The hosts that perform the lookups.
     #[key(required, kind = Hosts)]
-    on: Option<&'a Item>,
+    pub(crate) on: Option<&'a Item>,
     #[key(flatten)]
-    name: QueriedNameKeys<'a>,
+    pub(crate) name: QueriedNameKeys<'a>,
     #[key(flatten)]
-    caller: CallerKeys<'a>,
+    pub(crate) caller: CallerKeys<'a>,
 }
 
 fn lookup_step(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
@@ -116,29 +75,8 @@ fn lookup_step(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     Some(step.with_fact(PerformsLookups).with_fact(LookedUpNames(vec![target])))
 }
 
-fn lookup_probe(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Probe> {
-    let keys = OneLookupKeys::read(table);
-    let node = keys.on?;
-    let hosts = builder.host_set(node);
-    if hosts.len() > 1 {
-        builder.report_error(node.span, "a lookup probe needs exactly one host");
-    }
-    let target = keys.name.resolve(builder);
-    let host = *hosts.first()?;
-    let target = target?;
-    let description =
-        format!("time for {} to resolve {}", builder.describer().host(host), target.name);
-    let by = program(builder, &keys.caller, &hosts, &[target]);
-    let ask =
-        Box::new(move |context: &mut ActionContext<'_>| look_up(context, host, target, by, false));
-    let mut probe = Probe::new(description, "s", ProbeSource::Lookup(host, target.name, ask));
-    probe.facts.add(PerformsLookups);
-    probe.facts.add(LookedUpNames(vec![target]));
-    Some(probe)
-}
-
 #[derive(Keys)]
-struct CallerKeys<'a> {
+pub(crate) struct CallerKeys<'a> {
     /// The kind of program that performs the lookup on a host with `dns`. Default: `smb` for suffix
     /// 20, `sockets` for suffix 00, otherwise `netbios`.
     by: Spanned<'a, Option<CallerKind>>,
@@ -146,7 +84,7 @@ struct CallerKeys<'a> {
 
 /// Reads the `by` key, which names the kind of program that performs the lookup, and checks it
 /// against the hosts and targets.
-fn program(
+pub(crate) fn program(
     builder: &mut PlanBuilder<'_>,
     keys: &CallerKeys<'_>,
     hosts: &[HostId],
@@ -290,7 +228,7 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
 
 /// Makes `client` look up `target`. If `use_cache` is `false`, the client's caches are cleared
 /// first.
-pub(super) fn look_up(
+pub(crate) fn look_up(
     context: &mut ActionContext<'_>,
     client: HostId,
     target: LookupTarget,

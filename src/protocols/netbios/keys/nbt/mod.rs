@@ -1,4 +1,4 @@
-//! TODO
+//! The keys of NetBT clients and domains, the steps and workloads on names, and their plan.
 
 pub mod client_config;
 mod controllers;

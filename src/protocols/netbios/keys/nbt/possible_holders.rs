@@ -6,26 +6,15 @@
 //! no possible holder is never held.
 
 use super::plan::NbtPlanExt;
+use crate::host::nbt_events::LookupTarget;
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::nbt::NameUse;
 use std::net::Ipv4Addr;
 use std::ops::Range;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
-use winstorm_scenario::{Boot, Boots, Plan, VirtualServerRef};
+use winstorm_scenario::{Boot, Boots, Plan};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
-
-/// A name to look up, with its expected owner.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct LookupTarget {
-    pub name: NetbiosName,
-    /// The host that should hold the name, if it is a host's name. That host's address is the
-    /// correct answer.
-    pub host: Option<HostId>,
-    /// The cluster's Network Name resource that should hold the name, or `None` if the name does
-    /// not belong to a cluster. A correct lookup returns the address of this resource.
-    pub resource: Option<VirtualServerRef>,
-}
 
 /// The names that a step, workload or probe looks up. The plan stores this value as metadata of
 /// that step, workload or probe.

@@ -1,7 +1,8 @@
 //! Resolves the NetBIOS names that a scenario refers to, and warns about names that are never held.
 
 use super::lookups::{LOOKUPS, LookupsKeys};
-use super::possible_holders::{LookupTarget, NameHoldersExt};
+use super::possible_holders::NameHoldersExt;
+use crate::host::nbt_events::LookupTarget;
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_language::Keys;
 use winstorm_language::diagnose::{Diagnostic, nearest};

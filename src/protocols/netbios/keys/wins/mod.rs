@@ -1,4 +1,4 @@
-//! TODO
+//! The keys of WINS servers, an administrator's steps, and their plan.
 
 pub mod current;
 pub mod describe;

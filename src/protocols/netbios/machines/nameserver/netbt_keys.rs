@@ -5,8 +5,6 @@
 //! reads them with [`set_netbt`], so the same limits apply to them.
 
 use super::NbtInstall;
-#[cfg(feature = "simulator")]
-use crate::keys::nbt::keywords::ClientKeys;
 use crate::machines::nbt::{NbtConfig, NbtProfile};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -30,16 +28,6 @@ pub(crate) fn set_netbt(profile: &mut NbtProfile, name: &str, number: u32) -> Re
     match conversion_of(name) {
         Some(conversion) => (conversion.load)(profile, &Value::Dword(number)),
         None => Ok(()),
-    }
-}
-
-/// Returns the scenario key that is equivalent to a NetBT registry value.
-#[cfg(feature = "simulator")]
-pub(crate) fn key_of(name: &str) -> Option<&'static str> {
-    match name {
-        Names::NODE_TYPE => Some(ClientKeys::NODE_TYPE),
-        Names::SCOPE_ID => Some(ClientKeys::SCOPE),
-        _ => Some(ProfileValue::find(NbtProfile::REGISTRY_VALUES, PARAMETERS, name)?.key),
     }
 }
 

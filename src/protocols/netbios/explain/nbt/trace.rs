@@ -4,9 +4,11 @@ use crate::host::nbt_events::NbtProtocolEvent;
 use crate::machines::nbt::{NameState, Registrar};
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
 use winstorm_scenario::{Annotation, View, host_name_at};
+use winstorm_sim::HostEvent;
 
 /// Describes `event` for a trace.
-pub(crate) fn describe(event: &NbtProtocolEvent, view: &View<'_>) -> Option<Annotation> {
+pub(crate) fn describe(event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
+    let event: &NbtProtocolEvent = event.kind.protocol_event()?;
     let who = |address| host_name_at(view.plan, view.world, address);
     let (kind, description, name) = match *event {
         NbtProtocolEvent::LookupStarted(_, target, _) => {
@@ -42,7 +44,9 @@ pub(crate) fn describe(event: &NbtProtocolEvent, view: &View<'_>) -> Option<Anno
 }
 
 /// Describes `event`, which occurred on `host`, as the reason why a condition changed.
-pub(crate) fn cause(event: &NbtProtocolEvent, host: &str) -> Option<String> {
+pub(crate) fn cause(event: &HostEvent<'_>, view: &View<'_>) -> Option<String> {
+    let host = view.plan.name_of(event.host);
+    let event: &NbtProtocolEvent = event.kind.protocol_event()?;
     Some(match event {
         NbtProtocolEvent::Name(name, state) => {
             let is = match state {

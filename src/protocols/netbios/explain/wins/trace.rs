@@ -8,33 +8,24 @@
 //! The copies are keyed by name alone. Of a name that exists in several scopes, only the record
 //! that [`record_of`] selects is described.
 
+use crate::history::wins::recorder::WinsHistory;
+use crate::history::wins::traced::{TracedServer, record_of};
 use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::WinsProtocolEvent;
-use crate::machines::wins::{
-    NameRecord, Observation, RecordState, RequestKind, VersionId, WinsServer,
-};
-use std::borrow::Cow;
+use crate::machines::wins::{NameRecord, Observation, RecordState, RequestKind, WinsServer};
 use std::net::Ipv4Addr;
+use winstorm_base::SortedSet;
 use winstorm_base::figures::{abbreviate_list, pluralize};
-use winstorm_base::{SortedMap, SortedSet};
 use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Lifecycle, Routine};
 use winstorm_scenario::{Annotation, View, host_name_at};
-use winstorm_sim::HostId;
+use winstorm_sim::{HostEvent, HostId};
 use winstorm_wire::NetbiosName;
 
-/// The state of a server before the event that is being described.
-#[derive(Clone, Default)]
-pub(crate) struct TracedServer {
-    records: SortedMap<NetbiosName, NameRecord>,
-    /// The highest version that the server has assigned.
-    version: VersionId,
-    /// The name whose challenge has just ended.
-    challenged: Option<NetbiosName>,
-}
-
 /// Describes `event`, which occurred on `host`, as the reason why a condition changed.
-pub(crate) fn cause(event: &WinsProtocolEvent, host: &str) -> Option<String> {
+pub(crate) fn cause(event: &HostEvent<'_>, view: &View<'_>) -> Option<String> {
+    let host = view.plan.name_of(event.host);
+    let event: &WinsProtocolEvent = event.kind.protocol_event()?;
     Some(match event {
         WinsProtocolEvent::Up => format!("WINS starts on {host}"),
         WinsProtocolEvent::Down => format!("WINS stops on {host}"),
@@ -50,12 +41,6 @@ pub(crate) fn cause(event: &WinsProtocolEvent, host: &str) -> Option<String> {
 
 /// A function that returns the name of the host at an address.
 type AddressNamer<'a> = &'a dyn Fn(Ipv4Addr) -> String;
-
-/// Returns the record for `name` without a scope or, failing that, in the first scope that has one.
-pub(crate) fn record_of(wins: &WinsServer, name: NetbiosName) -> Option<Cow<'_, NameRecord>> {
-    let table = &wins.core().names;
-    table.get(&name, &Default::default()).or_else(|| table.in_scopes(name).next())
-}
 
 /// Lists the addresses of `record`, each with the name of its host if that is known.
 fn holders(record: &NameRecord, who: AddressNamer<'_>) -> String {
@@ -87,32 +72,8 @@ fn unnamed(kind: IncidentKind, text: String) -> Annotation {
 }
 
 impl TracedServer {
-    /// Records `event`. `wins` is the server after the event, unless it has stopped.
-    pub(crate) fn record(&mut self, event: &WinsProtocolEvent, wins: Option<&WinsServer>) {
-        match (*event, wins) {
-            (WinsProtocolEvent::Up, Some(wins)) => {
-                let records = wins.core().names.iter();
-                self.records = records.map(|record| (record.name, record.into_owned())).collect();
-            }
-            (WinsProtocolEvent::Record { name, .. }, Some(wins)) => match record_of(wins, name) {
-                Some(record) => {
-                    self.records.insert(name, record.into_owned());
-                    self.challenged.take_if(|challenged| *challenged == name);
-                }
-                None => _ = self.records.remove(&name),
-            },
-            (WinsProtocolEvent::Observed(Observation::ChallengeEnded { name, .. }), _) => {
-                self.challenged = Some(name);
-            }
-            (WinsProtocolEvent::Observed(Observation::VersionAssigned { version, .. }), _) => {
-                self.version = self.version.max(version);
-            }
-            _ => {}
-        }
-    }
-
     /// Describes `event` of the server on `host` for a trace.
-    pub(crate) fn describe(
+    fn describe(
         &self,
         host: HostId,
         event: &WinsProtocolEvent,
@@ -316,4 +277,11 @@ fn request_name(request: RequestKind) -> &'static str {
         RequestKind::Release => "release",
         RequestKind::Query => "query",
     }
+}
+
+pub(crate) fn describe(event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
+    let history = view.history::<WinsHistory>()?;
+    let never_started = TracedServer::default();
+    let traced = history.traced.get(&event.host).unwrap_or(&never_started);
+    traced.describe(event.host, event.kind.protocol_event()?, view)
 }

@@ -1,21 +1,20 @@
 //! Browser settings from a host's registry. They have the same effect as scenario keys, which take
 //! precedence.
 
-use super::plan::BrowserPlan;
-use crate::{BrowserConfig, BrowserProfile};
+use crate::{BrowserConfig, BrowserProfile, DomainRole};
 use std::sync::Arc;
 use winstorm_registry::services::ProfileValue;
 use winstorm_registry::services::browser::{
-    self, AnnounceParameters, BrowserParameters, PARAMETERS, READS, SERVER_PARAMETERS,
+    self, AnnounceParameters, BrowserParameters, PARAMETERS, SERVER_PARAMETERS,
 };
 use winstorm_registry::{Registry, Value};
-use winstorm_scenario::{PlanBuilder, RegistryValues, known_key};
+use winstorm_scenario::ParameterOverride;
 
 /// A registry value that has no effect.
-struct IgnoredValue {
-    key: &'static str,
-    name: &'static str,
-    why: String,
+pub(crate) struct IgnoredValue {
+    pub(crate) key: &'static str,
+    pub(crate) name: &'static str,
+    pub(crate) why: String,
 }
 
 /// Returns the configuration that the service starts with, after applying `registry`.
@@ -28,25 +27,8 @@ pub(crate) fn configured(plan: &BrowserPlan, registry: Option<&Registry>) -> Arc
     }
 }
 
-/// Warns about registry values that are invalid or have no effect.
-pub(super) fn check_values(
-    builder: &mut PlanBuilder<'_>,
-    plan: &BrowserPlan,
-    text: &RegistryValues<'_>,
-) {
-    builder.warn_unusable_values(text.origin, &browser::read(&text.registry).diagnostics);
-    for service in &READS {
-        builder.warn_unread_values(text, service);
-    }
-    for IgnoredValue { key, name, why } in read(plan, &text.registry).ignored {
-        let message = format!("`{name}` has no effect");
-        let warning = builder.registry_diagnostic(text.origin, &known_key(key), name, message);
-        builder.out.warn(warning.hint(why));
-    }
-}
-
 /// Applies `registry` to the planned profile.
-fn read(plan: &BrowserPlan, registry: &Registry) -> Reading {
+pub(crate) fn read(plan: &BrowserPlan, registry: &Registry) -> Reading {
     let mut reading = Reading { profile: plan.config.profile.clone(), ignored: Vec::new() };
     let (browser, server) = browser::read(registry).settings;
     for name in BrowserParameters::NAMES {
@@ -63,9 +45,9 @@ fn read(plan: &BrowserPlan, registry: &Registry) -> Reading {
 }
 
 /// A profile with the values of a registry applied to it.
-struct Reading {
+pub(crate) struct Reading {
     profile: BrowserProfile,
-    ignored: Vec<IgnoredValue>,
+    pub(crate) ignored: Vec<IgnoredValue>,
 }
 
 impl Reading {
@@ -82,4 +64,17 @@ impl Reading {
             self.ignored.push(IgnoredValue { key: path, name, why });
         }
     }
+}
+
+/// The browser settings of the hosts of one scenario entry.
+#[derive(Debug)]
+pub(crate) struct BrowserPlan {
+    /// The configuration from the Windows version and the scenario keys, before the registry is
+    /// applied.
+    pub config: Arc<BrowserConfig>,
+    pub role: DomainRole,
+    /// The keys set in the scenario entry. They take precedence over the registry.
+    pub keys: Vec<String>,
+    /// The keys whose values differ from the defaults.
+    pub changed: Vec<ParameterOverride>,
 }

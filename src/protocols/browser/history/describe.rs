@@ -1,10 +1,10 @@
-//! Text descriptions of browser roles, elections, frames and events.
+//! The words for roles, electorates and browse results that the timeline, the conditions and the traces
+//! share.
 
 use crate::host::events::{BrowserStatus, Electorate};
 use crate::machines::fetch::FetchedList;
-use crate::{BrowseFailure, BrowserEvent, BrowserRole};
+use crate::{BrowseFailure, BrowserRole};
 use winstorm_scenario::{WorldPlan, amounts};
-use winstorm_sim::LogEntry;
 
 /// Describes an electorate (the hosts that elect one master browser) by its workgroup and subnet,
 /// for example `CORP on east`.
@@ -52,12 +52,4 @@ pub(crate) fn describe_browse_outcome(outcome: &Result<FetchedList, BrowseFailur
         Ok(servers) => format!("sees {}", amounts::plural(servers.len(), "server")),
         Err(why) => format!("receives no browse list: {why}"),
     }
-}
-
-pub(crate) fn log_entry(event: BrowserEvent) -> LogEntry {
-    LogEntry::new(event as u16, event.message())
-}
-
-pub(crate) fn events() -> Vec<LogEntry> {
-    BrowserEvent::ALL.iter().copied().map(log_entry).collect()
 }

@@ -1,7 +1,8 @@
 //! Describes browser events for traces and verdicts.
 
-use super::descriptions::{describe_browse_outcome, describe_role};
+use crate::history::describe::{describe_browse_outcome, describe_role};
 use crate::host::events::{BrowseRequestEvent, EventKind, event_of};
+use crate::host::mailslots::DatagramEvent;
 use crate::host::service::browser_statuses;
 use crate::machines::describe::describe_election_step;
 use crate::machines::wire::browse::FrameKind;
@@ -76,8 +77,9 @@ fn describe_list_changes(changes: &[(NetbiosName, bool)]) -> Annotation {
     Annotation::new(Change, parts.join(", and "), names)
 }
 
-/// Describes an event on the host named `host` as the reason why a condition changed its value.
-pub(crate) fn cause(host_event: &HostEvent<'_>, host: &str) -> Option<String> {
+/// Describes an event as the reason why a condition changed its value.
+pub(crate) fn cause(host_event: &HostEvent<'_>, view: &View<'_>) -> Option<String> {
+    let host = view.plan.name_of(host_event.host);
     if let Some(BrowseRequestEvent::Finished(..)) = host_event.kind.protocol_event() {
         return Some(format!("{host} completes a browse request"));
     }
@@ -87,4 +89,10 @@ pub(crate) fn cause(host_event: &HostEvent<'_>, host: &str) -> Option<String> {
         EventKind::Listed(..) => Some(format!("the browse list of {host} changes")),
         _ => None,
     }
+}
+
+pub(crate) fn datagram_cause(event: &HostEvent<'_>, view: &View<'_>) -> Option<String> {
+    let host = view.plan.name_of(event.host);
+    let event: &DatagramEvent = event.kind.protocol_event()?;
+    Some(format!("{host} {}", event.description()))
 }

@@ -2,7 +2,7 @@
 //! workgroup has no other member. The census cannot count them, because their service has not
 //! started.
 
-use super::census::BrowserCensus;
+use crate::history::census::BrowserCensus;
 use crate::keys::plan::{BrowserPlanExt, ElectorateFilter};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_scenario::Plan;

@@ -1,6 +1,6 @@
 //! Formats the events of DHCP servers and clients as trace text.
 
-use crate::history::GrantedLeases;
+use crate::history::recorder::DhcpHistory;
 use crate::host::addressing::owner_of;
 use crate::host::client::ClientProtocolEvent;
 use crate::host::server::LeasesRead;
@@ -11,11 +11,8 @@ use winstorm_scenario::{Annotation, View, host_name_at};
 use winstorm_sim::HostEvent;
 
 /// Describes an event that `leases` has not recorded yet.
-pub(crate) fn describe(
-    event: &HostEvent<'_>,
-    leases: &GrantedLeases,
-    view: &View<'_>,
-) -> Option<Annotation> {
+pub(crate) fn describe(event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotation> {
+    let leases = view.history::<DhcpHistory>()?.leases.as_ref()?;
     let (host, View { plan, world, .. }) = (event.host, *view);
     if let Some(LeasesRead) = event.kind.protocol_event() {
         let lost = Vec::from_iter(leases.lost(host, plan, world).iter().map(ToString::to_string));

@@ -1,0 +1,448 @@
+//! The history of the WINS servers: what each did, how long its queue was, and how their databases
+//! replicated.
+//!
+//! [`WinsHistory`] keeps the counters itself, and routes each event to the parts that derive more
+//! from it: convergence, lag, rule effects, the timeline and the charts.
+//!
+//! - Events come from hosts, but the parts count servers, and the nodes of a cluster share one
+//!   server. `index` always means a position in `servers`, as returned by `index_of`.
+//! - When an event is recorded, the world already reflects the whole kernel event. The server that
+//!   emitted the event may have changed further, or have stopped.
+//! - A change to `convergence.databases` must be followed by `on_database_change`, which detects
+//!   the start and the end of an agreement.
+
+use super::agreement::AgreementChange;
+use super::catalogue::*;
+use super::convergence::Convergence;
+use super::details::WinsDetails;
+use super::differences::{Change, Differences};
+use super::lag;
+use super::lag::ReplicationLag;
+use super::queue::QueueHistory;
+use super::rule_effects::RuleEffects;
+use super::timeline::ReplicationTimeline;
+use super::traced::{TracedServer, record_of};
+use crate::host::operations::NetbiosHostExt;
+use crate::host::wins_events::{DatabaseFingerprint, WinsProtocolEvent};
+use crate::keys::wins::current::{current_host, queue_length};
+use crate::keys::wins::plan::WinsPlanExt;
+use crate::machines::wins::{NameKind, Observation, Owner, RequestKind, VersionId};
+use std::net::Ipv4Addr;
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_scenario::metrics::definition::MetricDefinition;
+use winstorm_scenario::metrics::{Activity, Counts, StepSeries};
+use winstorm_scenario::observation::serving::{Reachable, is_unreachable};
+use winstorm_scenario::{Detail, History, Plan, Recording, View};
+use winstorm_sim::cpu::NAME_CHANGES;
+use winstorm_sim::{HostEvent, HostEventKind, HostId, StopKind};
+use winstorm_wire::NetbiosName;
+
+/// The period after a server starts during which waits for version IDs are not counted in the
+/// metrics. Such waits are normal until the first commit has reserved some IDs.
+const STARTUP_GRACE: SimDuration = SimDuration::from_secs(1);
+
+/// The number of steps into which charts divide a run.
+const CHART_STEPS: u64 = 2000;
+
+/// The history of the WINS servers of a run.
+#[derive(Clone)]
+pub(crate) struct WinsHistory {
+    /// The servers in host order. The parts of this history identify a server by its index here.
+    pub(crate) servers: Vec<ServerHistory>,
+    /// Each host that can run a server, with the index of that server, in host order. A table
+    /// indexed by host would cause a cache miss for each event of a client.
+    hosts: Vec<ServerHost>,
+    /// The totals over all servers.
+    pub(crate) counts: Counts,
+    /// The number of registrations that all servers have answered in burst mode, over time.
+    pub(crate) burst_answers: StepSeries,
+    pub(crate) convergence: Convergence,
+    /// `None` unless the run draws charts and has several servers.
+    pub(super) differences: Option<Box<Differences>>,
+    pub(super) lag: ReplicationLag,
+    pub(super) rule_effects: RuleEffects,
+    timeline: ReplicationTimeline,
+    /// The host whose queue has been sampled during the current kernel event, if any.
+    sampled: Option<HostId>,
+    /// The state of the server on each host, for traces. Empty unless the run is traced.
+    pub(crate) traced: SortedMap<HostId, TracedServer>,
+    /// `None` below [`Detail::Answers`].
+    pub(crate) details: Option<Box<WinsDetails>>,
+}
+
+/// A host that can run a server.
+#[derive(Copy, Clone)]
+struct ServerHost {
+    host: HostId,
+    /// The index of the server in [`WinsHistory::servers`].
+    index: usize,
+}
+
+/// The history of one WINS server.
+#[derive(Clone)]
+pub(crate) struct ServerHistory {
+    /// The host that identifies the server; see [`WinsPlanExt::wins_servers`].
+    pub(crate) id: HostId,
+    pub(crate) name: String,
+    pub(crate) address: Ipv4Addr,
+    is_clustered: bool,
+    /// The time of the latest start.
+    started: SimTime,
+    pub(crate) counts: Counts,
+    pub(crate) queue: QueueHistory,
+    /// The number of requests that were dropped because the queue was full, over time.
+    pub(crate) dropped: StepSeries,
+    /// An estimate of the longest time that a request waited for the processor.
+    pub(super) longest_delay: SimDuration,
+    /// The highest version that the server has of each owner. It is recorded during the run,
+    /// because the database of a stopped server cannot be inspected.
+    pub(crate) known: SortedMap<Owner, VersionId>,
+    pub(super) waited_for_versions: bool,
+    pub(super) had_burst: bool,
+}
+
+/// Creates the history of a run of `plan`, or returns `None` if the plan has no WINS server.
+pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn History>> {
+    let grain = SimDuration(plan.duration.0 / CHART_STEPS);
+    let mut servers = Vec::new();
+    let mut hosts = Vec::new();
+    for (index, id) in plan.wins_servers().enumerate() {
+        hosts.extend(plan.server_hosts(&id).iter().map(|&host| ServerHost { host, index }));
+        servers.push(ServerHistory {
+            id,
+            name: plan.server_name(id),
+            address: plan.server_address(id),
+            is_clustered: plan.wins_cluster(id).is_some(),
+            started: SimTime::ZERO,
+            counts: Counts::of(METRICS, |metric| !metric.is_counter()),
+            queue: QueueHistory::new(grain, Activity::grain(plan.duration)),
+            dropped: StepSeries::default(),
+            longest_delay: SimDuration::ZERO,
+            known: SortedMap::new(),
+            waited_for_versions: false,
+            had_burst: false,
+        });
+    }
+    if servers.is_empty() {
+        return None;
+    }
+    hosts.sort_unstable_by_key(|entry| (entry.host, entry.index));
+    Some(Box::new(WinsHistory {
+        convergence: Convergence::new(servers.len(), grain),
+        differences: None,
+        burst_answers: StepSeries::default(),
+        lag: ReplicationLag::new(servers.len()),
+        rule_effects: RuleEffects::default(),
+        servers,
+        hosts,
+        counts: Counts::of(METRICS, MetricDefinition::is_counter),
+        timeline: ReplicationTimeline::default(),
+        sampled: None,
+        traced: SortedMap::new(),
+        details: (detail >= Detail::Answers).then(Box::default),
+    }))
+}
+
+impl History for WinsHistory {
+    fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
+        let host = event.host;
+        if let Some(details) = &mut self.details {
+            details.record(event, run);
+        }
+        // Most events are irrelevant, so their kind is tested before their host.
+        if let Some(event) = event.kind.protocol_event() {
+            if run.detail.is_traced() {
+                self.traced.entry(host).or_default().record(event, run.world.host(host).wins());
+            }
+            self.on_server_event(host, event, run);
+        } else if !matches!(event.kind, HostEventKind::Protocol(..))
+            && let Some(index) = self.index_of(host)
+        {
+            self.on_host_event(index, event, run);
+        } else if event.kind.protocol_event::<Reachable>().is_some()
+            && let Some(index) = self.index_of(host)
+        {
+            self.find_running_instance(index, host, run);
+        }
+    }
+
+    fn settle(&mut self, worked: Option<HostId>, run: &mut Recording<'_>) {
+        self.sampled = None;
+        if let Some(differences) = &mut self.differences {
+            differences.settle(&self.servers, &self.convergence.databases, run);
+        }
+        if let Some(index) = worked.and_then(|host| self.index_of(host))
+            && self.servers[index].queue.is_busy()
+        {
+            self.servers[index].sample_queue(run);
+        }
+    }
+
+    fn end(&mut self, run: &mut Recording<'_>) {
+        for server in &mut self.servers {
+            let hosts = run.plan.server_hosts(&server.id).iter();
+            let hardware = hosts.filter_map(|host| run.world.host(*host).hardware());
+            let longest = hardware.map(|hardware| hardware.cpu().peak_lengths[NAME_CHANGES]).max();
+            server.counts.add(&QUEUE_PEAK, longest.unwrap_or(0) as u64);
+        }
+        lag::record_missing_replicas(&mut self.lag, &self.servers, run);
+        if self.convergence.all_agree() {
+            self.timeline.on_lasting_agreement_end(|address| name_at(&self.servers, address), run);
+        }
+        // The fingerprint that was updated with each change must equal one computed afresh.
+        for &ServerHost { host, .. } in &self.hosts {
+            let host = run.world.host(host);
+            assert_eq!(
+                host.wins_fingerprint(),
+                host.wins().map(|wins| DatabaseFingerprint::of(&wins.core().names))
+            );
+        }
+    }
+
+    fn is_recovering(&self, _: SimTime, _: &View<'_>) -> bool {
+        self.convergence.has_partners() && !self.convergence.all_agree()
+    }
+}
+
+impl WinsHistory {
+    /// Returns the index of the server that `host` can run, or `None` if it cannot run one.
+    #[inline]
+    pub(crate) fn index_of(&self, host: HostId) -> Option<usize> {
+        let position = self.hosts.binary_search_by_key(&host, |entry| entry.host).ok()?;
+        Some(self.hosts[position].index)
+    }
+
+    /// Returns the time of the latest start of `server`, or zero if it has never started.
+    pub(crate) fn started(&self, server: HostId) -> SimTime {
+        let index = self.servers.binary_search_by_key(&server, |history| history.id);
+        index.map_or(SimTime::ZERO, |index| self.servers[index].started)
+    }
+
+    /// Records an event of a host that can run the server `index`.
+    fn on_host_event(&mut self, index: usize, event: &HostEvent<'_>, run: &mut Recording<'_>) {
+        let server = &mut self.servers[index];
+        match event.kind {
+            HostEventKind::Logged(_) => server.counts.add(&SERVER_EVENTS, 1),
+            HostEventKind::QueueFull => {
+                server.counts.add(&QUEUE_DROPPED, 1);
+                server.dropped.set(
+                    run.now,
+                    server.counts.get(&QUEUE_DROPPED),
+                    Activity::grain(run.plan.duration),
+                );
+            }
+            HostEventKind::Down(how) => {
+                if how != StopKind::ShutDown {
+                    run.note(event.host, how.description().into());
+                }
+                self.settle(Some(event.host), run);
+            }
+            HostEventKind::Paused(_) if run.world.host(event.host).wins().is_some() => {
+                self.find_running_instance(index, event.host, run);
+            }
+            _ => {}
+        }
+    }
+
+    fn on_server_event(
+        &mut self,
+        host: HostId,
+        event: &WinsProtocolEvent,
+        run: &mut Recording<'_>,
+    ) {
+        let Some(index) = self.index_of(host) else { return };
+        let world = run.world;
+        match event {
+            WinsProtocolEvent::Up => {
+                self.servers[index].started = run.now;
+                // The server may already have stopped again.
+                if let Some(wins) = world.host(host).wins() {
+                    self.servers[index].known = wins.core().names.owners().collect();
+                }
+                self.find_running_instance(index, host, run);
+            }
+            WinsProtocolEvent::Down => {
+                self.find_running_instance(index, host, run);
+                self.timeline.on_stop();
+            }
+            WinsProtocolEvent::Changed(fingerprint) => {
+                self.convergence.databases.set_fingerprint(index, host, *fingerprint);
+                self.on_database_change(index, host, run);
+            }
+            WinsProtocolEvent::Record { name, .. } => {
+                self.note_change(index, Change::Name(*name), run);
+                let core = || Some(world.host(host).wins()?.core());
+                self.rule_effects.on_record(index, name, core);
+                if self.convergence.databases.on_record(index, name, world) {
+                    self.on_database_change(index, host, run);
+                }
+            }
+            WinsProtocolEvent::Observed(seen) => {
+                self.note_change(index, Change::Partners, run);
+                self.on_observation(index, host, seen, run);
+                // Sample once, because the world already reflects the whole kernel event.
+                if self.sampled.replace(host) != Some(host) {
+                    self.servers[index].sample_queue(run);
+                }
+            }
+            WinsProtocolEvent::Committed => self.servers[index].counts.add(&COMMITS, 1),
+        }
+    }
+
+    fn on_observation(
+        &mut self,
+        index: usize,
+        host: HostId,
+        seen: &Observation,
+        run: &mut Recording<'_>,
+    ) {
+        let core = || Some(run.world.host(host).wins()?.core());
+        self.rule_effects.record(index, seen, core);
+        if self.servers.len() > 1
+            && self.convergence.databases.on_observation(index, seen, run.world)
+        {
+            self.on_database_change(index, host, run);
+        }
+        let server = &mut self.servers[index];
+        let totals = &mut self.counts;
+        match *seen {
+            Observation::Answered { positive, request, .. } => {
+                totals.add(if positive { &ANSWERED_YES } else { &ANSWERED_NO }, 1);
+                if request == RequestKind::Refresh {
+                    server.counts.add(&REFRESHES, 1);
+                }
+            }
+            Observation::Dropped { .. } => totals.add(&DROPPED, 1),
+            Observation::NoVersion { .. } if run.now > server.started + STARTUP_GRACE => {
+                totals.add(&NO_VERSION, 1);
+                server.waited_for_versions = true;
+            }
+            Observation::BurstAnswered { .. } => {
+                totals.add(&BURST_ANSWERED, 1);
+                self.burst_answers.set(
+                    run.now,
+                    totals.get(&BURST_ANSWERED),
+                    Activity::grain(run.plan.duration),
+                );
+                server.had_burst = true;
+            }
+            Observation::ChallengeBegan { .. } => totals.add(&CHALLENGES, 1),
+            Observation::Conflict { name, incoming, kept } => {
+                totals.add(&REPLICA_CONFLICTS, 1);
+                note_conflict(host, name, incoming, kept, run);
+            }
+            Observation::Notified { .. } => server.counts.add(&NOTIFICATIONS, 1),
+            Observation::Pulled { records, .. } => {
+                server.counts.add(&PULLS, 1);
+                server.counts.add(&RECORDS_PULLED, records.into());
+                self.on_pull(index, host, seen, run);
+            }
+            Observation::PullFailed { .. } | Observation::PullBlocked { .. } => {
+                self.on_pull(index, host, seen, run);
+            }
+            Observation::CaughtUp { owner, version, .. } => _ = server.known.insert(owner, version),
+            Observation::VersionAssigned { owner, version, .. } => {
+                server.counts.add(&VERSIONS, 1);
+                self.lag.version_assigned(index, owner.0, version.0, run.now);
+            }
+            Observation::ReplicaApplied { owner, version, .. } => {
+                self.lag.replica_applied(index, owner.0, version.0, run.now);
+            }
+            _ => {}
+        }
+    }
+
+    /// Determines which host runs the server `index` after an event on `host`. A paused node keeps
+    /// its instance after another node has taken over the server.
+    fn find_running_instance(&mut self, index: usize, host: HostId, run: &mut Recording<'_>) {
+        let runs = |node: &HostId| {
+            let node = run.world.host(*node);
+            node.is_running() && node.wins().is_some()
+        };
+        let running = run.plan.server_hosts(&self.servers[index].id).iter().copied().find(runs);
+        self.convergence.databases.set_host(index, running, run.world);
+        let is_cut_off = running.is_some_and(|node| is_unreachable(node, run.world));
+        self.convergence.set_unreachable(index, is_cut_off);
+        self.on_database_change(index, host, run);
+        self.note_change(index, Change::Everything, run);
+    }
+
+    /// Passes `change` to the chart of differences, which is created on first use.
+    #[inline]
+    fn note_change(&mut self, index: usize, change: Change, run: &Recording<'_>) {
+        if run.draws_charts && self.servers.len() > 1 {
+            let new = || Box::new(Differences::new(self.servers.len(), run.plan));
+            self.differences.get_or_insert_with(new).note(index, change);
+        }
+    }
+
+    /// Checks whether the servers agree after a change to the server `index`, and updates the
+    /// timeline.
+    #[inline]
+    fn on_database_change(&mut self, index: usize, host: HostId, run: &mut Recording<'_>) {
+        match self.convergence.on_change(index, run.now) {
+            Some(AgreementChange::Began) => self.timeline.on_agreement(index, host, run.now),
+            Some(AgreementChange::Ended { has_lasted: true }) => {
+                let name_of = |address| name_at(&self.servers, address);
+                self.timeline.on_lasting_agreement_end(name_of, run);
+            }
+            Some(AgreementChange::Ended { has_lasted: false }) | None => {}
+        }
+    }
+
+    /// Adds the `outcome` of a pull by the server `index` to the timeline.
+    fn on_pull(
+        &mut self,
+        index: usize,
+        host: HostId,
+        outcome: &Observation,
+        run: &mut Recording<'_>,
+    ) {
+        let name_of = |address| name_at(&self.servers, address);
+        if self.servers.len() > 1
+            && let Some(text) = self.timeline.on_pull(index, outcome, run.now, name_of)
+        {
+            run.note(host, text);
+        }
+    }
+}
+
+impl ServerHistory {
+    fn sample_queue(&mut self, run: &Recording<'_>) {
+        let host =
+            if self.is_clustered { current_host(self.id, run.plan, run.world) } else { self.id };
+        let host = run.world.host(host);
+        self.queue.sample(queue_length(host), run.now);
+        if let Some(hardware) = host.hardware() {
+            self.longest_delay = self.longest_delay.max(hardware.backlog(run.now));
+        }
+    }
+}
+
+/// Returns the name of the server at `address`, or the address if there is none.
+fn name_at(servers: &[ServerHistory], address: Ipv4Addr) -> String {
+    let server = servers.iter().find(|server| server.address == address);
+    server.map_or_else(|| address.to_string(), |server| server.name.clone())
+}
+
+/// Adds a conflict between a replica owned by `incoming` and a stored record to the timeline.
+fn note_conflict(
+    host: HostId,
+    name: NetbiosName,
+    incoming: Owner,
+    kept: bool,
+    run: &mut Recording<'_>,
+) {
+    let record = run.world.host(host).wins().and_then(|wins| record_of(wins, name));
+    // A normal group is owned by whichever server was pulled last (MS-WINSRA figure 5), so such
+    // conflicts are routine.
+    if record.is_none_or(|record| record.kind != NameKind::Group) {
+        let outcome = if kept { "is kept" } else { "is replaced" };
+        let text = format!(
+            "{name}: a replica owned by {incoming} conflicts with the stored record, which \
+             {outcome}"
+        );
+        run.note_about(host, text, &[&name]);
+    }
+}
