@@ -5,6 +5,7 @@ use crate::cli::shared::elsewhere;
 use crate::cli::shared::exit::{Exit, print, print_json};
 use crate::cli::shared::output::SummaryFormat;
 use clap::{Args, Command};
+use winstorm_base::figures::pluralize;
 use winstorm_base::text::hanging;
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::{KeyHelp, Plugins, key_index, nearest};
@@ -53,7 +54,7 @@ pub(crate) struct HelpArguments {
     /// A command, a key such as `pull_interval`, or any words.
     #[arg(value_name = "WORD")]
     words: Vec<String>,
-    /// Show every match.
+    /// Show every match, including advanced keys.
     #[arg(long, short)]
     verbose: bool,
     /// The output format. JSON has every match among the keys and metrics.
@@ -130,7 +131,8 @@ fn search(plugins: &Plugins, query: &str, arguments: &HelpArguments) -> Result<E
         Some(table) => keys_named(&index, &table.path),
         None => keys_named(&index, query),
     };
-    let exact = keys.len();
+    let is_listed = |key: &&KeyHelp| arguments.verbose || !key.is_advanced || is_named(key, query);
+    let exact = keys.iter().copied().filter(is_listed).count();
     let mut metrics = Vec::new();
     if table.is_none() && !wants_outline {
         keys.extend(keys_mentioning(&index, query, &keys));
@@ -151,12 +153,15 @@ fn search(plugins: &Plugins, query: &str, arguments: &HelpArguments) -> Result<E
         print(OUTLINE)?;
     }
     let most = if arguments.verbose { usize::MAX } else { MATCHES_MAX };
+    let (keys, advanced): (Vec<_>, Vec<_>) = keys.into_iter().partition(is_listed);
+    let count = pluralize(advanced.len() as u64, "advanced key");
     let sections = [
         section(
             "Scenario keys",
             &Vec::from_iter(keys.into_iter().map(describe_key)),
             most.max(exact),
         ),
+        (!advanced.is_empty()).then(|| format!("Not shown: {count} (use --verbose)\n")),
         section("Metrics", &Vec::from_iter(metrics.into_iter().map(describe_metric)), most),
     ];
     print(&Vec::from_iter(sections.into_iter().flatten()).join("\n")).map(|()| Exit::Success)
@@ -190,11 +195,9 @@ fn metrics_mentioning(plugins: &Plugins, query: &str) -> Vec<&'static MetricDefi
 /// each of them.
 fn keys_named<'a>(index: &'a [KeyHelp], name: &str) -> Vec<&'a KeyHelp> {
     let is_whole = index.iter().any(|key| key.path == name);
-    let ending = format!(".{name}");
-    let is_named =
-        |key: &&KeyHelp| if is_whole { key.path == name } else { key.path.ends_with(&ending) };
+    let is_meant = |key: &&KeyHelp| if is_whole { key.path == name } else { is_named(key, name) };
     let mut found = Vec::new();
-    for table in index.iter().filter(is_named) {
+    for table in index.iter().filter(is_meant) {
         found.push(table);
         found.extend(index.iter().filter(|key| {
             key.path
@@ -205,11 +208,16 @@ fn keys_named<'a>(index: &'a [KeyHelp], name: &str) -> Vec<&'a KeyHelp> {
     found
 }
 
+/// Returns whether `name` is the path of `key`, or its end.
+fn is_named(key: &KeyHelp, name: &str) -> bool {
+    key.path.strip_suffix(name).is_some_and(|rest| rest.is_empty() || rest.ends_with('.'))
+}
+
 fn own_name(key: &KeyHelp) -> &str {
     key.path.rsplit('.').next().unwrap_or_default()
 }
 
-fn describe_key(KeyHelp { path, value, description }: &KeyHelp) -> String {
+fn describe_key(KeyHelp { path, value, description, .. }: &KeyHelp) -> String {
     let heading = hanging(&format!("{path} ({value})"), INDENT, WIDTH);
     format!("{heading}\n{:INDENT$}{}\n", "", hanging(description, INDENT, WIDTH))
 }

@@ -59,7 +59,7 @@ impl Attributes {
             return Err(meta.error(format!("unknown attribute; expected one of `{allowed}`")));
         }
         match name.as_str() {
-            "required" | "flatten" => {}
+            "required" | "flatten" | "advanced" => {}
             // The reason is only for the reader of the code.
             "skip" => _ = meta.value()?.parse::<LitStr>()?,
             "name" => self.name = Some(meta.value()?.parse()?),
@@ -101,7 +101,9 @@ fn kind_of_range(range: Expr) -> Result<TokenStream> {
 fn are_in_conflict(first: &str, second: &str) -> bool {
     match (first.min(second), first.max(second)) {
         ("keywords", "one_of") => false,
-        ("default", "required") | ("kind", "range") | ("help" | "kind" | "range", "skip") => true,
+        ("default", "required")
+        | ("kind", "range")
+        | ("advanced" | "help" | "kind" | "range", "skip") => true,
         ("flatten" | "one_of", _) | (_, "flatten" | "one_of") => true,
         _ => first == second,
     }

@@ -9,8 +9,9 @@ use quote::{ToTokens, format_ident, quote, quote_spanned};
 use syn::ext::IdentExt;
 use syn::{Attribute, DeriveInput, Error, ExprTuple, Ident, LitStr, Result};
 
-const FIELD_ATTRIBUTES: &[&str] = &["range", "kind", "registry", "skip"];
-const PART_ATTRIBUTES: &[&str] = &["name", "at", "help", "range", "kind", "registry", "skip"];
+const FIELD_ATTRIBUTES: &[&str] = &["range", "kind", "registry", "skip", "advanced"];
+const PART_ATTRIBUTES: &[&str] =
+    &["name", "at", "help", "range", "kind", "registry", "skip", "advanced"];
 
 /// A field of a profile, or a part of a field.
 struct Parameter {
@@ -42,7 +43,8 @@ pub(crate) fn expand(input: &DeriveInput, support: &TokenStream) -> Result<Token
             let index = keys.len();
             let profile = quote!(self);
             arms.push(quote_spanned!(*span=> #index => &mut #profile.#place));
-            keys.push(parameter.key(help));
+            let (key, advanced) = (parameter.key(help), parameter.attributes.has("advanced"));
+            keys.push(quote!(__derive::Key { advanced: #advanced, ..#key }));
         }
         if let Some(registry) = &parameter.attributes.registry {
             registry_values.push(parameter.registry_value(registry)?);

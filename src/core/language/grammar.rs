@@ -98,6 +98,8 @@ pub struct Key {
     pub kind: Kind,
     /// Whether the key is required.
     pub required: bool,
+    /// Whether few users need the key, so that `winstorm help` and the main reference do not list it.
+    pub advanced: bool,
     /// Help text that gives the key's meaning and default.
     pub doc: &'static str,
     /// For a profile parameter, a function that returns the default, which `doc` then omits.
@@ -260,5 +262,5 @@ impl Spec {
 
 /// Creates the key of a keyword. The keys of a table are the fields of a [`Keys`](trait@crate::Keys).
 pub const fn key(name: &'static str, kind: Kind, doc: &'static str) -> Key {
-    Key { name, kind, required: false, doc, default: None }
+    Key { name, kind, required: false, advanced: false, doc, default: None }
 }

@@ -99,7 +99,7 @@ pub use plugin::setup::{
     Cells, DiskImpairment, EntityKind, EntryDescription, ExplainSections, IdleService,
     KeywordMatch, ReadPass, Reported, Setup, WorldBuilder,
 };
-pub use reference::{KeyHelp, key_index, reference};
+pub use reference::{KeyHelp, advanced_reference, key_index, reference};
 pub use runtime::drawn::{DrawnActions, DrawnFault, WorkloadAction};
 pub use runtime::occurrence::{Occurrence, Undo};
 pub use winstorm_language::diagnose::{Diagnostic, Diagnostics, closing_line, nearest};

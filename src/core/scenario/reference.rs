@@ -18,10 +18,20 @@ use winstorm_language::tables::ScenarioKeys;
 const INTRODUCTION: &str = "\
 # Scenario reference
 
-A scenario is a TOML file. This page lists all of its tables and keys, and the metrics that a run
+A scenario is a TOML file. This page lists its tables and keys, and the metrics that a run
 reports. `NAME` stands for a name of your choice. A table can also be written inline or with dotted
 keys: `wins = { partners = [\"b\"] }` and `wins.partners = [\"b\"]` mean the same.
-For an introduction with examples, see [Writing scenarios](scenarios.md).
+For an introduction with examples, see [Writing scenarios](../guide/scenarios.md).
+Keys that few users need are on [a page of their own](advanced-keys.md).
+
+This page is generated from the program by `cargo xtask regenerate`.
+";
+
+const ADVANCED_INTRODUCTION: &str = "\
+# Advanced keys
+
+These keys override details of a product version that its profile already sets. They serve to study a
+quirk or a limit by itself. All other keys are in the [scenario reference](keys.md).
 
 This page is generated from the program by `cargo xtask regenerate`.
 ";
@@ -90,6 +100,21 @@ pub fn reference(plugins: &Plugins) -> String {
     format!("{INTRODUCTION}\n{contents}\n{}", page.text)
 }
 
+/// Returns the page of the advanced keys, which [`reference()`] leaves out, as Markdown.
+pub fn advanced_reference(plugins: &Plugins) -> String {
+    let mut text = ADVANCED_INTRODUCTION.to_string();
+    let mut current_table = "";
+    for key in key_index(plugins).iter().filter(|key| key.is_advanced) {
+        let (table, name) = key.path.rsplit_once('.').expect("a profile has a table");
+        if table != current_table {
+            text += &format!("\n## `[{table}]`\n\n");
+            current_table = table;
+        }
+        text += &format!("- `{name}` ({}): {}\n", key.value, escape(&key.description));
+    }
+    text
+}
+
 /// The entry of one key in the reference.
 #[derive(Clone, Debug, serde::Serialize)]
 pub struct KeyHelp {
@@ -99,9 +124,11 @@ pub struct KeyHelp {
     pub value: String,
     /// The meaning and the default.
     pub description: String,
+    /// Whether few users need the key.
+    pub is_advanced: bool,
 }
 
-/// Returns every key that the reference describes, in its order.
+/// Returns every key in the order of the reference, including the advanced ones.
 pub fn key_index(plugins: &Plugins) -> Vec<KeyHelp> {
     let mut page = ReferencePage::new(plugins);
     page.write_top_level();
@@ -228,6 +255,7 @@ impl<'a> ReferencePage<'a> {
                 path: place.path.clone(),
                 value: type_name(&key.kind),
                 description: key.help(),
+                is_advanced: key.advanced,
             });
             self.text += &format!("\nIn a real network: {}\n", escape(help));
             if !matches!(key.kind, Kind::Table(_)) {
@@ -322,7 +350,11 @@ impl<'a> ReferencePage<'a> {
             path,
             value: format!("{kind}{required}"),
             description: key.help(),
+            is_advanced: key.advanced,
         });
+        if key.advanced {
+            return;
+        }
         let name = key.name;
         let help = escape(&key.help());
         let see = section.map(|title| format!(" See {}.", link(title, title))).unwrap_or_default();

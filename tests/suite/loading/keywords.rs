@@ -3,7 +3,7 @@
 
 use crate::lab::running_scenarios;
 use crate::support::files::read_file;
-use winstorm_scenario::{KeywordSelector, reference};
+use winstorm_scenario::{KeywordSelector, advanced_reference, reference};
 use winstorm_test_support::generated;
 
 const PAGE: &str = "docs/reference/keys.md";
@@ -57,4 +57,5 @@ fn every_keyword_is_run_by_a_scenario_or_a_test() {
 #[test]
 fn generated_reference_is_current() {
     generated::check(PAGE, reference(&winstorm::plugins()));
+    generated::check("docs/reference/advanced-keys.md", advanced_reference(&winstorm::plugins()));
 }

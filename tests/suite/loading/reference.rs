@@ -1,10 +1,11 @@
 //! Checks that the reference describes every key of the schema, and that its links work.
 
 use crate::support::assert_contains;
+use crate::support::program::output_of;
 use serde_json::Value;
 use winstorm_language::grammar::{Key, Kind, Spec};
 use winstorm_language::tables::all_tables;
-use winstorm_scenario::{Plugins, reference, schema};
+use winstorm_scenario::{Plugins, advanced_reference, reference, schema};
 
 /// Returns the lines of the reference that describe `name`, without Markdown escapes: its list
 /// items, and the first paragraphs of its sections.
@@ -49,7 +50,8 @@ fn needs_default(plugins: &Plugins, table: &Spec, key: &Key) -> bool {
 #[test]
 fn every_key_of_the_schema_has_a_sentence_and_a_default() {
     let plugins = winstorm::plugins();
-    let (page, tables) = (reference(&plugins), all_tables(plugins.vocabulary()));
+    let (page, tables) =
+        (reference(&plugins) + &advanced_reference(&plugins), all_tables(plugins.vocabulary()));
     let schema: Value = serde_json::from_str(&schema(plugins.vocabulary())).unwrap();
     let (mut problems, mut count) = (Vec::new(), 0);
     for table in schema["$defs"].as_object().unwrap().values().chain([&schema]) {
@@ -112,10 +114,24 @@ fn every_link_leads_to_exactly_one_heading() {
     );
     let links = page.split("](").skip(1).filter_map(|rest| rest.split(')').next());
     let (pages, sections): (Vec<_>, Vec<_>) = links.partition(|link| link.ends_with(".md"));
-    assert_eq!(pages, ["scenarios.md"]);
+    assert_eq!(pages, ["../guide/scenarios.md", "advanced-keys.md"]);
     for link in sections {
         let found = anchors.iter().filter(|anchor| link.strip_prefix('#') == Some(anchor));
         assert_eq!(found.count(), 1, "{link}");
     }
     assert_contains(&page, &["(#host-dhcp_serverscopes)", "`[link.NAME]`", "`[[swarm.budget]]`"]);
+}
+
+#[test]
+fn an_advanced_key_is_shown_only_on_request() {
+    let (plugins, key) = (winstorm::plugins(), "wack_ttl_per_address");
+    assert!(descriptions_of(&reference(&plugins), key).is_empty());
+    assert!(!descriptions_of(&advanced_reference(&plugins), key).is_empty());
+
+    let entry = format!("wins.{key} (");
+    let brief = output_of(0, &["help", "wins"]);
+    assert_contains(&brief, &["pull_interval", "advanced keys (use --verbose)"]);
+    assert!(!brief.contains(&entry));
+    assert_contains(&output_of(0, &["help", "wins", "--verbose"]), &[&entry]);
+    assert_contains(&output_of(0, &["help", key]), &[&entry]);
 }

@@ -165,6 +165,7 @@ profile! {
     lm_announce: bool = false;
 
     /// Whether the host serves SMB1, which other hosts need to fetch its lists.
+    #[key(advanced)]
     smb1: bool = true;
 
     /// Whether the host refuses the anonymous sessions that are used to fetch lists (Q293127).
@@ -186,12 +187,13 @@ profile! {
     ///
     /// The Windows value is an assumption, chosen so that the server name is registered before the
     /// frame is sent.
+    #[key(advanced)]
     start_delay: SimDuration = secs(if samba { 0 } else { 3 });
 
     /// The intervals between the host's first announcements, in minutes.
     ///
     /// The values come from MS-BRWS 3.2.6, Q234870, network captures and measurements of nmbd.
-    #[key(kind = List(&Number(1, 255)))]
+    #[key(advanced, kind = List(&Number(1, 255)))]
     first_periods: Vec<u8> = match version {
         Samba => vec![1, 2, 3, 4, 5, 6, 7, 8, 9, 10, 11],
         _ if old => vec![1, 1, 2, 4, 8],
@@ -202,7 +204,7 @@ profile! {
     ///
     /// Later intervals are 15 minutes. The values come from the Resource Kit, MS-BRWS 3.3.6 and
     /// network captures.
-    #[key(kind = List(&Number(1, 255)))]
+    #[key(advanced, kind = List(&Number(1, 255)))]
     first_domain_periods: Vec<u8> = match version {
         _ if dos => vec![2, 4, 8],
         _ if nt5 => vec![1, 1, 5, 5, 10, 10],
@@ -212,6 +214,7 @@ profile! {
     /// The delay before the host responds to a new master browser's announcement request.
     ///
     /// Source: MS-BRWS 3.2.5.
+    #[key(advanced)]
     announcement_request_delay: DurationRange = millis(0, 30_000);
 
     /// How long the host announces itself continuously when its uptime counter wraps after 1193
@@ -219,6 +222,7 @@ profile! {
     ///
     /// The counter holds milliseconds in 32 bits. The article names no service pack for the fix;
     /// SP2 is assumed.
+    #[key(advanced)]
     wrap_storm: SimDuration =
         secs(if nt && (version, service_pack) < (Nt351, 2) { 330 } else { 0 });
 
@@ -226,45 +230,52 @@ profile! {
     /// election.
     ///
     /// Source: MS-BRWS 3.3.2; seen.
-    #[key(range = 1..=255)]
+    #[key(advanced, range = 1..=255)]
     search_tries: u8 = if nt5 || dos { 4 } else { 3 };
 
     /// How long the host waits after each search for the master browser.
-    #[key(kind = Interval)]
+    #[key(advanced, kind = Interval)]
     search_wait: SimDuration = SimDuration::from_millis(if dos { 10_000 } else { 1500 });
 
     /// The delay before the master browser or a PDC sends an election frame.
     ///
     /// The values come from the Resource Kits and from network captures.
+    #[key(advanced)]
     master_delay: DurationRange =
         if old { millis(200, 200) } else if nt5 { millis(12, 110) } else { millis(100, 100) };
 
     /// The delay before a backup browser sends an election frame.
+    #[key(advanced)]
     backup_delay: DurationRange = if old { millis(400, 400) } else { millis(200, 600) };
 
     /// The delay before a potential browser sends an election frame.
+    #[key(advanced)]
     potential_delay: DurationRange = if old { millis(800, 800) } else { millis(800, 3000) };
 
     /// Whether the winner of the last election sends its election frames one second apart.
     ///
     /// Source: MS-BRWS 3.3.6.
+    #[key(advanced)]
     winner_slows_down: bool = !old;
 
     /// Whether the browser always sends election frames one second apart, whatever its role.
     ///
     /// As seen in network captures, such a browser also waits one second after the last frame, and
     /// starts its own elections without a delay.
+    #[key(advanced)]
     elects_by_seconds: bool = nt5 || version == W98;
 
     /// Whether the browser starts its own elections with a frame that cannot win.
     ///
     /// Source: network captures.
+    #[key(advanced)]
     opens_with_empty_frame: bool = version == W98;
 
     /// The delay between registering the master browser names and sending the first master
     /// announcement.
     ///
     /// Source: network captures.
+    #[key(advanced)]
     first_master_announcement: DurationRange =
         if nt5 { millis(12_000, 20_000) } else if dos { millis(50, 50) } else { millis(0, 0) };
 
@@ -276,52 +287,58 @@ profile! {
     /// The number of servers for which a master browser promotes one additional backup browser.
     ///
     /// A master always promotes one backup (Resource Kits).
-    #[key(range = 1..=100_000)]
+    #[key(advanced, range = 1..=100_000)]
     servers_per_backup: u32 = match version { Wfw => 16, W95 | W98 => 15, _ => 32 };
 
     /// The maximum number of backup browsers that a master browser promotes.
     ///
     /// Source: MS-BRWS note 51.
+    #[key(advanced)]
     backups_max: u8 = if samba { 0 } else if nt5 { 3 } else { u8::MAX };
 
     /// How long a host must have been master browser before it promotes backup browsers.
     ///
     /// Source: MS-BRWS note 54.
+    #[key(advanced)]
     promote_after: SimDuration = mins(15);
 
     /// The number of servers below which a master browser refers clients only to itself, not to its
     /// backup browsers.
     ///
     /// Source: MS-BRWS note 50.
-    #[key(range = 0..=100_000)]
+    #[key(advanced, range = 0..=100_000)]
     alone_below: u32 = if matches!(version, Xp | W2k3) { 11 } else { 0 };
 
     /// Samba's `max ttl`; entries fetched from another browser expire after three times this
     /// duration.
     ///
     /// This was measured on nmbd.
-    #[key(kind = Interval)]
+    #[key(advanced, kind = Interval)]
     max_ttl: Option<SimDuration> = samba.then_some(SimDuration::from_days(3));
 
     /// Whether the host looks up the domain master browser by its `<1B>` name (Q117633).
     ///
     /// This applies both to a master browser and to a client. See also Q120151.
+    #[key(advanced)]
     knows_domain_master: bool = version != Wfw;
 
     /// Whether a master browser that cannot resolve the `<1B>` name queries the domain controllers
     /// in the `<1C>` group (Q150800).
+    #[key(advanced)]
     asks_controllers: bool = nt;
 
     /// Whether a promoted domain controller ignores master announcements until it restarts
     /// (Q130401).
+    #[key(advanced)]
     deaf_after_promotion: bool = version == Nt35;
 
     /// The maximum comment length; announcements with a longer comment are dropped (Q231312).
+    #[key(advanced)]
     comment_max: u8 = if samba { u8::MAX } else { 48 };
 
     /// The maximum name length; a request for a list that contains a longer name fails with error
     /// 2140 (Q123771).
-    #[key(range = 1..=15)]
+    #[key(advanced, range = 1..=15)]
     listed_name_max: Option<u8> = (version == Nt35).then_some(13);
 
     /// Whether the network adapter's driver drops backup list requests from clients (Q141119).
@@ -338,32 +355,36 @@ profile! {
     /// The maximum number of entries in a browse list.
     ///
     /// The limit was chosen to bound floods. For the 64 KB limit of old versions, see `long_lists`.
-    #[key(range = 1..=1_000_000)]
+    #[key(advanced, range = 1..=1_000_000)]
     entries_max: u32 = 100_000;
 
     /// Whether the browser can serve and fetch lists larger than 64 KB (Q152076).
+    #[key(advanced)]
     long_lists: bool = !old;
 
     /// How long a client waits for the list of backup browsers.
     ///
     /// The values come from MS-BRWS 3.1.6 and from network captures.
-    #[key(kind = Interval)]
+    #[key(advanced, kind = Interval)]
     backup_list_wait: SimDuration =
         SimDuration::from_millis(if nt5 { 4250 } else if dos { 2000 } else { 1000 });
 
     /// Whether a client reuses the same token when it retries a backup list request.
     ///
     /// Source: network captures.
+    #[key(advanced)]
     repeats_token: bool = nt5;
 
     /// Whether a client queries the `<1B>` name of its own domain as well as the `<1D>` name.
     ///
     /// Source: network captures.
+    #[key(advanced)]
     asks_own_domain_master: bool = matches!(version, W2k | W2k3);
 
     /// Whether nmbd handles each broadcast twice (`nmbd bind explicit broadcast`).
     ///
     /// As measured, nmbd does so unless that setting is `no`.
+    #[key(advanced)]
     hears_twice: bool = samba;
 
     /// Whether nmbd stops trying to register the `<1D>` name after one refusal.
@@ -371,12 +392,13 @@ profile! {
     /// Winning a later election does not help. This behaviour was measured in 2 of 241 starts, so
     /// it is off by default. Each start was observed for only a few minutes; the model assumes that
     /// the behaviour lasts until a restart.
+    #[key(advanced)]
     stuck_after_refusal: bool = false;
 
     /// The interval at which nmbd checks that a master browser exists.
     ///
     /// The default was measured.
-    #[key(kind = Interval)]
+    #[key(advanced, kind = Interval)]
     master_check: SimDuration = mins(5);
 
     /// The bugs to inject, to test that the invariants detect them (see docs/development/injected-bugs.md).

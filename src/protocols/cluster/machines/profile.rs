@@ -101,7 +101,7 @@ profile! {
     /// The maximum number of nodes that the version supports.
     ///
     /// Larger clusters can still be simulated as experiments.
-    #[key(range = 1..=64)]
+    #[key(advanced, range = 1..=64)]
     nodes_max: u8 = match version { Nt40 => 2, W2k => 4, W2k3 => 8, W2008R2 => 16, _ => 64 };
 
     /// The interval between heartbeats on each network interface (KB 892422).
@@ -109,7 +109,7 @@ profile! {
     heartbeat: SimDuration = SimDuration::from_millis(1200);
 
     /// The number of missed heartbeats after which an interface is reported as lost (event 1123).
-    #[key(range = 1..=1000)]
+    #[key(advanced, range = 1..=1000)]
     interface_lost_after: u32 = 2;
 
     /// The number of heartbeats that a node must miss on every interface before it is considered
@@ -117,7 +117,7 @@ profile! {
     ///
     /// NT 4.0 declares a node dead after 2.4 s without a heartbeat, so detection takes 2.4 to 3.6
     /// s. The NT 4.0 figure is from recollection and is not published.
-    #[key(range = 1..=1000)]
+    #[key(advanced, range = 1..=1000)]
     node_lost_after: u32 = if version == Nt40 { 2 } else { 6 };
 
     /// The interval of the timer that drives a regroup, the protocol by which nodes agree on a new
@@ -125,23 +125,23 @@ profile! {
     ///
     /// The 300 ms default comes from the FTCS-28 paper (1998); no value is published for these
     /// versions.
-    #[key(kind = Interval)]
+    #[key(advanced, kind = Interval)]
     regroup_tick: SimDuration = SimDuration::from_millis(300);
 
     /// The maximum duration of the opening stages of a regroup.
     ///
     /// The value published for Server 2008 is 5 s.
-    #[key(kind = Interval)]
+    #[key(advanced, kind = Interval)]
     regroup_stage_timeout: SimDuration = SimDuration::from_secs(5);
 
     /// The interval at which a disk's owner renews its reservation (KB 309186).
-    #[key(kind = Interval)]
+    #[key(advanced, kind = Interval)]
     reservation_renewal: SimDuration = SimDuration::from_secs(3);
 
     /// How long a challenger waits between its bus reset and its attempt to reserve the disk.
     ///
     /// Source: KB 309186.
-    #[key(kind = Interval)]
+    #[key(advanced, kind = Interval)]
     challenge_wait: SimDuration = SimDuration::from_secs(7);
 
     /// The minimum duration of a quorum arbitration; `0s` gives the unsafe behavior of NT 4.0
@@ -149,10 +149,11 @@ profile! {
     ///
     /// Even the owner of the quorum waits this long, so that all nodes know the outcome before any
     /// node takes over data disks.
+    #[key(advanced)]
     arbitration_min: SimDuration = SimDuration::from_secs(if from(W2k, 1) { 7 } else { 0 });
 
     /// The maximum duration of a quorum arbitration.
-    #[key(kind = Interval)]
+    #[key(advanced, kind = Interval)]
     arbitration_max: SimDuration = SimDuration::from_secs(20);
 
     /// The size at which the quorum log is reset (Q225081).
@@ -162,10 +163,12 @@ profile! {
     quorum_log_max: u32 = 64 * 1024;
 
     /// The interval between checkpoints of the cluster hive; `0s` disables them.
+    #[key(advanced)]
     hive_checkpoint_interval: SimDuration =
         SimDuration::from_hours(if from(Nt40, 5) { 4 } else { 0 });
 
     /// Whether the quorum log stores and verifies a checksum of the hive checkpoint.
+    #[key(advanced)]
     checkpoint_checksum: bool = from(Nt40, 5);
 
     /// Whether the service rebuilds a missing or damaged quorum log or refuses to start.
@@ -230,12 +233,14 @@ profile! {
     ///
     /// A power cut can leave an overwritten file partly written. The behaviour of NT 4.0 is not
     /// published. Q216064 describes such damage to the files of the cluster hive.
+    #[key(advanced)]
     checkpoint_atomic: bool = from(W2k, 0);
 
     /// Whether deleting a checkpointed key ends its saving until the resource next comes online, even if
     /// the key is created again.
     ///
     /// This was seen on Server 2025. It is unknown for earlier failover clusters, and assumed.
+    #[key(advanced)]
     deleted_key_ends_saving: bool = from(W2008R2, 0);
 
     /// How long a health check may hang before the resource's host process is ended.
@@ -245,19 +250,16 @@ profile! {
     /// Whether a renewal of an availability group's lease lasts half of its `lease_timeout`, or all of it.
     ///
     /// Microsoft's documents conflict.
+    #[key(advanced)]
     lease_lasts_half: bool = true;
 
     /// Whether WINS and DHCP are available as resource types (Q174956).
+    #[key(advanced)]
     clusters_wins_and_dhcp: bool = from(W2k, 0);
 
     /// Whether a link failure causes the adapter's IP Address resources to fail (Q257925).
     detects_link_failure: bool = from(W2k, 0);
 
-    /// How long a node may be silent during a regroup before the regroup restarts.
-    ///
-    /// The real value is not published.
-    #[key(kind = Interval)]
-    regroup_silence: SimDuration = SimDuration::from_secs(3);
 
     /// Which partition survives a split: the one that wins the quorum, or the one with a majority
     /// of the previous members.
@@ -269,31 +271,21 @@ profile! {
     ///
     /// A starting node that loses the arbitration for the quorum tries to join the winner. The real
     /// behaviour in this case is not published.
-    #[key(range = 1..=1000)]
+    #[key(advanced, range = 1..=1000)]
     start_tries: u32 = 3;
 
-    /// The interval at which a joining node probes the other nodes for a cluster.
-    ///
-    /// The real value is not published.
-    #[key(kind = Interval)]
-    join_probe: SimDuration = SimDuration::from_secs(1);
 
     /// How long a joining node waits for a response before it concludes that no cluster exists.
     ///
     /// The real value is not published.
-    #[key(kind = Interval)]
+    #[key(advanced, kind = Interval)]
     join_wait: SimDuration = SimDuration::from_secs(6);
 
-    /// How long a joining node waits for each step of the join.
-    ///
-    /// The node waits equally long for a busy cluster to admit it. The real value is not published.
-    #[key(kind = Interval)]
-    join_timeout: SimDuration = SimDuration::from_secs(30);
 
     /// The number of join attempts before the service gives up.
     ///
     /// The real value is not published.
-    #[key(range = 1..=1000)]
+    #[key(advanced, range = 1..=1000)]
     join_tries: u32 = 5;
 
     /// Whether a join fails if the service account's password has changed since the sponsor started
@@ -301,29 +293,22 @@ profile! {
     ///
     /// The sponsor, which is the member that admits a joining node, checks the joiner's token
     /// against the token that the sponsor obtained at its own startup.
+    #[key(advanced)]
     sponsor_keeps_token: bool = !from(W2k3, 0);
 
     /// Whether a member that once failed to admit a node keeps refusing that node until the
     /// member's service restarts (Q238009).
+    #[key(advanced)]
     stale_sponsor: bool = !from(Nt40, 6);
 
-    /// The initial retransmission timeout of messages between nodes.
-    ///
-    /// The timeout doubles on each attempt. The real value is not published.
-    #[key(kind = Interval)]
-    rpc_retransmit: SimDuration = SimDuration::from_millis(250);
 
-    /// The maximum retransmission timeout of messages between nodes.
-    #[key(kind = Interval)]
-    rpc_retransmit_max: SimDuration = SimDuration::from_secs(2);
 
-    /// How long an acknowledgment waits for a message to piggyback on.
-    rpc_ack_delay: SimDuration = SimDuration::from_millis(20);
 
     /// Whether a challenger restarts its wait when another challenger resets the bus.
     ///
     /// That reset may have cleared the reservation of an owner that is still alive. The situation
     /// requires more than two nodes, and the real behaviour is not published.
+    #[key(advanced)]
     challenger_minds_resets: bool = from(W2k, 0);
 
     /// How long a node waits between breaking the previous owner's reservation of a data disk and
@@ -331,11 +316,13 @@ profile! {
     ///
     /// If the wait exceeds the renewal interval, an owner that is still alive keeps the disk. NT
     /// 4.0 does not wait; the value for later versions is not published.
+    #[key(advanced)]
     data_disk_wait: SimDuration =
         SimDuration::from_secs(if version >= W2008R2 { 6 } else if from(W2k, 0) { 4 } else { 0 });
 
     /// Whether a node breaks another node's reservation of a data disk that it has lost, and keeps
     /// using the disk (Q289863).
+    #[key(advanced)]
     loser_breaks_reservation: bool = version == Nt40;
 
     /// Whether a node that forms a cluster takes the quorum disk without giving the current owner
@@ -353,15 +340,18 @@ profile! {
     ///
     /// The Windows 2000 event help states that an owner paused for that long loses the disk. How
     /// the owner detects this is not published.
+    #[key(advanced)]
     late_renewal_is_loss: bool = matches!(version, W2k | W2k3);
 
     /// Whether a node that takes over several disks resets the bus once for each disk (Q234544).
     ///
     /// Otherwise the node resets the bus once in total.
+    #[key(advanced)]
     reset_for_each_disk: bool = !from(Nt40, 5);
 
     /// Whether the quorum owner skips waiting for a challenge from a node that announced its
     /// shutdown (KB 309186).
+    #[key(advanced)]
     trusts_announced_shutdown: bool = version == W2k3;
 
     /// Whether a quorum owner without a working client network lets another node take the quorum
@@ -374,11 +364,13 @@ profile! {
     /// The owner notices a takeover only when its next renewal is due. Until then, both nodes may
     /// run resources that need no disk. The overlap lasts at most one renewal interval minus the
     /// duration of the winner's regroup.
+    #[key(advanced)]
     isolated_owner_yields: bool = from(W2k3, 0);
 
     /// Whether the service rebuilds a missing or damaged hive checkpoint or refuses to start.
     ///
     /// This applies to the versions that verify the checkpoint.
+    #[key(advanced)]
     bad_checkpoint: BadLogPolicy =
         if from(W2k, 0) && !from(W2k3, 1) { BadLogPolicy::Refuse }
         else { BadLogPolicy::Rebuild };
@@ -387,21 +379,25 @@ profile! {
     /// CLUSDB is newer (Q216064).
     ///
     /// If `false`, the newer of the two is used, which no real version did.
+    #[key(advanced)]
     log_always_wins: bool = true;
 
     /// Whether the quorum log and the hive checkpoint are replaced atomically.
     ///
     /// Otherwise they are overwritten in place, and a power cut can tear them.
+    #[key(advanced)]
     quorum_files_atomic: bool = from(W2k, 0);
 
     /// Whether the cluster hive is checkpointed when the service stops on the quorum owner
     /// (Q238173).
     ///
     /// The behavior of versions after NT 4.0 is not published.
+    #[key(advanced)]
     checkpoint_at_shutdown: bool = true;
 
     /// Whether the checkpoint at shutdown ignores registry errors and can leave a damaged file
     /// (Q238173).
+    #[key(advanced)]
     shutdown_checkpoint_unchecked: bool = !from(Nt40, 6);
 
     /// Whether a database change is lost when it does not fit in the quorum log and the log is
@@ -409,20 +405,24 @@ profile! {
     ///
     /// The articles do not say what is lost, so this behaviour is an interpretation. It is on by
     /// default only for NT 4.0, although the articles also name Windows 2000.
+    #[key(advanced)]
     full_log_drops_change: bool = version == Nt40;
 
     /// Whether every periodic hive checkpoint falsely logs event 1015, which reports a missing
     /// checkpoint (Q233349).
+    #[key(advanced)]
     false_checkpoint_report: bool = version == Nt40 && service_pack == 5;
 
     /// The delay before a database change is written to CLUSDB, the node's own copy of the
     /// database.
     ///
     /// Q262832 shows that a background thread does this, but its interval is not published.
+    #[key(advanced)]
     database_flush: SimDuration = SimDuration::from_secs(5);
 
     /// Whether CLUSDB is replaced atomically, so that a power cut cannot leave it partly written
     /// (Q216064).
+    #[key(advanced)]
     database_atomic: bool = from(W2k, 0);
 
     /// The time after which a generic service that has not stopped during shutdown is killed; `0s`
@@ -434,32 +434,37 @@ profile! {
     /// Whether resources beyond `resources_max` are refused with error 5076 (Q277550).
     ///
     /// If `false`, such resources go online and fail repeatedly.
+    #[key(advanced)]
     resources_max_enforced: bool = from(W2k, 0);
 
     /// Whether a restart threshold of N causes a failover at the Nth failure instead of after N
     /// restarts (Q260527).
     ///
     /// The SDK states that N restarts are allowed.
+    #[key(advanced)]
     threshold_counts_failures: bool = false;
 
     /// Whether the whole group goes offline once it exceeds its failover threshold.
     ///
     /// If `false`, only the failed resource stays down. This applies only to Server 2003 and is
     /// based on an excerpt of its documentation.
+    #[key(advanced)]
     failover_threshold_takes_group_offline: bool = version == W2k3;
 
     /// Whether a group without preferred owners moves to a random node when its owner fails, or when
     /// it is moved to the best possible node (KB 299631).
     ///
     /// Server 2003 does this unless DisableGroupPreferredOwnerRandomization is set.
+    #[key(advanced)]
     random_owner_on_node_failure: bool = from(W2k3, 0);
 
     /// The Windows error code that is returned for requests on a group that is moving.
-    #[key(range = 1..=65_535)]
+    #[key(advanced, range = 1..=65_535)]
     moving_error: u32 =
         if from(W2k3, 0) { errors::GROUP_MOVING.0 } else { errors::GROUP_NOT_AVAILABLE.0 };
 
     /// Whether a resource monitor crash leaves no entry in the event log (Q242386).
+    #[key(advanced)]
     monitor_death_silent: bool = !from(Nt40, 6);
 
     /// Whether a registry checkpoint file with a wrong checksum is rejected.
@@ -495,13 +500,16 @@ profile! {
     /// Otherwise only subnets that the two nodes do not share are joined, which is a guess.
     plumb_all_cross_subnet_routes: bool = false;
     /// Which nodes stay if not all can reach each other; the real order is unknown.
+    #[key(advanced)]
     pruning_keeps: PruningRule = PruningRule::MostVotes;
     /// The node that stays if `pruning_keeps` leaves a choice; the real rule is recalled.
+    #[key(advanced)]
     pruning_prefers: IdOrder = IdOrder::LowestId;
     /// The shortest time from the start of the service to its join; 1.4 to 4 s were seen.
+    #[key(advanced)]
     join_delay: SimDuration = SimDuration::from_millis(1400);
     /// The delay after which Windows restarts a cluster service that has halted or crashed.
-    #[key(kind = Interval)]
+    #[key(advanced, kind = Interval)]
     service_restart_delay: SimDuration = SimDuration::from_secs(if version >= W2025 { 15 } else { 60 });
     /// The time after which a hung cluster service is ended; the value from Server 2016 on is recalled.
     #[key(kind = Interval)]
@@ -521,6 +529,7 @@ profile! {
     /// Otherwise they go offline, and other nodes take them once the node has left.
     drain_on_shutdown: bool = version >= W2012R2;
     /// Whether the groups of a lost, stopping or drained node stay in its site if they can (recalled).
+    #[key(advanced)]
     prefers_same_site: bool = true;
     /// Whether the cluster takes the votes of lost nodes away, so that it can survive further failures.
     dynamic_quorum: bool = version >= W2012;
@@ -535,11 +544,14 @@ profile! {
     /// The delay from a change of the members to the change of the votes; the real value is unknown.
     ///
     /// A second failure within this time is judged by the old votes.
+    #[key(advanced)]
     vote_adjustment_delay: SimDuration = SimDuration::from_secs(1);
     /// The time from the start of a shutdown until the node gives up its vote, as seen in one log.
+    #[key(advanced)]
     vote_handover_delay: SimDuration = SimDuration::from_millis(2700);
     /// Whether the last node still needs a failed witness after the other has stopped cleanly; the real
     /// behaviour is unknown.
+    #[key(advanced)]
     last_node_needs_witness: bool = true;
     /// How long a partition tries to win the witness before it stops.
     ///
@@ -552,6 +564,7 @@ profile! {
     /// The value for a cloud witness is unknown.
     arbitration_delay: SimDuration = SimDuration::from_secs(6);
     /// Whether a failed witness is tried at once when its vote is needed (recalled).
+    #[key(advanced)]
     tries_failed_witness: bool = true;
     /// The delay before a witness that was left failed is tried again.
     ///

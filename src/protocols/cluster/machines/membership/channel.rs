@@ -7,11 +7,21 @@
 //! detecting dead nodes is left to the heartbeats. A channel lasts as long as the two incarnations
 //! that it connects are both members.
 
-use crate::ClusterProfile;
 use crate::machines::context::Buffers;
 use crate::machines::wire::{FRAGMENT_MAX, Segment};
 use std::collections::VecDeque;
-use winstorm_base::{SimTime, SortedMap, earliest};
+use winstorm_base::{SimDuration, SimTime, SortedMap, earliest};
+
+/// How long an acknowledgment waits for a message to piggyback on.
+const RPC_ACK_DELAY: SimDuration = SimDuration::from_millis(20);
+
+/// The maximum retransmission timeout of messages between nodes.
+const RPC_RETRANSMIT_MAX: SimDuration = SimDuration::from_secs(2);
+
+/// The initial retransmission timeout of messages between nodes.
+///
+/// The timeout doubles on each attempt. The real value is not published.
+const RPC_RETRANSMIT: SimDuration = SimDuration::from_millis(250);
 
 /// The maximum number of segments in flight, which is the range that one selective acknowledgement
 /// covers.
@@ -114,12 +124,7 @@ impl Channel {
     }
 
     /// Passes each segment or acknowledgement that is due to `send`.
-    pub(super) fn poll(
-        &mut self,
-        now: SimTime,
-        profile: &ClusterProfile,
-        mut send: impl FnMut(Segment<'_>),
-    ) {
+    pub(super) fn poll(&mut self, now: SimTime, mut send: impl FnMut(Segment<'_>)) {
         self.fill(now);
         let ack = self.received;
         let selective_ack = self.selective_acks();
@@ -129,8 +134,8 @@ impl Channel {
             if piece.acked || piece.due > now {
                 continue;
             }
-            let doubled = profile.rpc_retransmit * (1 << piece.attempts.min(10));
-            piece.due = now + doubled.min(profile.rpc_retransmit_max);
+            let doubled = RPC_RETRANSMIT * (1 << piece.attempts.min(10));
+            piece.due = now + doubled.min(RPC_RETRANSMIT_MAX);
             piece.attempts += 1;
             let SentSegment { sequence, kind, flags, .. } = *piece;
             send(Segment { sequence, ack, selective_ack, kind, flags, bytes: &piece.bytes });
@@ -152,7 +157,6 @@ impl Channel {
         &mut self,
         segment: &Segment<'_>,
         now: SimTime,
-        profile: &ClusterProfile,
         complete: &mut Vec<(u8, Vec<u8>)>,
         buffers: &mut Buffers,
     ) {
@@ -165,7 +169,7 @@ impl Channel {
         let in_order = sequence == self.received + 1;
         // Acknowledge every second segment immediately, as well as any segment that reveals a loss.
         let at_once = !in_order || self.ack_due.is_some() || !self.early.is_empty();
-        self.ack_due = Some(if at_once { now } else { now + profile.rpc_ack_delay });
+        self.ack_due = Some(if at_once { now } else { now + RPC_ACK_DELAY });
         if sequence <= self.received {
             self.owes_repeated_ack = true;
             return;

@@ -20,6 +20,11 @@ use crate::{ClusterEvent, ClusterObservation, HaltReason, NodeId, NodeSet, Start
 use std::cmp::Reverse;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 
+/// The interval at which a joining node probes the other nodes for a cluster.
+///
+/// The real value is not published.
+pub(super) const JOIN_PROBE: SimDuration = SimDuration::from_secs(1);
+
 /// The number of probe intervals for which the last message of a node counts.
 const MEMORY: u64 = 4;
 
@@ -78,7 +83,7 @@ impl Membership {
     /// Tells the other nodes about this one. If it `has_waited` for their answers, it may form instead.
     pub(super) fn seek_cluster(&mut self, has_waited: bool, cx: &mut Context<'_>) {
         let now = cx.now.time;
-        let memory = cx.config.profile.join_probe * MEMORY;
+        let memory = JOIN_PROBE * MEMORY;
         self.discovery.seekers.retain(|_, heard| now.since(heard.at) < memory);
         self.discovery.views.retain(|_, heard| now.since(heard.at) < memory);
 

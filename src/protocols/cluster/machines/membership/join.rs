@@ -23,6 +23,7 @@
 //!   node without a channel are dropped.
 //! - Once `NodeUp` is proposed, only the result of that update or a new membership ends the join.
 
+use super::discovery::JOIN_PROBE;
 use super::routes::RouteId;
 use super::{Membership, Mode, Standing, index};
 use crate::machines::context::{Context, Notice, Proposer};
@@ -32,6 +33,11 @@ use crate::machines::wire::{
 };
 use crate::{ClusterError, ClusterEvent, ClusterObservation, NodeId, NodeSet, Update};
 use winstorm_base::{SimDuration, SimTime, earliest};
+
+/// How long a joining node waits for each step of the join.
+///
+/// The node waits equally long for a busy cluster to admit it. The real value is not published.
+const JOIN_TIMEOUT: SimDuration = SimDuration::from_secs(30);
 
 /// The refusals after which a joining node does not try again.
 const PERMANENT_ERRORS: [ClusterError; 6] = [
@@ -177,7 +183,7 @@ impl Membership {
         let JoinPhase::Loading { sponsor, sequence: arrived } = joining.phase else { return };
         if arrived == sequence {
             joining.phase = JoinPhase::Loaded { sponsor };
-            joining.until = cx.now.time + cx.config.profile.join_timeout;
+            joining.until = cx.now.time + JOIN_TIMEOUT;
             self.send_join(sponsor, &JoinMessage::Loaded { sequence }, cx);
         }
     }
@@ -206,7 +212,7 @@ impl Membership {
         }
         if state == OFFER_BUSY || state == OFFER_OPENING {
             // Prefer waiting for an existing cluster to forming a second one.
-            let busy_until = *joining.busy_until.get_or_insert(now + profile.join_timeout);
+            let busy_until = *joining.busy_until.get_or_insert(now + JOIN_TIMEOUT);
             joining.until = (now + profile.join_wait).min(busy_until);
         } else if state == OFFER_READY {
             self.ask(NodeId(header.from), header.incarnation, route, cx);
@@ -223,7 +229,7 @@ impl Membership {
     ) {
         let joining = self.joining.as_mut().expect("only a joining node chooses a sponsor");
         joining.phase = JoinPhase::Asked { sponsor };
-        joining.until = cx.now.time + cx.config.profile.join_timeout;
+        joining.until = cx.now.time + JOIN_TIMEOUT;
         joining.next_send = cx.now.time;
         self.add_peer(sponsor, incarnation);
         self.record_reception(route, cx);
@@ -270,8 +276,8 @@ impl Membership {
         }
         // Back off by node index, so that joiners that collided retry one after the other.
         // The joiners of a failover cluster have one sponsor, so one of them has succeeded.
-        let probe = cx.config.profile.join_probe;
-        let backoff = if keeps_trying { probe / 4 } else { probe * (1 + index(cx.me) as u64) };
+        let backoff =
+            if keeps_trying { JOIN_PROBE / 4 } else { JOIN_PROBE * (1 + index(cx.me) as u64) };
         self.begin_attempt(JoinPhase::BackingOff, backoff, failed, cx);
     }
 
@@ -299,7 +305,7 @@ impl Membership {
             }
             let has_waited = joining.until == SimTime::MAX;
             if joining.next_send <= now {
-                joining.next_send = now + cx.config.profile.join_probe;
+                joining.next_send = now + JOIN_PROBE;
                 self.seek_cluster(has_waited, cx);
             }
             return;
@@ -324,7 +330,7 @@ impl Membership {
         if joining.next_send > now {
             return;
         }
-        joining.next_send = now + cx.config.profile.join_probe;
+        joining.next_send = now + JOIN_PROBE;
         match joining.phase {
             JoinPhase::Seeking => {
                 let me = cx.me;
@@ -440,7 +446,7 @@ impl Membership {
         self.add_peer(joiner, incarnation);
         self.record_reception(route, cx);
         let waiting = self.members.except(cx.me);
-        let until = cx.now.time + cx.config.profile.join_timeout;
+        let until = cx.now.time + JOIN_TIMEOUT;
         let phase = SponsorPhase::Announced;
         self.sponsoring = Some(Sponsoring { joiner, incarnation, waiting, phase, until });
         let message = JoinMessage::Announcement { joiner, incarnation };
@@ -456,7 +462,7 @@ impl Membership {
         let Some(join) = &mut self.sponsoring else { return };
         if join.phase == SponsorPhase::Announced && join.waiting.is_empty() {
             join.phase = SponsorPhase::Snapshot;
-            join.until = cx.now.time + cx.config.profile.join_timeout;
+            join.until = cx.now.time + JOIN_TIMEOUT;
             cx.notice(Notice::SnapshotWanted { joiner: join.joiner });
         }
     }
@@ -583,7 +589,7 @@ impl Membership {
                 }
                 let set = members.iter().map(|&(node, _)| node).collect();
                 joining.phase = JoinPhase::Loading { sponsor: from, sequence };
-                joining.until = cx.now.time + cx.config.profile.join_timeout;
+                joining.until = cx.now.time + JOIN_TIMEOUT;
                 joining.members = set;
                 for (node, incarnation) in members {
                     self.add_peer(node, incarnation);
@@ -656,7 +662,7 @@ impl Membership {
             self.forget_attempt(former.joiner, former.incarnation);
         }
         self.add_peer(joiner, incarnation);
-        let until = now + cx.config.profile.join_timeout * 4;
+        let until = now + JOIN_TIMEOUT * 4;
         self.pending =
             Some(PendingJoin { joiner, incarnation, sponsor, until, is_accepted: false });
         Ok(())

@@ -353,7 +353,7 @@ impl Membership {
         self.record_reception(route, cx);
         let mut complete = std::mem::take(&mut self.complete);
         let channel = &mut self.peers[index(sender)].channel;
-        channel.receive(segment, cx.now.time, &cx.config.profile, &mut complete, cx.buffers);
+        channel.receive(segment, cx.now.time, &mut complete, cx.buffers);
         self.flush(sender, cx);
         complete.reverse();
         while let Some((kind, body)) = complete.pop() {
@@ -569,9 +569,8 @@ impl Membership {
             spares.extend(self.usable_routes(to).filter(|&spare| Some(spare) != route));
         }
         let now = cx.now.time;
-        let profile = &cx.config.profile;
         let out = &mut *cx.out;
-        self.peers[index(to)].channel.poll(now, profile, |segment| {
+        self.peers[index(to)].channel.poll(now, |segment| {
             // Without a route the segment is lost, and is retransmitted later.
             let packet = Packet { header, body: ClusterBody::Segment(segment) };
             for &id in route.iter().chain(&spares) {

@@ -37,6 +37,11 @@ use crate::machines::wire::{ClusterBody, ClusterHeader, Proposal, Regroup, Regro
 use crate::{ClusterEvent, ClusterObservation, HaltReason, NodeId, NodeSet, PruningRule};
 use winstorm_base::{SimDuration, SimTime};
 
+/// How long a node may be silent during a regroup before the regroup restarts.
+///
+/// The real value is not published.
+const REGROUP_SILENCE: SimDuration = SimDuration::from_secs(3);
+
 /// The value of a node field of a [`Proposal`] that names no node.
 const NO_NODE: u8 = 0;
 
@@ -586,8 +591,7 @@ impl RegroupState {
 
     /// Returns `true` if a node of the proposal has been silent for too long.
     fn has_silent_node(&self, cx: &Context<'_>) -> bool {
-        let limit = cx.config.profile.regroup_silence;
-        let silent = |report: &Report| cx.now.time.since(report.at) >= limit;
+        let silent = |report: &Report| cx.now.time.since(report.at) >= REGROUP_SILENCE;
         let others = self.proposed_members().except(cx.me);
         others.iter().any(|node| self.reports.get(index(node)).is_none_or(silent))
     }

@@ -91,17 +91,21 @@ pub struct ResolverProfile {
     pub mdns: bool,
 
     /// Whether NetBIOS is queried only after all other sources have failed ("learning mode").
+    #[key(advanced)]
     pub netbios_last: bool,
 
     /// Whether NetBIOS is queried for names that contain a dot.
+    #[key(advanced)]
     pub netbios_for_dotted: bool,
 
     /// Whether domain controllers are looked up in DNS first.
+    #[key(advanced)]
     pub locates_by_dns: bool,
 
     /// How long the resolver waits for DNS before it also queries the next source.
     ///
     /// If `None`, the resolver waits until DNS has finished.
+    #[key(advanced)]
     pub head_start: Option<SimDuration>,
 
     /// How many times the resolver may retry after removing the first label of its DNS suffix
@@ -114,6 +118,7 @@ pub struct ResolverProfile {
     /// Whether DNS is also queried for a single-label name without any suffix.
     ///
     /// This query comes last, and is sent even if the earlier queries timed out.
+    #[key(advanced)]
     pub asks_bare_name: bool,
 
     /// The maximum time for which a positive response is cached (MaxCacheTtl).
@@ -124,6 +129,7 @@ pub struct ResolverProfile {
 
     /// How long file sharing keeps an answer from DNS, WINS or a broadcast, whatever its TTL
     /// (Samba's `name cache timeout`). On a Samba host, `nbt.cache_life` also sets this.
+    #[key(advanced)]
     pub smb_cache_life: SimDuration,
 
     /// How long queries begin at an alternate DNS server after it has answered in place of the
@@ -132,11 +138,11 @@ pub struct ResolverProfile {
     pub server_priority_life: SimDuration,
 
     /// The number of times that an LLMNR or mDNS query is sent.
-    #[key(range = 1..=10)]
+    #[key(advanced, range = 1..=10)]
     pub multicast_tries: u8,
 
     /// How long the resolver waits after each LLMNR or mDNS query.
-    #[key(kind = Interval)]
+    #[key(advanced, kind = Interval)]
     pub multicast_timeout: SimDuration,
 
     /// The lookup order for socket programs.

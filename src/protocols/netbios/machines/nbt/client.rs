@@ -561,8 +561,8 @@ impl NbtClient {
         now: SimTime,
         out: &mut NbtOut,
     ) {
-        // The release must come first, while the client still has the old address.
-        if self.is_up() && self.config.profile.releases_on_address_change {
+        // The release must come first, while the client still has the old address (MS-NBTE 3.1.7).
+        if self.is_up() {
             self.release_old_address(out);
         }
         self.address = address;

@@ -75,12 +75,14 @@ pub struct NbtProfile {
     /// Whether the host answers each broadcast request twice, as Samba's nmbd does.
     ///
     /// nmbd receives the request on two sockets (measured on 4.17).
+    #[key(advanced)]
     pub answers_twice: bool,
 
     /// Whether datagrams to a 1C name that was resolved by broadcast are sent by broadcast only
     /// (Q233517).
     ///
     /// NT does this before 4.0 SP6.
+    #[key(advanced)]
     pub trusts_broadcast_answers: bool,
 
     /// Whether a datagram to a group goes only to the first member that answered (Q136458).
@@ -100,7 +102,7 @@ pub struct NbtProfile {
     ///
     /// The default has no published source. It was chosen to exceed the number of hosts that a
     /// client contacts within ten minutes.
-    #[key(range = 0..=65_535)]
+    #[key(advanced, range = 0..=65_535)]
     pub cache_capacity: u16,
 
     /// The refresh interval that applies until a WINS server has granted a TTL.
@@ -131,16 +133,19 @@ pub struct NbtProfile {
     ///
     /// The article does not say which service pack fixed this bug. SP3 is assumed, because it fixed
     /// the bug in Q164309.
+    #[key(advanced)]
     pub failure_refreshes_all: bool,
 
     /// Whether the client switches to its other WINS server at each refresh (Q164309).
     ///
     /// NT has this bug before 4.0 SP3.
+    #[key(advanced)]
     pub swaps_at_refresh: bool,
 
     /// Whether a restarted Server service fails to register the computer's 20 name again (Q139932).
     ///
     /// NT 3.51 has this bug.
+    #[key(advanced)]
     pub forgets_server_name: bool,
 
     /// The smallest TTL that the client accepts from a WINS server.
@@ -153,15 +158,10 @@ pub struct NbtProfile {
     #[key(registry = (PARAMETERS, NetBtParameters::WINS_DOWN, Milliseconds))]
     pub wins_down: SimDuration,
 
-    /// The longest time that the client waits after a WACK (wait for acknowledgment) response.
-    ///
-    /// The default has no published source. It was chosen to be far above what servers request,
-    /// while still preventing a bad packet from stalling a name forever.
-    pub wack_max: SimDuration,
-
     /// The time between the starts of two consecutive services at boot.
     ///
     /// No source gives this value, so 1 s was chosen.
+    #[key(advanced)]
     pub service_spacing: SimDuration,
 
     /// Whether a broadcast registration ends with a name overwrite demand.
@@ -169,48 +169,43 @@ pub struct NbtProfile {
     /// The demand follows three unanswered claims. The client then holds the name after one more
     /// broadcast timeout. RFC 1001 15.2.1 specifies the demand, and every Windows version seen in
     /// packet captures sends it.
+    #[key(advanced)]
     pub overwrite_demand: bool,
 
     /// Whether a name held only by broadcast is broadcast again each time the WINS servers fail to
     /// respond.
+    #[key(advanced)]
     pub repeats_broadcast_claim: bool,
 
     /// Whether a query goes to the next WINS server after a negative response (Q137780).
     ///
     /// See also Q222840.
+    #[key(advanced)]
     pub asks_next_on_negative: bool,
 
     /// How long the client waits after a negative response before it continues the query (Q219357).
     ///
     /// See also Q222840.
+    #[key(advanced)]
     pub negative_wait: SimDuration,
 
     /// The maximum number of listed WINS servers that the client uses (Q870623).
-    #[key(range = 1..=12)]
+    #[key(advanced, range = 1..=12)]
     pub servers_max: u8,
-
-    /// Whether the client refreshes all its names as soon as its primary WINS server is back.
-    ///
-    /// The client learns of the return from a probe. If `false`, each name is refreshed there when
-    /// it is next due. No source documents this behaviour, so the default is an assumption.
-    pub refreshes_all_on_return: bool,
 
     /// Whether names that were not refreshed within their TTL are registered again.
     ///
     /// Windows 2000 does this.
+    #[key(advanced)]
     pub reclaims_after_ttl: bool,
 
     /// Whether shutting down also releases the 00, 03 and 1C names (Q140419).
+    #[key(advanced)]
     pub releases_all_at_shutdown: bool,
 
     /// Whether refresh requests use opcode 9 instead of 8 (RefreshOpCode).
     #[key(registry = (PARAMETERS, NetBtParameters::REFRESH_OPCODE, is_opcode_9))]
     pub refresh_opcode_9: bool,
-
-    /// Whether the client releases its names at the old address when its address changes.
-    ///
-    /// The releases precede the new claims (MS-NBTE 3.1.7).
-    pub releases_on_address_change: bool,
 
     /// Whether release and conflict demands are ignored unless they come from a configured WINS
     /// server (Q269239).
@@ -227,6 +222,7 @@ pub struct NbtProfile {
     ///
     /// The client uses the network address in place of the subnet mask (see also Q141514). Windows
     /// 95 has this bug, as does NT before 3.51 SP4.
+    #[key(advanced)]
     pub ands_subnets: bool,
 
     /// Whether the client reads its LMHOSTS file (EnableLMHOSTS).
@@ -239,21 +235,24 @@ pub struct NbtProfile {
     pub lmhosts_timeout: SimDuration,
 
     /// The maximum number of #PRE lines that are loaded (Q126263).
-    #[key(range = 0..=100_000)]
+    #[key(advanced, range = 0..=100_000)]
     pub preloads_max: u32,
 
     /// The maximum number of #DOM lines that are used for one domain (Q130273).
-    #[key(range = 1..=25)]
+    #[key(advanced, range = 1..=25)]
     pub domain_lines_max: u8,
 
     /// Whether all files of a #BEGIN_ALTERNATE block are read (Q247682).
+    #[key(advanced)]
     pub reads_all_alternates: bool,
 
     /// Whether the #MH lines of a name are combined into one answer (Q249866).
+    #[key(advanced)]
     pub joins_multihomed_lines: bool,
 
     /// Whether preloading happens before the network is up, so that no remote file can be included
     /// (Q120896).
+    #[key(advanced)]
     pub preloads_before_network: bool,
 
     /// Whether the host acts as a WINS proxy for B-nodes (EnableProxy).
@@ -266,6 +265,7 @@ pub struct NbtProfile {
     pub proxy_checks_claims: bool,
 
     /// Whether the configuration dialog converts a manually entered scope to uppercase (Q163112).
+    #[key(advanced)]
     pub capitalizes_scope: bool,
 
     /// Whether the client applies the NetBIOS options of its DHCP lease: WINS servers, node type,
@@ -275,16 +275,20 @@ pub struct NbtProfile {
 
     /// Whether a client with manually configured WINS servers ignores the node type in DHCP option
     /// 46 (Q142042).
+    #[key(advanced)]
     pub static_servers_make_h: bool,
 
     /// Whether an M-node switches WINS servers each time a request for one of its names goes
     /// unanswered (Q151472).
+    #[key(advanced)]
     pub swaps_for_each_name: bool,
 
     /// Whether names with several addresses are never refreshed (Q150144).
+    #[key(advanced)]
     pub skips_multihomed_refresh: bool,
 
     /// Whether a multihomed host releases only its first address when it shuts down (Q184832).
+    #[key(advanced)]
     pub releases_first_adapter: bool,
 
     /// Whether `nbtstat -RR` registers only the first address (Q304559).
@@ -426,7 +430,6 @@ impl NbtProfile {
             forgets_server_name: false,
             ttl_min: SimDuration::from_mins(5),
             wins_down: SimDuration::from_secs(15),
-            wack_max: SimDuration::from_mins(5),
             service_spacing: SimDuration::from_secs(1),
             overwrite_demand: true,
             repeats_broadcast_claim: true,
@@ -434,12 +437,10 @@ impl NbtProfile {
             negative_wait: SimDuration::from_millis(if service_pack >= 5 { 0 } else { 1500 }),
             servers_max: 2,
             return_rule: ReturnRule::Probe { interval: SimDuration::from_mins(10), tries: 6 },
-            refreshes_all_on_return: true,
             reclaims_after_ttl: false,
             releases_all_at_shutdown: service_pack >= 3,
             release_refresh: (service_pack >= 4).then_some(SimDuration::from_mins(2)),
             refresh_opcode_9: false,
-            releases_on_address_change: true,
             ignores_foreign_demands: false,
             single_server_stays_b: false,
             pings_addresses: service_pack >= 2,

@@ -18,6 +18,12 @@ use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{NodeType, PORT, Rcode, compose};
 use winstorm_wire::{NetbiosName, Suffix};
 
+/// The longest time that the client waits after a WACK (wait for acknowledgment) response.
+///
+/// The default has no published source. It was chosen to be far above what servers request,
+/// while still preventing a bad packet from stalling a name forever.
+const WACK_MAX: SimDuration = SimDuration::from_mins(5);
+
 /// The event log ID for a duplicate name detected during a claim (Q120752).
 const EVENT_DUPLICATE: u16 = 4319;
 
@@ -340,7 +346,8 @@ impl NbtClient {
         }
         let is_failback = server == 0 && self.choice.failback != FailbackState::Primary;
         self.use_server(server, now, out);
-        if is_failback && self.config.profile.refreshes_all_on_return {
+        // That all names are refreshed at once is a guess; no source documents it.
+        if is_failback {
             let primary = NameState::Registered { by: Registrar::Wins(self.server_list()[0]) };
             for held in &mut self.names {
                 if held.phase == NamePhase::Idle && held.is_at_server() && held.state != primary {
@@ -396,7 +403,7 @@ impl NbtClient {
     /// 15.1.5.2).
     pub(super) fn wack_wait(&self, seconds: u32) -> SimDuration {
         let asked = SimDuration::from_secs(u64::from(seconds));
-        asked.max(self.config.profile.server_timeout).min(self.config.profile.wack_max)
+        asked.max(self.config.profile.server_timeout).min(WACK_MAX)
     }
 }
 

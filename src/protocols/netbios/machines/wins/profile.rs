@@ -160,10 +160,12 @@ profile! {
 
     /// Whether a registration response repeats the requested TTL, even if the server keeps the name
     /// for another time.
+    #[key(advanced)]
     echoes_ttl: bool = samba_ad;
 
     /// Whether the server stops answering for a name at the moment it expires, instead of at the
     /// next scavenging pass.
+    #[key(advanced)]
     expires_on_time: bool = samba;
 
     /// The age at which an active replica is verified with its owner (VerifyInterval).
@@ -178,11 +180,13 @@ profile! {
     /// How long the server must have been running before it deletes tombstones of other owners.
     ///
     /// The default is 3 days in Windows 2000 and later (RAIW 3.1.4.3).
+    #[key(advanced)]
     replica_tombstones_wait: SimDuration = SimDuration::from_days(if from(W2k, 0) { 3 } else { 0 });
 
     /// Whether `replica_tombstones_wait` also applies to the server's own tombstones.
     ///
     /// Samba does this, but Windows is not documented to.
+    #[key(advanced)]
     own_tombstones_wait: bool = samba_ad;
 
     /// Whether a pulled tombstone is kept for the verification interval instead of the extinction
@@ -190,6 +194,7 @@ profile! {
     ///
     /// The article does not say which service pack fixed this bug, so SP3 is assumed. Samba was
     /// seen to keep such a tombstone for at least 8 days.
+    #[key(advanced)]
     tombstone_replicas_stay_long: bool = !from(Nt40, 3) || samba_ad;
 
     /// Whether a scavenging pass starts at the version where the previous pass ended, so that older
@@ -200,6 +205,7 @@ profile! {
 
     /// Whether scavenging wrongly deletes the static replicas beyond `statics_dropped_above`
     /// (Q164631).
+    #[key(advanced)]
     scavenge_drops_statics: bool = version == Nt40 && service_pack < 3;
 
     /// The number of static replicas that survive `scavenge_drops_statics`.
@@ -222,6 +228,7 @@ profile! {
     /// Whether the wait doubles each time a challenge query is repeated (Q173519).
     ///
     /// A hotfix introduced this behavior, and NT 4.0 SP4 includes it.
+    #[key(advanced)]
     challenge_doubles: bool = from(Nt40, 4) && !samba;
 
     /// Whether a record becomes multihomed when the challenged name owner responds with a list that
@@ -229,12 +236,14 @@ profile! {
     ///
     /// The record then has both the stored and the new address, as observed on W2K3. If `false`,
     /// the record is unchanged.
+    #[key(advanced)]
     challenge_joins: bool = true;
 
     /// Whether a multihomed registration is refused if the challenged name owner does not defend
     /// the name.
     ///
     /// A host that returns with a new address then cannot register until its record expires.
+    #[key(advanced)]
     multihomed_needs_holder: bool = nmbd;
 
     /// The maximum number of name challenges in progress. Requests that need another one are
@@ -242,25 +251,25 @@ profile! {
     ///
     /// The client then retries. Values above 65,280 act as 65,280, because transaction IDs have 16
     /// bits.
-    #[key(range = 1..=65_535)]
+    #[key(advanced, range = 1..=65_535)]
     challenges_max: usize = 1024;
 
     /// The base TTL, in seconds, of a WACK (wait for acknowledgment) response.
     ///
     /// A WACK tells a registering client to wait during a challenge.
-    #[key(range = 0..=3600)]
+    #[key(advanced, range = 0..=3600)]
     wack_ttl: u32 = if nmbd { 60 } else { 5 };
 
     /// The seconds added to the TTL of a WACK for each stored address.
     ///
     /// The values that Windows uses are not established.
-    #[key(range = 0..=3600)]
+    #[key(advanced, range = 0..=3600)]
     wack_ttl_per_address: u32 = if nmbd { 0 } else { 4 };
 
     /// The TTL, in seconds, of positive query responses.
     ///
     /// The value that Windows uses is not established.
-    #[key(range = 0..=1_000_000)]
+    #[key(advanced, range = 0..=1_000_000)]
     query_ttl: u32 = 0;
 
     /// Whether the response to a 1C query starts with the owner of the 1B name
@@ -273,18 +282,20 @@ profile! {
     randomize_1c: bool = false;
 
     /// The maximum number of addresses in a group or multihomed record.
-    #[key(range = 1..=super::MEMBERS_MAX as u64)]
+    #[key(advanced, range = 1..=super::MEMBERS_MAX as u64)]
     members_max: usize = super::MEMBERS_MAX;
 
     /// Whether a 1C list starts with its newest member and has the same order on all partners.
     ///
     /// A special group is then answered in its stored order, in which a refreshed member comes
     /// last. A merged list is ordered by owner.
+    #[key(advanced)]
     newest_member_first: bool = samba_ad;
 
     /// Whether a refresh by one member of a 1C group renews all members.
     ///
     /// A dead member then stays listed.
+    #[key(advanced)]
     members_expire_together: bool = nmbd;
 
     /// Whether the real server looks up unknown computer names in DNS (`dns proxy`). This is not
@@ -296,10 +307,12 @@ profile! {
     migrate_on: bool = false;
 
     /// Whether `migrate_on` also applies to static 1C records (Q171794).
+    #[key(advanced)]
     migrate_on_1c: bool = from(Nt40, 4);
 
     /// Whether a group registration turns a static unique record into a group with both addresses
     /// (Q161432).
+    #[key(advanced)]
     group_overruns_static: bool = !from(Nt40, 3);
 
     /// Whether a group registration overwrites the address of a static unique record (Q166502).
@@ -309,10 +322,12 @@ profile! {
 
     /// Whether the server refuses to delete a single address from a static multihomed record
     /// (Q150731).
+    #[key(advanced)]
     static_members_stay: bool = from(Nt351, 4);
 
     /// Masks of 32 hexadecimal digits for the group names that are treated as special groups
     /// (SPEC_GRP_MASKS).
+    #[key(advanced)]
     special_group_masks: Vec<GroupMask> = Vec::new();
 
     /// Whether registrations are acknowledged immediately, with a short TTL, when the queue is long
@@ -335,6 +350,7 @@ profile! {
     /// storing the names (Q154410).
     ///
     /// From 4.0 SP4, the server instead grants short TTLs that increase in steps.
+    #[key(advanced)]
     burst_answers_in_full: bool = !from(Nt40, 4);
 
     /// Whether positive responses are sent before (`lazy`) or after (`strict`) the change is on
@@ -353,39 +369,47 @@ profile! {
     /// Whether static records are sent to servers that are not configured partners.
     ///
     /// Versions up to Windows 2000 do so (MS-WINSRA `<7>`).
+    #[key(advanced)]
     statics_to_non_partners: bool = !from(W2k3, 0);
 
     /// Whether static records are sent to other servers. Samba does not send those that have no
     /// `versionID`.
+    #[key(advanced)]
     sends_statics: bool = true;
 
     /// Whether every pull fails at the first replica that is static or conflicts with a static
     /// record.
+    #[key(advanced)]
     static_stops_pull: bool = samba_ad;
 
     /// Whether replication connections stay open between exchanges.
     ///
     /// Source: MS-WINSRA 3.1.5.1.
+    #[key(advanced)]
     persistent_associations: bool = from(W2k, 0);
 
     /// Whether an active replica replaces an active record that this server owns, without a
     /// challenge (Q136571).
+    #[key(advanced)]
     replica_beats_own: bool = !from(Nt40, 0);
 
     /// Whether the owner of a special group can change when the server merges a replica into it
     /// (Q168076).
+    #[key(advanced)]
     merge_takes_ownership: bool = from(Nt40, 4);
 
     /// Whether the server notifies its partners when one of its active 1C records conflicts with
     /// another owner's tombstone (Q216585).
     ///
     /// The notification is propagated.
+    #[key(advanced)]
     push_on_1c_tombstone: bool = from(Nt40, 5);
 
     /// Whether a special group keeps its version ID when a replica adds members, so that they do
     /// not replicate further (Q140978).
     ///
     /// This applies even if the server owns the group.
+    #[key(advanced)]
     merge_keeps_version: bool = !from(Nt351, 4);
 
     /// Whether merging a replica into a group takes ownership and assigns a new version ID even if
@@ -398,31 +422,39 @@ profile! {
     /// replicates at every pull.
     ///
     /// A group counts as full if members of the replica do not fit in its list.
+    #[key(advanced)]
     full_merge_takes_version: bool = samba_ad;
 
     /// Whether a special group never expires once it has been merged with a replica (Q190506).
+    #[key(advanced)]
     merged_groups_never_age: bool = !from(Nt40, 4);
 
     /// Whether a pull stops at the first record whose state is invalid for a replica (Q190506).
+    #[key(advanced)]
     bad_replica_stops_pull: bool = !from(Nt40, 4);
 
     /// Whether scavenging wrongly assigns a new local version ID to each replica that it verifies
     /// (Q187555).
     ///
     /// The replica keeps its original owner.
+    #[key(advanced)]
     scavenge_raises_replicas: bool = from(Nt40, 0) && !from(Nt40, 4);
 
     /// Whether replication merges a static and a dynamic 1C record of the same name (Q219295).
+    #[key(advanced)]
     static_1c_merges: bool = !from(Nt40, 0) || (version == Nt40 && service_pack == 4);
 
     /// Whether an active multihomed replica is never replaced by another owner's replica (Q135277).
+    #[key(advanced)]
     multihomed_replicas_stick: bool = !from(Nt351, 2);
 
     /// Whether a multihomed server listens only on its first adapter (Q121003).
+    #[key(advanced)]
     serves_first_adapter: bool = !from(Nt351, 4);
 
     /// Whether responses always come from the first adapter's address, whichever address was
     /// queried (Q152705).
+    #[key(advanced)]
     answers_from_first_adapter: bool = from(Nt351, 4) && !from(Nt351, 5);
 
     /// Whether a multihomed server opens replication connections from the adapter that has the
@@ -430,16 +462,17 @@ profile! {
     ///
     /// The partner may know the server by a different address. The article does not describe the
     /// fix, so later versions are assumed to use the first adapter's address.
+    #[key(advanced)]
     pulls_by_route: bool = !from(Nt351, 4);
 
     /// The maximum number of replication partners. Further partners never replicate (Q191428).
-    #[key(range = 1..=1_000_000)]
+    #[key(advanced, range = 1..=1_000_000)]
     partners_max: usize = if from(Nt40, 4) { usize::MAX } else { 30 };
 
     /// The maximum number of record owners that the server can track (Q139411, Q219315).
     ///
     /// Further owners are refused.
-    #[key(range = 1..=1_000_000)]
+    #[key(advanced, range = 1..=1_000_000)]
     owners_max: usize = match version {
         Nt35 if service_pack < 2 => 25,
         Nt35 | Nt351 => 100,
@@ -457,7 +490,7 @@ profile! {
     ///
     /// The count restarts when the period ends. A server with such a period sends no other
     /// automatic notifications, and propagates none.
-    #[key(kind = Interval)]
+    #[key(advanced, kind = Interval)]
     update_count_period: Option<SimDuration> = samba_ad.then_some(SimDuration::from_secs(15));
 
     /// Whether a propagated push notification can circulate forever in a ring of servers (Q129816).
@@ -470,13 +503,16 @@ profile! {
     /// (Q171997).
     ///
     /// Pull intervals then count from the start of the service, not from the configured time.
+    #[key(advanced)]
     past_start_time_ignored: bool = !from(Nt40, 4);
 
     /// Whether the pull interval counts from the end of the previous pull, so that pull times drift
     /// (Q196209).
+    #[key(advanced)]
     pulls_drift: bool = version == Nt40 && service_pack == 4;
 
     /// Whether a pull partner without a start time is logged as an error (Q194339).
+    #[key(advanced)]
     blank_start_time_is_error: bool = version == Nt40 && service_pack < 4;
 
     /// Whether the PersonaNonGrata and PersonaGrata lists are searched as if sorted, so that
@@ -494,6 +530,7 @@ profile! {
     persona_max: usize = if from(Nt40, 4) { usize::MAX } else { 99 };
 
     /// Whether a partner's request for a version range without records is rejected (Q129113).
+    #[key(advanced)]
     empty_range_is_error: bool = !from(Nt351, 0);
 
     /// Whether the server also passes the release of a 1D name to the NetBT client on the same host
@@ -512,7 +549,7 @@ profile! {
     /// failure in a row the server waits n times this long (`pullRetryInterval`).
     ///
     /// The wait is at most the pull interval. The retries never end.
-    #[key(kind = Interval)]
+    #[key(advanced, kind = Interval)]
     pull_retry_step: Option<SimDuration> = samba_ad.then_some(SimDuration::from_secs(30));
 
     /// Whether the server also logs accepted notifications and pulled records (LogDetailedEvents,
@@ -524,6 +561,7 @@ profile! {
     /// (Q159599).
     ///
     /// The time of day of the checks then drifts.
+    #[key(advanced)]
     checks_drift: bool = !from(Nt40, 4);
 
     /// The time between consistency checks. If unset, no periodic checks run (Q154410).

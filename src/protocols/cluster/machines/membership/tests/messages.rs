@@ -103,7 +103,6 @@ fn a_member_whose_queue_overflows_is_removed() {
 /// packets.
 #[test]
 fn channels_deliver_once_and_in_order() {
-    let profile = ClusterProfile::w2k(3);
     for seed in seeds(120) {
         let mut rng = RngFactory::new(seed).stream("channel");
         let mut ends = [Channel::default(), Channel::default()];
@@ -124,7 +123,7 @@ fn channels_deliver_once_and_in_order() {
                 let (to, bytes, segment) = due.remove();
                 let mut complete = Vec::new();
                 let segment = Segment { bytes: &bytes, ..segment };
-                ends[to].receive(&segment, time, &profile, &mut complete, &mut Default::default());
+                ends[to].receive(&segment, time, &mut complete, &mut Default::default());
                 for (kind, body) in complete {
                     let number = u32::from_le_bytes(body[..4].try_into().expect("four"));
                     assert_eq!((kind, number), (9, got[to]), "seed {seed}");
@@ -133,7 +132,7 @@ fn channels_deliver_once_and_in_order() {
                 }
             }
             for (from, end) in ends.iter_mut().enumerate() {
-                end.poll(time, &profile, |segment| {
+                end.poll(time, |segment| {
                     for _ in 0..=u64::from(rng.below(10) == 0) {
                         order += 1;
                         if rng.below(1000) >= loss {
