@@ -7,6 +7,26 @@
 //!
 //! This crate also defines the [`Plugin`] API, and depends on no protocol.
 //!
+//! | folder | contents |
+//! | --- | --- |
+//! | `plan` | a scenario after it has been read |
+//! | `metrics` | the definitions of metrics, and the results of a run as data |
+//! | `observation` | the interfaces of histories, conditions and invariants |
+//! | `wording` | the words for amounts and hosts |
+//! | `runtime` | the means by which faults and steps change a world |
+//! | `investigation` | the questions of `why`, and the causes that all protocols share |
+//! | `plugin` | the hooks of a protocol |
+//! | `lower` | turns a document into a plan |
+//! | `faults` | the faults that need no protocol |
+//! | `actions` | the steps, workloads and conditions that need none |
+//! | `expansion` | the output of `check --expand` |
+//! | `loading` | files, includes and overrides |
+//! | `reference` | the reference pages |
+//!
+//! From `faults` on, each folder uses only those before it. The first eight form a circle: a plan holds its
+//! plugins and the closures of its actions, and their arguments ([`View`], [`ActionContext`], [`Inquiry`] and
+//! [`PlanBuilder`]) hold the plan.
+//!
 //! Only the items that the `winstorm` crate re-exports are a stable API.
 //!
 //! # Example
@@ -26,9 +46,9 @@
 //! ```
 
 pub mod actions;
-mod explain;
+mod expansion;
 mod faults;
-mod investigation;
+pub mod investigation;
 mod loading;
 mod lower;
 pub mod metrics;
@@ -37,17 +57,15 @@ mod plan;
 mod plugin;
 mod reference;
 mod runtime;
+mod wording;
 
-pub use explain::{
-    Describer, amounts, changes, data_of, describe_hosts, explain, host_row, hosts_by_name,
-    value_name,
-};
+pub use expansion::{changes, explain, host_row};
 pub use investigation::inquiry::{
     CrashedService, FailedInvariant, FailedMetric, HostUnavailable, Inquiry, LeaseOption,
     MissingAddress, MissingName, ServiceSelector, UnavailableService, UnexpectedEvent, Unreachable,
 };
 pub use loading::load::{Loader, SweepPlan, load, load_file, load_sweep, load_text, read_text};
-pub use loading::source::{FileSource, InputFile, ScenarioSource};
+pub use lower::pace::{PaceKeys, WorkPace};
 pub use lower::{PlanBuilder, bundle_members, disk_params, netbios_uppercase};
 pub use metrics::lookups::FailedLookup;
 pub use observation::condition::{
@@ -77,13 +95,13 @@ pub use plan::installed::{InstalledPlan, InstalledService};
 pub use plan::later_windows::LaterWindows;
 pub use plan::memory::MemoryEstimate;
 pub use plan::memory_use::MemoryUse;
-pub use plan::pace::{PaceKeys, WorkPace};
 pub use plan::registry_file::{
     KEEPS_OLD_VALUE, RegistryFile, RegistryOrigin, RegistryValues, known_key, service_key,
 };
 pub use plan::scenario_plan::Plan;
 pub use plan::service_description::{NameServer, ServiceDescription, ServiceRole};
 pub use plan::site::{CloudService, SiteFailure, SitePlan, is_in_lost_site};
+pub use plan::source::{FileSource, InputFile, ScenarioSource};
 pub use plan::step::{EffectCheck, Step, StepPlan};
 pub use plan::world_plan::{
     Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,
@@ -107,6 +125,9 @@ pub use winstorm_language::document::Span;
 pub use winstorm_language::limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
 pub use winstorm_language::paths::{is_replaced, keys_of, path_of};
 pub use winstorm_language::schema::{SCHEMA_TITLE, schema};
+pub use wording::amounts;
+pub use wording::describer::{Describer, describe_hosts, hosts_by_name};
+pub use wording::values::{data_of, value_name};
 
 pub use investigation::suspect::Suspect;
 pub use observation::observations::{Annotation, CompletedLookup, host_at, host_name_at};
@@ -121,9 +142,11 @@ pub use plan::types::{
 pub use plan::variation::{Edit, InvalidEdit, Variation};
 pub use plan::workload::{NextWork, Probe, ProbePlan, ProbeSource, Workload, WorkloadPlan};
 pub use plugin::approximation::Approximation;
+pub use plugin::hooks::{
+    ExportedFile, Instrumentation, Investigator, PacketFormat, Plugin, Reporting, Tracing,
+};
 pub use plugin::keyword::{
-    ExportedFile, Instrumentation, Investigator, Keyword, KeywordReader, KeywordSelector, Keywords,
-    PacketFormat, Plugin, Reporting, Tracing, keyword, table_keyword,
+    Keyword, KeywordReader, KeywordSelector, Keywords, keyword, table_keyword,
 };
 pub use runtime::action_context::{
     ActionContext, ActionState, MessageKindFn, PlanActors, unavailable_reason,

@@ -1,22 +1,24 @@
 //! Protocol-independent conditions on metrics, event logs, registries and services.
 
 use super::INVARIANTS_HOLD;
-use super::shared_keys::RegistryPathKeys;
+use crate::faults::shared_keys::RegistryPathKeys;
 use crate::investigation::causes::ServiceRuns;
+use crate::investigation::causes::services::runs;
+use crate::investigation::values::{ValueTest, WantedData};
 use crate::lower::{METRIC_KEYWORD, MetricKeys};
 use crate::metrics::catalogue;
 use crate::plan::facts::DependsOnHistory;
 use crate::{
     Condition, ConditionEvaluation, Edits, HostTarget, Keyword, Offenders, PlanBuilder, Selection,
-    View, amounts, data_of, first_mismatch, keyword, table_keyword, value_name,
+    View, amounts, data_of, first_mismatch, keyword, table_keyword,
 };
 use winstorm_language::document::{Item, Table};
 use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::key;
 use winstorm_language::{Keys, Spanned};
-use winstorm_registry::{KeyPath, Value as Data};
+use winstorm_registry::KeyPath;
 use winstorm_sim::HostEventKind::{Down, Program, Registry, Up};
-use winstorm_sim::{Host, HostEventKind, ProgramSpec, ProgramState};
+use winstorm_sim::{Host, HostEventKind};
 
 /// The conditions on hosts and on the whole run.
 pub(super) const CONDITIONS: &[Keyword<Condition>] = &[
@@ -127,48 +129,6 @@ fn check_event_id(builder: &mut PlanBuilder<'_>, id: u32, node: &Item) {
         message,
         format!("closest known event IDs: {}", near.join(" and ")),
     );
-}
-
-/// The expected state of a registry value.
-#[derive(Clone, PartialEq)]
-pub(crate) enum WantedData {
-    Absent,
-    Present,
-    Equals(Data),
-}
-
-/// A test of a registry value or, if `name` is `None`, of a key.
-#[derive(Clone, PartialEq)]
-pub(crate) struct ValueTest {
-    pub key: KeyPath,
-    pub name: Option<String>,
-    pub wanted: WantedData,
-}
-
-impl ValueTest {
-    /// Returns the tests that the registry must pass for `program` to start.
-    pub(crate) fn needed_by(program: &ProgramSpec) -> impl Iterator<Item = ValueTest> {
-        program.needs.iter().cloned().map(|(key, name, data)| {
-            let wanted = data.map_or(WantedData::Present, WantedData::Equals);
-            ValueTest { key, name: Some(name), wanted }
-        })
-    }
-
-    pub(crate) fn holds(&self, registry: &winstorm_registry::Registry) -> bool {
-        let key = &self.key;
-        match (&self.name, &self.wanted) {
-            (None, wanted) => registry.exists(key) != matches!(wanted, WantedData::Absent),
-            (Some(name), WantedData::Absent) => registry.get(key, name).is_none(),
-            (Some(name), WantedData::Present) => registry.get(key, name).is_some(),
-            (Some(name), WantedData::Equals(data)) => registry.get(key, name) == Some(data),
-        }
-    }
-
-    /// Returns a noun phrase for the value or key.
-    pub(crate) fn subject(&self) -> String {
-        let key = &self.key;
-        self.name.as_ref().map_or(key.to_string(), |name| format!("{} in {key}", value_name(name)))
-    }
 }
 
 /// The question why a `registry_value` condition has the unwanted result.
@@ -316,11 +276,6 @@ fn service_runs(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditio
         .with_objects([object])
         .with_fact(DependsOnHistory);
     Some(Condition { watches_routine_events: is_built_in, ..condition.with_fact(question) })
-}
-
-/// Returns whether a service or program is running on `host`.
-pub(crate) fn runs(host: &Host, program: &str) -> bool {
-    host.is_running() && host.process_state(program) == ProgramState::Running
 }
 
 /// Creates a condition that is true when `holds` returns `true` for every currently targeted host.

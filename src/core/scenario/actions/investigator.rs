@@ -3,13 +3,12 @@
 //! This history knows what wrote each value. It leaves the movement of keys between hosts to
 //! the plugin that moves them.
 
-use super::conditions::{RegistryCheck, ValueTest, runs};
-use super::questions::{MissingValue, UnreplicatedValue};
+use super::conditions::RegistryCheck;
+use crate::investigation::causes::services::{running_offender, runs};
+use crate::investigation::questions::{MissingValue, UnreplicatedValue};
+use crate::investigation::values::ValueTest;
 use crate::metrics::CauseKind::{Event, Setting, Timer};
-use crate::{
-    Detail, Edits, History, HostOutage, HostTarget, HostUnavailable, Inquiry, Plan, Recording,
-    Selection, StepPlan, data_of,
-};
+use crate::{Detail, Edits, History, HostOutage, Inquiry, Plan, Recording, StepPlan, data_of};
 use std::any::Any;
 use std::sync::Arc;
 use winstorm_base::SimTime;
@@ -271,30 +270,6 @@ fn resemblance(step: &StepPlan, test: &ValueTest) -> Option<Resemblance> {
         (true, false) | (false, true) => Some(Resemblance::KeyOrName),
         (false, false) => None,
     }
-}
-
-/// Returns a running host of `target` on which `holds` has the unwanted result. If that host is
-/// not running, or the target selects no host, reports that instead.
-pub(crate) fn running_offender(
-    target: &HostTarget,
-    holds: impl Fn(&Host) -> bool,
-    inquiry: &mut Inquiry<'_>,
-) -> Option<HostId> {
-    let world = inquiry.view.world;
-    if let Selection::Dynamic(role) = &target.selection
-        && !(role.is_settled)(world)
-    {
-        inquiry.ask(role.vacancy.as_deref()?);
-        return None;
-    }
-    let passes = |host: &Host| host.is_up() && holds(host);
-    let mut hosts = target.resolve(&target.hosts, world).into_iter();
-    let host = hosts.find(|host| passes(world.host(*host)) != inquiry.is_wanted)?;
-    if world.host(host).is_up() {
-        return Some(host);
-    }
-    inquiry.ask(&HostUnavailable(host));
-    None
 }
 
 /// Returns `true` if `step` may edit the registry of `host`.

@@ -1,19 +1,13 @@
 //! The protocol-independent steps, workloads and conditions, which any scenario can use.
 
-mod conditions;
+pub(crate) mod conditions;
 mod invariants;
 mod investigator;
-mod questions;
 mod registry;
-mod shared_keys;
 mod steps;
 mod workloads;
 
-pub(crate) use conditions::{ValueTest, WantedData, runs};
-pub(crate) use investigator::running_offender;
-pub(crate) use questions::MissingValue;
-pub use questions::{FailedService, UnreplicatedValue, UnstartedService};
-pub(crate) use shared_keys::TargetKeys;
+pub use crate::investigation::questions::{FailedService, UnreplicatedValue, UnstartedService};
 
 use crate::{Instrumentation, Investigator, Keywords, PacketFormat, Plugin, Tracing};
 

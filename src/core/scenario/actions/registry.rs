@@ -1,6 +1,6 @@
 //! Steps that edit registries, as an administrator would with `regedit`.
 
-use super::shared_keys::{RegistryPathKeys, TargetKeys};
+use crate::faults::shared_keys::{RegistryPathKeys, TargetKeys};
 use crate::{
     Edits, HostTarget, Keyword, PlanBuilder, RegistryOrigin, RegistryValues, Step, data_of,
     known_key, table_keyword, unavailable_reason, value_name,

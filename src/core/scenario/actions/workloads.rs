@@ -1,6 +1,6 @@
 //! Workloads that boot, shut down and move clients. Each host has its own random number stream.
 
-use crate::plan::pace::PeriodKeys;
+use crate::lower::pace::PeriodKeys;
 use crate::plan::workload::Work;
 use crate::{
     Boot, Keyword, Moves, NextWork, PlanBuilder, Workload, WorkloadRef, amounts, table_keyword,

@@ -1,8 +1,8 @@
 //! The faults that drop, delay, duplicate or corrupt messages of a certain sender, receiver and kind.
 
-use crate::explain::amounts;
 use crate::plan::trigger::{AwaitedEvent, Trigger, ordinal};
 use crate::plugin::keyword::{Keyword, table_keyword};
+use crate::wording::amounts;
 use crate::{AffectedPart, Fault, PlanBuilder, Undo};
 use winstorm_base::DurationRange;
 use winstorm_language::Keys;

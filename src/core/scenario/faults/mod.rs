@@ -16,6 +16,7 @@ mod pause;
 pub(crate) mod restore;
 mod router_down;
 mod service_crash;
+pub(crate) mod shared_keys;
 mod sites;
 mod slow_host;
 mod subnet_down;

@@ -2,27 +2,15 @@
 //! again when the fault ends.
 
 use super::outage;
+use crate::lower::faults::{RESTORE_KEYWORD, RestoreKeys};
 use crate::{Fault, Keyword, Undo, amounts, table_keyword};
-use winstorm_base::SimTime;
 use winstorm_language::Keys;
-use winstorm_language::document::Item;
 use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::StopKind;
 
-#[derive(Keys)]
-#[keys(table = "a restore from an image")]
-pub(crate) struct RestoreKeys<'a> {
-    /// The hosts that are restored.
-    #[key(required, kind = Hosts)]
-    on: Option<&'a Item>,
-    /// The time at which the image is taken, which must be before the fault begins.
-    #[key(required)]
-    image: Option<SimTime>,
-}
-
 pub(crate) const RESTORE: Keyword<Fault> = table_keyword(
     key(
-        "restore",
+        RESTORE_KEYWORD,
         Kind::Table(RestoreKeys::SPEC),
         "Cuts the power and returns the local disks to their contents at an earlier time.",
     ),

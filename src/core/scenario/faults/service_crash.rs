@@ -1,7 +1,7 @@
 //! The `service_crash` fault: one service or program crashes while its host keeps running, and is
 //! restarted when the fault ends.
 
-use crate::actions::TargetKeys;
+use super::shared_keys::TargetKeys;
 use crate::{Fault, Keyword, off_already, table_keyword};
 use winstorm_base::hash_bytes;
 use winstorm_language::grammar::{Kind, key};

@@ -7,6 +7,5 @@ pub(crate) mod load;
 pub(crate) mod normalize;
 pub(crate) mod overrides;
 pub(crate) mod required_plugins;
-pub(crate) mod source;
 pub(crate) mod source_paths;
 pub(crate) mod variants;

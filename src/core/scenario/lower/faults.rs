@@ -6,7 +6,6 @@
 //! that may follow from an earlier one.
 
 use super::PlanBuilder;
-use crate::faults::restore::{RESTORE, RestoreKeys};
 use crate::metrics::values::slug;
 use crate::plan::fault::{FaultPlan, FaultSchedule};
 use crate::plan::types::{DurationRange, FaultRef};
@@ -27,6 +26,9 @@ enum Onset {
     /// The fault begins to wait for an event. The time defaults to the start of the run.
     OnEvent,
 }
+
+/// The keyword of the fault whose image must precede it.
+pub(crate) const RESTORE_KEYWORD: &str = "restore";
 
 impl PlanBuilder<'_> {
     /// Adds the faults to the plan in file order, with each bundle expanded into its members.
@@ -113,7 +115,7 @@ impl PlanBuilder<'_> {
         if image.is_some_and(|image| image >= first) {
             let message = "the image must be taken before the fault begins";
             let hint = format!("the fault can begin at {first}");
-            self.out.refuse(table.inner(RESTORE.key.name).span(RestoreKeys::IMAGE), message, hint);
+            self.out.refuse(table.inner(RESTORE_KEYWORD).span(RestoreKeys::IMAGE), message, hint);
         }
     }
 
@@ -309,4 +311,15 @@ fn joined_names(node: &Item) -> String {
         _ => item.text().unwrap_or_default().to_string(),
     });
     Vec::from_iter(names).join(" ")
+}
+
+#[derive(Keys)]
+#[keys(table = "a restore from an image")]
+pub(crate) struct RestoreKeys<'a> {
+    /// The hosts that are restored.
+    #[key(required, kind = Hosts)]
+    pub(crate) on: Option<&'a Item>,
+    /// The time at which the image is taken, which must be before the fault begins.
+    #[key(required)]
+    pub(crate) image: Option<SimTime>,
 }

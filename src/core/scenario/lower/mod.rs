@@ -10,7 +10,7 @@ mod dead_ends;
 mod effects;
 mod expects;
 mod failure_domains;
-mod faults;
+pub(crate) mod faults;
 mod hardware;
 mod hosts;
 mod ineffective_keys;
@@ -23,6 +23,7 @@ mod moments;
 mod name_map;
 mod names;
 mod network;
+pub(crate) mod pace;
 mod plan_builder;
 mod programs;
 mod registry;
@@ -123,32 +124,63 @@ pub(crate) fn lower(
         current_span: Span::default(),
         no_effect_checks: Vec::new(),
     };
+    read_world(&mut builder);
+    read_events(&mut builder);
+    read_checks(&mut builder);
+    check_whole_plan(&mut builder);
+    // This is last because every stage may add messages and descriptions that contain names.
+    builder.out.decode_names(builder.plan.code_page);
+    builder.plan.decode_names();
+    Plan { source_digest: builder.source_digest.value(), ..builder.plan }
+}
+
+/// Reads the network, the hosts and their services.
+fn read_world(builder: &mut PlanBuilder<'_>) {
     builder.subnets();
+    // A link implies a router only on a subnet that has none, so the written routers come first.
     builder.routers();
     builder.links();
+    // Plugins reserve addresses here, before any are handed out.
     builder.run_read_pass(ReadPass::BeforeHosts);
     builder.hosts();
+    // A free address must not be one that a later host has written, so all hosts must be known.
     builder.assign_addresses();
     builder.programs_of_hosts();
+    // Clusters refer to the addresses and programs of their nodes, and settings refer to clusters.
     builder.run_read_pass(ReadPass::AfterHosts);
     builder.run_read_pass(ReadPass::Settings);
     builder.warn_ineffective_registries();
+    // A service can refer to anything above. One on a router adds a host.
     builder.installed();
+}
+
+/// Reads what happens in the world: workloads, faults and steps.
+fn read_events(builder: &mut PlanBuilder<'_>) {
+    let host_count = builder.plan.hosts.len();
     builder.workloads();
+    // Sites are inferred from the hosts with workloads, and a fault on a site needs all its parts.
     builder.place_parts();
     builder.faults();
+    // The families of a swarm are those of the faults.
     builder.swarm();
     builder.steps();
+    // The default label of a bundle is made from the labels of its faults or steps.
     builder.name_bundles();
+    assert_eq!(builder.plan.hosts.len(), host_count, "host patterns were resolved without a host");
+}
+
+/// Reads what is measured and expected. Expectations refer to faults, steps and bundles by their labels.
+fn read_checks(builder: &mut PlanBuilder<'_>) {
     builder.probes();
     builder.impact();
     builder.expects();
     builder.check_swarm_convergence();
     builder.kb();
+}
+
+/// Reports what has no effect. Only the whole plan shows that: any step may boot a host that is off.
+fn check_whole_plan(builder: &mut PlanBuilder<'_>) {
     builder.report_no_effect();
     builder.warn_ineffective_keys();
     builder.run_read_pass(ReadPass::Checks);
-    builder.out.decode_names(builder.plan.code_page);
-    builder.plan.decode_names();
-    Plan { source_digest: builder.source_digest.value(), ..builder.plan }
 }

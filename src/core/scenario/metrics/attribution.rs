@@ -3,7 +3,7 @@
 //! The result is an inference from what each fault hit and when, not a proof.
 
 use super::distribution::Period;
-use super::outcomes::FaultSpan;
+use super::fault_span::FaultSpan;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_sim::HostId;
 

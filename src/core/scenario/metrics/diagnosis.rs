@@ -1,6 +1,7 @@
 //! The results of diagnosing a failure, as plain data.
 
-use super::outcomes::{ExpectationResult, Reason, Verdict};
+use super::expectations::{ExpectationResult, Verdict};
+use super::explanation::Reason;
 use crate::plan::types::StepRef;
 use winstorm_base::SimTime;
 

@@ -95,3 +95,27 @@ impl PacketDescription {
         PacketDescription { is_routine: true, ..PacketDescription::new(label, description) }
     }
 }
+
+/// An event shown in the timeline.
+#[derive(Clone, PartialEq, Debug)]
+pub struct NotableEvent {
+    /// The simulation time of the event.
+    pub at: SimTime,
+    /// The name of the host, link or fault concerned.
+    pub who: String,
+    /// A short description of the event.
+    pub what: String,
+    /// Whether a host or a scenario step caused the event.
+    pub by: EventOrigin,
+}
+
+/// The origin of a notable event.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug, Serialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum EventOrigin {
+    /// The host acted by itself.
+    #[default]
+    Host,
+    /// An operator or user acted, in a step of the scenario. Charts mark these events.
+    Step,
+}

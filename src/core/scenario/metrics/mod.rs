@@ -10,6 +10,9 @@ pub mod cost;
 pub mod definition;
 mod diagnosis;
 pub mod distribution;
+mod expectations;
+mod explanation;
+mod fault_span;
 pub mod faults;
 mod headline;
 pub mod impact;
@@ -17,7 +20,6 @@ mod incident;
 pub mod lookups;
 pub mod losses;
 pub mod network;
-mod outcomes;
 mod packet_fields;
 mod picture;
 mod readings;
@@ -37,12 +39,11 @@ pub use cause::{BlamedSetting, Cause, CauseKind, FailureCause, Findings, Hop, Or
 pub use caveat::{Caveat, CaveatKind};
 pub use definition::Counts;
 pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
+pub use expectations::{ExpectationKind, ExpectationResult, Verdict};
+pub use explanation::{Explanation, Reason};
+pub use fault_span::{FaultSpan, PacketEffect, PacketsHit, SwarmResult};
 pub use headline::{Headline, STORM_HOSTS_MIN, Storm, Subject};
-pub use incident::{Incident, IncidentKind, PacketDescription, Topic};
-pub use outcomes::{
-    EventOrigin, ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
-    PacketEffect, PacketsHit, ProgramIdentity, Reason, SwarmResult, Verdict,
-};
+pub use incident::{EventOrigin, Incident, IncidentKind, NotableEvent, PacketDescription, Topic};
 pub use packet_fields::PacketFields;
 pub use picture::{
     Activity, CompositePart, EntryKind, Equipment, EquipmentPlace, Excerpt, HostComposite,
@@ -50,10 +51,11 @@ pub use picture::{
     Topology, TrackedValue, ValueLoss,
 };
 pub use readings::{Caption, Failover, Heading, Rank, Readings};
-pub use result::RunResult;
+pub use result::{ProgramIdentity, RunResult};
 pub use state::{
     NameChange, NameChangeKind, NameEntries, NameEntry, PlaceUpdate, StateTable, StateTableHeader,
     StateTables,
 };
 pub use values::{Dispersion, Histogram, Metric, Series, StepSeries};
 pub use violation::{Excuse, Violation};
+pub use winstorm_language::diagnose::Note;

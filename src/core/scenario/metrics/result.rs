@@ -3,14 +3,16 @@
 use super::attribution::Interruptions;
 use super::catalogue::Catalogue;
 use super::cause::FailureCause;
+use super::expectations::{ExpectationKind, ExpectationResult, Verdict};
+use super::explanation::Explanation;
+use super::fault_span::{FaultSpan, SwarmResult};
 use super::impact::Impact;
-use super::outcomes::{
-    ExpectationKind, ExpectationResult, Explanation, FaultSpan, NotableEvent, Note,
-    ProgramIdentity, SwarmResult, Verdict,
-};
+use super::incident::NotableEvent;
 use super::picture::{Activity, Excerpt, TimeLane};
 use super::values::{Histogram, Metric, Series};
+use serde::{Deserialize, Serialize};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_language::diagnose::Note;
 use winstorm_wire::CodePage;
 
 /// The complete result of a finished run.
@@ -187,5 +189,23 @@ impl RunResult {
     pub fn verdict_in_sweep(&self) -> Verdict {
         let own = self.expectations.iter().filter(|e| e.kind != ExpectationKind::ReachInSomeRun);
         own.map(|e| e.verdict).max().unwrap_or(Verdict::Pass)
+    }
+}
+
+/// The build of an external program. A run repeats only with the same builds.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
+pub struct ProgramIdentity {
+    /// The file name of the executable or script.
+    pub name: String,
+    /// The version that the program reports, or `None` if it was not asked or did not answer.
+    pub version: Option<String>,
+    /// The SHA-256 hash of the file, in hexadecimal.
+    pub sha256: String,
+}
+
+impl std::fmt::Display for ProgramIdentity {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        let version = self.version.as_ref().map_or(String::new(), |version| format!("{version}, "));
+        write!(f, "program {}: {version}SHA-256 {:.16}", self.name, self.sha256)
     }
 }

@@ -3,7 +3,8 @@
 //! Without this check the earlier of two plugins would silently take a key, a packet or a metric
 //! from the later one.
 
-use super::keyword::{KeywordSelector, Plugin};
+use super::hooks::Plugin;
+use super::keyword::KeywordSelector;
 use super::list::Plugins;
 use super::setup::Setup;
 use crate::metrics::Catalogue;

@@ -3,7 +3,8 @@
 //! The list is a value that the program passes to the loader; there is no global registry. Its
 //! order is the order in which services are installed and keys are listed, so digests depend on it.
 
-use super::keyword::{Keyword, KeywordSelector, Plugin};
+use super::hooks::Plugin;
+use super::keyword::{Keyword, KeywordSelector};
 use super::setup::{EntryDescription, Setup};
 use crate::metrics::ProgramIdentity;
 use crate::metrics::catalogue::Catalogue;

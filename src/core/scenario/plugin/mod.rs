@@ -2,6 +2,7 @@
 
 pub(crate) mod approximation;
 pub(crate) mod conflicts;
+pub(crate) mod hooks;
 pub(crate) mod keyword;
 pub(crate) mod list;
 pub(crate) mod resilience;

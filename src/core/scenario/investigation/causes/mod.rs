@@ -3,7 +3,7 @@
 
 mod hosts;
 mod network;
-mod services;
+pub(crate) mod services;
 
 pub(crate) use hosts::answer;
 pub(crate) use services::ServiceRuns;

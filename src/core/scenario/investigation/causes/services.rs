@@ -1,15 +1,14 @@
 //! Explains why a service is not running: one that the scenario defines, or a crashed built-in one.
 
-use crate::actions::{
-    FailedService, MissingValue, UnstartedService, ValueTest, WantedData, running_offender, runs,
-};
 use crate::amounts::{between, clock, odds, time};
+use crate::investigation::questions::{FailedService, MissingValue, UnstartedService};
+use crate::investigation::values::{ValueTest, WantedData};
 use crate::metrics::CauseKind;
-use crate::{CrashedService, HostTarget, Inquiry, data_of};
+use crate::{CrashedService, HostTarget, HostUnavailable, Inquiry, Selection, data_of};
 use winstorm_base::SimTime;
 use winstorm_language::document::quoted_key;
 use winstorm_language::tables::ServiceKeys;
-use winstorm_sim::{HostId, ProgramState, same_program};
+use winstorm_sim::{Host, HostId, ProgramState, same_program};
 
 /// The question why the named service is not running on all of these hosts.
 pub(crate) struct ServiceRuns(pub HostTarget, pub String);
@@ -133,4 +132,33 @@ fn explain(host: HostId, service: &str, at_start: Option<bool>, inquiry: &mut In
     {
         inquiry.ask(&MissingValue { host, test });
     }
+}
+
+/// Returns whether a service or program is running on `host`.
+pub(crate) fn runs(host: &Host, program: &str) -> bool {
+    host.is_running() && host.process_state(program) == ProgramState::Running
+}
+
+/// Returns a running host of `target` on which `holds` has the unwanted result. If that host is
+/// not running, or the target selects no host, reports that instead.
+pub(crate) fn running_offender(
+    target: &HostTarget,
+    holds: impl Fn(&Host) -> bool,
+    inquiry: &mut Inquiry<'_>,
+) -> Option<HostId> {
+    let world = inquiry.view.world;
+    if let Selection::Dynamic(role) = &target.selection
+        && !(role.is_settled)(world)
+    {
+        inquiry.ask(role.vacancy.as_deref()?);
+        return None;
+    }
+    let passes = |host: &Host| host.is_up() && holds(host);
+    let mut hosts = target.resolve(&target.hosts, world).into_iter();
+    let host = hosts.find(|host| passes(world.host(*host)) != inquiry.is_wanted)?;
+    if world.host(host).is_up() {
+        return Some(host);
+    }
+    inquiry.ask(&HostUnavailable(host));
+    None
 }

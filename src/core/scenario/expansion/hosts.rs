@@ -1,12 +1,12 @@
 //! Describes hosts for `check --expand`, one row per file entry.
 
-use super::amounts::{clock, drawn, signed, size, time};
 use crate::lower::{DEFAULT_CPU, DEFAULT_DISK};
 use crate::plan::registry_file::RegistryFile;
 use crate::plan::scenario_plan::Plan;
 use crate::plan::types::{GroupRef, ParameterOverride};
 use crate::plan::world_plan::{Boot, GroupPlan, HostPlan};
 use crate::plugin::setup::Cells;
+use crate::wording::amounts::{clock, drawn, signed, size, time};
 use winstorm_base::SortedMap;
 use winstorm_language::Keys;
 use winstorm_language::document::Table;
@@ -102,7 +102,10 @@ fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
         lines.push(format!("clock offset {}", pair(group.clock.offset_ns, signed)));
     }
     if group.clock.drift_ppb != (0, 0) {
-        lines.push(format!("clock drift {}", pair(group.clock.drift_ppb, super::amounts::ppm)));
+        lines.push(format!(
+            "clock drift {}",
+            pair(group.clock.drift_ppb, crate::wording::amounts::ppm)
+        ));
     }
     let GroupPlan { cpu, disk, .. } = group;
     if *cpu != *DEFAULT_CPU {

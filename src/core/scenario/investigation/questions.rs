@@ -1,6 +1,6 @@
 //! The questions about registry values and services that pass between investigators.
 
-use super::conditions::ValueTest;
+use super::values::ValueTest;
 use winstorm_base::SimTime;
 use winstorm_registry::KeyPath;
 use winstorm_sim::HostId;

@@ -1,8 +1,8 @@
 //! The rate at which each host of a workload acts: its scenario keys, its description and the
 //! intervals drawn.
 
-use crate::explain::amounts;
 use crate::lower::PlanBuilder;
+use crate::wording::amounts;
 use winstorm_base::{RngStream, SimDuration, SimTime};
 use winstorm_language::parameters::keyword_enum;
 use winstorm_language::{Keys, Spanned};

@@ -9,8 +9,6 @@
 //! and only `section` lays them out. All rows of a section must have the same number of cells, and
 //! only the last cell may contain line breaks.
 
-pub mod amounts;
-mod describer;
 mod hosts;
 mod programs;
 
@@ -24,10 +22,10 @@ use crate::plan::types::{BundleRef, KbPlan, VaryPlan, VaryValue};
 use crate::plan::workload::ProbePlan;
 use crate::plan::world_plan::{LinkPlan, RouterPlan};
 use crate::plugin::setup::{Cells, ExplainSections};
-use amounts::{clock, drawn, odds, plural, size, time};
-pub use describer::{Describer, describe_hosts, hosts_by_name};
+use crate::wording::amounts;
+use crate::wording::amounts::{clock, drawn, odds, plural, size, time};
+use crate::wording::describer::Describer;
 pub use hosts::{changes, host_row};
-pub use programs::{data_of, value_name};
 use std::fmt::Write;
 use winstorm_base::{SimTime, sort_by_key};
 use winstorm_language::values::BANDWIDTHS;

@@ -12,7 +12,7 @@ pub(crate) struct TargetKeys<'a> {
 }
 
 #[derive(Keys)]
-pub(super) struct RegistryPathKeys<'a> {
+pub(crate) struct RegistryPathKeys<'a> {
     /// The registry key, relative to HKEY_LOCAL_MACHINE or with a root such as `HKLM`.
     #[key(required, kind = Text)]
     pub key: Option<&'a Item>,

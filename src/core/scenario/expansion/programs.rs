@@ -1,9 +1,9 @@
-//! Describes registry values and scenario-defined programs for `check --expand`.
+//! Describes scenario-defined programs for `check --expand`.
 
-use super::amounts::{between, odds, time};
-use super::describer::Describer;
 use crate::plugin::setup::Cells;
-use winstorm_registry::Value;
+use crate::wording::amounts::{between, odds, time};
+use crate::wording::describer::Describer;
+use crate::wording::values::data_of;
 use winstorm_sim::{ProgramSpec, ProgramWrite};
 
 /// Returns one row for each scenario-defined service.
@@ -53,23 +53,4 @@ fn behaviour(program: &ProgramSpec) -> String {
         lines.push(format!("holds open handles to {}{leaks}", keys.join(", ")));
     }
     lines.join("\n")
-}
-
-/// Returns the display name of a registry value. A key's default value has an empty name.
-pub fn value_name(name: &str) -> &str {
-    if name.is_empty() { "the default value" } else { name }
-}
-
-/// Formats the data of a registry value as a scenario would write it.
-pub fn data_of(data: &Value) -> String {
-    match data {
-        Value::Dword(n) => n.to_string(),
-        Value::Sz(text) | Value::ExpandSz(text) => format!("{text:?}"),
-        Value::MultiSz(list) => format!("{list:?}"),
-        Value::None(bytes) | Value::Binary(bytes) => {
-            let hex: Vec<String> = bytes.iter().map(|b| format!("{b:02x}")).collect();
-            format!("hex {}", hex.join(" "))
-        }
-        Value::Other { kind, data } => format!("{} bytes of type {kind}", data.len()),
-    }
 }
