@@ -1,10 +1,11 @@
-//! A compact record of the verdicts, metrics and causes of the shipped scenarios.
+//! The expected output of each shipped scenario: its verdicts, metrics and causes.
 //!
-//! `tests/digests.txt` shows when a run changes. `tests/snapshots.txt` shows when winstorm reports
-//! something else about the same run. Review its changes with `git diff --word-diff`.
+//! `tests/digests.txt` shows when a run changes. `NAME.expected`, beside `NAME.toml`, shows when winstorm
+//! reports something else about the same run. `scenarios/README.md` describes the format.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write;
+use std::path::{Path, PathBuf};
 
 use anyhow::{Context, Result, ensure};
 use serde_json::Value;
@@ -13,13 +14,9 @@ use xshell::{Shell, cmd};
 use crate::process::outputs;
 use crate::scenarios::{MILLION, shipped};
 
-const FILE: &str = "tests/snapshots.txt";
-
-const HEADER: &str = "\
-# The verdicts, metrics and causes of the shipped scenarios, of each knowledge base scenario with its
-# `harm`, and of each injected bug. Written by `cargo xtask snapshots`.
-# A distribution is COUNT*MEDIAN..MAXIMUM, and `+` marks a lower bound. Counts of zero are left out.
-";
+const EXTENSION: &str = "expected";
+/// The number of bytes after which a line of metrics is continued on the next.
+const LINE_MAX: usize = 100;
 
 /// One run that the snapshots record.
 struct Case {
@@ -31,24 +28,46 @@ struct Case {
     variant: Option<String>,
 }
 
-/// Rewrites the snapshots.
+/// Rewrites the snapshots, and removes those whose scenario is gone.
 pub(crate) fn save(sh: &Shell) -> Result<()> {
-    Ok(sh.write_file(FILE, take(sh)?)?)
-}
-
-/// Checks that the snapshots are current.
-pub(crate) fn check(sh: &Shell) -> Result<()> {
-    let (saved, current) = (sh.read_file(FILE)?, take(sh)?);
-    if let Some((old, new)) = saved.lines().zip(current.lines()).find(|(old, new)| old != new) {
-        println!("first difference:\n-{old}\n+{new}");
+    let current = take(sh)?;
+    for path in saved(sh)?.into_keys().filter(|path| !current.contains_key(path)) {
+        sh.remove_path(path)?;
     }
-    ensure!(saved == current, "{FILE} is out of date; run `cargo xtask snapshots` and review it");
+    for (path, text) in current {
+        sh.write_file(path, text)?;
+    }
     Ok(())
 }
 
-fn take(sh: &Shell) -> Result<String> {
+/// Checks that no snapshot is stale, missing or left over.
+pub(crate) fn check(sh: &Shell) -> Result<()> {
+    let (saved, current) = (saved(sh)?, take(sh)?);
+    for (path, text) in &current {
+        let mut lines = saved.get(path).into_iter().flat_map(|old| old.lines()).zip(text.lines());
+        if let Some((old, new)) = lines.find(|(old, new)| old != new) {
+            println!("first difference in {}:\n-{old}\n+{new}", path.display());
+        }
+    }
+    let paths = saved.keys().chain(current.keys());
+    let stale = BTreeSet::from_iter(paths.filter(|&path| saved.get(path) != current.get(path)));
+    ensure!(
+        stale.is_empty(),
+        "{stale:?} are out of date; run `cargo xtask snapshots` and review them"
+    );
+    Ok(())
+}
+
+/// Returns the contents of the snapshot files, by path.
+fn saved(sh: &Shell) -> Result<BTreeMap<PathBuf, String>> {
+    let paths = cmd!(sh, "find scenarios -name '*.'{EXTENSION}").read()?;
+    paths.lines().map(|path| Ok((path.into(), sh.read_file(path)?))).collect()
+}
+
+/// Runs the cases, and returns what each snapshot file should contain.
+fn take(sh: &Shell) -> Result<BTreeMap<PathBuf, String>> {
     let winstorm = crate::winstorm(sh, "release")?;
-    let mut text = HEADER.to_string();
+    let mut files = BTreeMap::<PathBuf, String>::new();
     let cases = cases(sh)?;
     let runs = cases.iter().map(|Case { scenario, arguments, .. }| {
         cmd!(sh, "{winstorm} run {scenario} --format json {arguments...}")
@@ -56,11 +75,14 @@ fn take(sh: &Shell) -> Result<String> {
     for (Case { scenario, variant, .. }, output) in cases.iter().zip(outputs(runs)?) {
         let summary: Value = serde_json::from_slice(&output.stdout)
             .with_context(|| format!("{scenario}: {}", String::from_utf8_lossy(&output.stderr)))?;
-        let suffix = variant.as_ref().map_or(String::new(), |variant| format!(" with {variant}"));
-        writeln!(text, "\n{scenario}{suffix}")?;
-        write_verdicts(&summary, &mut text)?;
+        let text = files.entry(Path::new(scenario).with_extension(EXTENSION)).or_default();
+        match variant {
+            Some(variant) => writeln!(text, "\nwith {variant}")?,
+            None => writeln!(text, "as written")?,
+        }
+        write_verdicts(&summary, text)?;
         if variant.is_none() {
-            write_metrics(&summary, &mut text)?;
+            write_metrics(&summary, text)?;
         }
         let mut causes = Vec::new();
         collect_causes(&summary, &mut causes);
@@ -68,7 +90,7 @@ fn take(sh: &Shell) -> Result<String> {
             writeln!(text, "  causes: {}", causes.join(", "))?;
         }
     }
-    Ok(text)
+    Ok(files)
 }
 
 fn cases(sh: &Shell) -> Result<Vec<Case>> {
@@ -103,7 +125,7 @@ fn write_verdicts(summary: &Value, text: &mut String) -> Result<()> {
     Ok(writeln!(text)?)
 }
 
-/// Writes the metrics, with one line for each first word of their names.
+/// Writes the metrics, grouped by the first word of their names.
 fn write_metrics(summary: &Value, text: &mut String) -> Result<()> {
     let mut lines: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for (name, metric) in summary["metrics"].as_object().context("no metrics")? {
@@ -119,7 +141,15 @@ fn write_metrics(summary: &Value, text: &mut String) -> Result<()> {
     }
     for (family, mut metrics) in lines {
         metrics.sort();
-        writeln!(text, "  {family}: {}", metrics.join(" "))?;
+        let mut line = format!("  {family}:");
+        for metric in metrics {
+            if line.len() + 1 + metric.len() > LINE_MAX {
+                writeln!(text, "{line}")?;
+                line = "   ".into();
+            }
+            write!(line, " {metric}")?;
+        }
+        writeln!(text, "{line}")?;
     }
     Ok(())
 }
