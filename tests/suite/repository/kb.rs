@@ -41,7 +41,7 @@ winstorm run scenarios/kb/Q174070.toml --out out/q174070
 
 `cargo xtask regenerate` writes this page from the `[kb]` tables of the scenarios. A test also swaps in
 each fix and each defect, and requires expectations to fail. The scenarios follow the documents; they
-were [not compared with real Windows](validation.md).
+were [not compared with real Windows](../protocols/validation.md).
 
 ";
 
@@ -49,7 +49,7 @@ const FAILOVER_CLUSTERS: &str = "
 ## Failover clusters
 
 These scenarios have one cluster each, and follow
-[published logs and reports](validation.md#failover-clusters).
+[published logs and reports](../protocols/validation.md#failover-clusters).
 
 ";
 
@@ -124,7 +124,7 @@ fn row(name: &str) -> String {
         assert!(!cell.contains(['|', '\n']), "{path}: `{cell}` would break the table");
         cell.replace('\\', r"\\").replace('<', r"\<").replace('*', r"\*")
     });
-    format!("| {} | [{name}](../{path}) |\n", cells.join(" | "))
+    format!("| {} | [{name}](../../{path}) |\n", cells.join(" | "))
 }
 
 #[test]

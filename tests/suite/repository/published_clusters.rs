@@ -48,7 +48,7 @@ impl Case {
     }
 
     fn link(&self) -> String {
-        format!("[{}](../{})", self.scenario, self.path())
+        format!("[{}](../../{})", self.scenario, self.path())
     }
 }
 

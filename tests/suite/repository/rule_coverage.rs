@@ -48,7 +48,7 @@ const CATALOGS: [RuleCatalog; 3] = [
                  specifications, in which a number in angle brackets is a product behavior note; \
                  RK35 and RK2K are the Resource Kits of NT 3.5 and Windows 2000; NG40 is the NT \
                  4.0 Networking Guide; and WS03 is the Windows Server 2003 documentation. See \
-                 [WINS](wins.md) for an introduction.",
+                 [WINS](../protocols/wins.md) for an introduction.",
         mark: "rule: ",
         too_few: 500,
         not_shown_max: 30,
@@ -60,7 +60,7 @@ const CATALOGS: [RuleCatalog; 3] = [
         legend: "Among the sources, Q and KB numbers are Microsoft Knowledge Base articles, SDK \
                  is the cluster documentation in the Windows SDK, US numbers are patents, and \
                  FTCS-28 is the paper by Vogels and others on the design of the service. See \
-                 [Clusters](cluster.md) for an introduction.",
+                 [Clusters](../protocols/cluster.md) for an introduction.",
         mark: "cluster rule: ",
         too_few: 100,
         not_shown_max: 8,
@@ -71,7 +71,7 @@ const CATALOGS: [RuleCatalog; 3] = [
         protocol: "Computer Browser service",
         legend: "Among the sources, Q numbers are Microsoft Knowledge Base articles, \"seen\" \
                  means observed in captures of real networks, and \"measured\" means observed in \
-                 experiments with Samba's nmbd 4.17. See [Browsers](browser.md) for an \
+                 experiments with Samba's nmbd 4.17. See [Browsers](../protocols/browser.md) for an \
                  introduction.",
         mark: "browser rule: ",
         too_few: 60,

@@ -12,6 +12,7 @@
 //! | `<!-- output: A; B -->` | The same, but only the paragraphs that start with A or B. |
 //! | `<!-- image: PATH -->` | The image is a copy of the file PATH, after the page's last command. |
 //! | `<!-- screenshot -->` | The image comes from `cargo xtask screenshots`, and is not compared. |
+//! | `<!-- saved sweep -->` | The image or command is that of a slow sweep, which the step `sweeps` checks. |
 //!
 //! `winstorm view` does not end by itself, so `check` is run on its file instead.
 //!
@@ -124,7 +125,7 @@ fn check_page(path: &Path, folder: &Path) {
         let marker = std::mem::replace(&mut marker, next_marker);
         let Some(language) = line.strip_prefix("```") else {
             if let Some((_, target)) = line.split_once("](").filter(|_| line.starts_with("![")) {
-                if marker == Some(("screenshot", "")) {
+                if matches!(marker, Some(("screenshot" | "saved sweep", ""))) {
                     continue;
                 }
                 let Some(("image", source)) = marker else { panic!("no marker checks {line}") };
@@ -154,6 +155,7 @@ fn check_page(path: &Path, folder: &Path) {
                     }
                 }
             }
+            ("sh", Some(("saved sweep", ""))) => {}
             // A job for a CI server, or a command for Windows, cannot run here. Its page says so.
             ("yaml" | "powershell", None) => {}
             _ => panic!("{}: cannot check a `{language}` block after {marker:?}", path.display()),
@@ -177,6 +179,7 @@ fn check_pages(pages: &[PathBuf], folder: &TempDir) {
 #[ignore = "needs hundreds of runs"]
 fn generated_readme_shows_what_its_commands_print() {
     check_pages(&["README.md".into()], &checkout());
+    check_pages(&["results/README.md".into()], &temp_dir());
     check_pages(&["docs/guide/jobs.md".into(), "docs/guide/ci.md".into()], &temp_dir());
 }
 
