@@ -3,7 +3,8 @@
 //!
 //! Three state machines communicate only through bytes: [`DhcpServer`] with its lease file,
 //! [`DhcpClient`] with the behavior of each Windows version, and [`RelayAgent`] between subnets.
-//! `docs/protocols/dhcp.md` and `docs/reference/appendix.md` list what is modeled, from which sources, and what is not.
+//! `docs/protocols/dhcp.md` and `docs/reference/appendix.md` list what is modeled, from which sources, and
+//! what is not.
 //!
 //! Guarantees: as far as the server can know, an address has one holder at a time. A lease is
 //! acknowledged only once it is on disk. No input makes a state machine panic.

@@ -1,8 +1,8 @@
 //! Compares simulated browsers with real ones: measurements of nmbd 4.17, and Microsoft's
 //! documentation of NT.
 //!
-//! At full size, the test runs 100 seeds and keeps `results/comparisons/browsers/reality.md` up to date. A small
-//! test runs a few seeds, for the rows that do not depend on randomness.
+//! At full size, the test runs 100 seeds and keeps `results/comparisons/browsers/reality.md` up to date. A
+//! small test runs a few seeds, for the rows that do not depend on randomness.
 
 mod laboratory;
 mod nmbd;

@@ -1,4 +1,5 @@
-//! Integration tests of client programs. `docs/protocols/connections.md` has the measurements that they reproduce.
+//! Integration tests of client programs. `docs/protocols/connections.md` has the measurements that they
+//! reproduce.
 
 mod connecting;
 mod failovers;

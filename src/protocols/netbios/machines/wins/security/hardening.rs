@@ -49,8 +49,8 @@ impl WinsServer {
     /// Enforces `policy` from the next input on, and enables [`Observation::HolderChanged`] and
     /// [`Observation::RecordChanged`].
     ///
-    /// The first call must precede [`crate::machines::wins::WinsInput::Start`]. Later calls replace the policy and
-    /// keep the record counts. Existing records stay, except for dynamic records of static-only
+    /// The first call must precede [`crate::machines::wins::WinsInput::Start`]. Later calls replace the
+    /// policy and keep the record counts. Existing records stay, except for dynamic records of static-only
     /// names and the records of names that would change in replication.
     pub fn set_policy(&mut self, mut policy: Policy) {
         for name in &mut policy.static_only {
