@@ -1,6 +1,6 @@
 //! The plugin, with its host key and its fault.
 
-use crate::history::{ACCURATE, METRICS, TimeHistory};
+use crate::history::{ACCURATE, METRICS, TimeHistory, answer, measure};
 use crate::machine::{Config, PORT, describe};
 use crate::service::TimeService;
 use winstorm::language::{Item, Keys, Keyword, Kind, key, keyword, keyword_enum, table_keyword};
@@ -19,7 +19,7 @@ pub static NTP: Plugin = Plugin {
     instrumentation: Instrumentation {
         history: |plan, _| is_used(plan).then(|| Box::<TimeHistory>::default() as _),
         metrics: &[(Heading::CLIENTS, METRICS)],
-        measure: crate::history::measure,
+        measure,
         invariant_sets: &[InvariantSet {
             invariants: &[ACCURATE],
             apply_to: is_used,
@@ -39,7 +39,7 @@ pub static NTP: Plugin = Plugin {
         },
         ..Tracing::EMPTY
     },
-    investigator: Investigator { answer: crate::history::answer, ..Investigator::EMPTY },
+    investigator: Investigator { answer, ..Investigator::EMPTY },
     ..Plugin::named("ntp")
 };
 

@@ -48,7 +48,7 @@
 pub mod actions;
 mod expansion;
 mod faults;
-pub mod investigation;
+mod investigation;
 mod loading;
 mod lower;
 pub mod metrics;

@@ -3,6 +3,6 @@
 pub(crate) mod causes;
 pub(crate) mod inquiry;
 pub(crate) mod origins;
-pub mod questions;
+pub(crate) mod questions;
 pub(crate) mod suspect;
 pub(crate) mod values;
