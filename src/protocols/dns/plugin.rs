@@ -1,6 +1,6 @@
 //! Declares the DNS plugin.
 
-use crate::explain::{causes, packets, state, trace};
+use crate::explain::{causes, packets, resilience, state, trace};
 use crate::history::{catalogue, metrics, recorder};
 use crate::keys::keywords::DnsHostKeys;
 use crate::keys::resolver_config::ResolverKeys;
@@ -45,7 +45,7 @@ const DNS: Plugin = Plugin {
         name_reader: state::name_reader,
         lane: state::lane,
         topology: state::topology,
-        resilience: steps::resilience,
+        resilience: resilience::resilience,
         ..Reporting::EMPTY
     },
     ..Plugin::named("dns")

@@ -25,8 +25,8 @@ use winstorm_registry::Registry;
 use winstorm_registry::services::browser::READS;
 use winstorm_scenario::{
     Approximation, EntityKind, ExplainSections, HostProfile, HostTarget, IdleService, KeywordMatch,
-    MemoryUse, Plan, PlanBuilder, ReadPass, RegistryValues, Reported, Resilience,
-    ServiceDescription, ServiceRole, Setup, WorldBuilder, WorldPlan, amounts, changes,
+    MemoryUse, Plan, PlanBuilder, ReadPass, RegistryValues, Reported, ServiceDescription,
+    ServiceRole, Setup, WorldBuilder, WorldPlan, amounts, changes,
 };
 use winstorm_sim::HostId;
 use winstorm_wire::{NameError, NetbiosName, Suffix};
@@ -248,14 +248,6 @@ fn profile_of(host: HostProfile, role: DomainRole) -> BrowserProfile {
         profile.os_version = later.version;
     }
     profile
-}
-
-/// Returns what a survival table must say about the browsers of `plan`.
-pub(crate) fn resilience(plan: &Plan) -> Resilience {
-    let omission =
-        "The table checks that each subnet has a master browser, but not its browse lists.";
-    let omissions = Vec::from_iter(plan.browsers().next().map(|_| omission.into()));
-    Resilience { omissions, ..Resilience::default() }
 }
 
 /// Returns the results that depend on the browsers for which XP or Server 2003 stands in.

@@ -2,7 +2,7 @@
 
 pub(crate) mod mailslots;
 
-use crate::explain::{causes, packets, state, trace};
+use crate::explain::{causes, packets, resilience, state, trace};
 use crate::history::{catalogue, conditions, invariants, metrics, recorder};
 use crate::host::events;
 use crate::keys::{setup, steps};
@@ -66,7 +66,7 @@ const BROWSERS: Plugin = Plugin {
         name_reader: state::name_reader,
         lane: state::lane,
         approximations: setup::approximations,
-        resilience: setup::resilience,
+        resilience: resilience::resilience,
         ..Reporting::EMPTY
     },
     ..Plugin::named("browser")

@@ -3,5 +3,6 @@
 
 pub(crate) mod causes;
 pub(crate) mod packets;
+pub(crate) mod resilience;
 pub(crate) mod state;
 pub(crate) mod trace;

@@ -1,12 +1,10 @@
 //! The steps of the DNS plugin.
 
-use super::plan::DnsPlanExt;
 use super::zones::SET_ZONE;
 use crate::host::client::ResolverService;
 use crate::host::server::DnsService;
-use winstorm_language::document::quoted_list;
 use winstorm_language::grammar::{Kind, key};
-use winstorm_scenario::{Keyword, Plan, Resilience, Step, keyword, unavailable_reason};
+use winstorm_scenario::{Keyword, Step, keyword, unavailable_reason};
 use winstorm_sim::World;
 
 pub(crate) const STEPS: &[Keyword<Step>] = &[
@@ -43,15 +41,3 @@ pub(crate) const STEPS: &[Keyword<Step>] = &[
         },
     ),
 ];
-
-/// Returns the step that empties the DNS caches of the users and of the servers, for a survival table.
-pub(crate) fn resilience(plan: &Plan) -> Resilience {
-    let mut hosts = plan.users();
-    hosts.retain(|&host| plan.resolver_of(host).is_some());
-    if hosts.is_empty() {
-        return Resilience::default();
-    }
-    hosts.extend(plan.dns_servers().map(|(host, _)| host));
-    let names = quoted_list(hosts.iter().map(|&host| plan.name_of(host)));
-    Resilience { cache_flushes: vec![format!("flush_dns = {names}")], ..Resilience::default() }
-}

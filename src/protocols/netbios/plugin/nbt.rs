@@ -1,9 +1,8 @@
 //! Declares the plugin for NetBT clients.
 
 use crate::explain::causes;
-use crate::explain::nbt::{packets, state, trace};
-use crate::history::nbt::{catalogue, conditions, invariants};
-use crate::history::nbt::{metrics, probes, recorder};
+use crate::explain::nbt::{packets, resilience, state, trace};
+use crate::history::nbt::{catalogue, conditions, invariants, metrics, probes, recorder};
 use crate::host::nbt_events::EVENTS;
 use crate::keys::nbt::{lookups, steps};
 use winstorm_scenario::metrics::{Heading, Rank};
@@ -48,7 +47,7 @@ const NBT: Plugin = Plugin {
         state: state::state,
         name_reader: state::name_reader,
         lane: state::lane,
-        resilience: steps::resilience,
+        resilience: resilience::resilience,
         ..Reporting::EMPTY
     },
     ..Plugin::named("nbt")

@@ -1,8 +1,9 @@
 //! Declares the plugin for WINS servers.
 
-use crate::explain::wins::{packets, state, trace};
-use crate::history::wins::{catalogue, conditions, convergence, invariants, lag};
-use crate::history::wins::{metrics, recorder};
+use crate::explain::wins::{packets, resilience, state, trace};
+use crate::history::wins::{
+    catalogue, conditions, convergence, invariants, lag, metrics, recorder,
+};
 use crate::host::wins_events;
 use crate::keys::wins::{plan, probes, steps};
 use winstorm_scenario::metrics::{Heading, Rank};
@@ -76,7 +77,7 @@ const WINS: Plugin = Plugin {
         lane: state::lane,
         topology: state::topology,
         approximations: plan::approximations,
-        resilience: plan::resilience,
+        resilience: resilience::resilience,
         ..Reporting::EMPTY
     },
     ..Plugin::named("wins")

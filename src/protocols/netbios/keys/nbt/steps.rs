@@ -13,12 +13,12 @@ use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::nbt::{NameUse, NbtInput};
 use winstorm_base::keyword_of;
 use winstorm_language::Keys;
-use winstorm_language::document::{Item, Table, quoted_list};
+use winstorm_language::document::{Item, Table};
 use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::key;
 use winstorm_language::parameters::keyword_enum;
 use winstorm_scenario::{
-    Keyword, Plan, PlanBuilder, Resilience, Step, keyword, table_keyword, unavailable_reason,
+    Keyword, Plan, PlanBuilder, Step, keyword, table_keyword, unavailable_reason,
 };
 use winstorm_sim::{HostId, World};
 use winstorm_wire::name_service::compose::Claim;
@@ -383,15 +383,4 @@ fn claim(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     }
     let holder = Assignee::Address(address);
     Some(step.with_fact(NameAssignment { name, group: is_group, holder }))
-}
-
-/// Returns the step that empties the NetBIOS name caches of the users, for a survival table.
-pub(crate) fn resilience(plan: &Plan) -> Resilience {
-    let mut hosts = plan.users();
-    hosts.retain(|&host| plan.nbt_of(host).is_some());
-    if hosts.is_empty() {
-        return Resilience::default();
-    }
-    let names = quoted_list(hosts.iter().map(|&host| plan.name_of(host)));
-    Resilience { cache_flushes: vec![format!("reload_cache = {names}")], ..Resilience::default() }
 }

@@ -11,8 +11,7 @@ use std::fmt;
 use std::net::Ipv4Addr;
 use winstorm_base::{EnumNames, SimDuration, keyword_of};
 use winstorm_scenario::{
-    Approximation, HostProfile, ParameterOverride, Plan, Resilience, ServiceDescription,
-    ServiceRole, WorldPlan,
+    Approximation, HostProfile, ParameterOverride, Plan, ServiceDescription, ServiceRole, WorldPlan,
 };
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
@@ -306,17 +305,6 @@ pub(crate) fn approximations(plan: &Plan) -> Vec<Approximation> {
     let modeled = modeled.into_iter().filter(|(hosts, _)| !hosts.is_empty());
     let modeled = modeled.map(|(hosts, reason)| server_approximation(plan, hosts, reason));
     modeled.chain([proxies]).chain(super::samba::clock_approximation(plan)).collect()
-}
-
-/// Returns the time that a survival table must allow for the first replication.
-pub(crate) fn resilience(plan: &Plan) -> Resilience {
-    /// The number of pulls from a spoke over two hubs to another spoke.
-    const HOPS_MAX: u64 = 3;
-    let servers = Vec::from_iter(plan.host_refs().filter_map(|host| plan.wins_of(host)));
-    let pulls = servers.iter().flat_map(|server| &server.pull_from);
-    let interval = pulls.filter_map(|pull| pull.settings.interval).max().unwrap_or_default();
-    let hops = (servers.len() as u64).saturating_sub(1).min(HOPS_MAX);
-    Resilience { replication_time: interval * hops, ..Resilience::default() }
 }
 
 /// Returns an approximation that marks the results about the databases of the servers `hosts`.

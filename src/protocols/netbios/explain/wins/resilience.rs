@@ -1,0 +1,15 @@
+//! The part of the WINS servers in a survival table.
+
+use crate::keys::wins::plan::WinsPlanExt;
+use winstorm_scenario::{Plan, Resilience};
+
+/// Returns the time that a survival table must allow for the first replication.
+pub(crate) fn resilience(plan: &Plan) -> Resilience {
+    /// The number of pulls from a spoke over two hubs to another spoke.
+    const HOPS_MAX: u64 = 3;
+    let servers = Vec::from_iter(plan.host_refs().filter_map(|host| plan.wins_of(host)));
+    let pulls = servers.iter().flat_map(|server| &server.pull_from);
+    let interval = pulls.filter_map(|pull| pull.settings.interval).max().unwrap_or_default();
+    let hops = (servers.len() as u64).saturating_sub(1).min(HOPS_MAX);
+    Resilience { replication_time: interval * hops, ..Resilience::default() }
+}
