@@ -26,7 +26,7 @@ use shared::exit::CODES;
 use shared::{elsewhere, wildcards};
 use std::process::ExitCode;
 use winstorm_console::{completions, completions_help, manpages, program_name, report_parse_error};
-use winstorm_results::command::command_line;
+use winstorm_results::command::{command_line, set_program_name, set_repeated_option};
 use winstorm_scenario::Plugins;
 
 /// The description at the top of `--help`.
@@ -110,7 +110,7 @@ enum Command {
 ///
 /// If the plugins conflict, prints the conflict and returns exit code 2 without running a command.
 pub fn main_with(more: &[&'static winstorm_scenario::Plugin]) -> ExitCode {
-    winstorm_results::command::set_program_name(&program_name());
+    set_program_name(&program_name());
     match more.iter().try_fold(crate::plugins(), |list, plugin| list.with(plugin)) {
         Ok(plugins) => main(&plugins),
         Err(error) => usage_error!("{error}").into(),
@@ -134,10 +134,7 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         RUNNING_COMMANDS.contains(&name) && options.get_flag(ALLOW_PROGRAMS)
     });
     if is_allowed {
-        winstorm_results::command::set_repeated_option(
-            &format!("--{ALLOW_PROGRAMS}"),
-            RUNNING_COMMANDS,
-        );
+        set_repeated_option(&format!("--{ALLOW_PROGRAMS}"), RUNNING_COMMANDS);
     }
     // Inspecting a scenario starts no program, so users can do it before they trust the file.
     let only_inspects = matches!(

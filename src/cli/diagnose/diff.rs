@@ -2,6 +2,7 @@
 
 use super::failure_selection::FailedRun;
 use crate::cli::shared::exit::{Exit, print_json, print_styled, report_invalid_input, style};
+use crate::cli::shared::memory::ensure_fits;
 use crate::cli::shared::output::SummaryFormat;
 use crate::cli::shared::run_selection::seed_override;
 use clap::Args;
@@ -43,7 +44,7 @@ pub(crate) fn main(
             }
             let other =
                 failed.plan.with_overrides(&arguments.with_set).map_err(report_invalid_input)?;
-            crate::cli::shared::memory::ensure_fits(other.memory())?;
+            ensure_fits(other.memory())?;
             let title = failed.failure.title();
             let expects_same =
                 |plan: &Plan| plan.expects.iter().any(|expectation| expectation.title() == title);

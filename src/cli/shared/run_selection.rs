@@ -3,6 +3,7 @@
 use super::exit::{Exit, not_deterministic, print_warnings, report_fatal, report_invalid_input};
 use super::memory::ensure_fits;
 use super::stored::{ScenarioInput, StoredRun};
+use crate::cli::shared::stored::read_rows;
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -89,7 +90,7 @@ impl RunSelection {
     /// fits them. Returns the seed.
     fn select_from_sweep(&mut self, plugins: &Plugins, folder: &Path) -> Option<u64> {
         // The rows of another version may be unreadable, and the scenario should still run.
-        let Ok(sweep) = crate::cli::shared::stored::read_rows(plugins, folder) else {
+        let Ok(sweep) = read_rows(plugins, folder) else {
             return self.seed;
         };
         let overrides_of = |combination: u32| &sweep.combinations[combination as usize].overrides;

@@ -8,6 +8,7 @@ use clap::CommandFactory;
 use glob::{MatchOptions, glob_with};
 use std::ffi::{OsStr, OsString};
 use std::path::{Component, Path, PathBuf};
+use winstorm_results::command::path_argument;
 use winstorm_results::saved::is_desktop_file;
 use winstorm_results::shell::unescape_arguments;
 
@@ -84,5 +85,5 @@ fn expand(pattern: &str) -> Result<Vec<PathBuf>, Exit> {
         return Err(usage_error!("no file matches `{pattern}`"));
     }
     paths.sort();
-    Ok(paths.iter().map(|path| winstorm_results::command::path_argument(path).into()).collect())
+    Ok(paths.iter().map(|path| path_argument(path).into()).collect())
 }

@@ -32,7 +32,7 @@ use winstorm_results::command::{command_line, path_argument, sweep_command};
 use winstorm_results::saved::{
     Folder, Journal, ReadError, SavedSearch, is_results_folder, read_unfinished_part,
 };
-use winstorm_results::statistics::{Threshold, are_parts, compare_sweeps};
+use winstorm_results::statistics::{Threshold, are_parts, compare_sweeps, is_measured};
 use winstorm_scenario::Plugins;
 
 #[derive(Args, Debug)]
@@ -233,7 +233,7 @@ fn compare_with_baseline(
     }
     for wanted in metrics {
         let mut results = base.results.iter().chain(&new.results);
-        if !results.any(|(_, sweep)| winstorm_results::statistics::is_measured(sweep, wanted)) {
+        if !results.any(|(_, sweep)| is_measured(sweep, wanted)) {
             return Err(usage_error!("--metric {wanted}: no run recorded this metric"));
         }
     }

@@ -3,6 +3,7 @@
 
 use super::capture::CaptureFile;
 use super::trace::TraceFiles;
+use crate::cli::networks::retire::print_hint;
 use crate::cli::shared::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
 use crate::cli::shared::files::open_output;
 use crate::cli::shared::output::{ReportFormat, ReportOptions};
@@ -178,7 +179,7 @@ pub(crate) fn execute(
         if is_alone {
             show(result, arguments.report, wall_s, written.as_ref().cloned().unwrap_or_default())?;
             if arguments.report.format == ReportFormat::Text {
-                crate::cli::networks::retire::print_hint(&chosen.file, &plan)?;
+                print_hint(&chosen.file, &plan)?;
             }
         }
         written.map_err(report_fatal)

@@ -12,6 +12,7 @@
 use super::parts::{self, SHARD_HELP, parse_shard, refuse_budget};
 use super::run::SEED_HELP;
 use super::suite::{self, NoResult};
+use crate::cli::networks::retire::print_hint;
 use crate::cli::reference::metrics::MetricSelection;
 use crate::cli::shared::exit::{
     Exit, not_deterministic, output_failure, print_json, print_styled, print_warnings,
@@ -37,7 +38,9 @@ use winstorm_explore::studies::results::merge::MergeError;
 use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep};
 use winstorm_report::{SummaryExtras, SweptScenario};
+use winstorm_results::command::sweep_command;
 use winstorm_results::saved::{Folder, Journal, OutputError, RowWriter, resume_rows};
+use winstorm_results::statistics::is_measured;
 use winstorm_scenario::{Plugins, SweepPlan, is_replaced, load_sweep, parse_interval};
 
 /// Maximum number of runs in a sweep. More rows would not fit in memory and would take too long to
@@ -419,12 +422,7 @@ impl PlannedSweep<'_> {
 
         let mut resume_commands = Vec::new();
         if swept.missing() > 0 {
-            resume_commands.push(winstorm_results::command::sweep_command(
-                swept,
-                shard,
-                self.metrics,
-                out,
-            ));
+            resume_commands.push(sweep_command(swept, shard, self.metrics, out));
         }
         let extras = SummaryExtras {
             wall_s: Some((self.elapsed)().as_secs_f64()),
@@ -440,7 +438,7 @@ impl PlannedSweep<'_> {
         }
         self.signals.finishing(|| write_and_show(swept, inputs, folder, report, extras))?;
         if report.format == ReportFormat::Text {
-            crate::cli::networks::retire::print_hint(file, &self.plan.plan)?;
+            print_hint(file, &self.plan.plan)?;
         }
         Ok(())
     }
@@ -501,11 +499,7 @@ fn write_files(
     options: ReportOptions,
     extras: &SummaryExtras,
 ) -> Result<Vec<PathBuf>, OutputError> {
-    for wanted in extras
-        .metrics
-        .iter()
-        .filter(|wanted| !winstorm_results::statistics::is_measured(sweep, wanted))
-    {
+    for wanted in extras.metrics.iter().filter(|wanted| !is_measured(sweep, wanted)) {
         noteln!(
             "warning: --metric {wanted}: no run recorded this metric; runs.csv lists the recorded metrics"
         );

@@ -6,7 +6,7 @@ use crate::plan::scenario_plan::Plan;
 use crate::plan::types::{GroupRef, ParameterOverride};
 use crate::plan::world_plan::{Boot, GroupPlan, HostPlan};
 use crate::plugin::setup::Cells;
-use crate::wording::amounts::{clock, drawn, signed, size, time};
+use crate::wording::amounts::{clock, drawn, ppm, signed, size, time};
 use winstorm_base::SortedMap;
 use winstorm_language::Keys;
 use winstorm_language::document::Table;
@@ -102,10 +102,7 @@ fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
         lines.push(format!("clock offset {}", pair(group.clock.offset_ns, signed)));
     }
     if group.clock.drift_ppb != (0, 0) {
-        lines.push(format!(
-            "clock drift {}",
-            pair(group.clock.drift_ppb, crate::wording::amounts::ppm)
-        ));
+        lines.push(format!("clock drift {}", pair(group.clock.drift_ppb, ppm)));
     }
     let GroupPlan { cpu, disk, .. } = group;
     if *cpu != *DEFAULT_CPU {

@@ -36,11 +36,11 @@ const MAILSLOTS: Plugin = Plugin {
             MailslotSetup.is_used_by(plan).then(|| Box::<DatagramHistory>::default() as _)
         },
         metrics: &[(Heading::CLIENTS, METRICS)],
-        measure: measure,
+        measure,
         ..Instrumentation::EMPTY
     },
     tracing: Tracing { cause: trace::datagram_cause, ..Tracing::EMPTY },
-    investigator: Investigator { answer: answer, ..Investigator::EMPTY },
+    investigator: Investigator { answer, ..Investigator::EMPTY },
     reporting: Reporting { ranks: &[("datagrams.", Rank::First(25))], ..Reporting::EMPTY },
     ..Plugin::named("mailslots")
 };

@@ -5,6 +5,7 @@ use crate::charts::chart::{ChartLine, chart_files};
 use crate::files::set::FileSet;
 use crate::format::title_of;
 use crate::page::page_with;
+use crate::run::charts::charts_and_diagrams;
 use crate::sections::diagnosis::when_json;
 use crate::sweep::run_files;
 use crate::{Chart, timeline};
@@ -42,7 +43,7 @@ pub fn render_all(
     wall_s: Option<f64>,
     set: FileSet,
 ) -> Vec<(String, Vec<u8>)> {
-    let charts = crate::run::charts::charts_and_diagrams(result, plan, set);
+    let charts = charts_and_diagrams(result, plan, set);
     let charts = Vec::from_iter(charts.iter().map(Chart::render));
     let mut files = vec![
         ("report.html".to_string(), page_with(result, plan, &charts).into_bytes()),

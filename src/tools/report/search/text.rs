@@ -139,7 +139,7 @@ fn reproductions(
     let shown = if limits.verbose { all.len() } else { SHOWN_MAX };
     for (number, file) in (1..).zip(all.iter().take(shown)) {
         let mut rows =
-            vec![row![format!("{number}."), Paint::Strong.text(wording::headline(file,))]];
+            vec![row![format!("{number}."), Paint::Strong.text(wording::headline(file))]];
         let mut detail =
             |label: &str, text: Text| rows.push(row!["", Paint::Dim.text(label), text]);
         let is_brief = file.kind == OutcomeKind::Impact && !limits.verbose;

@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use winstorm_base::SimTime;
 use winstorm_base::figures::{abbreviate_list, grouped, pluralize};
 use winstorm_base::text::columns;
-use winstorm_results::command::failure_command;
+use winstorm_results::command::{command_line, failure_command};
 use winstorm_scenario::metrics::{
     ComparisonRun, ExpectationResult, Explanation, Likelihood, Metric, Reason, RunDivergence,
     RunResult,
@@ -80,10 +80,7 @@ pub fn why_metric_text(
     out.gap();
     out.labelled(
         "definition",
-        Text::code(winstorm_results::command::command_line(
-            "help",
-            &["metrics".into(), metric.name.clone()],
-        )),
+        Text::code(command_line("help", &["metrics".into(), metric.name.clone()])),
     );
     out.terminal(style)
 }

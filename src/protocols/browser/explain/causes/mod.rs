@@ -11,6 +11,7 @@ pub(crate) mod mailslots;
 mod roles;
 mod transfers;
 
+use crate::history::catalogue;
 use crate::history::metrics::requests;
 use crate::history::propagation::ChangeKind;
 use crate::history::questions::BrowserCheck;
@@ -185,20 +186,17 @@ impl Case<'_, '_> {
         };
         let all = |metric: &MetricDefinition| metric.parts(name).map(|_| ElectorateFilter::ALL);
 
-        if let Some(filter) = all(&crate::history::catalogue::COMPLETENESS)
-            .or(on(&crate::history::catalogue::COMPLETENESS_ON))
-        {
+        if let Some(filter) = all(&catalogue::COMPLETENESS).or(on(&catalogue::COMPLETENESS_ON)) {
             self.incomplete(filter)
-        } else if let Some(filter) = all(&crate::history::catalogue::VACANT)
-            .or(all(&crate::history::catalogue::CONTESTED))
-            .or(on(&crate::history::catalogue::VACANT_ON))
+        } else if let Some(filter) =
+            all(&catalogue::VACANT).or(all(&catalogue::CONTESTED)).or(on(&catalogue::VACANT_ON))
         {
             self.masters(filter, 1)
-        } else if all(&crate::history::catalogue::LISTING_TIME).is_some() {
+        } else if all(&catalogue::LISTING_TIME).is_some() {
             self.longest_delay(ChangeKind::Start)
-        } else if all(&crate::history::catalogue::STALE_TIME).is_some() {
+        } else if all(&catalogue::STALE_TIME).is_some() {
             self.longest_delay(ChangeKind::Stop)
-        } else if all(&crate::history::catalogue::STALENESS).is_some() {
+        } else if all(&catalogue::STALENESS).is_some() {
             let gone = self
                 .plan
                 .browsers()
@@ -206,7 +204,7 @@ impl Case<'_, '_> {
             let gone =
                 Vec::from_iter(gone.map(|host| (ListKind::Servers, self.plan.listed_as(host))));
             self.listed(&gone, None, false)
-        } else if all(&crate::history::catalogue::FAILED_FETCHES).is_some() {
+        } else if all(&catalogue::FAILED_FETCHES).is_some() {
             let mut fetches = self.history.fetches.pairs();
             fetches.find_map(|(host, from)| self.failed_fetch(host, from))
         } else {
