@@ -33,7 +33,6 @@ const WINDOWS_BROWSER_KEYS: &[&str] = &[
     BrowserProfile::OPENS_WITH_EMPTY_FRAME,
     BrowserProfile::FIRST_MASTER_ANNOUNCEMENT,
     BrowserProfile::SERVERS_PER_BACKUP,
-    BrowserProfile::PROMOTE_AFTER,
     BrowserProfile::BACKUPS_MAX,
     BrowserProfile::ALONE_BELOW,
     BrowserProfile::BACKUP_PERIODICITY,
@@ -43,7 +42,6 @@ const WINDOWS_BROWSER_KEYS: &[&str] = &[
 ];
 /// Keys that apply only to Windows announcements and browse clients.
 const WINDOWS_SERVER_KEYS: &[&str] = &[
-    BrowserProfile::ANNOUNCEMENT_REQUEST_DELAY,
     BrowserProfile::BACKUP_LIST_WAIT,
     BrowserProfile::REPEATS_TOKEN,
     BrowserProfile::ASKS_OWN_DOMAIN_MASTER,

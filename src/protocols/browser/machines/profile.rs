@@ -211,12 +211,6 @@ profile! {
         _ => vec![1; 5],
     };
 
-    /// The delay before the host responds to a new master browser's announcement request.
-    ///
-    /// Source: MS-BRWS 3.2.5.
-    #[key(advanced)]
-    announcement_request_delay: DurationRange = millis(0, 30_000);
-
     /// How long the host announces itself continuously when its uptime counter wraps after 1193
     /// hours (Q136935).
     ///
@@ -295,12 +289,6 @@ profile! {
     /// Source: MS-BRWS note 51.
     #[key(advanced)]
     backups_max: u8 = if samba { 0 } else if nt5 { 3 } else { u8::MAX };
-
-    /// How long a host must have been master browser before it promotes backup browsers.
-    ///
-    /// Source: MS-BRWS note 54.
-    #[key(advanced)]
-    promote_after: SimDuration = mins(15);
 
     /// The number of servers below which a master browser refers clients only to itself, not to its
     /// backup browsers.

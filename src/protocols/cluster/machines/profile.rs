@@ -265,15 +265,6 @@ profile! {
     /// of the previous members.
     survival: SurvivalRule = SurvivalRule::QuorumOwner;
 
-    /// The number of attempts to join or form a cluster before the service stops with event 1009.
-    ///
-    /// In each attempt, the node first tries to join a cluster and then to form one.
-    ///
-    /// A starting node that loses the arbitration for the quorum tries to join the winner. The real
-    /// behaviour in this case is not published.
-    #[key(advanced, range = 1..=1000)]
-    start_tries: u32 = 3;
-
 
     /// How long a joining node waits for a response before it concludes that no cluster exists.
     ///
@@ -281,12 +272,6 @@ profile! {
     #[key(advanced, kind = Interval)]
     join_wait: SimDuration = SimDuration::from_secs(6);
 
-
-    /// The number of join attempts before the service gives up.
-    ///
-    /// The real value is not published.
-    #[key(advanced, range = 1..=1000)]
-    join_tries: u32 = 5;
 
     /// Whether a join fails if the service account's password has changed since the sponsor started
     /// (Q317232).
@@ -388,13 +373,6 @@ profile! {
     #[key(advanced)]
     quorum_files_atomic: bool = from(W2k, 0);
 
-    /// Whether the cluster hive is checkpointed when the service stops on the quorum owner
-    /// (Q238173).
-    ///
-    /// The behavior of versions after NT 4.0 is not published.
-    #[key(advanced)]
-    checkpoint_at_shutdown: bool = true;
-
     /// Whether the checkpoint at shutdown ignores registry errors and can leave a damaged file
     /// (Q238173).
     #[key(advanced)]
@@ -412,13 +390,6 @@ profile! {
     /// checkpoint (Q233349).
     #[key(advanced)]
     false_checkpoint_report: bool = version == Nt40 && service_pack == 5;
-
-    /// The delay before a database change is written to CLUSDB, the node's own copy of the
-    /// database.
-    ///
-    /// Q262832 shows that a background thread does this, but its interval is not published.
-    #[key(advanced)]
-    database_flush: SimDuration = SimDuration::from_secs(5);
 
     /// Whether CLUSDB is replaced atomically, so that a power cut cannot leave it partly written
     /// (Q216064).
@@ -505,9 +476,6 @@ profile! {
     /// The node that stays if `pruning_keeps` leaves a choice; the real rule is recalled.
     #[key(advanced)]
     pruning_prefers: IdOrder = IdOrder::LowestId;
-    /// The shortest time from the start of the service to its join; 1.4 to 4 s were seen.
-    #[key(advanced)]
-    join_delay: SimDuration = SimDuration::from_millis(1400);
     /// The delay after which Windows restarts a cluster service that has halted or crashed.
     #[key(advanced, kind = Interval)]
     service_restart_delay: SimDuration = SimDuration::from_secs(if version >= W2025 { 15 } else { 60 });
@@ -546,9 +514,6 @@ profile! {
     /// A second failure within this time is judged by the old votes.
     #[key(advanced)]
     vote_adjustment_delay: SimDuration = SimDuration::from_secs(1);
-    /// The time from the start of a shutdown until the node gives up its vote, as seen in one log.
-    #[key(advanced)]
-    vote_handover_delay: SimDuration = SimDuration::from_millis(2700);
     /// Whether the last node still needs a failed witness after the other has stopped cleanly; the real
     /// behaviour is unknown.
     #[key(advanced)]

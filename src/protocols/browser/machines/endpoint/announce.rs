@@ -14,6 +14,12 @@ use crate::machines::wire::browse::{
 use winstorm_base::{DurationRange, SimDuration};
 use winstorm_wire::{NetbiosName, Suffix};
 
+/// The delay before the host responds to a new master browser's announcement request.
+///
+/// Source: MS-BRWS 3.2.5.
+pub(super) const ANNOUNCEMENT_REQUEST_DELAY: DurationRange =
+    DurationRange { low: SimDuration::ZERO, high: SimDuration::from_secs(30) };
+
 const DOMAIN_PERIOD: SimDuration = SimDuration::from_mins(15);
 /// The version in domain announcements of the NT family.
 const DOMAIN_VERSION: [u8; 2] = [3, 10];
@@ -235,7 +241,7 @@ impl BrowserContext<'_> {
         } else if self.is_master() {
             self.announce_again();
         } else if !self.is_set(Timer::AnnounceOnRequest) {
-            let delay = self.random_duration(self.profile.announcement_request_delay);
+            let delay = self.random_duration(ANNOUNCEMENT_REQUEST_DELAY);
             self.set(Timer::AnnounceOnRequest, delay);
         }
     }

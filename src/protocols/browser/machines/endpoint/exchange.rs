@@ -4,6 +4,7 @@
 //! On Windows a fetch replaces the entries of the previous fetch, so a dead host lingers for one
 //! period at each hop: 51 minutes on a subnet and 72 in a domain. nmbd only adds entries.
 
+use super::announce::ANNOUNCEMENT_REQUEST_DELAY;
 use super::context::BrowserContext;
 use super::master::PERIODS_KEPT;
 use super::state::{Fetch, FetchPurpose, Pending, ScheduledFetch, Timer};
@@ -91,11 +92,7 @@ impl BrowserContext<'_> {
             self.own.failures = 0;
             // A new master may have requested announcements, so wait until all hosts have answered.
             let has_list = !self.servers().is_empty();
-            let wait = if has_list {
-                self.profile.announcement_request_delay.high
-            } else {
-                SimDuration::ZERO
-            };
+            let wait = if has_list { ANNOUNCEMENT_REQUEST_DELAY.high } else { SimDuration::ZERO };
             self.set(Timer::Exchange, wait);
         }
     }

@@ -17,6 +17,11 @@ use winstorm_base::{Odds, SimDuration};
 use winstorm_wire::name_calls::NameCall;
 use winstorm_wire::{NetbiosName, Suffix};
 
+/// How long a host must have been master browser before it promotes backup browsers.
+///
+/// Source: MS-BRWS note 54.
+const PROMOTE_AFTER: SimDuration = SimDuration::from_mins(15);
+
 /// How long a browser waits before searching for the master again, after its registration of the
 /// `<1D>` name was refused. In network captures, the whole cycle repeats every 310 s.
 const AFTER_REFUSAL: SimDuration = SimDuration::from_mins(5);
@@ -271,7 +276,7 @@ impl BrowserContext<'_> {
         self.announce_domain();
         let delay = self.random_duration(self.profile.first_master_announcement);
         self.set(Timer::Announce, delay);
-        self.set(Timer::Promotion, self.profile.promote_after);
+        self.set(Timer::Promotion, PROMOTE_AFTER);
     }
 
     /// Gives up the master role or the claim to it. A host that always maintains a list becomes a

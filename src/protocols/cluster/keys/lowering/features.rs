@@ -23,14 +23,12 @@ const INTRODUCED: &[(ClusterVersion, &[&str])] = &[
             P::PLUMB_ALL_CROSS_SUBNET_ROUTES,
             P::PRUNING_KEEPS,
             P::PRUNING_PREFERS,
-            P::JOIN_DELAY,
             P::DELETED_KEY_ENDS_SAVING,
             P::DEADLOCK_TIMEOUT,
             P::LEASE_LASTS_HALF,
             P::SERVICE_RESTART_DELAY,
             P::CLUS_SVC_HANG_TIMEOUT,
             P::REQUEST_REPLY_TIMEOUT,
-            P::VOTE_HANDOVER_DELAY,
             P::QUORUM_ARBITRATION_TIME_MAX,
             P::ARBITRATION_DELAY,
             P::TRIES_FAILED_WITNESS,
@@ -94,17 +92,12 @@ const REMOVED: &[(&str, &[&str])] = &[
             P::LOG_ALWAYS_WINS,
             P::QUORUM_FILES_ATOMIC,
             P::CHECKPOINT_ATOMIC,
-            P::CHECKPOINT_AT_SHUTDOWN,
             P::SHUTDOWN_CHECKPOINT_UNCHECKED,
             P::FULL_LOG_DROPS_CHANGE,
             P::FALSE_CHECKPOINT_REPORT,
-            P::DATABASE_FLUSH,
         ],
     ),
-    (
-        "a starting service keeps trying to join",
-        &[P::START_TRIES, P::JOIN_TRIES, P::STALE_SPONSOR, P::SPONSOR_KEEPS_TOKEN],
-    ),
+    ("a starting service keeps trying to join", &[P::STALE_SPONSOR, P::SPONSOR_KEEPS_TOKEN]),
 ];
 
 /// Reports the keys in the `table` of a cluster that its `version` does not have.

@@ -20,6 +20,9 @@ use crate::{ClusterEvent, ClusterObservation, HaltReason, NodeId, NodeSet, Start
 use std::cmp::Reverse;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 
+/// The shortest time from the start of the service to its join; 1.4 to 4 s were seen.
+const JOIN_DELAY: SimDuration = SimDuration::from_millis(1400);
+
 /// The interval at which a joining node probes the other nodes for a cluster.
 ///
 /// The real value is not published.
@@ -210,7 +213,7 @@ impl Membership {
         );
         let admits = |member| views.get(&member).is_some_and(|heard| heard.message.admits);
         // With one sponsor for all, nodes that start together cannot block each other's joins.
-        if cx.now.time >= cx.started + cx.config.profile.join_delay
+        if cx.now.time >= cx.started + JOIN_DELAY
             && !self.quarantine.contains(cx.me, cx.now.time)
             && view.members.iter().all(admits)
             && let Some(sponsor) = view.members.lowest()

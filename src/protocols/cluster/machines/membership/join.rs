@@ -34,6 +34,11 @@ use crate::machines::wire::{
 use crate::{ClusterError, ClusterEvent, ClusterObservation, NodeId, NodeSet, Update};
 use winstorm_base::{SimDuration, SimTime, earliest};
 
+/// The number of join attempts before the service gives up.
+///
+/// The real value is not published.
+const JOIN_TRIES: u32 = 5;
+
 /// How long a joining node waits for each step of the join.
 ///
 /// The node waits equally long for a busy cluster to admit it. The real value is not published.
@@ -268,9 +273,7 @@ impl Membership {
             cx.log(ClusterEvent::JoinNoNetwork);
         }
         let keeps_trying = cx.config.is_failover_cluster();
-        if PERMANENT_ERRORS.contains(&error)
-            || !keeps_trying && failed >= cx.config.profile.join_tries
-        {
+        if PERMANENT_ERRORS.contains(&error) || !keeps_trying && failed >= JOIN_TRIES {
             self.reset();
             return cx.notice(Notice::JoinRefused { error });
         }

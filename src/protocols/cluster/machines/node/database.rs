@@ -8,6 +8,13 @@ use crate::{
     CLUSDB, ClusterObservation, FileLocation, FileOperation, HaltReason, Part, RegistryAction,
     Ticket, Update,
 };
+use winstorm_base::SimDuration;
+
+/// The delay before a database change is written to CLUSDB, the node's own copy of the
+/// database.
+///
+/// Q262832 shows that a background thread does this, but its interval is not published.
+const DATABASE_FLUSH: SimDuration = SimDuration::from_secs(5);
 
 /// The ticket of every write to this node's copy of the database.
 const TICKET: Ticket = Ticket { part: Part::Database, number: 0 };
@@ -25,7 +32,7 @@ impl Service {
                     return self.halt(HaltReason::UpdateFailed, cx);
                 }
                 cx.registry(TICKET, RegistryAction::ClusterHive(changes));
-                let flush = cx.now.time + cx.config.profile.database_flush;
+                let flush = cx.now.time + DATABASE_FLUSH;
                 self.flush.get_or_insert(flush);
                 if cx.config.is_failover_cluster() {
                     self.store_hive_change(cx);

@@ -9,6 +9,14 @@ use crate::machines::wire::{Snapshot, Wire};
 use crate::{ClusterObservation, Database, HaltReason, NodeId, NodeSet};
 use winstorm_registry::HiveFile;
 
+/// The number of attempts to join or form a cluster before the service stops with event 1009.
+///
+/// In each attempt, the node first tries to join a cluster and then to form one.
+///
+/// A starting node that loses the arbitration for the quorum tries to join the winner. The real
+/// behaviour in this case is not published.
+const START_TRIES: u32 = 3;
+
 impl Service {
     /// Starts forming a cluster, because no sponsor was found.
     pub(super) fn form(&mut self, cx: &mut Context<'_>) {
@@ -36,7 +44,7 @@ impl Service {
     /// Returns `true` if this node, which could not form a cluster, may try to join or form again.
     fn may_try_again(&self, cx: &Context<'_>) -> bool {
         match self.membership.votes().witness {
-            Witness::Disk(_) => self.starts < cx.config.profile.start_tries,
+            Witness::Disk(_) => self.starts < START_TRIES,
             Witness::None | Witness::Voter => cx.now.time.since(cx.started) < WAIT_FOR_VOTERS,
         }
     }

@@ -504,11 +504,11 @@ impl QuorumJournal {
 
     /// Closes the log.
     ///
-    /// A final checkpoint is written first if this Windows version writes one at shutdown and no
-    /// other node will write it.
+    /// A final checkpoint is written first if no other node will write it (Q238173). The behavior
+    /// of versions after NT 4.0 is not published.
     fn do_close(&mut self, job: Job, on: &mut JournalContext<'_, '_>) -> Option<Event> {
         let last = matches!(job, Job::Close | Job::Release { last: true, .. });
-        if last && on.cx.config.profile.checkpoint_at_shutdown && !self.is_closing {
+        if last && !self.is_closing {
             self.is_closing = true;
             self.jobs.push_front(job);
             return self.save(Reason::Shutdown, None, on);

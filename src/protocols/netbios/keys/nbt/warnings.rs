@@ -43,12 +43,8 @@ const SERVER_KEYS: &[&str] = &[
     NbtProfile::WINS_DOWN,
 ];
 /// The keys that matter only to a client that broadcasts.
-const BROADCAST_KEYS: &[&str] = &[
-    NbtProfile::BROADCAST_TIMEOUT,
-    NbtProfile::BROADCAST_TRIES,
-    NbtProfile::OVERWRITE_DEMAND,
-    NbtProfile::REPEATS_BROADCAST_CLAIM,
-];
+const BROADCAST_KEYS: &[&str] =
+    &[NbtProfile::BROADCAST_TIMEOUT, NbtProfile::BROADCAST_TRIES, NbtProfile::OVERWRITE_DEMAND];
 
 /// Checks the finished plan and adds all warnings about NetBT clients.
 pub(crate) fn warn_about_clients(builder: &mut PlanBuilder<'_>) {

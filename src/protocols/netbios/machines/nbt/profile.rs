@@ -172,11 +172,6 @@ pub struct NbtProfile {
     #[key(advanced)]
     pub overwrite_demand: bool,
 
-    /// Whether a name held only by broadcast is broadcast again each time the WINS servers fail to
-    /// respond.
-    #[key(advanced)]
-    pub repeats_broadcast_claim: bool,
-
     /// Whether a query goes to the next WINS server after a negative response (Q137780).
     ///
     /// See also Q222840.
@@ -432,7 +427,6 @@ impl NbtProfile {
             wins_down: SimDuration::from_secs(15),
             service_spacing: SimDuration::from_secs(1),
             overwrite_demand: true,
-            repeats_broadcast_claim: true,
             asks_next_on_negative: service_pack >= 3,
             negative_wait: SimDuration::from_millis(if service_pack >= 5 { 0 } else { 1500 }),
             servers_max: 2,

@@ -72,7 +72,7 @@ impl NbtClient {
                 self.resolve(Query::new(QueryOwner::DomainMasterCheck, name, now), now, out);
             }
             _ if can_ask => self.ask_server(index, NamePhase::Claim, self.choice.current, now, out),
-            (_, NodeType::H) => self.claim_without_server(index, now, out),
+            (_, NodeType::H) => self.begin_broadcast(index, NamePhase::ClaimBroadcast, now, out),
             (_, NodeType::P | NodeType::M) => self.retry_later(index, now),
         }
     }
@@ -119,17 +119,6 @@ impl NbtClient {
             if held.is_by_broadcast() && held.phase == NamePhase::Idle && held.timer <= until {
                 self.begin_claim(index, now, out);
             }
-        }
-    }
-
-    /// Handles an H-node's name claim that no server answered. Claims the name by broadcast
-    /// instead, or schedules a retry if the name is already held by broadcast and the profile does
-    /// not repeat such claims.
-    fn claim_without_server(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
-        if self.names[index].is_by_broadcast() && !self.config.profile.repeats_broadcast_claim {
-            self.retry_later(index, now);
-        } else {
-            self.begin_broadcast(index, NamePhase::ClaimBroadcast, now, out);
         }
     }
 
@@ -272,7 +261,8 @@ impl NbtClient {
             self.choice.given_up = true;
         }
         match self.claims_as(index) {
-            NodeType::H => self.claim_without_server(index, now, out),
+            // Even a name that is already held by broadcast is claimed again.
+            NodeType::H => self.begin_broadcast(index, NamePhase::ClaimBroadcast, now, out),
             _ => self.retry_later(index, now),
         }
     }

@@ -11,6 +11,9 @@ use crate::machines::wire::{DynamicVotes, VoteChange};
 use crate::{ClusterObservation, Update};
 use winstorm_base::{SimDuration, SimTime, earliest};
 
+/// The time from the start of a shutdown until the node gives up its vote, as seen in one log.
+const VOTE_HANDOVER_DELAY: SimDuration = SimDuration::from_millis(2700);
+
 /// The time from the handover of the vote until the node leaves, as seen in one log.
 const LINGER: SimDuration = SimDuration::from_millis(500);
 
@@ -53,7 +56,7 @@ impl VoteKeeper {
 impl Service {
     /// Records that the whole system has begun to shut down.
     pub(in crate::machines::node) fn shutdown_began(&mut self, cx: &Context<'_>) {
-        self.majority.voting.handover_from = cx.now.time + cx.config.profile.vote_handover_delay;
+        self.majority.voting.handover_from = cx.now.time + VOTE_HANDOVER_DELAY;
     }
 
     /// Continues a clean stop after the groups have left.
