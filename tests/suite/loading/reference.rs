@@ -5,7 +5,7 @@ use crate::support::program::output_of;
 use serde_json::Value;
 use winstorm_language::grammar::{Key, Kind, Spec};
 use winstorm_language::tables::all_tables;
-use winstorm_scenario::{Plugins, advanced_reference, reference, schema};
+use winstorm_scenario::{Plugins, advanced_reference, key_index, reference, schema};
 
 /// Returns the lines of the reference that describe `name`, without Markdown escapes: its list
 /// items, and the first paragraphs of its sections.
@@ -124,14 +124,24 @@ fn every_link_leads_to_exactly_one_heading() {
 
 #[test]
 fn an_advanced_key_is_shown_only_on_request() {
-    let (plugins, key) = (winstorm::plugins(), "wack_ttl_per_address");
-    assert!(descriptions_of(&reference(&plugins), key).is_empty());
-    assert!(!descriptions_of(&advanced_reference(&plugins), key).is_empty());
-
+    let key = "wack_ttl_per_address";
     let entry = format!("wins.{key} (");
     let brief = output_of(0, &["help", "wins"]);
     assert_contains(&brief, &["pull_interval", "advanced keys (use --verbose)"]);
     assert!(!brief.contains(&entry));
     assert_contains(&output_of(0, &["help", "wins", "--verbose"]), &[&entry]);
     assert_contains(&output_of(0, &["help", key]), &[&entry]);
+}
+
+#[test]
+fn every_key_is_on_exactly_one_page() {
+    let plugins = winstorm::plugins();
+    let pages = [reference(&plugins), advanced_reference(&plugins)];
+    for key in key_index(&plugins) {
+        let name = key.path.rsplit('.').next().unwrap();
+        let help = key.description.replace('\\', "");
+        let has_key = |page: &String| descriptions_of(page, name).concat().contains(&help);
+        let expected = [!key.is_advanced, key.is_advanced];
+        assert_eq!(pages.each_ref().map(has_key), expected, "{}", key.path);
+    }
 }

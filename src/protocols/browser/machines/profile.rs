@@ -395,6 +395,7 @@ profile! {
     /// The flags in datagram headers. If `None`, they are derived from the node type.
     #[part(
         name = "datagram_flags",
+        advanced,
         at = datagram_flags.insert(DatagramFlags(0)).0,
         help = "The flags in the host's datagram headers, overriding those of its node type.",
     )]
@@ -425,11 +426,13 @@ profile! {
     /// systems, except that the value for Windows for Workgroups is assumed.
     #[part(
         name = "os_major",
+        advanced,
         at = os_version[0],
         help = "The major operating system version in the host's announcements.",
     )]
     #[part(
         name = "os_minor",
+        advanced,
         at = os_version[1],
         help = "The minor operating system version in the host's announcements.",
     )]
@@ -448,11 +451,13 @@ profile! {
     /// Windows for Workgroups.
     #[part(
         name = "browser_major",
+        advanced,
         at = browser_version[0],
         help = "The major version of the browser protocol.",
     )]
     #[part(
         name = "browser_minor",
+        advanced,
         at = browser_version[1],
         help = "The minor version of the browser protocol.",
     )]

@@ -91,7 +91,6 @@ pub struct ResolverProfile {
     pub mdns: bool,
 
     /// Whether NetBIOS is queried only after all other sources have failed ("learning mode").
-    #[key(advanced)]
     pub netbios_last: bool,
 
     /// Whether NetBIOS is queried for names that contain a dot.
@@ -129,7 +128,6 @@ pub struct ResolverProfile {
 
     /// How long file sharing keeps an answer from DNS, WINS or a broadcast, whatever its TTL
     /// (Samba's `name cache timeout`). On a Samba host, `nbt.cache_life` also sets this.
-    #[key(advanced)]
     pub smb_cache_life: SimDuration,
 
     /// How long queries begin at an alternate DNS server after it has answered in place of the

@@ -260,7 +260,6 @@ pub struct NbtProfile {
     pub proxy_checks_claims: bool,
 
     /// Whether the configuration dialog converts a manually entered scope to uppercase (Q163112).
-    #[key(advanced)]
     pub capitalizes_scope: bool,
 
     /// Whether the client applies the NetBIOS options of its DHCP lease: WINS servers, node type,

@@ -180,7 +180,6 @@ profile! {
     /// How long the server must have been running before it deletes tombstones of other owners.
     ///
     /// The default is 3 days in Windows 2000 and later (RAIW 3.1.4.3).
-    #[key(advanced)]
     replica_tombstones_wait: SimDuration = SimDuration::from_days(if from(W2k, 0) { 3 } else { 0 });
 
     /// Whether `replica_tombstones_wait` also applies to the server's own tombstones.
@@ -374,18 +373,15 @@ profile! {
 
     /// Whether static records are sent to other servers. Samba does not send those that have no
     /// `versionID`.
-    #[key(advanced)]
     sends_statics: bool = true;
 
     /// Whether every pull fails at the first replica that is static or conflicts with a static
     /// record.
-    #[key(advanced)]
     static_stops_pull: bool = samba_ad;
 
     /// Whether replication connections stay open between exchanges.
     ///
     /// Source: MS-WINSRA 3.1.5.1.
-    #[key(advanced)]
     persistent_associations: bool = from(W2k, 0);
 
     /// Whether an active replica replaces an active record that this server owns, without a
@@ -490,7 +486,7 @@ profile! {
     ///
     /// The count restarts when the period ends. A server with such a period sends no other
     /// automatic notifications, and propagates none.
-    #[key(advanced, kind = Interval)]
+    #[key(kind = Interval)]
     update_count_period: Option<SimDuration> = samba_ad.then_some(SimDuration::from_secs(15));
 
     /// Whether a propagated push notification can circulate forever in a ring of servers (Q129816).
@@ -549,7 +545,7 @@ profile! {
     /// failure in a row the server waits n times this long (`pullRetryInterval`).
     ///
     /// The wait is at most the pull interval. The retries never end.
-    #[key(advanced, kind = Interval)]
+    #[key(kind = Interval)]
     pull_retry_step: Option<SimDuration> = samba_ad.then_some(SimDuration::from_secs(30));
 
     /// Whether the server also logs accepted notifications and pulled records (LogDetailedEvents,
