@@ -340,7 +340,7 @@ impl<'a> Checker<'a> {
             several if several.iter().any(|kind| self.accepts(node, kind)) => {}
             several => {
                 let error = Diagnostic::new(node.span, format!("invalid value for `{key}`"));
-                self.out.add(error.note(format!("write {}", describe_any(several))));
+                self.out.add(error.help(format!("write {}", describe_any(several))));
             }
         }
     }
@@ -388,7 +388,7 @@ impl<'a> Checker<'a> {
             kind => describe(kind),
         };
         let suggestion = meant.map_or(String::new(), |meant| format!("; did you mean `{meant}`?"));
-        Diagnostic::new(node.span, message).hint(why + &suggestion).note(format!("write {allowed}"))
+        Diagnostic::new(node.span, message).hint(why + &suggestion).help(format!("write {allowed}"))
     }
 
     /// Suggests how to write `node` so that it has the type that `kind` requires.

@@ -51,6 +51,8 @@ pub struct Diagnostic {
     pub message: String,
     /// A suggested fix, shown to the right of the underline.
     pub hint: Option<String>,
+    /// What to write instead, shown below the source and above the notes.
+    pub help: Option<String>,
     /// Additional lines shown below the source, such as the allowed values.
     pub notes: Vec<String>,
     /// The location of the problem, if it is in another file that the scenario refers to. In that
@@ -136,6 +138,7 @@ impl Diagnostic {
             span,
             message: message.into(),
             hint: None,
+            help: None,
             notes: Vec::new(),
             line: None,
             basis: Basis::Nearby,
@@ -201,6 +204,11 @@ impl Diagnostic {
         }
         let items: Vec<&str> = items.iter().map(AsRef::as_ref).collect();
         self.note(format!("{title}: {}", items.join(", ")))
+    }
+
+    /// Sets the line below the source that says what to write instead.
+    pub fn help(self, help: impl Into<String>) -> Diagnostic {
+        Diagnostic { help: Some(help.into()), ..self }
     }
 
     /// Adds a line below the source.
@@ -292,7 +300,7 @@ impl Diagnostics {
         let mut warnings: Vec<(Diagnostic, Vec<usize>)> = Vec::new();
         for warning in list {
             let ResolvedLocation { name, line, .. } = self.location(warning);
-            let key = (name, warning.message.as_str(), warning.hint.as_deref(), &warning.notes);
+            let key = (name, &warning.message, &warning.hint, &warning.help, &warning.notes);
             let first = *reported.entry(key).or_insert(warnings.len());
             match warnings.get_mut(first) {
                 Some((_, lines)) => lines.push(line),
@@ -322,7 +330,7 @@ impl Diagnostics {
             length: place.marked as u32,
             message: diagnostic.message.clone(),
             hint: diagnostic.hint.clone(),
-            details: diagnostic.notes.clone(),
+            details: diagnostic.help.iter().chain(&diagnostic.notes).cloned().collect(),
             rendered: self.render(level, diagnostic),
             underlined: place.text.chars().skip(place.column - 1).take(place.marked).collect(),
             is_about_unsimulated_setting: diagnostic.is_about_unsimulated_setting,
@@ -460,12 +468,12 @@ impl Diagnostics {
             let snippet = Snippet::source(&shown).path(&name).line_start(line);
             group.element(snippet.annotation(AnnotationKind::Primary.span(marked).label(label)))
         };
-        let notes = diagnostic.notes.iter().map(|note| {
-            let level = if note.starts_with("write ") { Level::HELP } else { Level::NOTE };
-            level.message(printable(note.chars()))
-        });
+        let help = diagnostic.help.iter().map(|help| Level::HELP.message(printable(help.chars())));
+        let notes =
+            diagnostic.notes.iter().map(|note| Level::NOTE.message(printable(note.chars())));
+        let group = group.elements(help).elements(notes);
         // The line is already clipped, so the renderer must not clip it again.
-        let rendered = Renderer::plain().term_width(1 << 16).render(&[group.elements(notes)]);
+        let rendered = Renderer::plain().term_width(1 << 16).render(&[group]);
         // The renderer counts columns from the start of the clipped line.
         let position = |column| format!("--> {name}:{line}:{column}\n");
         rendered.replacen(&position(column - skip), &position(column), 1) + "\n\n"

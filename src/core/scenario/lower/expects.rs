@@ -119,7 +119,7 @@ impl PlanBuilder<'_> {
         let Some(within_node) = keys.within.item() else {
             let error =
                 Diagnostic::new(node.start(), "a goal needs a deadline").based_on(Basis::Literal);
-            self.out.add(error.note("write within = \"30min\", and after = \"heal\" or a time"));
+            self.out.add(error.help("write within = \"30min\", and after = \"heal\" or a time"));
             return None;
         };
         let within = keys.within.value?;

@@ -267,10 +267,10 @@ impl PlanBuilder<'_> {
             |key| has_key_or_misspelling(vocabulary, node.keys(), key, FaultEntryKeys::SPEC);
         let start_keys = [FaultKeys::AT, FaultKeys::BETWEEN, FaultKeys::EVERY, WhenKey::WHEN];
         if !start_keys.into_iter().any(is_given) {
-            let note = "write at = \"09:00\", between = \"09:00..17:00\", every = \"2h\" or a \
+            let help = "write at = \"09:00\", between = \"09:00..17:00\", every = \"2h\" or a \
                         trigger in `when`";
             let error = Diagnostic::new(node.start(), "this fault has no start time");
-            self.out.add(error.note(note).based_on(Basis::Literal));
+            self.out.add(error.help(help).based_on(Basis::Literal));
         }
     }
 }

@@ -159,7 +159,7 @@ impl PlanBuilder<'_> {
             format!("labels: {}", labels.join(", "))
         };
         let syntax = "write a time, a label, \"heal\" or \"heal of LABEL\"";
-        self.out.add(diagnostic.note(syntax).note(known));
+        self.out.add(diagnostic.help(syntax).note(known));
     }
 }
 

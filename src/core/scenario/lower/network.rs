@@ -114,7 +114,7 @@ impl PlanBuilder<'_> {
         {
             let diagnostic = Diagnostic::new(span, "the scenario has no subnet");
             self.out.add(
-                diagnostic.note("write subnet.office = \"10.1.0.0/24\" above the first [table]"),
+                diagnostic.help("write subnet.office = \"10.1.0.0/24\" above the first [table]"),
             );
         }
     }

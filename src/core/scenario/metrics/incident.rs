@@ -107,6 +107,8 @@ pub struct NotableEvent {
     pub what: String,
     /// Whether a host or a scenario step caused the event.
     pub by: EventOrigin,
+    /// Whether the event is the loss of edits to stored data, such as a registry key.
+    pub is_lost_edit: bool,
 }
 
 /// The origin of a notable event.

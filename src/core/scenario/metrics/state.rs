@@ -54,6 +54,8 @@ pub struct NameEntry {
     pub state: String,
     /// The time at which the entry lapses without any event, as a cached answer does.
     pub expires: Option<SimTime>,
+    /// Whether `place` is a cache.
+    pub is_cached: bool,
 }
 
 /// The entries that a host has for one name.
@@ -92,7 +94,20 @@ impl NameEntries {
         state: String,
         expires: Option<SimTime>,
     ) {
-        self.entries.push(NameEntry { place, name: name.to_string(), state, expires });
+        let name = name.to_string();
+        self.entries.push(NameEntry { place, name, state, expires, is_cached: false });
+    }
+
+    /// Like [`NameEntries::add`], for a `place` that is a cache.
+    pub fn add_cached(
+        &mut self,
+        place: &'static str,
+        name: impl ToString,
+        state: String,
+        expires: Option<SimTime>,
+    ) {
+        let name = name.to_string();
+        self.entries.push(NameEntry { place, name, state, expires, is_cached: true });
     }
 }
 

@@ -115,6 +115,7 @@ pub struct RecordingOutputs<'a> {
 #[expect(missing_docs, reason = "the methods of `Recording` have the same names")]
 pub trait HistorySink {
     fn note(&mut self, host: HostId, text: String, objects: &[&dyn Display]);
+    fn note_lost_edit(&mut self, host: HostId, text: String, object: &dyn Display);
     fn note_earlier(&mut self, at: SimTime, host: HostId, text: String);
     fn set_lane_state(
         &mut self,
@@ -143,6 +144,12 @@ impl<'a> Recording<'a> {
     /// the lines that are about an object of the failure.
     pub fn note_about(&mut self, host: HostId, text: String, objects: &[&dyn Display]) {
         self.outputs.sink.note(host, text, objects);
+    }
+
+    /// Like [`Recording::note_about`], for the loss of edits to `object`, such as a registry key. The
+    /// view lists such lines apart.
+    pub fn note_lost_edit(&mut self, host: HostId, text: String, object: &dyn Display) {
+        self.outputs.sink.note_lost_edit(host, text, object);
     }
 
     /// Like [`Recording::note`], for something that happened at the earlier time `at` and has only

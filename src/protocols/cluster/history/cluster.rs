@@ -141,8 +141,12 @@ impl ObservedCluster {
         if !self.keys.losses.is_empty() && now.plan.config.is_failover_cluster() {
             self.guesses.change_lost();
         }
-        for (key, text) in self.keys.notes.drain(..) {
-            run.note_about(event.host, text, &[&key]);
+        for note in self.keys.notes.drain(..) {
+            if note.is_loss {
+                run.note_lost_edit(event.host, note.text, &note.key);
+            } else {
+                run.note_about(event.host, note.text, &[&note.key]);
+            }
         }
     }
 

@@ -260,18 +260,15 @@ profile! {
     /// Whether a link failure causes the adapter's IP Address resources to fail (Q257925).
     detects_link_failure: bool = from(W2k, 0);
 
-
     /// Which partition survives a split: the one that wins the quorum, or the one with a majority
     /// of the previous members.
     survival: SurvivalRule = SurvivalRule::QuorumOwner;
-
 
     /// How long a joining node waits for a response before it concludes that no cluster exists.
     ///
     /// The real value is not published.
     #[key(advanced, kind = Interval)]
     join_wait: SimDuration = SimDuration::from_secs(6);
-
 
     /// Whether a join fails if the service account's password has changed since the sponsor started
     /// (Q317232).
@@ -285,9 +282,6 @@ profile! {
     /// member's service restarts (Q238009).
     #[key(advanced)]
     stale_sponsor: bool = !from(Nt40, 6);
-
-
-
 
     /// Whether a challenger restarts its wait when another challenger resets the bus.
     ///

@@ -76,7 +76,7 @@ pub(crate) fn name_reader(_: &Plan, text: &str) -> Option<NameReader> {
     Some(Box::new(move |view, out| {
         let add_cached = |place, cache: &AnswerCache, out: &mut NameEntries| {
             for (name, (until, answer)) in matching(cache.entries(), &wanted) {
-                out.add(place, name, describe_answer(answer), Some(*until));
+                out.add_cached(place, name, describe_answer(answer), Some(*until));
             }
         };
         if let Some(server) = view.host().service::<DnsService>() {

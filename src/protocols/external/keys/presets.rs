@@ -305,6 +305,11 @@ impl Configuration<'_, '_> {
     fn refuse(&mut self, message: &str, hint: impl Into<String>) {
         self.builder.out.add(Diagnostic::new(self.entry.span, message).note(hint));
     }
+
+    /// Like `refuse`, with a line that says what to write instead.
+    fn refuse_with_help(&mut self, message: &str, help: &str) {
+        self.builder.out.add(Diagnostic::new(self.entry.span, message).help(help));
+    }
 }
 
 fn nmbd(config: &mut Configuration<'_, '_>) {
@@ -378,7 +383,7 @@ fn nmbd_settings(config: &mut Configuration<'_, '_>) -> Vec<String> {
 
 fn nmblookup(config: &mut Configuration<'_, '_>) {
     if config.entry.keys.args.item().is_none_or(|args| args.items().is_empty()) {
-        config.refuse(
+        config.refuse_with_help(
             "nmblookup needs a name to look up",
             "write program = { preset = \"nmblookup\", args = [\"NAME\"] }",
         );

@@ -17,7 +17,7 @@ use std::sync::Arc;
 use winstorm_base::sorted_by_key;
 use winstorm_browser::keys::keywords::BrowserHostKeys;
 use winstorm_dhcp::keys::server::SERVER_KEY;
-use winstorm_language::document::{Item, Toml};
+use winstorm_language::document::{Item, Span, Toml};
 use winstorm_language::grammar::ContributedKeys;
 use winstorm_language::tables::HostKeys;
 use winstorm_netbios::keys::nbt::client_config::HostNameKeys;
@@ -265,11 +265,7 @@ fn read_program(
     };
     let Some(executable) = linux::find_executable(copy_of(command).unwrap_or(command), &files)
     else {
-        let hint = installation_hint(command, preset);
-        let span = keys.command.span_or(entry.span);
-        builder.out.add(
-            Diagnostic::new(span, format!("the program `{command}` is not installed")).note(hint),
-        );
+        builder.out.add(not_installed(keys.command.span_or(entry.span), command, preset));
         return None;
     };
     // An installed interpreter is named after the script that it runs.
@@ -315,13 +311,14 @@ fn read_program(
     Some(program)
 }
 
-/// Returns the advice for a `command` that was not found.
-fn installation_hint(command: &str, preset: Option<&Preset>) -> String {
+/// Returns the error for a `command` that was not found.
+fn not_installed(span: Span, command: &str, preset: Option<&Preset>) -> Diagnostic {
+    let error = Diagnostic::new(span, format!("the program `{command}` is not installed"));
     match preset.filter(|preset| preset.executable == command) {
-        Some(preset) => {
-            format!("on Debian, install it with: sudo apt-get install {}", preset.packages)
+        Some(Preset { packages, .. }) => {
+            error.note(format!("on Debian, install it with: sudo apt-get install {packages}"))
         }
-        None => "write an absolute path or a name in PATH, or list the file in `files`".into(),
+        None => error.help("write an absolute path or a name in PATH, or list the file in `files`"),
     }
 }
 

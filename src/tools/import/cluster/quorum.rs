@@ -521,7 +521,15 @@ impl Version {
 
     /// Returns the value of a host's key `profile`, in TOML.
     pub(super) fn profile(self) -> String {
-        toml_string(self.title().replace("Server", "w").replace(' ', "").to_lowercase())
+        toml_string(match self {
+            Version::W2008R2 => "w2008r2",
+            Version::W2012 => "w2012",
+            Version::W2012R2 => "w2012r2",
+            Version::W2016 => "w2016",
+            Version::W2019 => "w2019",
+            Version::W2022 => "w2022",
+            Version::W2025 => "w2025",
+        })
     }
 }
 

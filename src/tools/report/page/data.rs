@@ -54,6 +54,8 @@ pub struct Outcome {
     expectations: Vec<Expectation>,
     metrics: Vec<Metric>,
     events: Vec<TimedEvent>,
+    /// Those of the events that report lost edits.
+    lost_edits: Vec<TimedEvent>,
     omitted_events: u64,
     warnings: Vec<String>,
 }
@@ -84,6 +86,9 @@ pub struct EntryChange {
     name: String,
     state: String,
     exists: bool,
+    is_cached: bool,
+    /// Whether a note such as "the key is missing" has ended, because values have appeared.
+    is_end_of_note: bool,
 }
 
 /// The diagnostics of one scenario file.
@@ -169,6 +174,11 @@ pub fn outcome(result: &RunResult) -> Outcome {
     for entry in crate::sections::timeline::entries(result) {
         events.push(TimedEvent { at: micros_of(entry.at), who: entry.who, what: entry.what });
     }
+    let mut lost_edits = Vec::new();
+    for event in result.notable.iter().filter(|event| event.is_lost_edit) {
+        let at = micros_of(event.at.as_secs_f64());
+        lost_edits.push(TimedEvent { at, who: event.who.clone(), what: event.what.clone() });
+    }
     let warnings = result.swarm.iter().map(|swarm| swarm.describe()).chain(result.warnings.clone());
     let warnings = caveats::lines(&result.caveats, true).into_iter().chain(warnings);
     Outcome {
@@ -180,6 +190,7 @@ pub fn outcome(result: &RunResult) -> Outcome {
         expectations,
         metrics: result.metrics.iter().map(|measured| metric(result, measured)).collect(),
         events,
+        lost_edits,
         omitted_events: result.notable_left_out,
         warnings: warnings.collect(),
     }
@@ -242,6 +253,8 @@ pub fn entry_change(change: &NameChange) -> EntryChange {
         name: entry.name.clone(),
         state: state::state_after(change),
         exists: *kind == NameChangeKind::Set,
+        is_cached: entry.is_cached,
+        is_end_of_note: change.is_end_of_note(),
     }
 }
 

@@ -45,7 +45,11 @@ export type EntryChange = {
 /**
  * The time in microseconds.
  */
-at: number, host: string, place: string, name: string, state: string, exists: boolean, };
+at: number, host: string, place: string, name: string, state: string, exists: boolean, is_cached: boolean,
+/**
+ * Whether a note such as "the key is missing" has ended, because values have appeared.
+ */
+is_end_of_note: boolean, };
 
 /**
  * The kind of scenario entry that holds an [`OfferedAction`].
@@ -437,7 +441,11 @@ verdict: Verdict | null,
 /**
  * The headline figures, the most important first.
  */
-figures: Array<Figure>, expectations: Array<Expectation>, metrics: Array<Metric>, events: Array<TimedEvent>, omitted_events: number, warnings: Array<string>, };
+figures: Array<Figure>, expectations: Array<Expectation>, metrics: Array<Metric>, events: Array<TimedEvent>,
+/**
+ * Those of the events that report lost edits.
+ */
+lost_edits: Array<TimedEvent>, omitted_events: number, warnings: Array<string>, };
 
 /**
  * The rows of a message diagram, which refer to `hosts` and `texts` by index.

@@ -1,16 +1,13 @@
 // One name on all servers and in all caches, or one checkpointed key on all nodes and on the quorum disk.
 import { useMemo } from "preact/hooks";
 import { clock } from "../shared/format";
-import type { EntryChange } from "./api";
+import type { TimedEvent } from "./api";
 import type { ShownRun } from "./scenario";
 import { historyName, seek, selectName, time } from "./state";
 import { Events, Field, Link, List, Moment, Name, Notes, Pending, useAnswer } from "./widgets";
 
 /** The number of changes that are listed before the current time. */
 const RECENT = 6;
-
-/** A note such as "the key is missing" ends when values appear, which are listed themselves. */
-const isEndOfNote = (change: EntryChange) => change.name === "(note)" && change.state === "removed";
 
 export function HistoryPanel({ run }: { run: ShownRun }) {
   return (
@@ -49,19 +46,17 @@ export function NameHistory({ run, name }: { run: ShownRun; name: string }) {
       </p>
     );
   // An entry that has left a cache is of no further interest.
-  const isCache = (change: EntryChange) => change.place.includes("cache");
   const now = entries
     .flatMap((all) => all.findLast((change) => change.at <= time.value) ?? [])
-    .filter((change) => change.exists || !(isCache(change) || isEndOfNote(change)));
-  now.sort((a, b) => +isCache(a) - +isCache(b) || a.name.localeCompare(b.name));
-  const ofKey = run.outcome.events.filter(
-    (event) => run.registry_keys.includes(name) && event.what.toLowerCase().includes(name.toLowerCase()),
-  );
-  const losses = ofKey.filter((event) => event.what.startsWith("loses ") && event.at <= time.value);
+    .filter((change) => change.exists || !(change.is_cached || change.is_end_of_note));
+  now.sort((a, b) => +a.is_cached - +b.is_cached || a.name.localeCompare(b.name));
+  const mentionsKey = (event: TimedEvent) =>
+    run.registry_keys.includes(name) && event.what.toLowerCase().includes(name.toLowerCase());
+  const losses = run.outcome.lost_edits.filter((event) => mentionsKey(event) && event.at <= time.value);
   const events = [
-    ...ofKey,
+    ...run.outcome.events.filter(mentionsKey),
     ...changes
-      .filter((change) => !isEndOfNote(change))
+      .filter((change) => !change.is_end_of_note)
       .map(({ at, host, place, name, state }) => ({ at, who: host, what: `${place}: ${name} → ${state}` })),
   ].sort((a, b) => a.at - b.at);
   const next = events.findLastIndex((event) => event.at <= time.value) + 1;

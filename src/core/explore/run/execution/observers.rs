@@ -334,6 +334,10 @@ impl HistorySink for ObserverSink<'_> {
         self.timeline.note_about(self.at, host, text, objects);
     }
 
+    fn note_lost_edit(&mut self, host: HostId, text: String, object: &dyn std::fmt::Display) {
+        self.timeline.note_lost_edit(self.at, host, text, object);
+    }
+
     fn note_earlier(&mut self, at: SimTime, host: HostId, text: String) {
         self.timeline.note_earlier(at, host, text);
     }

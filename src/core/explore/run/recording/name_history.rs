@@ -145,8 +145,13 @@ impl NameHistory {
         let new = entries.unwrap_or_default();
 
         let mut record = |kind, name: &String, state: &String| {
-            let entry =
-                NameEntry { place, name: name.clone(), state: state.clone(), expires: None };
+            let entry = NameEntry {
+                place,
+                name: name.clone(),
+                state: state.clone(),
+                expires: None,
+                is_cached: false,
+            };
             self.changes.push(NameChange { at, host: holder.clone(), kind, entry });
         };
         for (name, state) in old.iter() {

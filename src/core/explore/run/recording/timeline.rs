@@ -228,6 +228,22 @@ impl Timeline {
         self.add_host_line(at, host, what);
     }
 
+    /// Like `note_about`, for the loss of edits to `object`.
+    pub(crate) fn note_lost_edit(
+        &mut self,
+        at: SimTime,
+        host: HostId,
+        what: String,
+        object: &dyn Display,
+    ) {
+        let index = self.notable.len();
+        self.note_about(at, host, what, &[object]);
+        // A full timeline has left the event out.
+        if let Some(event) = self.notable.get_mut(index) {
+            event.is_lost_edit = true;
+        }
+    }
+
     /// Inserts an event of `host` into the timeline, after the other events up to the time `at`.
     pub(crate) fn note_earlier(&mut self, at: SimTime, host: HostId, what: String) {
         let place = self.notable.partition_point(|earlier| earlier.at <= at);
@@ -244,7 +260,13 @@ impl Timeline {
     /// Adds an event of `host` to the timeline only.
     fn add_host_line(&mut self, at: SimTime, host: HostId, what: String) {
         let who = self.plan.name_of(host).into();
-        self.push_notable(NotableEvent { at, who, what, by: EventOrigin::Host });
+        self.push_notable(NotableEvent {
+            at,
+            who,
+            what,
+            by: EventOrigin::Host,
+            is_lost_edit: false,
+        });
     }
 
     /// Adds an incident that concerns no particular object to the trace, if tracing is on.
@@ -256,7 +278,13 @@ impl Timeline {
     pub(crate) fn record_step(&mut self, at: SimTime, step: StepRef, what: String) {
         self.trace_text(at, self.operator, IncidentKind::Step, &what);
         self.step_indices.insert(step, self.notable.len());
-        self.push_notable(NotableEvent { at, who: "operator".into(), what, by: EventOrigin::Step });
+        self.push_notable(NotableEvent {
+            at,
+            who: "operator".into(),
+            what,
+            by: EventOrigin::Step,
+            is_lost_edit: false,
+        });
     }
 
     /// Appends `outcome` to the timeline line of `step`. Use this for an outcome that becomes known

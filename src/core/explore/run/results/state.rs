@@ -3,9 +3,9 @@
 
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::{StateTable, StateTableHeader, StateTables};
-use winstorm_scenario::{HostView, Plan, unavailable_reason};
+use winstorm_scenario::{HostView, Plan};
 use winstorm_sim::cpu::{NAME_CHANGES, QUERIES, REPLICATION};
-use winstorm_sim::{HostId, World};
+use winstorm_sim::{HostId, HostState, World};
 
 const HOSTS: StateTableHeader = ("hosts", &["state", "subnet", "address"]);
 const QUEUES: StateTableHeader = ("queues", &["processor", "changes", "queries", "TCP segments"]);
@@ -28,12 +28,17 @@ pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostId]) -> Vec<S
 
 fn common_state(view: &HostView<'_>, out: &mut StateTables) {
     let host = view.host();
-    let unavailable = unavailable_reason(view.me, view.world);
-    let state = unavailable.unwrap_or("on").trim_start_matches("is ");
+    let state = match host.state() {
+        HostState::On => "on",
+        HostState::Off => "off",
+        HostState::Booting => "still booting",
+        HostState::Paused => "paused",
+        HostState::ShuttingDown => "shutting down",
+    };
     let address =
         if host.address().is_unspecified() { "none".into() } else { host.address().to_string() };
     out.row(HOSTS, &[&state, &view.plan.subnets[host.subnet().index()].name, &address]);
-    if unavailable.is_none()
+    if host.state() == HostState::On
         && let Some(hardware) = host.hardware()
     {
         let cpu = hardware.cpu();

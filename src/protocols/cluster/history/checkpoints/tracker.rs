@@ -104,8 +104,16 @@ pub(crate) struct KeyTracker {
     pub losses: Vec<KeyLoss>,
     /// For each occasion on which changes were lost, the time from the first to the last of them.
     pub recovery_points: Distribution,
-    /// Timeline lines that have not been emitted yet, each with the key that it is about.
-    pub(crate) notes: Vec<(KeyPath, String)>,
+    /// Timeline lines that have not been emitted yet.
+    pub(crate) notes: Vec<KeyNote>,
+}
+
+/// A line of the timeline about a checkpointed key.
+#[derive(Clone, Debug)]
+pub(crate) struct KeyNote {
+    pub(crate) key: KeyPath,
+    pub(crate) text: String,
+    pub(crate) is_loss: bool,
 }
 
 /// A save of a checkpoint that has not been confirmed.
@@ -210,11 +218,11 @@ impl KeyTracker {
                     None => "it does not exist",
                 };
                 let text = format!("cannot save {key}: {why}; the checkpoint is unchanged");
-                self.notes.push((key.clone(), text));
+                self.notes.push(KeyNote { key: key.clone(), text, is_loss: false });
             }
             KeyEvent::Deleted if view.plan.config.profile.deleted_key_ends_saving => {
                 let text = format!("silently stops saving {key}, because the key was deleted");
-                self.notes.push((key.clone(), text));
+                self.notes.push(KeyNote { key: key.clone(), text, is_loss: false });
             }
             KeyEvent::Restored | KeyEvent::Spoilt => self.reset_baseline(node, &key.clone(), view),
             _ => {}
@@ -286,7 +294,7 @@ impl KeyTracker {
         let Some(digest) = digest else {
             let text =
                 format!("cannot restore {key} for {name} (event 1024); the local key is unchanged");
-            return self.notes.push((key, text));
+            return self.notes.push(KeyNote { key, text, is_loss: false });
         };
 
         // An older database brings back an older save, whose time is no longer known.
@@ -307,7 +315,7 @@ impl KeyTracker {
             Some(saved) => format!(", as saved at {saved}"),
         };
         let text = format!("restores {key} before {name} goes online{origin}{omitted}");
-        self.notes.push((key, text));
+        self.notes.push(KeyNote { key, text, is_loss: false });
         self.record_losses(node, id, Succession::Restored, view);
     }
 
@@ -410,7 +418,7 @@ impl KeyTracker {
         let omitted =
             if cause == SaveCause::Changed { String::new() } else { self.take_omitted_note(id) };
         let text = format!("saves {key}: {why}{values}{omitted}");
-        self.notes.push((key, text));
+        self.notes.push(KeyNote { key, text, is_loss: false });
     }
 
     /// Returns a suffix that states how many saves the timeline omitted, and resets the count.
@@ -461,7 +469,8 @@ impl KeyTracker {
         }
         let new_losses = &self.losses[count_before..];
         for loss in new_losses {
-            self.notes.push((key.clone(), format!("loses {}", loss.text(view.node(loss.node)))));
+            let text = format!("loses {}", loss.text(view.node(loss.node)));
+            self.notes.push(KeyNote { key: key.clone(), text, is_loss: true });
         }
         let periods = new_losses.iter().map(|loss| loss.changed);
         let first = periods.clone().map(|(first, _)| first).min();

@@ -174,9 +174,9 @@ fn read_failback(builder: &mut PlanBuilder<'_>, policy: &Spanned<'_, String>) ->
         let diagnostic =
             Diagnostic::new(policy.span(), format!("`{text}` is not a valid failback setting"));
         let near = nearest(text, ["never", "immediate"].into_iter());
-        let note = "write \"never\", \"immediate\", or a window between two different full hours, such \
+        let help = "write \"never\", \"immediate\", or a window between two different full hours, such \
              as \"22:00-06:00\"";
-        builder.out.add(diagnostic.suggest(near).note(note));
+        builder.out.add(diagnostic.suggest(near).help(help));
     }
     Failback::Prevent
 }

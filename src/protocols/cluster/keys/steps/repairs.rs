@@ -506,8 +506,8 @@ fn unknown_file(text: &str, span: Span) -> Diagnostic {
     let near = nearest(text, known.into_iter());
     let known = known.join(", ");
     let message = format!("`{text}` is not a cluster file");
-    let note = format!("write {known}, or a path on a shared disk such as Q:\\MSCS\\quolog.log");
-    Diagnostic::new(span, message).suggest(near).note(note)
+    let help = format!("write {known}, or a path on a shared disk such as Q:\\MSCS\\quolog.log");
+    Diagnostic::new(span, message).suggest(near).help(help)
 }
 
 /// Edits a node's local copy of the cluster database.

@@ -83,13 +83,15 @@ impl<'a> Case<'_, 'a> {
 
     /// Returns the path of a key of a host, or of the router whose services `host` runs.
     pub(super) fn path(&self, host: HostId, key: &str) -> String {
-        match self.inquiry.name(host).strip_prefix("router ") {
-            Some(router) => format!("router.{}.{key}", quoted_key(router)),
+        let entry = quoted_key(&self.plan.group_of(host).template);
+        let is_router = self.plan.hosts[host.index()].computer.is_empty();
+        if is_router {
+            format!("router.{entry}.{key}")
+        } else if self.plan.failover_set_of(host).is_some() {
             // The nodes of a clustered server share their settings.
-            None if self.plan.failover_set_of(host).is_some() => {
-                format!("host.{}.{key}", quoted_key(&self.plan.group_of(host).template))
-            }
-            None => self.inquiry.key_of(host, key),
+            format!("host.{entry}.{key}")
+        } else {
+            self.inquiry.key_of(host, key)
         }
     }
 

@@ -26,8 +26,8 @@ state database directory = {dir}/state
 pub(super) fn ctdb(config: &mut Configuration<'_, '_>) {
     config.require_fixed_address();
     if !config.entry.keys.members.is_present() {
-        let hint = "write program = { preset = \"ctdb\", members = \"node-*\" }";
-        return config.refuse("a CTDB node needs the list of all nodes", hint);
+        let help = "write program = { preset = \"ctdb\", members = \"node-*\" }";
+        return config.refuse_with_help("a CTDB node needs the list of all nodes", help);
     }
     let Some(members) = config.members() else { return };
     let mut nodes = String::new();

@@ -78,7 +78,7 @@ fn failover_declaration(config: &mut Configuration<'_, '_>, own_lines: &[&str]) 
     // The hosts of a template share one configuration.
     if hosts[primary.index()].group == hosts[secondary.index()].group {
         let message = "the members of a failover pair cannot come from one template";
-        config.refuse(message, "write an entry for each of them");
+        config.refuse_with_help(message, "write an entry for each of them");
         return None;
     }
     let (role, peer) = if config.host == primary {

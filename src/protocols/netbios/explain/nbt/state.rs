@@ -91,7 +91,7 @@ pub(crate) fn name_reader(plan: &Plan, text: &str) -> Option<NameReader> {
             for (name, address, expires) in nbt.cached().filter(|cached| is_wanted(cached.0)) {
                 let expires =
                     Some(view.host().clock().sim_time(expires)).filter(|&at| at != SimTime::MAX);
-                out.add("NetBT cache", name, address.to_string(), expires);
+                out.add_cached("NetBT cache", name, address.to_string(), expires);
             }
         }
     }))

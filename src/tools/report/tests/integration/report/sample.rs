@@ -187,6 +187,7 @@ fn notable() -> Vec<NotableEvent> {
         who: who.into(),
         what: what.into(),
         by: EventOrigin::Host,
+        is_lost_edit: false,
     };
     vec![
         at(30.0, "client-1", "first name registered"),
