@@ -93,7 +93,7 @@ pub(crate) fn name_reader(_: &Plan, text: &str) -> Option<NameReader> {
             add_cached("DNS resolver cache", &resolver.machine.state.cache, out);
             for (name, entry) in &resolver.machine.state.smb_cache.0 {
                 if name.text().eq_ignore_ascii_case(wanted.as_str()) {
-                    out.add(
+                    out.add_cached(
                         SMB_CACHE.0,
                         name,
                         abbreviate_list(&entry.addresses),
