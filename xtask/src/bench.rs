@@ -352,7 +352,8 @@ impl<'a> Build<'a> {
             Resized(path, from, to) => self.sh.read_file(path)?.replace(from, to),
             Generated(generate, size) => generate(size),
             Extended(entries) => self.sh.read_file(MAIN_JOB)? + &entries(),
-            Exports(folder) => without_guesses(&self.import(Path::new(folder))?),
+            // Older commits have these files in another folder.
+            Exports(folder) => without_guesses(&self.import(&crate::root().join(folder))?),
             Site(machines) => without_guesses(&self.import_site(machines)?),
             GuessedSite(machines) => self.import_site(machines)?,
             Outage(machines) => {
