@@ -686,6 +686,9 @@ export type VariedSetting = { name: string, variants: Array<Variant>, };
 
 /**
  * The outcome of an expectation or of a whole run.
+ *
+ * The variants are ordered from best to worst, because a run, a sweep and a comparison each take the
+ * maximum of their parts: one doubt prevents a pass, and no doubt hides a failure.
  */
 export type Verdict = "pass" | "inconclusive" | "fail";
 
