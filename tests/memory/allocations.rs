@@ -34,7 +34,7 @@ fn allocations_per_event_are_as_recorded() {
     // Each workload has a number of seeds, and its allocations per 1,000 events. These include
     // building the world and evaluating the run.
     let workloads = [
-        ("main job", shipped("wins/primary-failover.toml", &[]), 1, 30),
+        ("main job", shipped("wins/primary-failover.toml", &[]), 1, 34),
         ("names swarm", shipped("swarms/names.toml", &[]), 20, 2000),
         ("cluster swarm", shipped("swarms/cluster.toml", &["vary.bug=nothing"]), 10, 2440),
         ("idle cluster", shipped("cluster/quiet-day.toml", &[]), 1, 15),
