@@ -5,7 +5,7 @@
 //! timings are in `results/development/injected-bugs`.
 
 use crate::lab::{self, plan_of, run_plan, with_seed};
-use crate::support::files::{files_in, read_file};
+use crate::support::files::{files_in, read_file, relative};
 use crate::support::program::expect_code;
 use serde::Deserialize;
 use serde_json::Value;
@@ -135,10 +135,9 @@ fn checkers_diagnosis_and_server_do_not_refer_to_them() {
         "src/core/explore/",
         "src/tools/serve/",
         "src/tools/wins",
-        "formatter",
-        "oracle",
+        "/history/",
         "/invariants",
-        "model/metrics",
+        "/trace.rs",
     ];
     let spellings = |name: String| [name.replace('-', "_"), name.replace('-', ""), name];
     // The ways to access the switches and the catalog. `shrink` may know that scenarios have such a
@@ -147,8 +146,10 @@ fn checkers_diagnosis_and_server_do_not_refer_to_them() {
     let words =
         Vec::from_iter(catalogue().into_keys().flat_map(spellings).chain(ways.map(String::from)));
     let mut files = files_in(&["src"], &[""]);
-    files.retain(|file| blind.iter().any(|part| file.to_string_lossy().contains(part)));
-    assert!(files.len() > blind.len());
+    files.retain(|file| blind.iter().any(|part| relative(file, "").contains(part)));
+    for part in blind {
+        assert!(files.iter().any(|file| relative(file, "").contains(part)), "no path has {part}");
+    }
     for file in files {
         let text = read_file(&file).to_lowercase();
         assert_eq!(words.iter().find(|word| text.contains(*word)), None, "{}", file.display());
