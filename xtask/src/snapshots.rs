@@ -30,12 +30,15 @@ struct Case {
 
 /// Rewrites the snapshots, and removes those whose scenario is gone.
 pub(crate) fn save(sh: &Shell) -> Result<()> {
-    let current = take(sh)?;
-    for path in saved(sh)?.into_keys().filter(|path| !current.contains_key(path)) {
+    let (saved, current) = (saved(sh)?, take(sh)?);
+    for path in saved.keys().filter(|&path| !current.contains_key(path)) {
         sh.remove_path(path)?;
     }
     for (path, text) in current {
-        sh.write_file(path, text)?;
+        // Cargo builds the program again after any write to `scenarios/`.
+        if saved.get(&path) != Some(&text) {
+            sh.write_file(path, text)?;
+        }
     }
     Ok(())
 }

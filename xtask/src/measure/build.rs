@@ -59,7 +59,8 @@ fn importer_tests(sh: &Shell) -> Cmd<'_> {
 
 /// Adds a statement to the function that reads the importer's files.
 fn change_importer(sh: &Shell, edit: usize) -> Result<()> {
-    let pattern = format!("src/tools/import/formats/*{IMPORTER}.rs");
+    // Older commits have the crate directly in `src`.
+    let pattern = format!("src/*import/formats/*{IMPORTER}.rs");
     let path = cmd!(sh, "git ls-files {pattern}").read()?;
     let mut text = sh.read_file(&path)?;
     let function = text.find("fn read(").context("the importer has no function `read`")?;

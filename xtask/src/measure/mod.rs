@@ -15,7 +15,7 @@ use xshell::{Shell, cmd};
 use crate::{target_dir, winstorm};
 
 const TOPICS: &str = "\
-topics (see results/README.md):
+topics (see results/README.md and results/development/README.md):
   admin [RECORDS]              how long `winstorm-wins admin` commands delay queries
   audit [MEGABYTES [ROUNDS]]   `winstorm audit` beside tshark
   browsers                     time and memory of the large browser scenarios
