@@ -155,7 +155,11 @@ fn check_page(path: &Path, folder: &Path) {
                     }
                 }
             }
-            ("sh", Some(("saved sweep", ""))) => {}
+            ("sh", Some(("saved sweep", ""))) => {
+                // The step `sweeps` runs only the commands of the book.
+                let book = String::from_iter(files_in(&["docs"], &[".md"]).iter().map(read_file));
+                assert!(book.contains(&body), "{}: the book has no {body}", path.display());
+            }
             // A job for a CI server, or a command for Windows, cannot run here. Its page says so.
             ("yaml" | "powershell", None) => {}
             _ => panic!("{}: cannot check a `{language}` block after {marker:?}", path.display()),

@@ -132,7 +132,7 @@ impl Zone {
 
     /// Creates an empty zone with the Windows default times.
     ///
-    /// Scenarios do not use these times: `ZoneKeys` in `model/zones.rs` declares the same ones.
+    /// Scenarios do not use these times: `ZoneKeys` in `keys/zones.rs` declares the same ones.
     pub fn new(name: DnsName) -> Zone {
         Zone {
             name,
