@@ -9,11 +9,13 @@
 //!
 //! | folder | contents |
 //! | --- | --- |
-//! | `plan` | a scenario after it has been read |
-//! | `metrics` | the definitions of metrics, and the results of a run as data |
-//! | `observation` | the interfaces of histories, conditions and invariants |
+//! | `source` | the document of a loaded scenario; edits, variations and assumptions |
+//! | `world` | the plan of the network, the hosts and the sites |
 //! | `wording` | the words for amounts and hosts |
 //! | `runtime` | the means by which faults and steps change a world |
+//! | `metrics` | the definitions of metrics, and the results of a run as data |
+//! | `plan` | the whole plan: the world with its workloads, faults, steps and expectations |
+//! | `observation` | the interfaces of histories, conditions and invariants |
 //! | `investigation` | the questions of `why`, and the causes that all protocols share |
 //! | `plugin` | the hooks of a protocol |
 //! | `lower` | turns a document into a plan |
@@ -23,9 +25,12 @@
 //! | `loading` | files, includes and overrides |
 //! | `reference` | the reference pages |
 //!
-//! From `faults` on, each folder uses only those before it. The first eight form a circle: a plan holds its
-//! plugins and the closures of its actions, and their arguments ([`View`], [`ActionContext`], [`Inquiry`] and
-//! [`PlanBuilder`]) hold the plan.
+//! Each folder uses only those before it, with three exceptions. They have one reason: a plan holds the
+//! functions of its plugins, and those functions receive the plan.
+//!
+//! - `metrics` uses [`Plan`] and [`FaultPlan`], because a definition says which plans can record its metric.
+//! - `plan` holds its [`Plugins`], and [`Condition`]s and other functions of a [`View`].
+//! - `plugin` names [`PlanBuilder`] as an argument of hooks, and the builder calls other plugins in turn.
 //!
 //! Only the items that the `winstorm` crate re-exports are a stable API.
 //!
@@ -57,7 +62,9 @@ mod plan;
 mod plugin;
 mod reference;
 mod runtime;
+mod source;
 mod wording;
+mod world;
 
 pub use expansion::{changes, explain, host_row};
 pub use investigation::inquiry::{
@@ -68,6 +75,7 @@ pub use loading::load::{Loader, SweepPlan, load, load_file, load_sweep, load_tex
 pub use lower::pace::{PaceKeys, WorkPace};
 pub use lower::{PlanBuilder, bundle_members, disk_params, netbios_uppercase};
 pub use metrics::lookups::FailedLookup;
+pub use metrics::violation::Invariant;
 pub use observation::condition::{
     AffectedHosts, AffectedNames, Condition, ConditionEvaluation, Confirmation, EventFilter,
     IntervalCondition, Level, MetricCondition, NameFilter, Offenders, PerHostCondition, Tally,
@@ -78,7 +86,7 @@ pub use observation::history::{
 };
 pub use observation::host_history::{EntryAboutPeer, HostHistory, HostOutage, LoggedEvents};
 pub use observation::host_view::{HostView, NameReader};
-pub use observation::invariant::{Checking, Invariant, InvariantLog, InvariantSet};
+pub use observation::invariant::{Checking, InvariantLog, InvariantSet};
 pub use plan::entry::EntryRef;
 pub use plan::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 pub use plan::facts::{
@@ -86,26 +94,14 @@ pub use plan::facts::{
     NeedsFixedAddress, ObservesPackets, PerformsLookups, PropagationDelay, RelaysRequests,
     SetsClocks,
 };
-pub use plan::failover::{
-    ConnectsTo, FailoverSet, NodesAndWitness, VirtualServer, VirtualServerRef, VirtualServerState,
-};
-pub use plan::failure_domain::{FailureDomain, FailureDomainKind, FailureDomains};
 pub use plan::fault::{Fault, FaultPlan, FaultSchedule, off_already};
 pub use plan::installed::{InstalledPlan, InstalledService};
-pub use plan::later_windows::LaterWindows;
 pub use plan::memory::MemoryEstimate;
 pub use plan::memory_use::MemoryUse;
-pub use plan::registry_file::{
-    KEEPS_OLD_VALUE, RegistryFile, RegistryOrigin, RegistryValues, known_key, service_key,
-};
 pub use plan::scenario_plan::Plan;
-pub use plan::service_description::{NameServer, ServiceDescription, ServiceRole};
-pub use plan::site::{CloudService, SiteFailure, SitePlan, is_in_lost_site};
-pub use plan::source::{FileSource, InputFile, ScenarioSource};
 pub use plan::step::{EffectCheck, Step, StepPlan};
-pub use plan::world_plan::{
-    Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,
-    RunsProgram, SubnetPlan, WorldPlan,
+pub use plan::workload::{
+    ConnectsTo, NextWork, Probe, ProbePlan, ProbeSource, Workload, WorkloadPlan,
 };
 pub use plugin::conflicts::PluginError;
 pub use plugin::list::Plugins;
@@ -114,12 +110,14 @@ pub use plugin::resilience::{
     Resilience, TimedStep,
 };
 pub use plugin::setup::{
-    Cells, DiskImpairment, EntityKind, EntryDescription, ExplainSections, IdleService,
-    KeywordMatch, ReadPass, Reported, Setup, WorldBuilder,
+    Cells, EntityKind, EntryDescription, ExplainSections, IdleService, KeywordMatch, ReadPass,
+    Reported, Setup, WorldBuilder,
 };
 pub use reference::{KeyHelp, advanced_reference, key_index, reference};
 pub use runtime::drawn::{DrawnActions, DrawnFault, WorkloadAction};
+pub use runtime::impairments::DiskImpairment;
 pub use runtime::occurrence::{Occurrence, Undo};
+pub use source::scenario_source::{FileSource, InputFile, ScenarioSource};
 pub use winstorm_language::diagnose::{Diagnostic, Diagnostics, closing_line, nearest};
 pub use winstorm_language::document::Span;
 pub use winstorm_language::limits::{Amount, Bounds, CountRange, Figure, Limit, LimitValue};
@@ -128,19 +126,25 @@ pub use winstorm_language::schema::{SCHEMA_TITLE, schema};
 pub use wording::amounts;
 pub use wording::describer::{Describer, describe_hosts, hosts_by_name};
 pub use wording::values::{data_of, value_name};
+pub use world::failover::{
+    FailoverSet, NodesAndWitness, VirtualServer, VirtualServerRef, VirtualServerState,
+};
+pub use world::failure_domain::{FailureDomain, FailureDomainKind, FailureDomains};
+pub use world::later_windows::LaterWindows;
+pub use world::registry_file::{
+    KEEPS_OLD_VALUE, RegistryFile, RegistryOrigin, RegistryValues, known_key, service_key,
+};
+pub use world::service_description::{NameServer, ServiceDescription, ServiceRole};
+pub use world::site::{CloudService, SiteFailure, SitePlan, is_in_lost_site};
+pub use world::world_plan::{
+    Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,
+    RunsProgram, SubnetPlan, WorldPlan,
+};
 
 pub use investigation::suspect::Suspect;
 pub use observation::observations::{Annotation, CompletedLookup, host_at, host_name_at};
-pub use plan::assumption::{Alternative, Assumption, AssumptionKind, ImpactGuess};
 pub use plan::swarm::{FaultBudget, FaultFamily, SwarmPlan};
-pub use plan::target::{DynamicTarget, HostTarget, Selection};
 pub use plan::trigger::{AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, WriteKind, ordinal};
-pub use plan::types::{
-    BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, KbPlan, ParameterOverride, Port,
-    StepRef, VaryPlan, VaryValue, WorkloadRef,
-};
-pub use plan::variation::{Edit, InvalidEdit, Variation};
-pub use plan::workload::{NextWork, Probe, ProbePlan, ProbeSource, Workload, WorkloadPlan};
 pub use plugin::approximation::Approximation;
 pub use plugin::hooks::{
     ExportedFile, Instrumentation, Investigator, PacketFormat, Plugin, Reporting, Tracing,
@@ -151,7 +155,14 @@ pub use plugin::keyword::{
 pub use runtime::action_context::{
     ActionContext, ActionState, MessageKindFn, PlanActors, unavailable_reason,
 };
+pub use source::assumption::{Alternative, Assumption, AssumptionKind, ImpactGuess};
+pub use source::variation::{Edit, InvalidEdit, Variation};
 pub use winstorm_language::vary::SMALL_PICK as SMALL;
+pub use world::target::{DynamicTarget, HostTarget, Selection};
+pub use world::types::{
+    BundlePlan, BundleRef, DurationRange, FaultRef, GroupRef, KbPlan, ParameterOverride, Port,
+    StepRef, VaryPlan, VaryValue, WorkloadRef,
+};
 
 /// The default calendar time at the start of a run, in seconds since 1970: Monday, 2 March 1998,
 /// 00:00 UTC.

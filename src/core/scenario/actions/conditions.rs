@@ -7,14 +7,17 @@ use crate::investigation::causes::services::runs;
 use crate::investigation::values::{ValueTest, WantedData};
 use crate::lower::{METRIC_KEYWORD, MetricKeys};
 use crate::metrics::catalogue;
+use crate::observation::condition::MetricCondition;
 use crate::plan::facts::DependsOnHistory;
+use crate::wording::amounts::{odds, time};
 use crate::{
     Condition, ConditionEvaluation, Edits, HostTarget, Keyword, Offenders, PlanBuilder, Selection,
-    View, amounts, data_of, first_mismatch, keyword, table_keyword,
+    View, data_of, first_mismatch, keyword, table_keyword,
 };
 use winstorm_language::document::{Item, Table};
 use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::key;
+use winstorm_language::limits::{Figure, LimitValue};
 use winstorm_language::{Keys, Spanned};
 use winstorm_registry::KeyPath;
 use winstorm_sim::HostEventKind::{Down, Program, Registry, Up};
@@ -32,7 +35,7 @@ pub(super) const CONDITIONS: &[Keyword<Condition>] = &[
          change took to reach every server.",
         |builder, table| {
             let measured = builder.metric(table)?;
-            let description = amounts::metric_limit(&measured);
+            let description = metric_limit(&measured);
             Some(Condition::new(description, Vec::new(), ConditionEvaluation::Metric(measured)))
         },
     ),
@@ -306,4 +309,24 @@ fn host_condition(
     };
     Condition::level(description, about, concerns, now, describe)
         .with_offenders(move |view| Offenders::hosts(offender(view)))
+}
+
+/// Describes the limit that an expectation places on a metric.
+pub(crate) fn metric_limit(metric: &MetricCondition) -> String {
+    let MetricCondition { definition, name, figure, limit } = metric;
+    let value = |v: LimitValue| match v {
+        LimitValue::Duration(d) => time(d),
+        LimitValue::Count(n) => n.to_string(),
+        LimitValue::Share(o) => odds(o),
+    };
+    let figure = match figure {
+        Figure::Max if definition.is_some_and(|definition| !definition.each) => "",
+        Figure::Max => "the maximum of ",
+        Figure::Min => "the minimum of ",
+        Figure::P50 => "the median of ",
+        Figure::P90 => "the 90th percentile of ",
+        Figure::P99 => "the 99th percentile of ",
+        Figure::Count => "the number of values of ",
+    };
+    format!("{figure}\"{}\" ({name}) is {}", metric.title(), limit.describe(value))
 }

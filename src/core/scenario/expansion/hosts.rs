@@ -1,12 +1,12 @@
 //! Describes hosts for `check --expand`, one row per file entry.
 
 use crate::lower::{DEFAULT_CPU, DEFAULT_DISK};
-use crate::plan::registry_file::RegistryFile;
 use crate::plan::scenario_plan::Plan;
-use crate::plan::types::{GroupRef, ParameterOverride};
-use crate::plan::world_plan::{Boot, GroupPlan, HostPlan};
 use crate::plugin::setup::Cells;
 use crate::wording::amounts::{clock, drawn, ppm, signed, size, time};
+use crate::world::registry_file::RegistryFile;
+use crate::world::types::{GroupRef, ParameterOverride};
+use crate::world::world_plan::{Boot, GroupPlan, HostPlan};
 use winstorm_base::SortedMap;
 use winstorm_language::Keys;
 use winstorm_language::document::Table;

@@ -3,7 +3,7 @@
 
 use super::subnet_down::take_subnet_down;
 use crate::plan::facts::PartitionedHosts;
-use crate::plan::site::SubnetsOfLostSites;
+use crate::world::site::SubnetsOfLostSites;
 use crate::{
     ActionContext, AffectedPart, Fault, Keyword, PlanBuilder, Setup, SiteFailure, SitePlan, Undo,
     WorldPlan, keyword,

@@ -4,8 +4,8 @@
 //! the file, but points at the override. `--set path=` removes a key.
 
 use super::normalize::Normalizer;
-use crate::plan::variation::Edit;
 use crate::plugin::list::Plugins;
+use crate::source::variation::Edit;
 use winstorm_language::diagnose::{Diagnostic, Diagnostics};
 use winstorm_language::document::{Span, Table, Toml, override_value, span_of};
 use winstorm_language::grammar::Vocabulary;

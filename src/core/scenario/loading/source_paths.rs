@@ -1,7 +1,7 @@
 //! Finds the settings of a loaded scenario by their paths, as `--set` writes them.
 
 use crate::metrics::Origin;
-use crate::plan::source::ScenarioSource;
+use crate::source::scenario_source::ScenarioSource;
 use std::iter::successors;
 use winstorm_language::document::{Item, Span, Toml};
 use winstorm_language::host_templates::HostTemplates;

@@ -5,7 +5,7 @@
 use super::PlanBuilder;
 use super::plan_builder::tables_in;
 use crate::plan::scenario_plan::Plan;
-use crate::plan::types::{BundlePlan, BundleRef};
+use crate::world::types::{BundlePlan, BundleRef};
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::{Entry, Item, Table, Toml};
 use winstorm_language::tables::{BackgroundKey, EACH_OF, FaultKeys};

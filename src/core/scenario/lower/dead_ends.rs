@@ -1,6 +1,6 @@
 //! Finds the links that no packet can cross, because one of their sides has no hosts.
 
-use crate::plan::world_plan::WorldPlan;
+use crate::world::world_plan::WorldPlan;
 
 /// Returns, for each link of `plan`, whether one of its ends reaches no host without the link.
 pub(super) fn dead_end_links(plan: &WorldPlan) -> Vec<bool> {

@@ -5,7 +5,7 @@ use super::dead_ends::dead_end_links;
 use super::network::NetworkPart;
 use super::plan_builder::NoEffectReason;
 use crate::plan::facts::{Boots, Moves};
-use crate::plan::world_plan::Boot;
+use crate::world::world_plan::Boot;
 use winstorm_base::SortedMap;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::Item;

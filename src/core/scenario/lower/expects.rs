@@ -4,7 +4,7 @@ use super::PlanBuilder;
 use super::metrics::METRIC_KEYWORD;
 use super::plan_builder::tables_in;
 use crate::plan::expectation::{ExpectKind, ExpectPlan, Moment, Period};
-use crate::plan::types::Span;
+use crate::world::types::Span;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::check::has_key_or_misspelling;

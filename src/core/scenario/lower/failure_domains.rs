@@ -2,7 +2,7 @@
 //! that they define.
 
 use super::PlanBuilder;
-use crate::plan::failure_domain::FailureDomainKind;
+use crate::world::failure_domain::FailureDomainKind;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::Span;
 use winstorm_language::tables::HostKeys;

@@ -8,7 +8,7 @@
 use super::PlanBuilder;
 use crate::metrics::values::slug;
 use crate::plan::fault::{FaultPlan, FaultSchedule};
-use crate::plan::types::{DurationRange, FaultRef};
+use crate::world::types::{DurationRange, FaultRef};
 use crate::{Fault, Trigger};
 use winstorm_base::SimTime;
 use winstorm_language::check::has_key_or_misspelling;

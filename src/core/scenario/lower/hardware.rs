@@ -1,6 +1,6 @@
 //! Lowers the clock, the processor and the disk of a host.
 
-use crate::plan::world_plan::ClockPlan;
+use crate::world::world_plan::ClockPlan;
 use std::sync::LazyLock;
 use winstorm_language::Keys;
 use winstorm_language::document::Table;

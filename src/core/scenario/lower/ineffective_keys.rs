@@ -2,7 +2,7 @@
 //! runs.
 
 use super::PlanBuilder;
-use crate::plan::world_plan::{Boot, HostPlan};
+use crate::world::world_plan::{Boot, HostPlan};
 use winstorm_language::Keys;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::{Entry, Table};

@@ -6,7 +6,7 @@ use crate::metrics::definition::MetricDefinition;
 use crate::metrics::values::slug;
 use crate::observation::condition::MetricCondition;
 use crate::plan::fault::{FaultPlan, FaultSchedule};
-use crate::plan::types::Span;
+use crate::world::types::Span;
 use winstorm_language::diagnose::{Basis, Diagnostic, listed, nearest};
 use winstorm_language::document::{Item, Table};
 use winstorm_language::limits::{Figure, Limit, LimitValue};

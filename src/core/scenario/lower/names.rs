@@ -4,7 +4,7 @@ use super::failure_domains::split_selector;
 use super::network::NetworkPart;
 use super::{AddressOwner, PlanBuilder};
 use crate::KeywordMatch;
-use crate::plan::target::{HostTarget, Selection};
+use crate::world::target::{HostTarget, Selection};
 use std::net::Ipv4Addr;
 use winstorm_base::{sort_by_key, sorted_by_key};
 use winstorm_language::diagnose::{Basis, Diagnostic, listed, nearest};

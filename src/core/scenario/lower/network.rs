@@ -8,8 +8,8 @@
 //! `assign_router_addresses`, which runs once the hosts have taken their written addresses.
 
 use super::{AddressOwner, PlanBuilder};
-use crate::plan::types::DurationRange;
-use crate::plan::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
+use crate::world::types::DurationRange;
+use crate::world::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
 use petgraph::unionfind::UnionFind;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration, SortedMap, unique_in_order};

@@ -3,10 +3,10 @@
 use super::name_map::NameMap;
 use super::network::NetworkPart;
 use crate::plan::scenario_plan::Plan;
-use crate::plan::source::InputFile;
-use crate::plan::types::{FaultRef, KbPlan, StepRef};
 use crate::plugin::list::Plugins;
+use crate::source::scenario_source::InputFile;
 use crate::wording::describer::Describer;
+use crate::world::types::{FaultRef, KbPlan, StepRef};
 use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 use winstorm_base::{Digest, SimTime, SortedMap, SortedSet, sorted_by_key};

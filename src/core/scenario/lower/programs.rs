@@ -9,7 +9,7 @@
 //! `require_service` know a host's programs only after `programs_of_hosts` has run.
 
 use super::PlanBuilder;
-use crate::plan::registry_file::RegistryFile;
+use crate::world::registry_file::RegistryFile;
 use std::sync::Arc;
 use winstorm_base::SortedMap;
 use winstorm_language::Keys;

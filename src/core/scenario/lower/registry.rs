@@ -4,8 +4,8 @@
 //! key takes precedence. Each line that has no effect causes a warning.
 
 use super::PlanBuilder;
-use crate::plan::registry_file::{RegistryFile, RegistryOrigin, RegistryValues, service_key};
 use crate::plugin::setup::IdleService;
+use crate::world::registry_file::{RegistryFile, RegistryOrigin, RegistryValues, service_key};
 use winstorm_language::diagnose::{Diagnostic, nearest};
 use winstorm_language::tables::HostKeys;
 use winstorm_registry::services::{

@@ -3,7 +3,7 @@
 use super::PlanBuilder;
 use crate::metrics::values::slug;
 use crate::plan::step::StepPlan;
-use crate::plan::types::StepRef;
+use crate::world::types::StepRef;
 use winstorm_base::SimTime;
 use winstorm_language::Keys;
 use winstorm_language::check::has_key_or_misspelling;

@@ -4,7 +4,7 @@ use super::PlanBuilder;
 use crate::metrics::values::slug;
 use crate::plan::expectation::{ExpectKind, Moment};
 use crate::plan::swarm::{FaultBudget, FaultFamily, SwarmPlan};
-use crate::plan::types::FaultRef;
+use crate::world::types::FaultRef;
 use winstorm_base::{Odds, SimTime};
 use winstorm_language::Keys;
 use winstorm_language::diagnose::{Basis, Diagnostic};

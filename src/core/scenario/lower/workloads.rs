@@ -3,9 +3,9 @@
 use super::PlanBuilder;
 use super::plan_builder::tables_in;
 use crate::metrics::impact::Unread;
-use crate::plan::assumption::{Assumption, AssumptionKind, ImpactGuess};
-use crate::plan::variation::{Edit, Variation};
 use crate::plan::workload::{ProbePlan, WorkloadPlan};
+use crate::source::assumption::{Assumption, AssumptionKind, ImpactGuess};
+use crate::source::variation::{Edit, Variation};
 use winstorm_base::{SimDuration, SortedSet};
 use winstorm_language::Keys;
 use winstorm_language::document::{Item, Span};

@@ -1,8 +1,8 @@
 //! The catalogue of all metrics, combined from the simulator itself and the plugins.
 
 use super::definition::{MetricDefinition, Prominence};
+use super::violation::Invariant;
 use super::{Caption, Heading, Rank};
-use crate::observation::invariant::{Checking, Invariant, InvariantSet};
 use std::sync::{Arc, LazyLock};
 use winstorm_base::sort_by_key;
 use winstorm_sim::{LOST_DELAYED_WRITE, LogEntry};
@@ -31,12 +31,6 @@ pub struct InvariantGroup {
 }
 
 impl InvariantGroup {
-    /// Returns the group of `set`, or `None` if its invariants are checked only on request.
-    pub(crate) fn of(set: &InvariantSet) -> Option<InvariantGroup> {
-        let Checking::Always { title, violations } = set.checking else { return None };
-        Some(InvariantGroup { title, invariants: set.invariants, violations })
-    }
-
     /// Returns `true` if the group has the invariant called `name`.
     pub fn contains(&self, name: &str) -> bool {
         self.invariants.iter().any(|known| known.name == name)

@@ -2,7 +2,7 @@
 
 use super::expectations::{ExpectationResult, Verdict};
 use super::explanation::Reason;
-use crate::plan::types::StepRef;
+use crate::world::types::StepRef;
 use winstorm_base::SimTime;
 
 /// A similar run with which a failing run is compared.

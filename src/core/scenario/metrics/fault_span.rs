@@ -1,5 +1,6 @@
 //! The faults that occurred in a run, as data.
 
+use crate::runtime::impairments::{PacketEffect, PacketsHit};
 use serde::Serialize;
 use winstorm_base::figures::pluralize;
 
@@ -94,29 +95,6 @@ pub struct FaultSpan {
     /// ranked by it.
     #[serde(skip)]
     pub harmed_lookups: u64,
-}
-
-/// The effect of a fault on packets.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
-pub struct PacketsHit {
-    /// The kind of effect.
-    pub how: PacketEffect,
-    /// The number of affected packets.
-    pub count: u64,
-}
-
-/// The ways in which a fault can affect a packet.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Serialize)]
-#[serde(rename_all = "lowercase")]
-pub enum PacketEffect {
-    /// The packet does not arrive.
-    Dropped,
-    /// The packet arrives late or out of order.
-    Delayed,
-    /// The packet arrives twice.
-    Duplicated,
-    /// The packet arrives with a wrong payload.
-    Corrupted,
 }
 
 winstorm_base::enum_names! { PacketEffect {

@@ -28,8 +28,9 @@ mod result;
 pub mod signature;
 mod state;
 pub mod values;
-mod violation;
+pub(crate) mod violation;
 
+pub use crate::runtime::impairments::{PacketEffect, PacketsHit};
 pub use attribution::Interruptions;
 pub use availability::{
     ClientDowntime, ClientKind, ClientOutage, ClusteredService, OutagePhase, ServiceOutage,
@@ -41,7 +42,7 @@ pub use definition::Counts;
 pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
 pub use expectations::{ExpectationKind, ExpectationResult, Verdict};
 pub use explanation::{Explanation, Reason};
-pub use fault_span::{FaultSpan, PacketEffect, PacketsHit, SwarmResult};
+pub use fault_span::{FaultSpan, SwarmResult};
 pub use headline::{Headline, STORM_HOSTS_MIN, Storm, Subject};
 pub use incident::{EventOrigin, Incident, IncidentKind, NotableEvent, PacketDescription, Topic};
 pub use packet_fields::PacketFields;

@@ -2,7 +2,7 @@
 //!
 //! Each function returns the reason why a plan can never record a metric, or `None` if it can.
 
-use crate::plan::service_description::ServiceRole;
+use crate::world::service_description::ServiceRole;
 use crate::{FaultPlan, Plan};
 
 /// The reason why a requirement is not met, or `None` if it is.

@@ -4,7 +4,6 @@
 //! people.
 
 use super::lookups::{FailedLookup, LookupResult};
-use crate::observation::invariant::Invariant;
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 use winstorm_base::SimTime;
 use winstorm_sim::HostId;
@@ -164,4 +163,13 @@ impl std::fmt::Display for Excuse {
             }
         }
     }
+}
+
+/// A named property that must hold throughout a run.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct Invariant {
+    /// The name used in scenarios and failure reports, such as `lease-kept`.
+    pub name: &'static str,
+    /// The property, phrased as a clause.
+    pub description: &'static str,
 }

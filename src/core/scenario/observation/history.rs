@@ -6,8 +6,9 @@
 
 use super::condition::View;
 use super::host_history::HostHistory;
-use super::invariant::{Invariant, InvariantLog};
+use super::invariant::InvariantLog;
 use super::observations::CompletedLookup;
+use crate::metrics::violation::Invariant;
 use crate::metrics::{LaneTone, Violation};
 use crate::plan::scenario_plan::Plan;
 use dyn_clone::DynClone;

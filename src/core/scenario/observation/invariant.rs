@@ -2,7 +2,9 @@
 //! checks and violations in a run.
 
 use super::history::History;
+use crate::metrics::catalogue::InvariantGroup;
 use crate::metrics::definition::MetricDefinition;
+use crate::metrics::violation::Invariant;
 use crate::metrics::{ExpectationResult, Violation};
 use crate::plan::scenario_plan::Plan;
 use winstorm_base::{SimTime, SortedMap};
@@ -10,15 +12,6 @@ use winstorm_base::{SimTime, SortedMap};
 /// The maximum number of violations that are kept of each invariant, and again of those that the
 /// scenario expects. Further violations are only counted.
 const VIOLATIONS_MAX: usize = 10_000;
-
-/// A named property that must hold throughout a run.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct Invariant {
-    /// The name used in scenarios and failure reports, such as `lease-kept`.
-    pub name: &'static str,
-    /// The property, phrased as a clause.
-    pub description: &'static str,
-}
 
 /// Invariants that are checked together. Every invariant is registered in one such set.
 pub struct InvariantSet {
@@ -51,6 +44,13 @@ pub enum Checking {
 }
 
 impl InvariantSet {
+    /// Returns the group under which sweeps report the invariants, or `None` if they are checked only
+    /// on request.
+    pub(crate) fn group(&self) -> Option<InvariantGroup> {
+        let Checking::Always { title, violations } = self.checking else { return None };
+        Some(InvariantGroup { title, invariants: self.invariants, violations })
+    }
+
     /// Returns `true` if the invariants are checked without being requested.
     pub fn is_always_checked(&self) -> bool {
         matches!(self.checking, Checking::Always { .. })

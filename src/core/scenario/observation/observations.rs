@@ -3,7 +3,7 @@
 
 use crate::metrics::IncidentKind;
 use crate::metrics::lookups::{FailedLookup, Lookup};
-use crate::plan::world_plan::WorldPlan;
+use crate::world::world_plan::WorldPlan;
 use std::net::Ipv4Addr;
 use winstorm_sim::{HostId, World};
 use winstorm_wire::NetbiosName;

@@ -23,7 +23,7 @@ use crate::plan::facts::{PartitionedHosts, PerformsLookups};
 use crate::plan::fault::Fault;
 use crate::plan::scenario_plan::Plan;
 use crate::plan::workload::{ProbeSource, WorkloadPlan};
-use crate::plan::world_plan::{Boot, HostPlan, WorldPlan};
+use crate::world::world_plan::{Boot, HostPlan, WorldPlan};
 use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
 use winstorm_sim::net::{Endpoint, InterfaceId, SubnetId};
 use winstorm_sim::{HostEventKind, HostId, HostState, ProtocolEvent, World};

@@ -5,7 +5,7 @@
 
 use super::scenario_plan::Plan;
 use super::trigger::Trigger;
-use super::types::{BundleRef, FaultRef, StepRef, WorkloadRef};
+use crate::world::types::{BundleRef, FaultRef, StepRef, WorkloadRef};
 
 /// A reference to a scenario entry that makes something happen during a run: a workload, a fault, a
 /// step or a bundle of faults or steps.

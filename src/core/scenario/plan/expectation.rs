@@ -2,9 +2,9 @@
 //!
 //! Conditions are plain data, which the evaluator reads during the run.
 
-use super::types::{FaultRef, StepRef};
 use crate::metrics::ExpectationKind;
 use crate::observation::condition::Condition;
+use crate::world::types::{FaultRef, StepRef};
 use winstorm_base::{SimDuration, SimTime};
 
 /// An expectation of a scenario: a named condition and when it must hold.

@@ -3,7 +3,7 @@
 //!
 //! Consumers query by fact type, so they need not know which keywords declare a fact.
 
-use super::target::HostTarget;
+use crate::world::target::HostTarget;
 use std::any::Any;
 use winstorm_registry::KeyPath;
 use winstorm_sim::HostId;

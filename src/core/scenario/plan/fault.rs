@@ -2,11 +2,11 @@
 //! the built-in actions and by the protocol plugins.
 
 use super::facts::Facts;
-use super::target::HostTarget;
 use super::trigger::Trigger;
-use super::types::{BundleRef, DurationRange};
 use crate::runtime::action_context::ActionContext;
 use crate::runtime::occurrence::{CounterSpan, Occurrence, Undo};
+use crate::world::target::HostTarget;
+use crate::world::types::{BundleRef, DurationRange};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_sim::{HostId, HostState, World};
 

@@ -1,7 +1,7 @@
 //! Services that plugins install on hosts and routers, as specified by a key of a scenario entry.
 
 use super::facts::Facts;
-use super::world_plan::WorldPlan;
+use crate::world::world_plan::WorldPlan;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{HostId, World};
 

@@ -6,8 +6,8 @@
 use super::fault::FaultSchedule;
 use super::memory_use::MemoryUse;
 use super::scenario_plan::Plan;
-use super::target::HostTarget;
-use super::world_plan::GroupPlan;
+use crate::world::target::HostTarget;
+use crate::world::world_plan::GroupPlan;
 use winstorm_base::SimTime;
 
 /// The memory of the program itself and of a small run.

@@ -4,21 +4,20 @@
 //! filled in. An index always refers to a list of the same plan. Every list is in file order, so
 //! the same file always produces the same plan.
 
-use super::assumption::ImpactGuess;
 use super::expectation::ExpectPlan;
 use super::facts::{ConnectsToHost, PerformsLookups};
-use super::failover::ConnectsTo;
 use super::fault::FaultPlan;
 use super::installed::InstalledPlan;
-use super::source::ScenarioSource;
 use super::step::StepPlan;
 use super::swarm::SwarmPlan;
-use super::types::{BundlePlan, KbPlan, VaryPlan};
-use super::workload::{ProbePlan, Workload, WorkloadPlan};
-use super::world_plan::WorldPlan;
+use super::workload::{ConnectsTo, ProbePlan, Workload, WorkloadPlan};
 use crate::metrics::impact::Unread;
 use crate::metrics::{Equipment, Note};
 use crate::plugin::list::Plugins;
+use crate::source::assumption::ImpactGuess;
+use crate::source::scenario_source::ScenarioSource;
+use crate::world::types::{BundlePlan, KbPlan, VaryPlan};
+use crate::world::world_plan::WorldPlan;
 use std::any::Any;
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -4,8 +4,8 @@
 
 use super::facts::Facts;
 use super::trigger::Trigger;
-use super::types::{BundleRef, StepRef};
 use crate::runtime::action_context::ActionContext;
+use crate::world::types::{BundleRef, StepRef};
 use std::any::Any;
 use std::sync::Arc;
 use winstorm_base::SimTime;

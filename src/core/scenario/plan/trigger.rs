@@ -1,9 +1,9 @@
 //! Triggers, which make a fault or a step wait for a message, a disk write or a condition.
 //!
 //! A message's *kind* is the label with which traces show it, such as `DHCPACK`. Plugins declare
-//! their labels, and the kinds of their disk writes, in [`Reporting`](crate::Reporting).
+//! their labels, and the kinds of their disk writes, in [`Tracing`](crate::Tracing).
 
-use super::types::DurationRange;
+use crate::world::types::DurationRange;
 use winstorm_sim::HostId;
 use winstorm_sim::net::MessageEnds;
 

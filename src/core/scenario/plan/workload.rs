@@ -2,9 +2,12 @@
 //! the standard metrics.
 
 use super::facts::Facts;
-use super::world_plan::WorldPlan;
+use crate::metrics::distribution::Period;
 use crate::metrics::{STORM_HOSTS_MIN, Storm};
+use crate::observation::condition::View;
 use crate::runtime::action_context::ActionContext;
+use crate::world::failover::VirtualServerRef;
+use crate::world::world_plan::WorldPlan;
 use std::any::Any;
 use winstorm_base::{RngStream, SimDuration, SimTime};
 use winstorm_sim::{HostId, World};
@@ -140,4 +143,16 @@ impl Probe {
     pub fn new(description: String, unit: &'static str, source: ProbeSource) -> Probe {
         Probe { description, unit, lines: Vec::new(), facts: Facts::default(), source }
     }
+}
+
+/// The fact that the hosts of a workload run programs that connect to a
+/// [virtual server](crate::VirtualServer).
+pub struct ConnectsTo {
+    /// The server.
+    pub server: VirtualServerRef,
+    /// The server's TCP port.
+    pub port: u16,
+    /// Returns the periods up to the given time in which the workload's program on a host waited for
+    /// an answer, unless it had been given an outdated address.
+    pub unanswered: Box<dyn Fn(HostId, SimTime, &View<'_>) -> Vec<Period> + Send + Sync>,
 }

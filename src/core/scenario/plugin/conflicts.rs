@@ -8,8 +8,8 @@ use super::keyword::KeywordSelector;
 use super::list::Plugins;
 use super::setup::Setup;
 use crate::metrics::Catalogue;
-use crate::metrics::catalogue::InvariantGroup;
-use crate::plan::types::Port;
+use crate::observation::invariant::InvariantSet;
+use crate::world::types::Port;
 use std::sync::Arc;
 use winstorm_language::grammar::{Key, KeywordKind, Spec, Vocabulary};
 use winstorm_language::tables::{add_tables, all_tables};
@@ -59,7 +59,7 @@ impl Plugins {
             list.iter().flat_map(|plugin| (plugin.tracing.events)()),
             list.iter()
                 .flat_map(|plugin| plugin.instrumentation.invariant_sets)
-                .filter_map(InvariantGroup::of),
+                .filter_map(InvariantSet::group),
         );
         let vocabulary = Arc::new(vocabulary);
         Ok(Plugins {

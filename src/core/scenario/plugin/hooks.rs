@@ -18,7 +18,7 @@ use crate::observation::invariant::InvariantSet;
 use crate::observation::observations::Annotation;
 use crate::plan::scenario_plan::Plan;
 use crate::plan::trigger::WriteKind;
-use crate::plan::types::Port;
+use crate::world::types::Port;
 use std::any::Any;
 use std::sync::Arc;
 use winstorm_base::SimTime;

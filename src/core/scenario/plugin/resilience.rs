@@ -4,7 +4,7 @@
 
 use crate::metrics::ClusteredService;
 use crate::plan::scenario_plan::Plan;
-use crate::plan::variation::{Edit, Variation};
+use crate::source::variation::{Edit, Variation};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_sim::{HostId, World};
 

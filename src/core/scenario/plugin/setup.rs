@@ -7,13 +7,13 @@
 
 use crate::lower::PlanBuilder;
 use crate::plan::memory_use::MemoryUse;
-use crate::plan::registry_file::RegistryValues;
 use crate::plan::scenario_plan::Plan;
-use crate::plan::target::HostTarget;
-use crate::plan::types::GroupRef;
-use crate::plan::world_plan::WorldPlan;
+use crate::runtime::impairments::DiskImpairment;
+use crate::world::registry_file::RegistryValues;
+use crate::world::target::HostTarget;
+use crate::world::types::GroupRef;
+use crate::world::world_plan::WorldPlan;
 use crate::{ActionContext, Fault, SiteFailure, SitePlan};
-use std::fmt;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_language::document::{Item, Span, Table};
@@ -314,26 +314,4 @@ pub struct WorldBuilder<'a> {
     /// The names of all actors, for traces and digests. Code that adds an actor must add its name
     /// here.
     pub actor_names: &'a mut Vec<String>,
-}
-
-/// The effect of a `slow_disk` or `full_disk` fault.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub enum DiskImpairment {
-    /// Operations take longer.
-    Slow {
-        /// The ratio to the normal duration, at least 2.
-        factor: u32,
-    },
-    /// Existing data can be overwritten, but nothing can grow.
-    Full,
-}
-
-impl fmt::Display for DiskImpairment {
-    /// Formats the effect as a predicate, such as `is full`.
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            DiskImpairment::Slow { factor } => write!(f, "is {factor} times slower"),
-            DiskImpairment::Full => f.write_str("is full"),
-        }
-    }
 }

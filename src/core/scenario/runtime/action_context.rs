@@ -2,10 +2,10 @@
 //! persists between their actions.
 
 use super::drawn::{DrawnActions, WorkloadAction};
-use crate::plan::target::{HostTarget, Selection};
-use crate::plan::types::StepRef;
-use crate::plan::world_plan::WorldPlan;
 use crate::wording::describer::describe_hosts;
+use crate::world::target::{HostTarget, Selection};
+use crate::world::types::StepRef;
+use crate::world::world_plan::WorldPlan;
 use dyn_clone::DynClone;
 use std::sync::Arc;
 use winstorm_base::{ActorId, RngFactory, RngStream, Scheduler, SimTime, SortedMap, SortedSet};

@@ -1,7 +1,7 @@
 //! The random choices that faults and workloads made in one run, in a form that a scenario can
 //! state explicitly.
 
-use crate::plan::types::{FaultRef, WorkloadRef};
+use crate::world::types::{FaultRef, WorkloadRef};
 use winstorm_base::SimTime;
 use winstorm_sim::HostId;
 

@@ -2,4 +2,5 @@
 
 pub(crate) mod action_context;
 pub(crate) mod drawn;
+pub(crate) mod impairments;
 pub(crate) mod occurrence;

@@ -5,11 +5,10 @@
 //! reverts them when it ends. The packets that they stop are only counted and never affect the run.
 
 use super::action_context::{ActionContext, ActionState};
-use crate::metrics::PacketEffect;
-use crate::metrics::PacketsHit;
-use crate::plan::types::FaultRef;
-use crate::plan::world_plan::WorldPlan;
-use crate::plugin::setup::DiskImpairment;
+use super::impairments::DiskImpairment;
+use crate::metrics::{PacketEffect, PacketsHit};
+use crate::world::types::FaultRef;
+use crate::world::world_plan::WorldPlan;
 use dyn_clone::DynClone;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedSet};
 use winstorm_sim::disk::Disk;

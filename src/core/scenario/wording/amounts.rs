@@ -1,10 +1,9 @@
 //! Formats times, probabilities, sizes and counts for `check --expand`.
 
-use crate::observation::condition::MetricCondition;
-use crate::plan::types::DurationRange;
+use crate::world::types::DurationRange;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{Odds, SimDuration, SimTime};
-use winstorm_language::limits::{Amount, CountRange, Figure, LimitValue};
+use winstorm_language::limits::{Amount, CountRange};
 use winstorm_language::values::SIZES;
 
 /// Formats a period of the run, such as `09:00..17:00`.
@@ -102,26 +101,6 @@ pub fn count_range(within: &CountRange) -> String {
         (None, Some(high)) => format!("at most {high}"),
         (None, None) => "any number of".to_string(),
     }
-}
-
-/// Describes the limit that an expectation places on a metric.
-pub(crate) fn metric_limit(metric: &MetricCondition) -> String {
-    let MetricCondition { definition, name, figure, limit } = metric;
-    let value = |v: LimitValue| match v {
-        LimitValue::Duration(d) => time(d),
-        LimitValue::Count(n) => n.to_string(),
-        LimitValue::Share(o) => odds(o),
-    };
-    let figure = match figure {
-        Figure::Max if definition.is_some_and(|definition| !definition.each) => "",
-        Figure::Max => "the maximum of ",
-        Figure::Min => "the minimum of ",
-        Figure::P50 => "the median of ",
-        Figure::P90 => "the 90th percentile of ",
-        Figure::P99 => "the 99th percentile of ",
-        Figure::Count => "the number of values of ",
-    };
-    format!("{figure}\"{}\" ({name}) is {}", metric.title(), limit.describe(value))
 }
 
 /// Formats a range of counts with its noun, such as `at least 2 nodes`.

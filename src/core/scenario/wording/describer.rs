@@ -1,7 +1,7 @@
 //! Describes hosts, addresses and subnets by their names in the scenario.
 
-use crate::plan::target::{HostTarget, Selection};
-use crate::plan::world_plan::WorldPlan;
+use crate::world::target::{HostTarget, Selection};
+use crate::world::world_plan::WorldPlan;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
 use winstorm_sim::HostId;

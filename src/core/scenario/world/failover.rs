@@ -4,10 +4,8 @@
 //! cluster without depending on that plugin.
 
 use super::world_plan::WorldPlan;
-use crate::metrics::distribution::Period;
-use crate::observation::condition::View;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, index_type};
+use winstorm_base::index_type;
 use winstorm_sim::{Host, HostId, World};
 use winstorm_wire::NetbiosName;
 
@@ -53,17 +51,6 @@ pub struct VirtualServer {
     pub state_now: fn(u32, &World) -> VirtualServerState,
     /// Returns whether a node has the given virtual address, and runs the whole service behind it.
     pub serves_at: fn(&Host, Ipv4Addr) -> bool,
-}
-
-/// The fact that the hosts of a workload run programs that connect to a [`VirtualServer`].
-pub struct ConnectsTo {
-    /// The server.
-    pub server: VirtualServerRef,
-    /// The server's TCP port.
-    pub port: u16,
-    /// Returns the periods up to the given time in which the workload's program on a host waited for
-    /// an answer, unless it had been given an outdated address.
-    pub unanswered: Box<dyn Fn(HostId, SimTime, &View<'_>) -> Vec<Period> + Send + Sync>,
 }
 
 // The plan digest hashes this text, so it must not contain the address of `state_now`.

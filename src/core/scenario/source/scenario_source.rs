@@ -45,7 +45,7 @@ pub struct ScenarioSource {
     /// The overrides that select a combination of a sweep.
     pub(crate) picks: Vec<String>,
     /// The edits that were applied after the overrides, for each call of [`crate::Plan::varied`].
-    pub(crate) edits: Vec<Vec<crate::plan::variation::Edit>>,
+    pub(crate) edits: Vec<Vec<crate::source::variation::Edit>>,
     /// The contents of the files that the scenario refers to.
     pub(crate) files: SortedMap<String, InputFile>,
     /// The place from which `files` were read.
