@@ -86,11 +86,10 @@ fn on_disks(
 /// Reads the short form of `full_disk`, whose first name shows whether it lists hosts or disks.
 fn fill_by_name(builder: &mut PlanBuilder<'_>, names: &Item) -> Option<Fault> {
     let first = names.items().first().and_then(Item::text).unwrap_or_default().trim();
-    let plan = &builder.plan;
-    if !plan.plugins.setups().any(|setup| setup.has_shared_disk(plan, first)) {
+    if !builder.shared_disks.contains(first) {
         return on_local_disks(builder, names, DiskImpairment::Full);
     }
-    if plan.host(first).is_some() {
+    if builder.plan.host(first).is_some() {
         let hint = format!("write {{ on = \"{first}\" }} or {{ disk = \"{first}\" }}");
         builder.out.refuse(names.span, format!("`{first}` is both a host and a shared disk"), hint);
         return None;

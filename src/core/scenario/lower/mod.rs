@@ -118,6 +118,7 @@ pub(crate) fn lower(
         host_entries: &host_entries,
         group_entries: Vec::new(),
         installing: Vec::new(),
+        shared_disks: SortedSet::new(),
         fault_labels: SortedMap::new(),
         plain_labels: SortedMap::new(),
         step_labels: SortedMap::new(),

@@ -100,6 +100,8 @@ pub struct PlanBuilder<'a> {
     /// While a key that installs a service is being read, the hosts on which that service will be
     /// installed.
     pub installing: Vec<HostId>,
+    /// Every name by which a fault can refer to a shared disk. The plugin that has the disk adds them.
+    pub shared_disks: SortedSet<String>,
     /// The faults by label. A fault that has an error is not in the plan, and maps to `None`.
     pub(super) fault_labels: SortedMap<String, Option<FaultRef>>,
     /// The steps by label. A step that has an error is not in the plan, and maps to `None`.

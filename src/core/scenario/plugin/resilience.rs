@@ -15,6 +15,9 @@ pub struct Resilience {
     pub adjustments: Vec<Variation>,
     /// Sentences about the services of this protocol that the table does not judge.
     pub omissions: Vec<String>,
+    /// A workload, as an inline TOML table, in which the hosts look up each other's names. The table uses
+    /// the first that a plugin offers, if the scenario has neither lookups nor services.
+    pub assumed_lookups: Option<String>,
     /// The time from the start of a host or service until the servers have replicated its names. No part
     /// fails before that.
     pub replication_time: SimDuration,

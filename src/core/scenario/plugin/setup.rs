@@ -34,6 +34,7 @@ use winstorm_wire::NameError;
 /// | resolve | answer references from faults, steps and expectations | [`Setup::host_selectors`] |
 /// | check | report settings without effect, and describe the plan | [`Setup::is_used_by`] |
 /// | install | build the world, once per run | [`Setup::install`] |
+/// | run | follow the faults of sites and of the network | [`Setup::fail_site`] |
 #[allow(unused_variables)]
 pub trait Setup: Sync {
     // Phase 1: declare.
@@ -97,12 +98,8 @@ pub trait Setup: Sync {
         None
     }
 
-    /// Returns `true` if `name` refers to a shared disk that this plugin has added to the plan.
-    fn has_shared_disk(&self, plan: &WorldPlan, name: &str) -> bool {
-        false
-    }
-
-    /// Builds the `slow_disk` or `full_disk` fault for the shared disks that `disks` names.
+    /// Builds the `slow_disk` or `full_disk` fault for the shared disks that `disks` names. See also
+    /// [`PlanBuilder::shared_disks`].
     fn shared_disk_fault(
         &self,
         builder: &mut PlanBuilder<'_>,
@@ -127,12 +124,6 @@ pub trait Setup: Sync {
         word: &str,
         within: Option<&str>,
     ) -> Option<Vec<String>> {
-        None
-    }
-
-    /// Returns a workload, as an inline TOML table, in which the hosts of `plan` look up each other's
-    /// names. A survival table uses it if the scenario has no lookups.
-    fn assumed_lookups(&self, plan: &Plan) -> Option<String> {
         None
     }
 
@@ -187,6 +178,8 @@ pub trait Setup: Sync {
     /// Sets up anything that spans several hosts. This method is called after every host has its
     /// services, adapters and registry.
     fn join(&self, builder: &mut WorldBuilder<'_>) {}
+
+    // Phase 6: run.
 
     /// Applies the `failure` of `site` to this plugin's hardware if it `begins`, or else reverts it.
     /// Failures may overlap.

@@ -46,7 +46,10 @@ impl Setup for ClusterSetup {
     fn read(&self, builder: &mut PlanBuilder<'_>, pass: ReadPass) {
         match pass {
             ReadPass::BeforeHosts => reserve_virtual_addresses(builder),
-            ReadPass::AfterHosts => read_clusters(builder),
+            ReadPass::AfterHosts => {
+                read_clusters(builder);
+                name_shared_disks(builder);
+            }
             ReadPass::Settings => clustered_servers(builder),
             ReadPass::Checks => check_ineffective_cluster_settings(builder),
         }
@@ -74,13 +77,6 @@ impl Setup for ClusterSetup {
         span: Span,
     ) -> KeywordMatch<HostTarget> {
         dynamic_node_target(builder, text, span)
-    }
-
-    fn has_shared_disk(&self, plan: &WorldPlan, name: &str) -> bool {
-        plan.clusters().iter().any(|cluster| {
-            let name = name.strip_prefix(&format!("{}/", cluster.name)).unwrap_or(name);
-            cluster.config.disks.iter().any(|disk| disk.name == name)
-        })
     }
 
     fn shared_disk_fault(
@@ -177,6 +173,16 @@ impl Setup for ClusterSetup {
                         .expect("the disk was attached above");
                 }
             }
+        }
+    }
+}
+
+/// Lets the short form of `full_disk` name each shared disk, with or without its cluster.
+fn name_shared_disks(builder: &mut PlanBuilder<'_>) {
+    for cluster in builder.plan.clusters() {
+        for disk in &cluster.config.disks {
+            builder.shared_disks.insert(disk.name.clone());
+            builder.shared_disks.insert(format!("{}/{}", cluster.name, disk.name));
         }
     }
 }

@@ -199,18 +199,6 @@ impl Setup for NameSetup {
         (word == "SERVER").then(|| plan.wins_servers().map(|s| plan.server_name(s)).collect())
     }
 
-    fn assumed_lookups(&self, plan: &Plan) -> Option<String> {
-        const HOSTS_MAX: usize = 200;
-        const LOOKUPS_PER_HOST: u64 = 200;
-        let all = Vec::from_iter(plan.host_refs().filter(|&host| plan.nbt_of(host).is_some()));
-        let sample = all.iter().step_by(all.len().div_ceil(HOSTS_MAX).max(1));
-        let hosts =
-            winstorm_language::document::quoted_list(sample.map(|&host| plan.name_of(host)));
-        let every = (plan.duration.secs() / LOOKUPS_PER_HOST).max(1);
-        let keys = format!("hosts = {hosts}, names = {hosts}, every = \"{every}s\", cache = false");
-        (all.len() > 1).then(|| format!("{{ lookups = {{ {keys} }}, estimated = true }}"))
-    }
-
     fn memory(&self, plan: &Plan) -> Vec<MemoryUse> {
         let caches = plan.sum_over_hosts(|host| plan.nbt_of(host).is_some().into());
         let caches = plan.has_lookups().then(|| MemoryUse::new("name caches", caches, 700));

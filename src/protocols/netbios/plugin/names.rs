@@ -1,7 +1,8 @@
 //! Declares the plugin for port 137, which NetBT and WINS share.
 
+use crate::explain::assumed_lookups;
 use crate::keys::setup::NameSetup;
-use winstorm_scenario::{Keywords, Plugin, Port};
+use winstorm_scenario::{Keywords, Plugin, Port, Reporting};
 
 /// Returns the plugin for the functionality that the NetBT client and the WINS server share, such as the
 /// name service port.
@@ -84,5 +85,6 @@ const NAMES: Plugin = Plugin {
         ..Keywords::EMPTY
     },
     setup: Some(&NameSetup),
+    reporting: Reporting { resilience: assumed_lookups::resilience, ..Reporting::EMPTY },
     ..Plugin::named("name-service")
 };

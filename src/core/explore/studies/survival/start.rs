@@ -51,6 +51,7 @@ pub(super) fn quiet_plan(
         }
     }
     let plugins = contributions(&flat);
+    let assumed_lookups = plugins.iter().find_map(|plugin| plugin.assumed_lookups.clone());
     let has_services = plugins.iter().any(|plugin| !plugin.reaction_time.is_zero());
     remarks.warnings.extend(plugins.iter().flat_map(|plugin| plugin.omissions.clone()));
     remarks.warnings.extend(ending_lookups(&flat));
@@ -67,7 +68,7 @@ pub(super) fn quiet_plan(
 
     if !has_services
         && !quiet.has_lookups()
-        && let Some(workload) = flat.plugins.setups().find_map(|setup| setup.assumed_lookups(&flat))
+        && let Some(workload) = assumed_lookups
     {
         quiet = quiet
             .varied(&[Edit::set(format!("{}.{ASSUMED_LOOKUPS}", Keys::WORKLOAD), workload)])?;
