@@ -1,6 +1,8 @@
 //! winstorm: a deterministic discrete-event simulator for Windows name resolution and failover.
 //!
-//! This crate is the public API. The `winstorm-*` crates behind it promise no stability.
+//! This crate is the public API. The `winstorm-*` crates behind it promise no stability. It exports
+//! what the examples and the guide to plugins need; a hook whose types are missing here serves the
+//! built-in protocols, and may change.
 //!
 //! # Running a scenario from a test
 //!
@@ -54,92 +56,66 @@ pub use winstorm_scenario::{Diagnostics, PluginError, Plugins};
 /// Time, random numbers and the interface of sans-IO state machines.
 pub mod machine {
     pub use winstorm_base::{
-        ByteRange, DurationRange, EnumNames, Machine, Now, Odds, Outbox, RngFactory, RngStream,
-        SimDuration, SimTime, SpareOutbox, TimerPhase, WallTime, earliest, enum_names,
+        Machine, Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, WallTime,
     };
 }
 
 /// Simulated hosts, the services that run on them and the events that they emit.
 pub mod sim {
-    pub use winstorm_base::{CpuWork, Scheduler};
-    pub use winstorm_registry::{KeyPath, Registry, Value};
-    pub use winstorm_sim::kernel::Kernel;
-    pub use winstorm_sim::net::{
-        InterfaceId, PacketHeader, StreamError, StreamEvent, SubnetId, TcpConfig, TcpStreamId,
-        Transport,
-    };
+    pub use winstorm_base::CpuWork;
+    pub use winstorm_registry::KeyPath;
+    pub use winstorm_sim::net::{PacketHeader, StreamEvent, SubnetId, TcpConfig, TcpStreamId};
     pub use winstorm_sim::{
-        Adapter, Addressees, Cloner, Handle, Host, HostContext, HostEvent, HostEventKind, HostId,
-        HostNotice, HostState, LogEntry, ObservedPacket, PacketStage, ProtocolEvent, Received,
-        Service, ServicePlacement, SharedValue, StopKind, Subscription, Topic, TopicReader, World,
+        Addressees, Cloner, Handle, Host, HostContext, HostEvent, HostEventKind, HostId, LogEntry,
+        ProtocolEvent, Received, Service, StopKind, Subscription, Topic, TopicReader, World,
     };
 }
 
 /// The keys of the scenario language, the parsed document and errors about it.
 pub mod language {
-    pub use winstorm_base::parse::ParseError;
     pub use winstorm_language::PluginKeys as Keys;
-    pub use winstorm_language::document::{Entry, Item, Span, Table, Toml};
-    pub use winstorm_language::grammar::{Choice, ContributedKeys, Key, Kind, Spec, Synonyms, key};
+    pub use winstorm_language::document::{Entry, Item, Span, Table};
+    pub use winstorm_language::grammar::{ContributedKeys, Kind, key};
     #[doc(hidden)]
     pub use winstorm_language::keys::__derive;
     pub use winstorm_language::keys::{Keys, Spanned, Value};
-    pub use winstorm_language::parameters::{EnumKind, keyword_enum};
-    pub use winstorm_scenario::{Diagnostic, Keyword, KeywordReader, keyword, table_keyword};
-
-    /// Parsers for scenario values such as addresses, sizes and times. Each parses the values of
-    /// one [`Kind`], and can be passed to [`Item::parse`].
-    pub mod values {
-        pub use winstorm_language::values::{
-            address, bandwidth, cidr, interval, odds, range, signed, size, time,
-        };
-    }
+    pub use winstorm_language::parameters::keyword_enum;
+    pub use winstorm_scenario::{Keyword, keyword, table_keyword};
 }
 
 /// The declaration of a plugin, and the services, actions and invariants that it adds to a plan.
 pub mod plugin {
-    pub use winstorm_scenario::observation::serving::is_serving;
     pub use winstorm_scenario::{
-        ActionContext, Checking, CompletedLookup, Condition, ConditionEvaluation, Describer,
-        Detail, DynamicTarget, EffectCheck, EntityKind, EventFilter, ExplainSections, Facts, Fault,
-        FaultPlan, History, HostHistory, HostOutage, HostPlan, HostTarget, HostView, IdleService,
-        InstalledPlan, InstalledService, Instrumentation, IntervalCondition, Invariant,
-        InvariantLog, InvariantSet, Investigator, KeywordMatch, Keywords, Level, MemoryUse,
-        MetricCondition, NextWork, Occurrence, PaceKeys, PerHostCondition, Plan, PlanBuilder,
-        PlanPart, Plugin, Port, Probe, ProbeSource, ReadPass, Recording, RegistryValues, Reporting,
-        Selection, Setup, Step, Tally, Tracing, Undo, View, ViewFn, WorkPace, Workload,
-        WorldBuilder, WorldPlan, host_at,
+        ActionContext, Checking, Condition, Detail, Fault, FaultPlan, History, HostView,
+        InstalledService, Instrumentation, Invariant, InvariantSet, Investigator, KeywordMatch,
+        Keywords, NextWork, Plan, PlanBuilder, Plugin, Port, Probe, ProbeSource, ReadPass,
+        Recording, Reported, Reporting, Setup, Step, Tracing, Undo, View, Workload, WorldBuilder,
+        WorldPlan, WriteKind, host_at,
     };
     pub use winstorm_scenario::{
-        Alternative, Approximation, Assumption, AssumptionKind, Edit, EntryDescription,
-        ExportedFile, NameServer, PacketFormat, ServiceDescription, ServiceRole, Variation,
+        Alternative, Approximation, Assumption, AssumptionKind, Edit, PacketFormat,
+        ServiceDescription, ServiceRole, Variation,
     };
     pub use winstorm_wire::NameError;
 }
 
-/// The explanation of failures: the questions that a history answers, and its findings.
+/// The explanation of failures: the questions that a plugin answers or asks.
 pub mod diagnosis {
-    pub use winstorm_scenario::actions::{FailedService, UnreplicatedValue, UnstartedService};
-    pub use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind, Findings, Hop, Origin};
+    pub use winstorm_scenario::metrics::CauseKind;
     pub use winstorm_scenario::{
-        CrashedService, FailedInvariant, FailedLookup, FailedMetric, HostUnavailable, Inquiry,
-        LeaseOption, MissingAddress, MissingName, Suspect, UnexpectedEvent, Unreachable,
+        FailedInvariant, FailedLookup, FailedMetric, Inquiry, Unreachable,
     };
 }
 
 /// The definition and collection of metrics, and the descriptions that reports use.
 pub mod metrics {
-    pub use winstorm_scenario::metrics::definition::{
-        Better, MetricDefinition, MetricRequirement, metrics,
-    };
+    pub use winstorm_scenario::Annotation;
+    pub use winstorm_scenario::metrics::definition::metrics;
     pub use winstorm_scenario::metrics::distribution::Distribution;
-    pub use winstorm_scenario::metrics::lookups::LookupResult;
     pub use winstorm_scenario::metrics::{
-        Caption, Counts, Excuse, Failover, Heading, Histogram, IncidentKind, LaneMarker, LaneTone,
-        Metric, NameEntries, NameEntry, PacketDescription, PacketFields, PlaceUpdate,
-        ProgramIdentity, Rank, Readings, Series, StateTableHeader, StateTables, Violation,
+        Heading, IncidentKind, Metric, PacketDescription, PacketFields, Readings, StateTableHeader,
+        StateTables, Violation,
     };
-    pub use winstorm_scenario::{Annotation, NameReader};
 }
 
 /// Returns the plugins that the `winstorm` program is built with.

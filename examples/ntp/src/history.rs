@@ -11,8 +11,8 @@ use winstorm::metrics::{Heading, Readings, Violation, metrics};
 use winstorm::plugin::{FaultPlan, History, Invariant, Plan, Port, Recording, View, host_at};
 use winstorm::sim::{HostEvent, HostId};
 
-// Defines `METRICS`. Each line has the metric's name, its unit ("1" for a count), which direction is
-// better, its requirement and its description.
+// Defines `METRICS`. Each entry has the metric's name, its title, its unit ("1" for a count), which
+// direction is better, its requirement, its role in the summary and its description.
 metrics! {
     UPDATES = "ntp.updates", "Clock updates", "1", Neither, has_ntp, Headline,
         "The number of replies from which clients set their clocks.";
@@ -49,6 +49,7 @@ impl History for TimeHistory {
     }
 }
 
+/// Reports the metric. Hooks are also called for runs without a time service, which have no history.
 pub(crate) fn measure(_: SimTime, view: &View<'_>, out: &mut Readings) {
     let Some(history) = view.history::<TimeHistory>() else { return };
     let total: u32 = history.updates.values().sum();

@@ -1,4 +1,4 @@
-//! The plugin, with its host key and its fault.
+//! The plugin, which registers the host key, the fault, the history and the functions that read it.
 
 use crate::history::{ACCURATE, METRICS, TimeHistory, answer, measure};
 use crate::machine::{Config, PORT, describe};

@@ -10,7 +10,7 @@ use std::net::Ipv4Addr;
 use std::sync::{Arc, Mutex};
 use winstorm::RunResult;
 use winstorm::machine::{SimDuration, SimTime};
-use winstorm::plugin::{InstalledPlan, InstalledService};
+use winstorm::plugin::InstalledService;
 use winstorm::sim::{CpuWork, HostContext, Received, Service, StopKind};
 use winstorm_base::Outbox;
 use winstorm_browser::fetch::{
@@ -20,6 +20,7 @@ use winstorm_browser::fetch::{
 use winstorm_browser::wire::browse::ServerType;
 use winstorm_browser::wire::smb::rap::{ListResponse, NOT_ACCEPTED};
 use winstorm_explore::RunOptions;
+use winstorm_scenario::InstalledPlan;
 use winstorm_sim::net::{StreamEvent, TcpConfig, TcpStreamId};
 use winstorm_test_size::sized;
 use winstorm_test_support::lab;

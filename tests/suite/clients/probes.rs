@@ -16,11 +16,13 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::{Arc, Mutex, MutexGuard};
 use winstorm::RunResult;
 use winstorm::machine::{SimDuration, SimTime};
-use winstorm::plugin::{InstalledPlan, InstalledService, Plan};
+use winstorm::plugin::{InstalledService, Plan};
 use winstorm::sim::{
-    CpuWork, HostContext, HostId, KeyPath, PacketHeader, Received, Service, StopKind, Value,
+    CpuWork, HostContext, HostId, KeyPath, PacketHeader, Received, Service, StopKind,
 };
 use winstorm_explore::RunOptions;
+use winstorm_registry::Value;
+use winstorm_scenario::InstalledPlan;
 use winstorm_sim::ProgramState;
 use winstorm_sim::net::{Capture, Frame, Station};
 

@@ -7,9 +7,10 @@ use crate::support::program::{expect_code, output_of};
 use serde_json::Value;
 use std::any::Any;
 use std::sync::Arc;
-use winstorm::diagnosis::{FailedLookup, Findings, Inquiry, Unreachable};
+use winstorm::diagnosis::{FailedLookup, Inquiry, Unreachable};
 use winstorm::plugin::{Investigator, Plugin, Port};
 use winstorm_explore::{Diagnosis, Investigation, RunOptions, TrialRunner, explain_impact};
+use winstorm_scenario::metrics::Findings;
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::{Plan, Plugins};
 
