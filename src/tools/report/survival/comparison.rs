@@ -8,6 +8,7 @@ use serde::Serialize;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_explore::studies::results::survival::{Effect, SurvivalTable, TableChanges};
 use winstorm_results::json::compact;
+use winstorm_results::statistics::judge_tables;
 use winstorm_scenario::metrics::Verdict;
 
 /// The number of worse cases, and of better ones, in the short summary of a comparison.
@@ -16,8 +17,7 @@ const CASES_MAX: usize = 12;
 /// The differences between two survival tables.
 #[derive(Debug, Serialize)]
 pub struct SurvivalComparison {
-    /// A failure if some case is worse, or more is out without a failure. Inconclusive if a case may be
-    /// worse, or if the newer table has fewer columns or more warnings.
+    /// The verdict of [`judge_tables`].
     pub verdict: Verdict,
     /// The folders of the older and of the newer table.
     folders: [String; 2],
@@ -41,19 +41,7 @@ impl SurvivalComparison {
         warnings.extend(
             new.warnings.iter().filter(|warning| !base.warnings.contains(warning)).cloned(),
         );
-        let verdict = if !changes.newly_out.is_empty()
-            || changes.effects.iter().any(|effect| effect.change.is_harm())
-        {
-            Verdict::Fail
-        } else if changes.compared == 0
-            || new.warnings.len() > base.warnings.len()
-            || !changes.missing_columns.is_empty()
-            || !changes.doubtful_cases.is_empty()
-        {
-            Verdict::Inconclusive
-        } else {
-            Verdict::Pass
-        };
+        let verdict = judge_tables(base, new, &changes);
         SurvivalComparison { verdict, folders, changes, warnings }
     }
 

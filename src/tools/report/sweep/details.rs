@@ -1,14 +1,13 @@
 //! The long lists of a sweep, for which only its page has room.
 
 use super::advice::replay_command;
-use super::contrasts::outliers;
 use super::tables::describe_failures;
 use crate::document::{Column, Document, Text, row};
 use crate::format::grouped;
 use crate::style::Paint;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key};
 use winstorm_explore::studies::results::sweep::Sweep;
-use winstorm_results::statistics::{ComparedMetric, label};
+use winstorm_results::statistics::{ComparedMetric, label, outliers};
 use winstorm_scenario::metrics::Verdict;
 
 /// The maximum number of failed runs listed on the page. The file `failures.csv` lists all of them.

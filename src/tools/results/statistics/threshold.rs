@@ -30,7 +30,7 @@ enum ChangeUnit {
 }
 
 /// A level that a larger share of the new runs exceeds than of the base's runs.
-pub struct Exceedance {
+pub(super) struct Exceedance {
     pub level: f64,
     /// The numbers of runs beyond the level, in the base and on the new side.
     pub runs: [usize; 2],
@@ -88,7 +88,7 @@ impl Threshold {
     /// For every value of the base, the share of new runs that exceed it by more than the allowed change
     /// must not be larger than the share of the base's runs that exceed it at all. This is first-order
     /// stochastic dominance with a tolerance. Returns the level that violates this most, if any does.
-    pub fn exceedance(&self, sides: [Vec<f64>; 2]) -> Option<Exceedance> {
+    pub(super) fn exceedance(&self, sides: [Vec<f64>; 2]) -> Option<Exceedance> {
         // With this sign, higher is always worse.
         let sign = if self.is_upper { 1.0 } else { -1.0 };
         let [base, new] = sides.map(|side| ascending(side.iter().map(|value| sign * value)));
@@ -120,7 +120,7 @@ impl Threshold {
 
     /// Returns whether the number of incidents per run may go from `base` to `new`. A percentage applies
     /// to this number too. An absolute change concerns only their length, and allows no further ones.
-    pub fn allows_incidents(&self, base: f64, new: f64) -> bool {
+    pub(super) fn allows_incidents(&self, base: f64, new: f64) -> bool {
         let percent =
             if self.unit == ChangeUnit::PercentOfBase { self.change.max(0.0) } else { 0.0 };
         !self.is_upper || new <= base * (1.0 + percent / 100.0)
