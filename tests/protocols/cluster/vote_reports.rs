@@ -254,7 +254,7 @@ fn tables_lanes_and_the_map_show_the_votes() {
             }
         }
         for lane in result.lanes.iter().filter(|lane| lane.host.is_some()) {
-            let labels = Vec::from_iter(lane.spans.iter().map(|(_, _, label)| label.as_str()));
+            let labels = Vec::from_iter(lane.spans.iter().map(|(_, _, label)| label.to_string()));
             writeln!(text, "lane {}: {}", lane.name, labels.join(" > ")).unwrap();
         }
         let topology = (plugin().reporting.topology)(&plan);
@@ -272,7 +272,7 @@ fn a_group_without_resources_is_not_drawn_as_troubled() {
     let (result, _) = run_keeping_world("votes", &cluster(2, "", "", ONLINE), options).unwrap();
     let lane = result.lanes.iter().find(|lane| lane.name.contains("cluster-group")).unwrap();
     let (_, tone, label) = lane.spans.last().unwrap();
-    assert_eq!((*tone, label.as_str()), (LaneTone::On, "empty, on n1"));
+    assert_eq!((*tone, &*label.to_string()), (LaneTone::On, "empty, on n1"));
 }
 
 #[test]

@@ -167,7 +167,7 @@ fn lanes_show_host_state_failover_and_owners_by_name() {
         let options = RunOptions { lanes: true, until: Some(minutes(20)), ..RunOptions::default() };
         let lanes = run_plan(plan, options).lanes;
         let spans = lanes.into_iter().find(|lane| lane.name == name).expect(name).spans;
-        spans.into_iter().map(|span| span.2).collect::<Vec<_>>().join("; ")
+        spans.into_iter().map(|span| span.2.to_string()).collect::<Vec<_>>().join("; ")
     };
     let sites = lab::plan(&(lab::SITES.to_string() + OUTAGE));
     assert_eq!(

@@ -84,7 +84,7 @@ fn a_pause_shows_at_once_in_conditions_and_lanes() {
     let options = winstorm_explore::RunOptions { lanes: true, ..Default::default() };
     let result = crate::lab::run_plan(&plan, options);
     let lane = result.lanes.iter().find(|lane| lane.name == "group \"db\"").expect("a lane");
-    assert!(lane.spans.iter().any(|span| span.2.starts_with("paused, on")), "{lane:?}");
+    assert!(lane.spans.iter().any(|span| span.2.to_string().starts_with("paused, on")), "{lane:?}");
 }
 
 #[test]

@@ -74,7 +74,7 @@ fn add_copies(tracked: &mut TrackedValue, changes: &[NameChange]) {
                             && (loss.first..=loss.last).contains(at)
                     });
                 let tone = if is_lost_change { LaneTone::Troubled } else { LaneTone::On };
-                lane.set(*at, tone, &changed.state);
+                lane.set(*at, tone, changed.state.as_str());
             }
             // Another entry shows that the copy can be read again.
             _ if changed.name == entry || is_off => lane.set(*at, LaneTone::Booting, "not set"),

@@ -218,6 +218,9 @@ pub const YES_OR_NO: &str = "yes or no";
 
 /// The suffix that marks a boolean series as meaning "none of the above". Such a series is true
 /// whenever all other boolean series of its chart are false. Its bars are drawn in gray.
+///
+/// Saved sweeps know a series by its name alone. The name has the form `SUBJECT: (none)`, and the axis
+/// of its chart the form `KIND: ROLE`, as in `files: (none)` and `group: owner`.
 pub const NONE_SERIES_SUFFIX: &str = "(none)";
 
 /// Returns `true` if values in `unit` can be summed and averaged, so that the median of several

@@ -48,8 +48,8 @@ pub use incident::{EventOrigin, Incident, IncidentKind, NotableEvent, PacketDesc
 pub use packet_fields::PacketFields;
 pub use picture::{
     Activity, CompositePart, EntryKind, Equipment, EquipmentPlace, Excerpt, HostComposite,
-    LaneMarker, LaneTone, ListUpdate, LostName, MessageDelivery, OfferedAction, Tally, TimeLane,
-    Topology, TrackedValue, ValueLoss,
+    LaneClause, LaneMarker, LaneText, LaneTone, ListUpdate, LostName, MessageDelivery,
+    OfferedAction, Tally, TimeLane, Topology, TrackedValue, ValueLoss,
 };
 pub use readings::{Caption, Failover, Heading, Rank, Readings};
 pub use result::{ProgramIdentity, RunResult};

@@ -31,6 +31,52 @@ pub enum LaneTone {
     Off,
 }
 
+/// The description of a state in a lane. It is displayed as its clauses, separated by commas.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, ts_rs::TS)]
+pub struct LaneText {
+    /// The parts that a diagram may reorder or show alone.
+    pub clauses: Vec<LaneClause>,
+    /// The name of the host that has the lane's resource.
+    pub owner: Option<String>,
+}
+
+/// One statement about a state, such as `serving WINS`.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, ts_rs::TS)]
+pub struct LaneClause {
+    /// The words, without a subject.
+    pub text: String,
+    /// The aspect of a host that the clause describes, such as `wins`, with the tone of that aspect.
+    pub aspect: Option<(&'static str, LaneTone)>,
+}
+
+impl LaneText {
+    /// Describes a resource on the host `owner`, after a clause about its `condition`, if any.
+    pub fn on_owner(condition: Option<&str>, owner: &str) -> LaneText {
+        let mut clauses = Vec::from_iter(condition.map(LaneClause::new));
+        clauses.push(LaneClause::new(format!("on {owner}")));
+        LaneText { clauses, owner: Some(owner.into()) }
+    }
+}
+
+impl LaneClause {
+    /// Creates a clause that belongs to no aspect.
+    pub fn new(text: impl Into<String>) -> LaneClause {
+        LaneClause { text: text.into(), aspect: None }
+    }
+}
+
+impl From<&str> for LaneText {
+    fn from(clause: &str) -> LaneText {
+        LaneText { clauses: vec![LaneClause::new(clause)], owner: None }
+    }
+}
+
+impl std::fmt::Display for LaneText {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&Vec::from_iter(self.clauses.iter().map(|clause| &*clause.text)).join(", "))
+    }
+}
+
 /// The state over time of a host, or of a resource that moves between hosts.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct TimeLane {
@@ -39,7 +85,7 @@ pub struct TimeLane {
     /// The host's actor, or `None` if the lane shows a resource.
     pub host: Option<ActorId>,
     /// The state changes, as `(start time, tone, description)`.
-    pub spans: Vec<(SimTime, LaneTone, String)>,
+    pub spans: Vec<(SimTime, LaneTone, LaneText)>,
 }
 
 impl TimeLane {
@@ -50,11 +96,12 @@ impl TimeLane {
 
     /// Sets the state from `at` on. This replaces a change made at the same instant, and adds no
     /// span if the state is unchanged.
-    pub fn set(&mut self, at: SimTime, tone: LaneTone, description: &str) {
+    pub fn set(&mut self, at: SimTime, tone: LaneTone, description: impl Into<LaneText>) {
+        let description = description.into();
         self.spans.pop_if(|(start, ..)| *start == at);
-        let current = self.spans.last().map(|(_, tone, description)| (*tone, &**description));
-        if current != Some((tone, description)) {
-            self.spans.push((at, tone, description.into()));
+        let current = self.spans.last().map(|(_, tone, description)| (*tone, description));
+        if current != Some((tone, &description)) {
+            self.spans.push((at, tone, description));
         }
     }
 }

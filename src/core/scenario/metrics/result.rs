@@ -131,7 +131,8 @@ impl RunResult {
             [&mut expectation.name, &mut expectation.detail].into_iter().chain(violation)
         });
         let lanes = self.lanes.iter_mut().chain(&mut self.activity.other_lanes).flat_map(|lane| {
-            lane.spans.iter_mut().map(|(.., label)| label).chain([&mut lane.name])
+            let clauses = lane.spans.iter_mut().flat_map(|(.., text)| &mut text.clauses);
+            clauses.map(|clause| &mut clause.text).chain([&mut lane.name])
         });
         let needs = self.impact.iter_mut().flat_map(|impact| &mut impact.needs);
         let texts = verdicts

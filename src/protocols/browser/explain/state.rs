@@ -70,6 +70,7 @@ pub(crate) fn lane(what: &HostEventKind<'_>, view: &HostView<'_>, out: &mut dyn 
         let best = statuses.filter(|status| status.keeps_list()).max_by_key(|status| status.role);
         let tone = |is_master| if is_master { LaneTone::Serving } else { LaneTone::On };
         let state = best.map(|status| (tone(status.is_master()), describe_role(status).into()));
+        // The map draws a star for this aspect while it is serving.
         out.set_host_state("browser", state);
     }
 }

@@ -22,8 +22,8 @@ use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{
-    ClusteredService, Excuse, Failover, Heading, Headline, Interruptions, LaneTone, Readings,
-    Subject, TimeLane, TrackedValue, ValueLoss,
+    ClusteredService, Excuse, Failover, Heading, Headline, Interruptions, LaneText, LaneTone,
+    Readings, Subject, TimeLane, TrackedValue, ValueLoss,
 };
 use winstorm_scenario::{Approximation, Plan, View, VirtualServerRef};
 
@@ -342,12 +342,12 @@ impl Measurement<'_> {
             if let GroupState::Serving(_) = change.state {
                 let tone =
                     if home == Some(node) { LaneTone::Serving } else { LaneTone::FailedOver };
-                lane.set(change.at, tone, &format!("on {owner}"));
+                lane.set(change.at, tone, LaneText::on_owner(None, owner));
             } else if is_empty && change.state == GroupState::NotOnline(node) {
-                lane.set(change.at, LaneTone::On, &format!("empty, on {owner}"));
+                lane.set(change.at, LaneTone::On, LaneText::on_owner(Some("empty"), owner));
             } else {
                 let state = change.state.impediment().unwrap_or("not online");
-                lane.set(change.at, LaneTone::Troubled, &format!("{state}, on {owner}"));
+                lane.set(change.at, LaneTone::Troubled, LaneText::on_owner(Some(state), owner));
             }
         }
         lane

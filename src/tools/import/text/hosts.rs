@@ -29,9 +29,17 @@ pub(super) enum HostSection {
 pub(crate) struct HostEntry {
     pub section: HostSection,
     pub template: HostTemplate,
-    pub oddities: Vec<String>,
+    pub oddities: Vec<Oddity>,
     /// The TOML text of the keys that the entry's hosts share.
     body: String,
+}
+
+/// A reason why a host needs review before WINS is retired.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Oddity {
+    pub text: String,
+    /// Whether the text lists the additional names that the host registers.
+    pub lists_names: bool,
 }
 
 /// The settings that hosts must have in common to share an entry. The fields also sort the entries.
@@ -41,7 +49,7 @@ struct EntryKey {
     /// Set for servers, each of which has an entry of its own.
     rank: Option<ServerRank>,
     subnet: Option<Prefix>,
-    oddities: Vec<String>,
+    oddities: Vec<Oddity>,
     body: String,
 }
 
@@ -125,7 +133,7 @@ impl ImportedNetwork {
         let first = &self.machines[&hosts[0]];
         page.line("");
         if !entry.oddities.is_empty() {
-            page.comment(&entry.oddities.join("; "));
+            page.comment(&Vec::from_iter(entry.oddities.iter().map(|odd| &*odd.text)).join("; "));
         }
         page.line(format_args!("[host.{key}]"));
         page.string("on", self.subnet_id(hosts[0]));
@@ -348,7 +356,7 @@ impl ImportedHost {
     }
 
     /// Returns the reasons why this host needs review before WINS is retired.
-    fn oddities(&self) -> Vec<String> {
+    fn oddities(&self) -> Vec<Oddity> {
         let is_usual = |name: &NetbiosName| {
             name.suffix() == Suffix::MESSENGER
                 || name.suffix().is_domain_suffix()
@@ -364,28 +372,29 @@ impl ImportedHost {
         let more =
             abbreviate_list(self.names_of_kind(false).filter(|name| !is_usual(name)).map(shown));
         let mut oddities = Vec::new();
+        let mut add = |text| oddities.push(Oddity { text, lists_names: false });
         if let Some(profile) = self.profile
             && self.is_before_2000()
         {
-            oddities.push(format!("{profile}, older than Windows 2000"));
+            add(format!("{profile}, older than Windows 2000"));
         }
         if self.computer.is_some_and(|name| !fits_dns(name.base())) {
-            oddities.push("not a valid DNS host name".into());
+            add("not a valid DNS host name".into());
         }
         if self.options.node_type == Some(NodeType::P) {
-            oddities.push("P-node: never broadcasts".into());
+            add("P-node: never broadcasts".into());
         }
         if !self.scope.is_none() {
-            oddities.push(format!("NetBIOS scope {}", self.scope.text()));
+            add(format!("NetBIOS scope {}", self.scope.text()));
         }
         if self.is_proxy {
-            oddities.push("WINS proxy".into());
+            add("WINS proxy".into());
         }
         if !self.extra_addresses.is_empty() {
-            oddities.push("multihomed".into());
+            add("multihomed".into());
         }
         if !more.is_empty() {
-            oddities.push(format!("also registers {more}"));
+            oddities.push(Oddity { text: format!("also registers {more}"), lists_names: true });
         }
         oddities
     }

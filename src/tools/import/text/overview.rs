@@ -28,6 +28,7 @@ impl ImportedNetwork {
 
     fn odd_rows(&self, entries: &[HostEntry]) -> Vec<[String; 1]> {
         let mut odd: SortedMap<&str, Vec<String>> = SortedMap::new();
+        let mut with_names = SortedMap::new();
         let reservations = self.dhcp_facts.iter().flat_map(|server| &server.reservations);
         let reservations = SortedSet::from_iter(reservations.map(|reservation| &reservation.at));
         for entry in entries {
@@ -40,7 +41,11 @@ impl ImportedNetwork {
                 _ => "WINS is configured manually, not by DHCP",
             };
             let manual = (has_own && self.scopes().next().is_some()).then_some(why);
-            for why in entry.oddities.iter().map(String::as_str).chain(manual) {
+            for oddity in &entry.oddities {
+                let rows = if oddity.lists_names { &mut with_names } else { &mut odd };
+                rows.entry(&oddity.text).or_default().push(entry.template.text.clone());
+            }
+            if let Some(why) = manual {
                 odd.entry(why).or_default().push(entry.template.text.clone());
             }
         }
@@ -54,8 +59,10 @@ impl ImportedNetwork {
             odd.entry("static mapping in WINS").or_default().push(name);
         }
         // List additional registered names last, because there are many and each takes a row.
-        let odd = sorted_by_key(odd, |(why, _)| why.contains('<'));
-        odd.into_iter().map(|(why, who)| [format!("{}: {why}", abbreviate_list(who))]).collect()
+        odd.into_iter()
+            .chain(with_names)
+            .map(|(why, who)| [format!("{}: {why}", abbreviate_list(who))])
+            .collect()
     }
 
     fn ids(&self, all: impl IntoIterator<Item = Ipv4Addr>) -> String {

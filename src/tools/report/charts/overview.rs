@@ -30,7 +30,7 @@ use winstorm_scenario::metrics::catalogue::{
     DIFFERING_RECORDS, FIRST_CHARTS, HOSTS_FOUND, STORM_CHARTS,
 };
 use winstorm_scenario::metrics::{
-    FaultSpan, LaneTone, RunResult, Subject, Tally, TimeLane, TrackedValue,
+    FaultSpan, LaneText, LaneTone, RunResult, Subject, Tally, TimeLane, TrackedValue,
 };
 
 /// The maximum number of lanes that show the state of a host or resource.
@@ -94,7 +94,7 @@ struct Span<'a> {
     from: f64,
     until: f64,
     tone: LaneTone,
-    description: &'a str,
+    description: &'a LaneText,
 }
 
 /// The requests for one service that one server answered.
@@ -239,7 +239,7 @@ impl<'r> Overview<'r> {
 
     /// Lays out the chart, or returns `None` if there is nothing to show. The place of a state in
     /// `troubles` decides its color.
-    fn chart(&self, others: &[Chart], troubles: &[&str]) -> Option<Chart> {
+    fn chart(&self, others: &[Chart], troubles: &[String]) -> Option<Chart> {
         let panels = self.panels(others);
         let mut lanes = self.lanes();
         let state_lanes = lanes.len();
@@ -272,7 +272,7 @@ impl<'r> Overview<'r> {
             text(&mut out, (layout.left - 10.0, middle), name, TEXT, Anchor::End, INK);
             let colour_of = |span: &Span<'_>| match span.tone {
                 LaneTone::Troubled if row >= state_lanes => FAULT,
-                LaneTone::Troubled => trouble_colour(troubles, span.description),
+                LaneTone::Troubled => trouble_colour(troubles, &span.description.to_string()),
                 tone => fill(tone),
             };
             let short_bars = self.lane(&mut out, &layout.lane(row), lane, &colour_of);
@@ -291,6 +291,8 @@ impl<'r> Overview<'r> {
         let steps_height = self.steps(&mut out, &whole);
 
         let mut height = whole.bottom + 58.0 + steps_height;
+        let unlabelled =
+            unlabelled.iter().map(|(label, colour)| (label.as_str(), *colour)).collect();
         for (row, entries) in short_bars_legend(unlabelled).chunks(SHORT_BARS_MAX).enumerate() {
             height += 24.0;
             let bottom_edge = Plot { left: MARGIN, ..layout.area(height, height) };
@@ -327,16 +329,16 @@ impl<'r> Overview<'r> {
         // The bar of a value that was lost at once has no room for a label.
         let mut spans = value.copies.iter().flat_map(|copy| &copy.spans);
         if let Some((.., lost)) = spans.rfind(|(_, tone, _)| *tone == LaneTone::Troubled) {
-            label += &format!(" (red value: {})", shorten(lost, TEXT, 120.0));
+            label += &format!(" (red value: {})", shorten(&lost.to_string(), TEXT, 120.0));
         }
         mark(out, plot, at, &label, FAULT, MARGIN + text_width(&title, TEXT + 1.0));
     }
 
     /// Returns the kinds of trouble that the lanes show, from top to bottom.
-    fn troubles(&self) -> Vec<&str> {
+    fn troubles(&self) -> Vec<String> {
         let spans = self.lanes().into_iter().flat_map(|lane| self.spans(lane));
         let troubled = spans.filter(|span| span.tone == LaneTone::Troubled);
-        unique_in_order(troubled.map(|span| span.description))
+        unique_in_order(troubled.map(|span| span.description.to_string()))
     }
 
     /// Marks the steps with numbered lines, and lists them under the time axis. Returns the height
@@ -604,13 +606,13 @@ impl<'r> Overview<'r> {
     }
 
     /// Draws `lane`, and returns the labels and colors of the bars of trouble that are too short for a label.
-    fn lane<'a>(
+    fn lane(
         &self,
         out: &mut Vec<Shape>,
         plot: &Plot,
-        lane: &'a TimeLane,
+        lane: &TimeLane,
         colour_of: &dyn Fn(&Span<'_>) -> Colour,
-    ) -> Vec<(&'a str, Colour)> {
+    ) -> Vec<(String, Colour)> {
         let mut unlabelled = Vec::new();
         for span in self.spans(lane) {
             let Span { from, until, tone, description } = span;
@@ -626,10 +628,11 @@ impl<'r> Overview<'r> {
             rect(out, (left, plot.top), (right - gap, plot.bottom), colour, 1.0);
 
             // In a short bar, fall back to one clause, a smaller font, or no text.
-            let mut clauses = description.split(", ");
+            let clauses = &description.clauses;
+            let description = &*description.to_string();
             // The note that databases differ comes last, and explains the bar's color.
-            let clause = if tone == LaneTone::Diverged { clauses.last() } else { clauses.next() };
-            let clause = clause.unwrap_or_default();
+            let clause = if tone == LaneTone::Diverged { clauses.last() } else { clauses.first() };
+            let clause = clause.map_or("", |clause| &clause.text);
             let mut choices =
                 [(description, TEXT), (clause, TEXT), (clause, SMALL_TEXT)].into_iter();
             if let Some((label, size)) =
@@ -640,7 +643,7 @@ impl<'r> Overview<'r> {
             } else if right - left >= 1.0 && matches!(tone, LaneTone::Diverged | LaneTone::Troubled)
             {
                 let label = if tone == LaneTone::Diverged { clause } else { description };
-                unlabelled.push((label, colour));
+                unlabelled.push((label.into(), colour));
             }
         }
         unlabelled
@@ -774,8 +777,8 @@ fn highest_stack(layers: &[Layer]) -> f64 {
 }
 
 /// Returns the color of the trouble `description`, which is one of the `troubles` of a chart.
-fn trouble_colour(troubles: &[&str], description: &str) -> Colour {
-    match troubles.iter().take(TROUBLES.len()).take_while(|&&other| other != description).count() {
+fn trouble_colour(troubles: &[String], description: &str) -> Colour {
+    match troubles.iter().take(TROUBLES.len()).take_while(|&other| other != description).count() {
         0 => fill(LaneTone::Troubled),
         place => TROUBLES[place - 1],
     }

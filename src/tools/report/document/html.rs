@@ -145,9 +145,9 @@ fn inline(Text { text, kind, .. }: &Text) -> String {
         TextKind::Code => element("code", "", &text),
         TextKind::File => format!("<a href=\"{text}\">{text}</a>"),
         TextKind::Time(at) => format!("<a href=\"#messages\" data-at=\"{at}\">{text}</a>"),
-        TextKind::Fault { from, until, hit } => format!(
-            "<a href=\"#messages\" data-at=\"{from}\" data-until=\"{until}\" data-hit=\"{}\">{text}</a>",
-            escape(hit)
+        TextKind::Fault { from, until, hosts } => format!(
+            "<a href=\"#messages\" data-at=\"{from}\" data-until=\"{until}\" data-hosts=\"{}\">{text}</a>",
+            winstorm_results::json::compact(hosts)
         ),
     }
 }

@@ -66,8 +66,8 @@ pub(crate) enum TextKind {
     File,
     /// A text that links to a time, in seconds, in the message diagram of a page.
     Time(f64),
-    /// The same for the period of a fault. `hit` describes the affected hosts.
-    Fault { from: f64, until: f64, hit: String },
+    /// The same for the period of a fault. `hosts` has the indices of the first affected hosts.
+    Fault { from: f64, until: f64, hosts: Vec<u32> },
     /// A cell of a heat map, from 0 for the lowest value to 1 for the highest.
     Heat(f64),
 }

@@ -5,7 +5,9 @@ use crate::format::pluralize;
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_scenario::metrics::catalogue::DIFFERING_RECORDS;
-use winstorm_scenario::metrics::{EventOrigin, FaultSpan, LaneTone, RunResult, Tally, TimeLane};
+use winstorm_scenario::metrics::{
+    EventOrigin, FaultSpan, LaneText, LaneTone, RunResult, Tally, TimeLane,
+};
 
 /// The maximum number of faults that are marked. The same limit applies separately to steps.
 pub(super) const MARKS_MAX: usize = 2_000;
@@ -35,7 +37,7 @@ pub(super) struct Lane {
 
 /// A tone, or null if the state was not recorded, and a description.
 #[derive(Default, PartialEq, Eq, PartialOrd, Ord, Serialize, TS)]
-pub(super) struct State(Option<LaneTone>, String);
+pub(super) struct State(Option<LaneTone>, LaneText);
 
 /// A marker on the time axis. Times are in microseconds.
 #[derive(Serialize, TS)]
@@ -108,7 +110,7 @@ pub(super) fn lanes(result: &RunResult, spans_max: usize) -> Lanes {
             if let Some((at, ..)) = rest.first() {
                 let omitted = format!("{} not shown", pluralize(rest.len() as u64, "later change"));
                 lane.times.push(micros(*at));
-                lane.states.push(states.intern(State(None, omitted)));
+                lane.states.push(states.intern(State(None, omitted.as_str().into())));
             }
             lanes.push(lane);
         }

@@ -143,10 +143,12 @@ fn reproductions(
         let mut detail =
             |label: &str, text: Text| rows.push(row!["", Paint::Dim.text(label), text]);
         let is_brief = file.kind == OutcomeKind::Impact && !limits.verbose;
-        for (label, text) in wording::reproduction_details(report, file.reproduction) {
-            if !is_brief || label == "fault" {
-                detail(label, text.into());
-            }
+        let mut details = wording::reproduction_details(report, file.reproduction);
+        if is_brief {
+            details.truncate(file.reproduction.faults.len());
+        }
+        for (label, text) in details {
+            detail(label, text.into());
         }
         if let Some(folder) = folder {
             let has_commands = limits.verbose || number == 1 && file.kind == OutcomeKind::Finding;

@@ -44,7 +44,8 @@ pub fn search_statements(report: &SearchReport) -> Vec<String> {
     statements
 }
 
-/// Returns the labeled lines that describe a reproduction: its faults, its failure and its cause.
+/// Returns the labeled lines that describe a reproduction: one for each fault, and then its failure
+/// and its cause.
 pub fn reproduction_details(
     report: &SearchReport,
     reproduction: &Reproduction,

@@ -251,7 +251,10 @@ fn fault_row(result: &RunResult, fault: &FaultSpan, metrics: &[&Metric], limits:
             selection::is_key_fault_metric(result, metric, metrics)
         })
     };
-    let period = TextKind::Fault { from: fault.from, until: fault.until, hit: fault.hit.clone() };
+    // The link needs only one dropped message, and a storm can hit a million hosts.
+    const LINKED_HOSTS_MAX: usize = 64;
+    let hosts = fault.hosts.iter().take(LINKED_HOSTS_MAX).map(|host| host.0).collect();
+    let period = TextKind::Fault { from: fault.from, until: fault.until, hosts };
     row![Text::of_kind(period, fault_time(fault, result)), fault.title()].with_notes(figures)
 }
 

@@ -174,10 +174,10 @@ for (const link of document.querySelectorAll<HTMLElement>("a[data-at]")) {
     seek(from);
   };
   // A fault also links to the first dropped request of the hosts that it hit, preferably a lookup.
-  const victims = link.dataset.hit?.match(/[^ ,]+/g);
+  const victims: number[] = JSON.parse(link.dataset.hosts ?? "[]");
   const during = lost.filter(
     (row) =>
-      row.at >= from && row.at <= until && (!victims || parties(row).some((host) => victims.includes(host.name))),
+      row.at >= from && row.at <= until && (!victims.length || parties(row).some((host) => victims.includes(host.index))),
   );
   const first = during.find((row) => row.label === "query") ?? during[0];
   const cell = link.closest("tr")?.lastChild;

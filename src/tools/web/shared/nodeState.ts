@@ -4,6 +4,7 @@ import {
   clausesOf,
   faultsOf,
   isActive,
+  type LaneClause,
   type LaneTone,
   lanesOf,
   type MapNode,
@@ -14,6 +15,7 @@ import {
   stateAt,
   symbolOf,
   TONES,
+  textOf,
   UNKNOWN,
 } from "./picture";
 
@@ -60,7 +62,7 @@ export function nodeStates(picture: Picture, at: number): NodeState[] {
   const groups = picture.nodes.filter((node) => node.kind === "group");
   const groupsByOwner = Map.groupBy(groups, (group) => {
     const lane = lanesOf(picture, group)[0];
-    return lane && stateAt(picture, lane, at)[1].match(/(?:^|, )on (.+)$/)?.[1];
+    return lane && stateAt(picture, lane, at)[1].owner;
   });
   return picture.nodes.map((node) => {
     const faults = faultsOf(picture, node).filter((mark) => isActive(picture, mark, at));
@@ -70,10 +72,13 @@ export function nodeStates(picture: Picture, at: number): NodeState[] {
     if (sizeOf(node.hosts) > 1) return foldedState(node, states, faults);
     const state = states[0] ?? UNKNOWN;
     // The state in the lane of a disk is that of its group.
-    if (node.kind === "disk")
-      return { tone: null, lines: [...details, { text: state[0] ? state[1].replace(/.*, on /, "on ") : "" }], faults };
+    if (node.kind === "disk") {
+      const { owner, clauses } = state[1];
+      const place = owner ? `on ${owner}` : textOf(clauses);
+      return { tone: null, lines: [...details, { text: state[0] ? place : "" }], faults };
+    }
     const lines: Line[] = clausesOf(state).map((clause, index) => ({
-      text: index && !clause.includes("master browser") ? clause : `${symbol([state[0], clause])} ${clause}`,
+      text: index && !isMasterBrowser(clause) ? clause.text : `${symbol(state[0], [clause])} ${clause.text}`,
     }));
     const owned = node.kind === "hosts" && groupsByOwner.get(node.name);
     if (owned) lines.push({ text: `◆ ${owned.map((group) => group.name).join(", ")}` });
@@ -90,7 +95,7 @@ export function siteState(own: NodeState, members: NodeState[]): NodeState {
   const lines = [...Map.groupBy(abnormal, ({ text }) => text)].map(([text, alike]) => {
     const count = alike.reduce((sum, state) => sum + state.count, 0);
     const who = (count === 1 && alike[0]?.name) || grouped(count);
-    return { text: `${symbolOf([alike[0]?.tone ?? null, text])} ${who} ${text}` };
+    return { text: `${symbolOf(alike[0]?.tone ?? null)} ${who} ${text}` };
   });
   // A site is not switched off because one of its hosts is.
   const isPartlyOff = worst?.rank === 0 && all.some(({ tone }) => tone !== "off");
@@ -114,13 +119,15 @@ export function fitLines(lines: Line[], count: number): Line[] {
   return [...kept.slice(0, count - 1), { text: `and ${kept.length - count + 1} more states`, isDetail: true }];
 }
 
-const symbol = (state: State) => (state[1].includes("master browser") ? "★" : symbolOf(state));
+const isMasterBrowser = ({ aspect }: LaneClause) => aspect?.[0] === "browser" && aspect[1] === "serving";
+
+const symbol = (tone: LaneTone | null, clauses: LaneClause[]) => (clauses.some(isMasterBrowser) ? "★" : symbolOf(tone));
 
 function ranked(state: State, isOffHarmful: boolean, count: number, name?: string): WorstState | undefined {
   const [tone] = state;
   if (!tone) return undefined;
   const rank = tone === "off" && isOffHarmful ? 0 : RANKS.indexOf(tone);
-  return { tone, text: clausesOf(state)[0] ?? "", rank, count, name };
+  return { tone, text: clausesOf(state)[0]?.text ?? "", rank, count, name };
 }
 
 /** Returns the state of a box of several hosts, with a line that counts the hosts in each state. */
@@ -129,8 +136,8 @@ function foldedState(node: MapNode, states: State[], faults: Mark[]): NodeState 
   const counts = [...Map.groupBy(states, (state) => state)].sort(([a], [b]) => order(a) - order(b));
   const size = sizeOf(node.hosts);
   const lines: Line[] = [{ text: plural(size, "host"), isDetail: true }];
-  for (const [state, hosts] of counts)
-    lines.push({ text: `${symbol(state)} ${grouped(hosts.length)} ${state[1]}`, tone: state[0] });
+  for (const [[tone, { clauses }], hosts] of counts)
+    lines.push({ text: `${symbol(tone, clauses)} ${grouped(hosts.length)} ${textOf(clauses)}`, tone });
   if (states.length < size) lines.push({ text: `? ${grouped(size - states.length)} not recorded` });
   const all = counts.flatMap(([state, hosts]) => ranked(state, faults.length > 0, hosts.length) ?? []);
   return { tone: null, lines, faults, worst: all.sort((a, b) => a.rank - b.rank)[0] };

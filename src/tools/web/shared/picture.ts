@@ -1,7 +1,7 @@
 // The recorded states of a run, as `src/tools/report/page/data.rs` writes them.
-import type { ChartPanel, Lane, LaneTone, MapNode, Mark, Picture, State } from "../generated/types";
+import type { ChartPanel, Lane, LaneClause, LaneTone, MapNode, Mark, Picture, State } from "../generated/types";
 
-export type { ChartPanel, Lane, LaneTone, MapNode, Mark, Picture, State };
+export type { ChartPanel, Lane, LaneClause, LaneTone, MapNode, Mark, Picture, State };
 /** Half-open ranges of host indices. */
 export type HostRanges = MapNode["hosts"];
 
@@ -16,9 +16,14 @@ export const TONES: Record<LaneTone, [string, string]> = {
   on: ["○", "on"],
 };
 
-export const UNKNOWN: State = [null, "not recorded"];
+const plainState = (tone: LaneTone | null, text: string): State => [
+  tone,
+  { clauses: [{ text, aspect: null }], owner: null },
+];
+export const UNKNOWN = plainState(null, "not recorded");
+const UNOWNED = plainState("off", "no owner");
 
-export const symbolOf = ([tone]: State) => (tone ? TONES[tone][0] : "?");
+export const symbolOf = (tone: LaneTone | null) => (tone ? TONES[tone][0] : "?");
 
 export const contains = (ranges: HostRanges, host: number | null) =>
   host !== null && ranges.some(([first, end]) => first <= host && host < end);
@@ -62,16 +67,18 @@ export function changeAt({ times }: Lane, at: number) {
 export function stateAt(picture: Picture, lane: Lane, at: number): State {
   const state = lane.states[changeAt(lane, at)];
   // Only the lane of a resource begins later than the run.
-  return picture.states[state ?? -1] ?? ["off", "no owner"];
+  return picture.states[state ?? -1] ?? UNOWNED;
 }
 
 export const isActive = (picture: Picture, mark: Mark, at: number) =>
   mark.kind === "fault" && mark.at <= at && (at < mark.until || mark.until === picture.end);
 
-/** Splits a description into its clauses. Those that explain an alarming symbol come first. */
-export function clausesOf([tone, text]: State) {
-  const isNormal = (clause: string) => tone !== "serving" && /^serving |^cluster member|browser$/.test(clause);
-  return text.split(", ").sort((a, b) => +isNormal(a) - +isNormal(b));
+/** Returns the clauses of a description. Those that explain an alarming symbol come first. */
+export function clausesOf([tone, { clauses }]: State) {
+  const isNormal = ({ aspect }: LaneClause) => tone !== "serving" && (aspect?.[1] === "serving" || aspect?.[1] === "on");
+  return clauses.toSorted((a, b) => +isNormal(a) - +isNormal(b));
 }
 
-export const describeState = (state: State) => `${symbolOf(state)} ${clausesOf(state).join(", ")}`;
+export const textOf = (clauses: LaneClause[]) => clauses.map((clause) => clause.text).join(", ");
+
+export const describeState = (state: State) => `${symbolOf(state[0])} ${textOf(clausesOf(state))}`;

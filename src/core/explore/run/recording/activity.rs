@@ -39,7 +39,7 @@ pub(crate) fn subnet_lanes(plan: &Plan, counts: &LookupCounts) -> Vec<TimeLane> 
             let all = alike.iter().map(|window| window.all).sum();
             let text = format!("{} of {} failed", grouped(failed), pluralize(all, "lookup"));
             let tone = if failed > 0 { LaneTone::Troubled } else { LaneTone::On };
-            lane.set(alike[0].start, tone, &text);
+            lane.set(alike[0].start, tone, text.as_str());
             total_failed += failed;
         }
         if total_failed > 0 {

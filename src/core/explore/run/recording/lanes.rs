@@ -6,7 +6,9 @@ use super::histories::Histories;
 use crate::run::schedule::Schedule;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
-use winstorm_scenario::metrics::{Activity, LaneMarker, LaneTone, LostName, Tally, TimeLane};
+use winstorm_scenario::metrics::{
+    Activity, LaneClause, LaneMarker, LaneText, LaneTone, LostName, Tally, TimeLane,
+};
 use winstorm_scenario::observation::serving::{is_server, is_silent_change, is_unreachable};
 use winstorm_scenario::{CompletedLookup, FailedLookup, HostView, Plan};
 use winstorm_sim::HostEventKind::{Down, Moved, Up};
@@ -272,10 +274,14 @@ fn mark_losses(lane: &mut TimeLane, losses: &[LostName]) {
         lost_count += change;
         let (_, tone, description) = &spans[spans.partition_point(|span| span.0 <= at) - 1];
         match tone {
-            _ if lost_count == 0 => lane.set(at, *tone, description),
-            LaneTone::Off | LaneTone::Booting => lane.set(at, *tone, description),
+            _ if lost_count == 0 => lane.set(at, *tone, description.clone()),
+            LaneTone::Off | LaneTone::Booting => lane.set(at, *tone, description.clone()),
             LaneTone::On => lane.set(at, LaneTone::Troubled, LACKS_NAME),
-            _ => lane.set(at, LaneTone::Troubled, &format!("{LACKS_NAME}, {description}")),
+            _ => {
+                let mut description = description.clone();
+                description.clauses.insert(0, LaneClause::new(LACKS_NAME));
+                lane.set(at, LaneTone::Troubled, description);
+            }
         }
     }
 }
@@ -289,6 +295,14 @@ impl HostLane {
         has_changed
     }
 
+    fn describe_aspects(&self) -> LaneText {
+        let mut clauses = Vec::with_capacity(self.aspects.len());
+        for (&aspect, (tone, text)) in &self.aspects {
+            clauses.push(LaneClause { text: text.clone(), aspect: Some((aspect, *tone)) });
+        }
+        LaneText { clauses, owner: None }
+    }
+
     fn draw(&mut self, at: SimTime, host: HostId, world: &World) {
         let is_unrouted = world.unrouted_network(host).is_some();
         let is_cut_off = is_unreachable(host, world);
@@ -296,7 +310,6 @@ impl HostLane {
         if !host.is_up() {
             self.aspects.clear();
         }
-        let text = Vec::from_iter(self.aspects.values().map(|(_, text)| &**text)).join(", ");
         let tone = self.aspects.values().map(|&(tone, _)| tone).max();
         let (tone, description) = match (host.state(), tone) {
             (HostState::Off, _) => (LaneTone::Off, "off"),
@@ -312,7 +325,7 @@ impl HostLane {
             (HostState::On, None) if is_unrouted => (LaneTone::Troubled, "foreign IP address"),
             (HostState::On, _) if is_cut_off => (LaneTone::Troubled, "unreachable"),
             (HostState::On, None) => (LaneTone::On, "on"),
-            (HostState::On, Some(tone)) => (tone, &*text),
+            (HostState::On, Some(tone)) => return self.lane.set(at, tone, self.describe_aspects()),
         };
         self.lane.set(at, tone, description);
     }

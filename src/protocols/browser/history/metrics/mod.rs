@@ -189,7 +189,8 @@ fn master_lane<'a>(
         if masters.is_empty() {
             lane.set(at, LaneTone::Off, "no master browser");
         } else {
-            lane.set(at, LaneTone::Serving, &format!("master browser: {}", masters.join(" and ")));
+            let text = format!("master browser: {}", masters.join(" and "));
+            lane.set(at, LaneTone::Serving, text.as_str());
         }
     }
     (!lane.spans.is_empty()).then_some(lane)

@@ -226,8 +226,8 @@ fn check_resource_properties(
         }
         is_complete = false;
         let doc = property(key).map_or("", |property| property.doc);
-        // The end of the help text only repeats that the key is required.
-        let doc = doc.split_once(" Required for").map_or(doc, |(meaning, _)| meaning);
+        // As in all doc comments, the first sentence is the summary.
+        let doc = doc.split_inclusive(". ").next().unwrap_or_default().trim_end();
         let diagnostic =
             Diagnostic::new(span, format!("{a_type} resource requires the key `{key}`"));
         builder.out.add(diagnostic.note(format!("`{key}`: {doc}")));
