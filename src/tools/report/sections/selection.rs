@@ -88,7 +88,6 @@ pub(super) fn faults(result: &RunResult, metrics: &[Vec<&Metric>], limits: Limit
     assert_eq!(metrics.len(), total, "each fault has a list of metrics");
     let ranking = result.faults_by_cost();
     let mut shown = if limits.verbose {
-        // `all_metrics` leaves out the metrics of exactly these faults.
         Vec::from_iter(0..total.min(limits.faults))
     } else {
         ranking.iter().take(limits.faults).map(|&(index, _)| index).collect()
@@ -132,8 +131,9 @@ pub(super) fn key_metrics(result: &RunResult, limits: Limits) -> ShownMetrics<'_
 /// Selects the metrics of the full summary, except those that are shown with their fault.
 pub(super) fn all_metrics(result: &RunResult, limits: Limits) -> ShownMetrics<'_> {
     assert!(limits.verbose, "only the full summary lists the first faults with all their metrics");
-    let with_faults =
-        Vec::from_iter(result.fault_metrics().into_iter().take(limits.faults).flatten());
+    let of_faults = result.fault_metrics();
+    let listed = faults(result, &of_faults, limits).shown;
+    let with_faults = Vec::from_iter(listed.iter().flat_map(|&index| &of_faults[index]));
     let mut shown = Vec::from_iter(&result.metrics);
     shown.retain(|metric| with_faults.iter().all(|other| other.name != metric.name));
     let total = shown.len();
@@ -220,6 +220,22 @@ fn most_informative<'a>(
 #[cfg(test)]
 mod tests {
     use super::*;
+    use winstorm_scenario::metrics::{FaultSpan, Headline};
+
+    #[test]
+    fn the_metrics_of_a_fault_beyond_the_limit_are_listed_once() {
+        let metric = FAILED_LOOKUPS.count(&["second"], 1.0);
+        let fault = |name: &str| FaultSpan { name: name.into(), ..FaultSpan::default() };
+        let result = RunResult {
+            faults: vec![fault("first"), fault("second")],
+            headlines: vec![Headline::new(Subject::Failover, metric.name.clone())],
+            metrics: vec![metric],
+            ..RunResult::default()
+        };
+        let limits = Limits { faults: 1, ..crate::limits::PAGE };
+        assert_eq!(faults(&result, &result.fault_metrics(), limits).shown, [0, 1]);
+        assert_eq!(all_metrics(&result, limits).total, 0);
+    }
 
     #[test]
     fn zeros_and_then_details_are_dropped_and_the_order_is_kept() {
