@@ -110,14 +110,23 @@ impl RunResult {
         headlines
             .retain(|headline| self.metric(&headline.metric).is_some_and(|metric| metric.n > 0));
 
+        // After an outage of a server, the convergence time is little more than its boot time.
+        let is_about_replication = fails_while_converging
+            || self.faults.get(main_fault).is_some_and(|fault| fault.separates_servers);
+        self.headlines = self.by_relevance(headlines, is_about_replication);
+    }
+
+    /// Sorts `headlines`: first those on what the scenario is about, and last the figures of zero.
+    fn by_relevance(
+        &self,
+        mut headlines: Vec<Headline>,
+        is_about_replication: bool,
+    ) -> Vec<Headline> {
         let is_about_storm =
             headlines.iter().any(|headline| self.is_storm_the_main_event(headline));
         // Hosts that merely boot before a fault are no storm.
         let has_storm = is_about_storm || !self.storms.is_empty();
         headlines.retain(|headline| headline.subject != Subject::Storm || has_storm);
-        // After an outage of a server, the convergence time is little more than its boot time.
-        let is_about_replication = fails_while_converging
-            || self.faults.get(main_fault).is_some_and(|fault| fault.separates_servers);
         winstorm_base::sort_by_key(&mut headlines, |headline| {
             let is_zero = self.metric(&headline.metric).is_some_and(|metric| metric.max == 0.0);
             let leads = match headline.subject {
@@ -128,7 +137,7 @@ impl RunResult {
             };
             (is_zero, !leads, headline.subject)
         });
-        self.headlines = headlines;
+        headlines
     }
 
     /// Returns the convergence times of the faults that hit a server or the path between two. After a fault

@@ -102,28 +102,9 @@ fn check_plugins(list: &[&'static Plugin], vocabulary: &Vocabulary) -> Result<()
         })
     })?;
 
-    let core = Vocabulary::default();
     let own = Vec::from_iter(list.iter().map(|plugin| vocabulary_of(&[plugin])));
     let tables = all_tables(vocabulary);
-    for table in tables.iter().filter(|table| vocabulary.added_to(table).next().is_some()) {
-        let added = |i: usize| own[i].added_to(table).collect();
-        check(&names, table.all_keys(&core).collect(), added, |a, b, _| {
-            (a.name == b.name).then(|| format!("the key `{}` of {}", a.name, table.what))
-        })?;
-    }
-
-    // The schema and contributed keys identify a table by its description.
-    let tables_of = |i: usize| {
-        let mut found: Vec<&'static Spec> = Vec::new();
-        let keys = tables.iter().flat_map(|table| own[i].added_to(table));
-        for key in keys {
-            add_tables(&core, &key.kind, &mut found);
-        }
-        found
-    };
-    check(&names, all_tables(&core), tables_of, |a, b, _| {
-        (a.what == b.what && !std::ptr::eq(a, b)).then(|| format!("the table name `{}`", a.what))
-    })?;
+    check_keys(&names, &own, vocabulary, &tables)?;
 
     let metrics = |i: usize| list[i].metrics().collect();
     check(&names, Catalogue::default().metrics().collect(), metrics, |a, b, same_owner| {
@@ -145,6 +126,36 @@ fn check_plugins(list: &[&'static Plugin], vocabulary: &Vocabulary) -> Result<()
         check_declarations(plugin, own, &tables)?;
     }
     Ok(())
+}
+
+/// Checks that no key or table is declared twice. `own` has the keys of each of the plugins `names`, and
+/// `vocabulary` and `tables` are those of all plugins together.
+fn check_keys(
+    names: &[&'static str],
+    own: &[Vocabulary],
+    vocabulary: &Vocabulary,
+    tables: &[&'static Spec],
+) -> Result<(), PluginError> {
+    let core = Vocabulary::default();
+    for table in tables.iter().filter(|table| vocabulary.added_to(table).next().is_some()) {
+        let added = |i: usize| own[i].added_to(table).collect();
+        check(names, table.all_keys(&core).collect(), added, |a, b, _| {
+            (a.name == b.name).then(|| format!("the key `{}` of {}", a.name, table.what))
+        })?;
+    }
+
+    // The schema and contributed keys identify a table by its description.
+    let tables_of = |i: usize| {
+        let mut found: Vec<&'static Spec> = Vec::new();
+        let keys = tables.iter().flat_map(|table| own[i].added_to(table));
+        for key in keys {
+            add_tables(&core, &key.kind, &mut found);
+        }
+        found
+    };
+    check(names, all_tables(&core), tables_of, |a, b, _| {
+        (a.what == b.what && !std::ptr::eq(a, b)).then(|| format!("the table name `{}`", a.what))
+    })
 }
 
 /// Checks that the declarations of `plugin` can take effect. `own` holds the keys that the plugin

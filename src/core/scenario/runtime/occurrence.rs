@@ -249,24 +249,30 @@ impl Occurrence {
             let hits_shared_storage = self.took_effect() && self.hosts.is_empty();
             return includes(&self.hosts) || hits_shared_storage && hosts.iter().any(is_node);
         }
-        let effects = || self.effects(world);
-        if self.broken.is_empty() && effects().all(is_mild)
-            || self.packets_hit(state, world).is_some_and(|packets| packets.count == 0)
-        {
+        let is_harmless = self.broken.is_empty() && self.effects(world).all(is_mild);
+        if is_harmless || self.packets_hit(state, world).is_some_and(|packets| packets.count == 0) {
             return false;
         }
-        let hits_link = effects()
-            .any(|effect| matches!(effect, RuleEffect::Impair { scope: RuleScope::Link(_), .. }));
-        let separates = |a: HostId, b: HostId| {
-            let primary = (world.host(a).subnet(), world.host(b).subnet());
-            let subnets_of = |host| world.adapters(host).map(|(_, subnet, _)| subnet);
-            let shared = subnets_of(a).filter(|&own| subnets_of(b).any(|other| other == own));
-            shared.map(|subnet| (subnet, subnet)).chain([primary]).any(|(here, there)| {
-                hits_link && here != there
-                    || self.lies_between((here, ActorId(a.0)), (there, ActorId(b.0)), now, world)
-            })
+        hosts.iter().any(|&a| hosts.iter().any(|&b| a < b && self.may_separate(a, b, now, world)))
+    }
+
+    /// Returns whether the occurrence acts on a subnet that `a` and `b` share, or between their first adapters.
+    fn may_separate(&self, a: HostId, b: HostId, now: SimTime, world: &World) -> bool {
+        let lies_between = |here, there| {
+            self.lies_between((here, ActorId(a.0)), (there, ActorId(b.0)), now, world)
         };
-        hosts.iter().any(|&a| hosts.iter().any(|&b| a < b && separates(a, b)))
+        for (_, subnet, _) in world.adapters(a) {
+            let is_shared = world.adapters(b).any(|(_, other, _)| other == subnet);
+            if is_shared && lies_between(subnet, subnet) {
+                return true;
+            }
+        }
+        let (here, there) = (world.host(a).subnet(), world.host(b).subnet());
+        // The route is not looked up, so any impaired link may be on it.
+        let hits_link = self
+            .effects(world)
+            .any(|effect| matches!(effect, RuleEffect::Impair { scope: RuleScope::Link(_), .. }));
+        hits_link && here != there || lies_between(here, there)
     }
 
     /// Ends the occurrence and reverts its effects.

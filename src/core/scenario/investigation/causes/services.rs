@@ -21,7 +21,7 @@ pub(super) fn not_running(ServiceRuns(target, service): &ServiceRuns, inquiry: &
     {
         let programs = &inquiry.view.plan.group_of(host).programs;
         if programs.iter().any(|program| same_program(&program.name, service)) {
-            explain(host, service, None, inquiry);
+            explain(host, service, Starter::Host, inquiry);
         } else {
             inquiry.ask(&CrashedService::new(host, service, (inquiry.at, inquiry.at)));
         }
@@ -63,12 +63,26 @@ pub(super) fn crashed(
 
 /// Answers [`FailedService`].
 pub(super) fn failed(question: &FailedService, inquiry: &mut Inquiry<'_>) {
-    explain(question.host, &question.service, Some(question.at_start), inquiry);
+    explain(
+        question.host,
+        &question.service,
+        Starter::Plugin { failed_at_start: question.at_start },
+        inquiry,
+    );
 }
 
-/// Reports why a service is not running. `at_start` is `None` unless a plugin started the service,
-/// and then says whether it failed while starting.
-fn explain(host: HostId, service: &str, at_start: Option<bool>, inquiry: &mut Inquiry<'_>) {
+/// What starts a service.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Starter {
+    Host,
+    /// A plugin, such as the cluster, which knows whether the service failed while starting.
+    Plugin {
+        failed_at_start: bool,
+    },
+}
+
+/// Reports why a service is not running.
+fn explain(host: HostId, service: &str, starter: Starter, inquiry: &mut Inquiry<'_>) {
     let plan = inquiry.view.plan;
     let world = inquiry.view.world;
     let Some(system) = world.host(host).system() else { return };
@@ -80,7 +94,7 @@ fn explain(host: HostId, service: &str, at_start: Option<bool>, inquiry: &mut In
     let Some(spec) = plan.group_of(host).programs.get(index) else { return };
 
     let subject = format!("{} on {}", spec.name, inquiry.name(host));
-    let stopped = if at_start == Some(true) {
+    let stopped = if matches!(starter, Starter::Plugin { failed_at_start: true }) {
         None
     } else {
         inquiry.view.hosts.latest_program_stop(host, index)
@@ -94,7 +108,8 @@ fn explain(host: HostId, service: &str, at_start: Option<bool>, inquiry: &mut In
     });
     let missing = ValueTest::needed_by(spec).find(|need| !need.holds(system.registry()));
 
-    let (code, key, reason, remedy) = if state == ProgramState::Starting && at_start.is_none() {
+    let (code, key, reason, remedy) = if state == ProgramState::Starting && starter == Starter::Host
+    {
         let reason = format!("is still starting, which takes {}", between(spec.starts_in));
         ("service.starting", ServiceKeys::STARTS_IN, reason, None)
     } else if let Some(fault) = fault {
@@ -105,7 +120,7 @@ fn explain(host: HostId, service: &str, at_start: Option<bool>, inquiry: &mut In
         let reason =
             format!("crashed at {}; it crashes every {} on average", clock(at), time(mean));
         ("service.crashes", ServiceKeys::CRASHES_EVERY, reason, None)
-    } else if !spec.automatic && stopped.is_none() && at_start.is_none() {
+    } else if !spec.automatic && stopped.is_none() && starter == Starter::Host {
         let reason = "was never started: it does not start automatically".into();
         ("service.not-automatic", ServiceKeys::AUTOMATIC, reason, Some("true"))
     } else if let Some(need) = &missing {
@@ -128,7 +143,7 @@ fn explain(host: HostId, service: &str, at_start: Option<bool>, inquiry: &mut In
     // If another node has the value, the way by which it should have come is a cause of its own.
     if let Some(test) = missing
         && key == ServiceKeys::NEEDS
-        && at_start.is_some()
+        && starter != Starter::Host
     {
         inquiry.ask(&MissingValue { host, test });
     }
