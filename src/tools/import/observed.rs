@@ -141,6 +141,18 @@ impl Export {
         if !asks && !uses_netbios && host.wins_servers.is_empty() && lease.is_none() {
             return;
         }
+        let subnet = by_mask.or_else(|| by_broadcast(address, host.broadcast_address?));
+        self.add_seen_clients(address, subnet, host, lease.map(|_| true));
+    }
+
+    /// Adds `host` as a client, and also the hosts on whose behalf it registered names.
+    fn add_seen_clients(
+        &mut self,
+        address: Ipv4Addr,
+        subnet: Option<Prefix>,
+        host: &SeenHost,
+        by_dhcp: Option<bool>,
+    ) {
         let mut names_of_others: SortedMap<Ipv4Addr, Vec<_>> = SortedMap::new();
         for (name, how) in &host.names {
             if stays_with_host(host, name) && !how.is_given_up {
@@ -151,12 +163,11 @@ impl Export {
         let is_own = |name: &NetbiosName| {
             !names_of_others.values().flatten().any(|(other, _)| other.base() == name.base())
         };
-        let subnet = by_mask.or_else(|| by_broadcast(address, host.broadcast_address?));
         self.clients.push(ClientFact {
             at: self.cite_file(),
             name: host.computer().filter(is_own).map(|name| name.text_in(self.code_page)),
             addresses: vec![(address, subnet)],
-            by_dhcp: lease.map(|_| true),
+            by_dhcp,
             options: options_in_use(host),
             search: if host.dns_suffixes.len() > 1 {
                 host.dns_suffixes.clone()
@@ -169,7 +180,6 @@ impl Export {
             names,
             ..ClientFact::default()
         });
-        // Add the hosts on whose behalf this one registered names.
         for (address, names) in names_of_others {
             let wins = non_empty(&host.wins_servers);
             let options = OptionFacts { wins, ..OptionFacts::default() };

@@ -34,27 +34,28 @@ pub(crate) enum NameVerdict {
 }
 
 impl NameVerdict {
+    /// Classifies one client's queries for `name`.
+    ///
+    /// DNS is considered first, because it replaces WINS on every subnet, and the methods that work
+    /// within a subnet next. In both cases, an answer that was relayed from WINS is ruled out first.
     pub(crate) fn of(
         seen: &SeenTraffic,
         name: NetbiosName,
         question: &SeenQuestion,
     ) -> NameVerdict {
         let SeenQuestion { wins, broadcast, dns, llmnr, mdns, .. } = question;
-        let is_near =
+        let replaces_wins =
             |way: &&SeenAnswers| way.is_found() && (!wins.is_found() || way.agrees_with(wins));
+        let dns_differs = wins.is_found() && !dns.agrees_with(wins);
         match question.noise {
             Some(rule) => NameVerdict::Noise(rule),
             _ if question.is_for_dns && wins.is_found() => NameVerdict::OnlyWins,
             _ if is_through_dns(seen, name, dns) => NameVerdict::ThroughDns,
-            _ if dns.is_incomplete && wins.is_found() && !dns.agrees_with(wins) => {
-                NameVerdict::DnsTruncated
-            }
-            _ if dns.is_found() && wins.is_found() && !dns.agrees_with(wins) => {
-                NameVerdict::Differs
-            }
+            _ if dns.is_incomplete && dns_differs => NameVerdict::DnsTruncated,
+            _ if dns.is_found() && dns_differs => NameVerdict::Differs,
             _ if dns.is_found() => NameVerdict::InDns,
             _ if is_through_proxy(seen, name, broadcast) => NameVerdict::ThroughProxy,
-            _ if [broadcast, llmnr, mdns].iter().any(is_near) => NameVerdict::SubnetOnly,
+            _ if [broadcast, llmnr, mdns].iter().any(replaces_wins) => NameVerdict::SubnetOnly,
             _ if wins.is_found() && is_host_name(&name) => NameVerdict::OnlyWins,
             _ if wins.is_found() => NameVerdict::NetbiosOnly,
             _ if wins.denied => NameVerdict::Dead,

@@ -181,7 +181,8 @@ fn note_defaults(group: &Group, table: &mut Table) {
     }
 }
 
-/// Returns the cluster's own group. Windows translates its name, so the name is the last resort.
+/// Returns the cluster's own group. Windows translates its name, so the type and the core
+/// resources take precedence over the name.
 pub(super) fn core_group(description: &Description) -> Option<&Group> {
     let cluster = &description.cluster;
     let is_core_resource = |resource: &ClusterObject| {
@@ -191,28 +192,28 @@ pub(super) fn core_group(description: &Description) -> Option<&Group> {
         ) || cluster.name_in(QuorumResource) == Some(&resource.name)
             || resource.name_in(DnsName).is_some_and(|name| name.key() == cluster.name.key())
     };
-    let has_only_a_name = |group: &&Group| {
-        let is_name = |resource: &ClusterObject| {
-            matches!(
-                resource.resource_type(),
-                Some(ResourceType::NetworkName | ResourceType::DistributedNetworkName)
-            )
-        };
-        let is_address =
-            |resource: &ClusterObject| resource.resource_type() == Some(ResourceType::IpAddress);
-        let mut resources = group.resources.iter();
-        group.object.keyword(GroupType).is_none()
-            && resources.clone().any(is_name)
-            && resources.all(|resource| {
-                is_name(resource) || is_address(resource) || !serves_clients(resource)
-            })
-    };
     let groups = || description.groups.iter();
     groups()
         .find(|group| group.object.keyword(GroupType) == Some(Keyword::CoreGroup))
         .or_else(|| groups().find(|group| group.resources.iter().any(is_core_resource)))
         .or_else(|| groups().find(|group| group.object.name.key() == "clustergroup"))
-        .or_else(|| groups().find(has_only_a_name))
+        .or_else(|| groups().find(|group| has_only_a_name(group)))
+}
+
+/// Returns `true` for a group of unknown type that offers clients only a network name and addresses.
+fn has_only_a_name(group: &Group) -> bool {
+    let mut has_name = false;
+    for resource in &group.resources {
+        match resource.resource_type() {
+            Some(ResourceType::NetworkName | ResourceType::DistributedNetworkName) => {
+                has_name = true
+            }
+            Some(ResourceType::IpAddress) => {}
+            _ if serves_clients(resource) => return false,
+            _ => {}
+        }
+    }
+    has_name && group.object.keyword(GroupType).is_none()
 }
 
 /// Returns `false` for a resource that no client would miss if it were alone in its group.

@@ -241,6 +241,38 @@ impl Networks {
     /// all other subnets.
     fn guess_interfaces(&mut self, description: &Description, interfaces: &mut [Vec<Interface>]) {
         let separate = self.separate_subnets(description);
+        let mut homes = self.known_homes(description, interfaces, &separate);
+        let sites = Vec::from_iter(description.nodes.iter().map(|node| description.site_of(node)));
+        let has_sites = sites.iter().any(|site| *site != sites[0]);
+        for (node, own) in interfaces.iter_mut().enumerate() {
+            if self.has_home(own) {
+                continue;
+            }
+            // The nodes of a site share a subnet. Other nodes are spread evenly.
+            let mut in_same_site =
+                (0..homes.len()).filter(|&other| has_sites && sites[other] == sites[node]);
+            let site_home = in_same_site.find_map(|other| homes[other]);
+            let population =
+                |subnet: &usize| homes.iter().filter(|home| **home == Some(*subnet)).count();
+            let emptiest = separate.iter().copied().min_by_key(population);
+            homes[node] = homes[node].or(site_home).or(emptiest);
+            let shared = (0..self.subnets.len()).filter(|subnet| !separate.contains(subnet));
+            for subnet in homes[node].into_iter().chain(shared) {
+                if own.iter().all(|known| known.subnet != subnet) {
+                    own.push(Interface { subnet, address: None });
+                }
+            }
+        }
+    }
+
+    /// Returns for each node the one of the `separate` subnets on which it has an interface or, failing
+    /// that, owns an online address.
+    fn known_homes(
+        &self,
+        description: &Description,
+        interfaces: &[Vec<Interface>],
+        separate: &[usize],
+    ) -> Vec<Option<usize>> {
         let known_home = |own: &Vec<Interface>| {
             own.iter().map(|interface| interface.subnet).find(|subnet| separate.contains(subnet))
         };
@@ -255,26 +287,7 @@ impl Networks {
                 }
             }
         }
-        let sites = Vec::from_iter(description.nodes.iter().map(|node| description.site_of(node)));
-        let has_sites = sites.iter().any(|site| *site != sites[0]);
-        for (node, own) in interfaces.iter_mut().enumerate() {
-            if self.has_home(own) {
-                continue;
-            }
-            let in_same_site =
-                (0..homes.len()).filter(|&other| has_sites && sites[other] == sites[node]);
-            let population =
-                |subnet: &usize| homes.iter().filter(|home| **home == Some(*subnet)).count();
-            let emptiest = separate.iter().copied().min_by_key(population);
-            homes[node] =
-                homes[node].or(in_same_site.filter_map(|other| homes[other]).next()).or(emptiest);
-            let shared = (0..self.subnets.len()).filter(|subnet| !separate.contains(subnet));
-            for subnet in homes[node].into_iter().chain(shared) {
-                if own.iter().all(|known| known.subnet != subnet) {
-                    own.push(Interface { subnet, address: None });
-                }
-            }
-        }
+        homes
     }
 
     /// Returns the subnets of which each node is on only one, and adds those that are missing. There is
@@ -318,7 +331,7 @@ pub(super) fn address_of(resource: &ClusterObject) -> Option<Ipv4Addr> {
     resource.address().or(in_name)
 }
 
-fn address_resources(group: &Group) -> impl Iterator<Item = &ClusterObject> {
+pub(super) fn address_resources(group: &Group) -> impl Iterator<Item = &ClusterObject> {
     group
         .resources
         .iter()

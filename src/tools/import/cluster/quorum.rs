@@ -622,24 +622,19 @@ fn odd_vote_loser(description: &Description) -> Option<usize> {
 fn find_witness(description: &Description) -> Witness<'_> {
     let cluster = &description.cluster;
     let named = cluster.name_in(QuorumResource);
-    let kind_of = |resource: &ClusterObject| match resource.resource_type()? {
-        ResourceType::FileShareWitness => Some(WitnessKind::FileShare),
-        ResourceType::CloudWitness => Some(WitnessKind::Cloud),
-        ResourceType::PhysicalDisk => Some(WitnessKind::Disk),
-        _ => None,
-    };
     let is_witness = |resource: &&ClusterObject| match named {
-        Some(name) => resource.name == *name && kind_of(resource).is_some(),
-        None => kind_of(resource).is_some_and(|kind| kind != WitnessKind::Disk),
+        Some(name) => resource.name == *name && witness_kind(resource).is_some(),
+        None => witness_kind(resource).is_some_and(|kind| kind != WitnessKind::Disk),
     };
     let stated = |kind| Witness { kind, resource: None, is_guessed: false };
     let guessed = |kind| Witness { kind, resource: None, is_guessed: true };
 
+    // An empty `QuorumResource` states that there is no witness.
     if named.is_none() && cluster.value(QuorumResource).is_some() {
         return stated(None);
     }
     if let Some(resource) = description.resources().find(is_witness) {
-        return Witness { resource: Some(resource), ..stated(kind_of(resource)) };
+        return Witness { resource: Some(resource), ..stated(witness_kind(resource)) };
     }
     match (cluster.keyword(QuorumType), named.map(|name| name.key())) {
         (Some(Keyword::NodeMajority), _) => stated(None),
@@ -651,20 +646,30 @@ fn find_witness(description: &Description) -> Witness<'_> {
         (_, Some(name)) if name == "cloudwitness" => stated(Some(WitnessKind::Cloud)),
         (_, Some(name)) if name.contains("disk") => guessed(Some(WitnessKind::Disk)),
         (_, Some(_)) => guessed(Some(WitnessKind::FileShare)),
-        (_, None) => {
-            let core = core_group(description).map_or(&[][..], |group| &group.resources);
-            let votes = description.nodes.iter().map(|node| node.number(DynamicWeight));
-            // Without a witness, the votes of the nodes add up to an odd number.
-            let is_even = votes.sum::<Option<u32>>().is_some_and(|votes| votes % 2 == 0);
-            if let Some(disk) = core.iter().find(|resource| kind_of(resource).is_some()) {
-                Witness { resource: Some(disk), ..guessed(Some(WitnessKind::Disk)) }
-            } else if core.is_empty()
-                && (is_even || cluster.number(WitnessDynamicWeight) == Some(1))
-            {
-                guessed(Some(WitnessKind::FileShare))
-            } else {
-                guessed(None)
-            }
-        }
+        (_, None) => guess_witness(description),
+    }
+}
+
+/// Guesses the witness from the core group's resources or, if none are known, from the votes.
+fn guess_witness(description: &Description) -> Witness<'_> {
+    let core = core_group(description).map_or(&[][..], |group| &group.resources);
+    if let Some(disk) = core.iter().find(|resource| witness_kind(resource).is_some()) {
+        return Witness { kind: Some(WitnessKind::Disk), resource: Some(disk), is_guessed: true };
+    }
+    let votes = description.nodes.iter().map(|node| node.number(DynamicWeight));
+    // Without a witness, the votes of the nodes add up to an odd number.
+    let is_even = votes.sum::<Option<u32>>().is_some_and(|votes| votes % 2 == 0);
+    let has_witness_vote = is_even || description.cluster.number(WitnessDynamicWeight) == Some(1);
+    let kind = (core.is_empty() && has_witness_vote).then_some(WitnessKind::FileShare);
+    Witness { kind, resource: None, is_guessed: true }
+}
+
+/// Returns the kind of witness that `resource` can be.
+fn witness_kind(resource: &ClusterObject) -> Option<WitnessKind> {
+    match resource.resource_type()? {
+        ResourceType::FileShareWitness => Some(WitnessKind::FileShare),
+        ResourceType::CloudWitness => Some(WitnessKind::Cloud),
+        ResourceType::PhysicalDisk => Some(WitnessKind::Disk),
+        _ => None,
     }
 }

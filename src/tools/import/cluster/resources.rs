@@ -6,14 +6,14 @@
 use super::description::Group;
 use super::groups::THRESHOLD_MAX;
 use super::names::Keys;
-use super::networks::address_of;
+use super::networks::{address_of, address_resources};
 use super::tables::Table;
 use super::{Draft, guesses};
 use crate::facts::Property::{self, *};
 use crate::facts::{ClusterObject, Keyword, ObjectName, PropertyValue, ResourceType};
 use crate::text::page::toml_string;
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, SimDuration, unique_in_order};
+use winstorm_base::{SimDuration, unique_in_order};
 use winstorm_language::document::{quoted_key, quoted_list};
 
 /// The guessed times that applications take to start.
@@ -84,36 +84,17 @@ impl Draft<'_> {
 
     /// Returns an address for each IP Address resource of `group`, in order.
     fn addresses_of(&mut self, group: &Group) -> Vec<GroupAddress> {
-        let is_address =
-            |resource: &&ClusterObject| resource.resource_type() == Some(ResourceType::IpAddress);
-        let resources = Vec::from_iter(group.resources.iter().filter(is_address));
-        let mut known = Vec::new();
-        for resource in &resources {
-            // The name of a resource may have the address of its network, and not its own.
-            let is_network = |address| {
-                self.networks
-                    .subnets
-                    .iter()
-                    .any(|subnet| subnet.prefix.map(Prefix::network) == Some(address))
-            };
-            let address = address_of(resource).filter(|&address| !is_network(address));
-            let subnet = address.and_then(|address| self.networks.containing(address));
-            let placed = address.zip(subnet.filter(|&subnet| self.networks.node_count(subnet) > 0));
-            known.push(placed.map(|(address, subnet)| GroupAddress {
-                address,
-                subnet,
-                is_guessed: false,
-            }));
-        }
+        let resources = Vec::from_iter(address_resources(group));
+        let known = Vec::from_iter(resources.iter().map(|resource| self.known_address(resource)));
 
         // An unknown address is with the owner if it is online, and otherwise in a subnet that has none yet.
         let owner_home = self.networks.home(self.description.owner_of(group).unwrap_or(0));
         let is_online = |resource: &ClusterObject| resource.state() == Some(Keyword::Working);
         let mut vacant = self.networks.homes();
         vacant.retain(|&home| known.iter().flatten().all(|address| address.subnet != home));
-        vacant.retain(|&home| {
-            home != owner_home || !resources.iter().any(|resource| is_online(resource))
-        });
+        if resources.iter().any(|resource| is_online(resource)) {
+            vacant.retain(|&home| home != owner_home);
+        }
         let mut vacant = vacant.into_iter().cycle();
         let mut addresses = Vec::new();
         for (resource, address) in resources.iter().zip(known) {
@@ -123,6 +104,19 @@ impl Draft<'_> {
             }));
         }
         addresses
+    }
+
+    /// Returns the address of `resource`, if a source shows it and a node is on its subnet.
+    fn known_address(&self, resource: &ClusterObject) -> Option<GroupAddress> {
+        let address = address_of(resource)?;
+        // The name of a resource may have the address of its network, and not its own.
+        let mut prefixes = self.networks.subnets.iter().filter_map(|subnet| subnet.prefix);
+        if prefixes.any(|prefix| prefix.network() == address) {
+            return None;
+        }
+        let subnet = self.networks.containing(address)?;
+        let has_nodes = self.networks.node_count(subnet) > 0;
+        has_nodes.then_some(GroupAddress { address, subnet, is_guessed: false })
     }
 
     /// Returns one new address for each subnet that a group needs to run on every node.

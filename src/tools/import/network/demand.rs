@@ -93,7 +93,8 @@ impl ImportedNetwork {
         let lacks_wins = self.live_servers().next().is_some()
             && !lookups().any(|lookup| lookup.asks_wins || lookup.needs_wins);
         // A name cache (which has line numbers) shows only ten minutes of one client's lookups.
-        if self.demands.is_empty() || lacks_wins || lookups().all(|lookup| lookup.at.has_line()) {
+        let has_only_caches = lookups().all(|lookup| lookup.at.has_line());
+        if self.demands.is_empty() || lacks_wins || has_only_caches {
             self.guess_demand(|_, _| true);
             let what = if self.demands.is_empty() {
                 "no lookups are simulated because no source contains names to look up"
@@ -104,14 +105,23 @@ impl ImportedNetwork {
         } else if self.has_database {
             // A capture shows neither the clients of other servers nor clients that were idle while
             // it ran.
-            let captures = exports.iter().filter(|export| export.format == Export::CAPTURE);
-            let shown =
-                captures.flat_map(|capture| &capture.clients).flat_map(|client| &client.addresses);
-            let shown =
-                shown.map(|&(address, _)| address).chain(lookups().map(|lookup| lookup.client));
-            let shown = SortedSet::from_iter(shown.map(|address| self.primary_address(address)));
+            let shown = self.observed_clients(exports);
             self.guess_demand(|address, host| host.owner.is_some() && !shown.contains(address));
         }
+    }
+
+    /// Returns the primary addresses of the hosts that appear in a capture or have a known lookup.
+    fn observed_clients(&self, exports: &[Export]) -> SortedSet<Ipv4Addr> {
+        let mut observed = SortedSet::new();
+        for export in exports {
+            if export.format == Export::CAPTURE {
+                let addresses = export.clients.iter().flat_map(|client| &client.addresses);
+                observed.extend(addresses.map(|&(address, _)| self.primary_address(address)));
+            }
+            observed
+                .extend(export.lookups.iter().map(|lookup| self.primary_address(lookup.client)));
+        }
+        observed
     }
 
     /// Adds a guessed workload for the hosts selected by `is_unknown`, whose real lookups are not

@@ -4,7 +4,7 @@ use super::machines::computer_name;
 use super::types::ImportedNetwork;
 use crate::facts::{Citation, ClientFact};
 use std::net::Ipv4Addr;
-use winstorm_base::{SortedMap, SortedSet};
+use winstorm_base::{Prefix, SortedMap, SortedSet};
 
 impl ImportedNetwork {
     /// Adds `clients`, each without the addresses that belong to another computer.
@@ -16,17 +16,8 @@ impl ImportedNetwork {
         &mut self,
         clients: impl Iterator<Item = &'a ClientFact> + Clone,
     ) {
-        // Captures, which have no line numbers, show one client per address.
-        let is_listed = |client: &ClientFact| client.at.has_line();
-        let mut users = SortedMap::<Ipv4Addr, SortedSet<_>>::new();
-        for client in clients.clone().filter(|client| is_listed(client)) {
-            let Some(name) = &client.name else { continue };
-            for (address, _) in client.addresses.iter().skip(1) {
-                users.entry(*address).or_default().insert(name);
-            }
-        }
-        users.retain(|_, names| names.len() > 1);
-        for (address, names) in &users {
+        let shared = shared_addresses(clients.clone());
+        for (address, names) in &shared {
             self.findings.guesses.push(format!(
                 "{} computers have the additional address {address}; it is assumed to be on a \
                  virtual network inside each of them, and is left out",
@@ -41,10 +32,9 @@ impl ImportedNetwork {
             };
             let mut client = ClientFact { addresses: Vec::new(), ..original.clone() };
             for (place, &(address, subnet)) in original.addresses.iter().enumerate() {
-                if place > 0 && users.contains_key(&address) {
-                    for servers in client.options.wins.iter_mut().chain(&mut client.options.dns) {
-                        servers
-                            .retain(|&server| subnet.is_none_or(|subnet| !subnet.contains(server)));
+                if place > 0 && shared.contains_key(&address) {
+                    if let Some(subnet) = subnet {
+                        remove_servers_in(subnet, &mut client);
                     }
                     continue;
                 }
@@ -86,5 +76,32 @@ impl ImportedNetwork {
         let held = has(other.base())?;
         let at = &self.holders.get(&(held, host.scope.clone()))?.at;
         Some((other.text_in(self.code_page), at.clone()))
+    }
+}
+
+/// Returns `false` for a client from a capture, which has no line numbers and shows one client per
+/// address.
+fn is_listed(client: &ClientFact) -> bool {
+    client.at.has_line()
+}
+
+/// Returns the additional addresses that several computers have, with the computers' names.
+fn shared_addresses<'a>(
+    clients: impl Iterator<Item = &'a ClientFact>,
+) -> SortedMap<Ipv4Addr, SortedSet<&'a String>> {
+    let mut users = SortedMap::<Ipv4Addr, SortedSet<_>>::new();
+    for client in clients.filter(|client| is_listed(client)) {
+        let Some(name) = &client.name else { continue };
+        for (address, _) in client.addresses.iter().skip(1) {
+            users.entry(*address).or_default().insert(name);
+        }
+    }
+    users.retain(|_, names| names.len() > 1);
+    users
+}
+
+fn remove_servers_in(subnet: Prefix, client: &mut ClientFact) {
+    for servers in client.options.wins.iter_mut().chain(&mut client.options.dns) {
+        servers.retain(|&server| !subnet.contains(server));
     }
 }

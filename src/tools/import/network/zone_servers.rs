@@ -19,6 +19,14 @@ use winstorm_dns::DnsSoftware;
 const STRICTEST_FIRST: [DnsSoftware; 4] =
     [DnsSoftware::Bind, DnsSoftware::Dnsmasq, DnsSoftware::Samba, DnsSoftware::Windows];
 
+/// The DNS server programs that the exports show.
+#[derive(Default)]
+struct ShownSoftware {
+    by_server: SortedMap<Ipv4Addr, SortedSet<DnsSoftware>>,
+    /// The programs of the exports that name no known server, such as named.conf.
+    unattributed: SortedSet<DnsSoftware>,
+}
+
 impl ImportedNetwork {
     /// Returns the address of the server that an SOA record, an NS record or a header calls `name`.
     fn name_server(&self, name: &str) -> Option<Ipv4Addr> {
@@ -113,41 +121,22 @@ impl ImportedNetwork {
         if self.dns_servers.is_empty() {
             return;
         }
-        // An export describes the first server that it names. The key `None` has the others, such
-        // as named.conf.
-        let mut shown: SortedMap<Option<Ipv4Addr>, SortedSet<DnsSoftware>> = SortedMap::new();
-        for fact in exports.iter().flat_map(|export| &export.zones) {
-            let of_zone =
-                self.zones.get(&fact.name).into_iter().flat_map(|zone| zone.servers.clone());
-            let mut servers = self.servers_in(fact).into_iter().chain(of_zone);
-            if let Some(software) = fact.software {
-                let server = servers.find(|server| self.dns_servers.contains(server));
-                shown.entry(server).or_default().insert(software);
-            }
-        }
-        let is_all_shown = self.dns_servers.iter().all(|server| shown.contains_key(&Some(*server)));
+        let shown = self.shown_software(exports);
         for server in self.dns_servers.clone() {
-            let held = || self.zones.values().filter(|zone| zone.servers.contains(&server));
-            let is_shown = shown.contains_key(&Some(server));
-            // A server without evidence of its own probably runs what its primary servers run.
-            let models = match held().next() {
-                _ if is_shown => vec![server],
-                Some(_) => held().map(|zone| zone.servers[0]).collect(),
-                None => self.dns_servers.clone(),
-            };
-            let keys = models.into_iter().map(Some);
-            let keys = keys.chain((!is_shown || is_all_shown).then_some(None));
-            let mut kinds =
-                SortedSet::from_iter(keys.filter_map(|key| shown.get(&key)).flatten().copied());
+            let mut kinds = self.possible_software(server, &shown);
             let excludes_windows = self.machines[&server].is_samba()
                 || matches!(self.dhcp_platform(server), Some(Platform::Unix | Platform::Appliance));
-            let is_linux = !is_shown && excludes_windows;
-            kinds.retain(|kind| !is_linux || *kind != DnsSoftware::Windows);
+            let is_linux = excludes_windows && !shown.by_server.contains_key(&server);
+            if is_linux {
+                kinds.remove(&DnsSoftware::Windows);
+            }
             // Among several kinds, assume one without GlobalNames, unless clients depend on WINS
             // lookup.
-            let uses_wins = asks_wins == Some(server)
-                || held()
-                    .any(|zone| zone.wins.is_some() && (!is_linux || zone.servers[0] == server));
+            let has_wins_lookup = |zone: &ImportedZone| {
+                zone.wins.is_some() && (!is_linux || zone.servers[0] == server)
+            };
+            let uses_wins =
+                asks_wins == Some(server) || self.zones_served_by(server).any(has_wins_lookup);
             let strictest = STRICTEST_FIRST.into_iter().find(|kind| kinds.contains(kind));
             let software = if uses_wins { Some(DnsSoftware::Windows) } else { strictest };
             let guessed = &mut self.machine(server).guessed;
@@ -162,6 +151,45 @@ impl ImportedNetwork {
         }
         self.drop_unused_global_names();
         self.add_internet_caveat();
+    }
+
+    /// Attributes the program that each export shows to the first DNS server that the export names.
+    fn shown_software(&self, exports: &[Export]) -> ShownSoftware {
+        let mut shown = ShownSoftware::default();
+        for fact in exports.iter().flat_map(|export| &export.zones) {
+            let Some(software) = fact.software else { continue };
+            let mut servers = self.servers_in(fact);
+            if let Some(zone) = self.zones.get(&fact.name) {
+                servers.extend(&zone.servers);
+            }
+            match servers.into_iter().find(|server| self.dns_servers.contains(server)) {
+                Some(server) => shown.by_server.entry(server).or_default().insert(software),
+                None => shown.unattributed.insert(software),
+            };
+        }
+        shown
+    }
+
+    /// Returns the programs that `server` may run according to the exports.
+    fn possible_software(&self, server: Ipv4Addr, shown: &ShownSoftware) -> SortedSet<DnsSoftware> {
+        if let Some(own) = shown.by_server.get(&server) {
+            let mut kinds = own.clone();
+            // If no server is left for the unattributed exports, they may describe any server.
+            if self.dns_servers.iter().all(|other| shown.by_server.contains_key(other)) {
+                kinds.extend(&shown.unattributed);
+            }
+            return kinds;
+        }
+        // A server without evidence of its own probably runs what its primary servers run.
+        let primaries = Vec::from_iter(self.zones_served_by(server).map(|zone| zone.servers[0]));
+        let peers = if primaries.is_empty() { &self.dns_servers } else { &primaries };
+        let of_peers = peers.iter().filter_map(|peer| shown.by_server.get(peer)).flatten();
+        of_peers.chain(&shown.unattributed).copied().collect()
+    }
+
+    /// Returns the zones of which `server` is the primary server or a replica.
+    fn zones_served_by(&self, server: Ipv4Addr) -> impl Iterator<Item = &ImportedZone> {
+        self.zones.values().filter(move |zone| zone.servers.contains(&server))
     }
 
     /// Removes the GlobalNames zone if no DNS server runs Windows.

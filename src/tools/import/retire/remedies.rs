@@ -240,6 +240,7 @@ impl<'a> Advisor<'a> {
 
         let settings_alone = if settings.is_empty() { Vec::new() } else { vec![settings.clone()] };
         let Some(label) = label else {
+            // The locator queries its domain's SRV records, and needs no record for the name.
             return if caller == CallerKind::Locator { settings_alone } else { Vec::new() };
         };
         let suffixes = site.suffixes_of(host);
@@ -255,13 +256,17 @@ impl<'a> Advisor<'a> {
 
         let mut ways = Vec::from_iter(self.records(hosted, &label, holder, wanted));
         if let Some(holder) = holder {
-            // A suffix takes one change per host, and records take one per label.
-            let lost = self.found_in.get(holder.zone.name.as_str());
-            let is_cheaper = lost.is_some_and(|lost| lost.hosts.len() < lost.labels.len());
+            let is_cheaper = self.is_suffix_cheaper(holder.zone.name.as_str());
             let suffix = vec![on_host(id, HostChange::Suffix(holder.zone.name.clone()))];
             ways.insert(if is_cheaper { 0 } else { ways.len() }, suffix);
         }
         ways.into_iter().map(|way| [settings.clone(), way].concat()).collect()
+    }
+
+    /// Returns `true` if searching `zone` takes fewer changes than adding records for its names. A
+    /// suffix takes one change per host, and records take one per label.
+    fn is_suffix_cheaper(&self, zone: &str) -> bool {
+        self.found_in.get(zone).is_some_and(|lost| lost.hosts.len() < lost.labels.len())
     }
 
     /// Returns the changes that give `host` the servers of `hosted` if it has no DNS server, and

@@ -584,6 +584,16 @@ fn exceptions(outcome: &Outcome<'_>, goal: &Goal) -> Vec<String> {
             abbreviate_list(with_netbios)
         ));
     }
+    lines.extend(exceptions_for_old_systems(goal));
+    if goal.disables_llmnr && !exempt.is_empty() {
+        lines.push(format!("These hosts keep LLMNR: {}.", abbreviate_list(&exempt)));
+    }
+    lines
+}
+
+/// Describes the hosts that keep NetBIOS for systems before Windows 2000, in one line per guess.
+fn exceptions_for_old_systems(goal: &Goal) -> Vec<String> {
+    let mut lines = Vec::new();
     let mut by_guess: SortedMap<_, Vec<_>> = SortedMap::new();
     for (id, guess) in &goal.keeps_netbios {
         by_guess.entry(guess).or_default().push(id);
@@ -598,9 +608,6 @@ fn exceptions(outcome: &Outcome<'_>, goal: &Goal) -> Vec<String> {
             line += &format!(" Needed only if this guess is wrong: {guess}.");
         }
         lines.push(line);
-    }
-    if goal.disables_llmnr && !exempt.is_empty() {
-        lines.push(format!("These hosts keep LLMNR: {}.", abbreviate_list(&exempt)));
     }
     lines
 }

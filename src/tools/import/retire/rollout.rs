@@ -183,16 +183,18 @@ fn add_host_changes(
     for (id, host) in site.hosts.iter().filter(|(_, host)| !host.is_appliance) {
         let on_host = |change| Change::Host(id.clone(), change);
         let is_server = site.wins_servers.contains_key(id);
-        // A server that runs Samba is its own client without being configured as one.
-        let is_implicit = is_server && host.is_samba() && host.wins == Vec::from_iter(host.address);
         let uses_kept_server = is_exempt(id) && !servers.kept.is_empty();
-        if uses_kept_server && host.has_netbios {
+        let new_servers = if uses_kept_server && host.has_netbios {
             // DHCP stops naming the kept servers, so a leased list must become a manual one.
-            if host.wins != servers.kept || host.has_leased_wins {
-                changes.insert(on_host(HostChange::Wins(servers.kept.clone())));
-            }
-        } else if !is_implicit && let Some(new) = servers.replacement(site, &host.wins) {
-            changes.insert(on_host(HostChange::Wins(new)));
+            (host.wins != servers.kept || host.has_leased_wins).then(|| servers.kept.clone())
+        } else if is_server && host.is_samba() && host.wins == host.address.as_slice() {
+            // A server that runs Samba is its own client without being configured as one.
+            None
+        } else {
+            servers.replacement(site, &host.wins)
+        };
+        if let Some(new_servers) = new_servers {
+            changes.insert(on_host(HostChange::Wins(new_servers)));
         }
 
         let has_wins = uses_kept_server || !servers.survivors.is_empty();
@@ -204,6 +206,7 @@ fn add_host_changes(
 
         let remains_server = is_server && !changes.contains(&Change::StopServer(id.clone()));
         if loses_netbios && host.has_netbios && !remains_server {
+            // One DHCP option covers a whole scope, but Samba ignores the NetBIOS options of a lease.
             changes.insert(match site.scope_of(host).filter(has_vendor_option) {
                 Some(scope) if !host.is_samba() => {
                     Change::Scope(scope.subnet.clone(), ScopeChange::NetbiosOff)

@@ -227,6 +227,26 @@ impl ImportedNetwork {
     }
 
     fn write_resolver(&self, machine: &ImportedHost, page: &mut TomlWriter) {
+        let keys = self.resolver_keys(machine);
+        let own = &machine.settings;
+        if own.order.is_some() || own.smb_order.is_some() || !own.hosts.is_empty() {
+            // TOML cannot add keys to an inline table, so all keys are dotted.
+            for key in &keys {
+                page.line(format_args!("dns.{key}"));
+                page.mark_guessed(machine.guess("dns"));
+            }
+            write_sources(machine, page);
+        } else if !keys.is_empty() {
+            page.set("dns", format_args!("{{ {} }}", keys.join(", ")));
+            page.mark_guessed(machine.guess("dns"));
+        } else if !self.dns_servers.is_empty() {
+            page.set("dns", true);
+        }
+    }
+
+    /// Returns the host's own DNS settings as `key = value`. A host without a lease has none, unless
+    /// both its servers and its suffixes are known.
+    fn resolver_keys(&self, machine: &ImportedHost) -> Vec<String> {
         let options = &machine.options;
         let servers =
             options.dns.as_ref().filter(|servers| !servers.is_empty() || machine.is_leased());
@@ -244,26 +264,8 @@ impl ImportedNetwork {
         if !machine.search.is_empty() || has_no_suffix {
             keys.push(format!("search = {}", toml_array(machine.search.iter().map(toml_string))));
         }
-        let is_needed = if machine.is_leased() {
-            !keys.is_empty()
-        } else {
-            servers.is_some() && keys.len() > 1
-        };
-        let own = &machine.settings;
-        if own.order.is_some() || own.smb_order.is_some() || !own.hosts.is_empty() {
-            if is_needed {
-                for key in &keys {
-                    page.line(format_args!("dns.{key}"));
-                    page.mark_guessed(machine.guess("dns"));
-                }
-            }
-            write_sources(machine, page);
-        } else if is_needed {
-            page.set("dns", format_args!("{{ {} }}", keys.join(", ")));
-            page.mark_guessed(machine.guess("dns"));
-        } else if !self.dns_servers.is_empty() {
-            page.set("dns", true);
-        }
+        let is_complete = servers.is_some() && keys.len() > 1;
+        if machine.is_leased() || is_complete { keys } else { Vec::new() }
     }
 }
 

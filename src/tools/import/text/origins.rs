@@ -4,7 +4,8 @@
 use super::page::{TomlWriter, toml_array, toml_string};
 use super::services::bounded;
 use crate::facts::{
-    DhcpServerFact, MachineRef, OptionFacts, OptionSyntax, Origin, OriginLevel, StatementFact,
+    DhcpServerFact, MachineRef, OptionFacts, OptionSyntax, Origin, OriginLevel, ReservationFact,
+    StatementFact,
 };
 use crate::network::{ImportedNetwork, PlacedScope};
 use std::net::Ipv4Addr;
@@ -122,30 +123,13 @@ impl ImportedNetwork {
             }
             let scope = self.scope_at(address).map(|scope| scope.options.clone());
             let received = reservation.options.or(&scope.unwrap_or_default());
-            let is_own = |origin: &Origin| {
-                let name =
-                    origin.name.as_deref().and_then(MachineRef::of).and_then(MachineRef::name);
-                origin.address == Some(reservation.address)
-                    || name.is_some() && name == reservation.name
-            };
-            // Several places may have the value. The ones that can enclose the host are likelier.
-            let is_elsewhere = |origin: &Origin| {
-                matches!(origin.level, OriginLevel::Class | OriginLevel::Reservation)
-                    || origin.network.is_some_and(|network| !network.contains(address))
-            };
-            let rank = |origin: &Origin| (!is_own(origin), is_elsewhere(origin));
             let mut attribute = |has_value: &dyn Fn(&OptionFacts) -> bool| {
-                let statements = fact.statements.iter().enumerate();
-                let candidates = statements.filter(|(_, statement)| has_value(&statement.options));
-                if let Some((index, _)) =
-                    candidates.min_by_key(|(_, statement)| rank(&statement.origin))
-                {
+                if let Some(index) = likeliest_statement(fact, reservation, address, has_value) {
                     all.entry(index).or_default().insert(toml_string(&host.id));
                 }
             };
-            if host.options.wins.as_ref().is_some_and(|own| !own.is_empty())
-                && received.wins.is_some()
-            {
+            let has_own_wins = host.options.wins.as_ref().is_some_and(|own| !own.is_empty());
+            if has_own_wins && received.wins.is_some() {
                 attribute(&|options| options.wins == received.wins);
             }
             if [host.options.node_type, received.node_type] == [Some(NodeType::P); 2] {
@@ -191,4 +175,25 @@ impl Entry {
     fn text(&self) -> String {
         format!("{{ {} }}", self.0.join(", "))
     }
+}
+
+/// Returns the index of the statement from which the reserved host at `address` most likely has a
+/// value: its own statement, or else one that can enclose the host, or else any with the value.
+fn likeliest_statement(
+    fact: &DhcpServerFact,
+    reservation: &ReservationFact,
+    address: Ipv4Addr,
+    has_value: &dyn Fn(&OptionFacts) -> bool,
+) -> Option<usize> {
+    let rank = |origin: &Origin| {
+        let name = origin.name.as_deref().and_then(MachineRef::of).and_then(MachineRef::name);
+        let is_own = origin.address == Some(reservation.address)
+            || (name.is_some() && name == reservation.name);
+        let is_elsewhere = matches!(origin.level, OriginLevel::Class | OriginLevel::Reservation)
+            || origin.network.is_some_and(|network| !network.contains(address));
+        (!is_own, is_elsewhere)
+    };
+    let statements = &fact.statements;
+    let candidates = (0..statements.len()).filter(|&index| has_value(&statements[index].options));
+    candidates.min_by_key(|&index| rank(&statements[index].origin))
 }

@@ -122,22 +122,16 @@ impl NameListener {
         let NameMessage { packet, ref decoded, name, from, to } = *message;
         let record = decoded.answer.as_ref()?;
         if record.rr_type == TYPE_NBSTAT {
-            for listed in record.node_status()?.names() {
-                tables.name(packet, listed.name, listed.flags.is_group())?;
-                tables.host(from)?.node_type.get_or_insert(listed.flags.node_type());
-            }
-            return Some(());
+            return node_status_answer(message, tables);
         }
         let is_positive = decoded.flags.rcode() == Rcode::Ok && record.rr_type == TYPE_NB;
         let addresses = record.entries().filter(|_| is_positive).map(|entry| entry.address);
         let is_own = addresses.clone().any(|address| address == from);
         let was_asked = |whom| {
-            self.queries.has(
-                query_key(packet.to, whom, decoded.id, name),
-                packet.time,
-                ANSWER_WITHIN,
-            )
+            let key = query_key(packet.to, whom, decoded.id, name);
+            self.queries.has(key, packet.time, ANSWER_WITHIN)
         };
+        // The recursion available flag marks the response of a name server (RFC 1002 section 4.2.1.1).
         let as_server = decoded.flags == decoded.flags.with_recursion_available(true);
         let is_of_wins = match (was_asked(from), was_asked(BROADCAST)) {
             (true, true) => as_server,
@@ -145,10 +139,11 @@ impl NameListener {
             (false, true) => false,
             // The capture holds only one direction. Samba hosts answer for their own names with a
             // server's flags, so those answers are excluded.
-            _ if as_server
-                && !is_own
-                && (is_positive || !tables.seen.servers.contains_key(&to)) =>
-            {
+            (false, false) if as_server && !is_own => {
+                // A negative response to a WINS server may be a client's reply to a challenge.
+                if !is_positive && tables.seen.servers.contains_key(&to) {
+                    return None;
+                }
                 tables.list(to, |host| &mut host.wins_servers, from);
                 true
             }
@@ -217,6 +212,15 @@ fn count_request(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<(
         tables.list(message.from, |host| &mut host.wins_servers, message.to);
     }
     tables.server(message.to).map(|server| server.requests += 1)
+}
+
+/// Records the names and the node type that a host lists in a node status response.
+fn node_status_answer(message: &NameMessage<'_>, tables: &mut SeenTables) -> Option<()> {
+    for listed in message.decoded.answer.as_ref()?.node_status()?.names() {
+        tables.name(message.packet, listed.name, listed.flags.is_group())?;
+        tables.host(message.from)?.node_type.get_or_insert(listed.flags.node_type());
+    }
+    Some(())
 }
 
 /// Processes a registration, refresh or release.

@@ -108,12 +108,6 @@ impl NameKinds {
     }
 
     fn rule(&self, name: NetbiosName, question: &SeenQuestion) -> Option<NoiseRule> {
-        let plain = name.with_suffix(Suffix::WORKSTATION);
-        let is_of_no_domain =
-            name.suffix() == Suffix::DOMAIN_CONTROLLERS && !self.domains.contains(&plain);
-        let is_dotted = name.base().contains(&b'.') && is_host_name(&name);
-        // A server that did not answer may still have known the domain.
-        let is_open = question.wins.asked > 0 && !question.wins.denied;
         Some(match (name.base(), name.suffix()) {
             (b"WPAD", _) => NoiseRule::Wpad,
             (b"ISATAP", _) => NoiseRule::Isatap,
@@ -129,21 +123,30 @@ impl NameKinds {
                 NoiseRule::Browsing
             }
             _ if question.is_found() => return None,
-            (_, Suffix::DOMAIN_MASTER) if !is_open && !self.domains.contains(&plain) => {
-                NoiseRule::Browsing
-            }
-            _ if is_dotted && !self.computers.contains(&plain) => NoiseRule::Dotted,
-            _ if !is_of_no_domain => return None,
-            (base, _) if self.computers.contains(&plain) || is_default_computer_name(base) => {
-                NoiseRule::ComputerAsDomain
-            }
-            (base, _)
-                if WORKGROUPS.contains(&base) || (!is_open && self.groups.contains(&plain)) =>
-            {
-                NoiseRule::WorkgroupAsDomain
-            }
-            _ => return None,
+            _ => return self.rule_for_unresolved(name, question),
         })
+    }
+
+    /// Applies the rules that hold only for a name that was not found.
+    fn rule_for_unresolved(&self, name: NetbiosName, question: &SeenQuestion) -> Option<NoiseRule> {
+        let base = name.base();
+        let plain = name.with_suffix(Suffix::WORKSTATION);
+        let is_unknown_domain = |suffix| name.suffix() == suffix && !self.domains.contains(&plain);
+        // A server that did not answer may still have known the domain.
+        let is_open = question.wins.asked > 0 && !question.wins.denied;
+        if is_unknown_domain(Suffix::DOMAIN_MASTER) && !is_open {
+            Some(NoiseRule::Browsing)
+        } else if base.contains(&b'.') && is_host_name(&name) && !self.computers.contains(&plain) {
+            Some(NoiseRule::Dotted)
+        } else if !is_unknown_domain(Suffix::DOMAIN_CONTROLLERS) {
+            None
+        } else if self.computers.contains(&plain) || is_default_computer_name(base) {
+            Some(NoiseRule::ComputerAsDomain)
+        } else if WORKGROUPS.contains(&base) || (!is_open && self.groups.contains(&plain)) {
+            Some(NoiseRule::WorkgroupAsDomain)
+        } else {
+            None
+        }
     }
 }
 

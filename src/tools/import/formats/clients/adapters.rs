@@ -100,12 +100,8 @@ impl Export {
         adapters: Vec<Adapter>,
     ) {
         let adapters = self.real_adapters(adapters);
-        if client
-            .name
-            .iter()
-            .flat_map(|name| name.chars())
-            .any(|c| self.code_page.encode(c).is_none())
-        {
+        let name = client.name.as_deref().unwrap_or_default();
+        if name.chars().any(|c| self.code_page.encode(c).is_none()) {
             let why = "the computer's name is not in the OEM code page; select it with --code-page";
             self.warn(line, why.into());
         }
@@ -117,51 +113,25 @@ impl Export {
             }
             return;
         };
-        let bound = Vec::from_iter(adapters.iter().filter(|adapter| adapter.has_netbios()));
+        let has_netbios = adapters.iter().any(Adapter::has_netbios);
         client.addresses.clone_from(&main.addresses);
         for adapter in &adapters[1..] {
             if adapter.is_tunnel() {
                 let why = "a PPP or VPN adapter; its servers are imported, but not its address";
                 self.warn(adapter.line, LineIssue::left_out(why));
-            } else if !adapter.has_netbios() && !bound.is_empty() {
+            } else if !adapter.has_netbios() && has_netbios {
                 let why = "an additional adapter on which NetBIOS is disabled";
                 self.warn(adapter.line, LineIssue::left_out(why));
             } else {
                 client.addresses.extend(&adapter.addresses);
             }
         }
-        if !main.has_netbios() && !bound.is_empty() {
+        if !main.has_netbios() && has_netbios {
             let why = "NetBIOS is disabled on this adapter only, but is simulated on all adapters";
             self.warn(main.line, LineIssue::warning(why));
         }
-        // A connected VPN's DNS servers are queried first.
-        let for_dns = sorted_by_key(&adapters, |adapter| !adapter.is_tunnel());
-        let dns = [&client.options.dns]
-            .into_iter()
-            .chain(for_dns.iter().map(|adapter| &adapter.options.dns));
-        let wins = merge_servers(bound.iter().map(|adapter| &adapter.options.wins), main);
-        let suffixes = adapters.iter().map(|adapter| &adapter.options.domain);
-        let suffixes = [&client.options.domain].into_iter().chain(suffixes).flatten();
-        let suffixes = unique_in_order(suffixes.cloned());
-        let is_enabled = bound.iter().any(|adapter| adapter.options.netbios == Some(true));
-        let options = OptionFacts {
-            wins: if bound.is_empty() { Some(Vec::new()) } else { wins },
-            netbios: (is_enabled || bound.is_empty()).then_some(is_enabled),
-            netbios_scope: bound.iter().find_map(|adapter| adapter.options.netbios_scope.clone()),
-            router: if main.is_tunnel() { None } else { main.options.router },
-            dns: merge_servers(dns, main),
-            domain: suffixes.first().cloned(),
-            alternatives: bound
-                .iter()
-                .flat_map(|adapter| adapter.options.alternatives.clone())
-                .collect(),
-            ..OptionFacts::default()
-        };
-        if client.search.is_empty() && suffixes.len() > 1 {
-            client.search = suffixes;
-        }
-        let options = options.or(&client.options);
-        self.clients.push(ClientFact { options, by_dhcp: main.by_dhcp, ..client });
+        merge_options(&mut client, main, &adapters);
+        self.clients.push(ClientFact { by_dhcp: main.by_dhcp, ..client });
     }
 
     /// Returns the adapters that connect a computer to a real network, beginning with the one that
@@ -203,6 +173,37 @@ impl Export {
             (adapter.is_tunnel(), !adapter.has_gateway(), !adapter.has_netbios())
         })
     }
+}
+
+/// Merges the options of all `adapters`, of which `main` is the first, into those of `client`.
+fn merge_options(client: &mut ClientFact, main: &Adapter, adapters: &[Adapter]) {
+    let bound = Vec::from_iter(adapters.iter().filter(|adapter| adapter.has_netbios()));
+    // A connected VPN's DNS servers are queried first.
+    let for_dns = sorted_by_key(adapters, |adapter| !adapter.is_tunnel());
+    let dns =
+        [&client.options.dns].into_iter().chain(for_dns.iter().map(|adapter| &adapter.options.dns));
+    let wins = merge_servers(bound.iter().map(|adapter| &adapter.options.wins), main);
+    let suffixes = adapters.iter().map(|adapter| &adapter.options.domain);
+    let suffixes = [&client.options.domain].into_iter().chain(suffixes).flatten();
+    let suffixes = unique_in_order(suffixes.cloned());
+    let is_enabled = bound.iter().any(|adapter| adapter.options.netbios == Some(true));
+    let options = OptionFacts {
+        wins: if bound.is_empty() { Some(Vec::new()) } else { wins },
+        netbios: (is_enabled || bound.is_empty()).then_some(is_enabled),
+        netbios_scope: bound.iter().find_map(|adapter| adapter.options.netbios_scope.clone()),
+        router: if main.is_tunnel() { None } else { main.options.router },
+        dns: merge_servers(dns, main),
+        domain: suffixes.first().cloned(),
+        alternatives: bound
+            .iter()
+            .flat_map(|adapter| adapter.options.alternatives.clone())
+            .collect(),
+        ..OptionFacts::default()
+    };
+    if client.search.is_empty() && suffixes.len() > 1 {
+        client.search = suffixes;
+    }
+    client.options = options.or(&client.options);
 }
 
 /// Joins lists of servers, replacing 127.0.0.1 with the address of `main`. Returns `None` if no

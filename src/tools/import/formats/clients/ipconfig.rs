@@ -241,6 +241,8 @@ fn read_adapter<'a>(block: &Block<'a>, export: &mut Export) -> Adapter<'a> {
 }
 
 /// Reads one field of an adapter. `next` is the field below it.
+///
+/// The untranslated abbreviations in the label decide first, then the shape and place of the value.
 fn read_setting(
     field: &Field,
     next: Option<&Field>,
@@ -264,14 +266,9 @@ fn read_setting(
             return Err(UNKNOWN_WORD);
         }
     } else if has("dns") && (first.is_some() || !adapter.addresses.is_empty()) {
-        options.dns.get_or_insert_default().extend(field.addresses());
-        // The adapter's own search list has such a label too.
-        let is_suffix = |text: &&String| text.contains('.') && dns_name(text).is_ok();
-        let mut suffixes = field.values.iter().filter(is_suffix);
-        if first.is_none() && suffixes.any(|suffix| Some(suffix) != options.domain.as_ref()) {
-            return Err(LineIssue::UNSUPPORTED);
-        }
+        read_dns_servers(field, options)?;
     } else if has("dns") && adapter.by_dhcp.is_none() && !value.is_empty() {
+        // The connection-specific suffix precedes "DHCP Enabled" and the addresses.
         options.domain = Some(dns_name(value)?);
     } else if has("dhcp") && !has("v6") {
         adapter.by_dhcp = adapter.by_dhcp.or(flag(value));
@@ -282,7 +279,9 @@ fn read_setting(
             *prefix = Some(subnet(*own, &mask.to_string())?);
         }
     } else if let Some(address) = first {
-        if next.and_then(mask_in).is_some() || adapter.addresses.is_empty() && has("ip") {
+        // The adapter's own address is followed by its mask. The first other address is the gateway.
+        let precedes_mask = next.and_then(mask_in).is_some();
+        if precedes_mask || (adapter.addresses.is_empty() && has("ip")) {
             adapter.addresses.push((address, None));
         } else if options.router.is_none() || address.is_unspecified() {
             options.router.get_or_insert(address);
@@ -293,6 +292,19 @@ fn read_setting(
         adapter.description = Some(value.into());
     } else if !value.is_empty() {
         return Err(LineIssue::IRRELEVANT);
+    }
+    Ok(())
+}
+
+/// Reads an adapter's DNS servers.
+fn read_dns_servers(field: &Field, options: &mut OptionFacts) -> LineResult {
+    options.dns.get_or_insert_default().extend(field.addresses());
+    // The adapter's own search list has such a label too.
+    let is_suffix = |text: &&String| text.contains('.') && dns_name(text).is_ok();
+    let mut suffixes = field.values.iter().filter(is_suffix);
+    let has_servers = field.addresses().next().is_some();
+    if !has_servers && suffixes.any(|suffix| Some(suffix) != options.domain.as_ref()) {
+        return Err(LineIssue::UNSUPPORTED);
     }
     Ok(())
 }

@@ -10,6 +10,8 @@ use std::net::Ipv4Addr;
 
 /// The minimum width of a line that an 80-column console has wrapped, without trailing spaces.
 const WRAPPED_WIDTH: usize = 78;
+/// The first of the East Asian characters, which take two columns.
+const FIRST_WIDE_CHAR: char = '\u{1100}';
 const FOREIGN_LINE: &str = "not a line of this command's output";
 
 /// A title or a heading, with the fields below it.
@@ -55,22 +57,23 @@ pub(crate) fn blocks<'a>(text: &'a str, export: &mut Export) -> Vec<Block<'a>> {
     let raw = Vec::from_iter(text.lines());
     let mut blocks: Vec<Block> = Vec::new();
     let mut field_indent = 0;
-    let mut wraps_at = 0;
+    // The number of the line that may be the rest of a full line.
+    let mut wraps_at = None;
     // Whether the lines follow the prompt of another command, whose fields belong to no adapter.
     let mut is_other_output = false;
     let mut all = lines(text).peekable();
     while let Some(line) = all.next() {
         let whole = raw[line.number as usize - 1].trim_end();
         let indent = whole.chars().take_while(|c| c.is_whitespace()).count();
-        let width: usize = whole.chars().map(|c| if c >= '\u{1100}' { 2 } else { 1 }).sum();
-        let is_wrapped = wraps_at == line.number && (indent == 0 || indent < field_indent);
-        wraps_at = if width >= WRAPPED_WIDTH { line.number + 1 } else { 0 };
+        let is_wrapped = wraps_at == Some(line.number) && (indent == 0 || indent < field_indent);
+        let is_full = console_width(whole) >= WRAPPED_WIDTH;
+        wraps_at = is_full.then_some(line.number + 1);
         let lower = line.text.to_lowercase().replace(['\u{A0}', '\t'], " ");
         let is_value = !lower.contains(' ') && lower.contains(['.', ':']);
-        let begin = |kind, blocks: &mut Vec<Block<'a>>| {
-            blocks.push(Block { kind, line, fields: Vec::new() });
-        };
-        is_other_output &= !lower.contains(". .") && !is_heading(&lower) && !is_title(&lower);
+        let new_block = |kind| Block { kind, line, fields: Vec::new() };
+        if lower.contains(". .") || is_heading(&lower) || is_title(&lower) {
+            is_other_output = false;
+        }
         if is_prompt(line.text) {
             is_other_output = !contains_any(&lower, &["ipconfig", "netsh"]);
         } else if !is_wrapped && !lower.contains(char::is_alphanumeric) {
@@ -79,15 +82,15 @@ pub(crate) fn blocks<'a>(text: &'a str, export: &mut Export) -> Vec<Block<'a>> {
             export.warn(line, FOREIGN_LINE.into());
         } else if let Some((label, value)) = split_field(&lower, indent >= field_indent) {
             if blocks.is_empty() {
-                begin(BlockKind::Untitled, &mut blocks);
+                blocks.push(new_block(BlockKind::Untitled));
             }
             let field = Field { line, label: label.into(), values: vec![value.into()] };
             blocks.last_mut().expect("a block was just added").fields.push(field);
             field_indent = indent;
         } else if is_heading(&lower) {
-            begin(BlockKind::Heading, &mut blocks);
+            blocks.push(new_block(BlockKind::Heading));
         } else if is_title(&lower) {
-            begin(BlockKind::Title, &mut blocks);
+            blocks.push(new_block(BlockKind::Title));
         } else if let Some(field) = blocks.last_mut().and_then(|block| block.fields.last_mut())
             && (is_wrapped || indent > field_indent || is_value)
         {
@@ -95,13 +98,19 @@ pub(crate) fn blocks<'a>(text: &'a str, export: &mut Export) -> Vec<Block<'a>> {
                 Some(value) if is_wrapped => value.push_str(&lower),
                 _ => field.values.push(lower),
             }
-        } else if wraps_at > 0 && all.next_if(|next| next.text.ends_with(':')).is_some() {
-            begin(BlockKind::Heading, &mut blocks);
+        } else if is_full && all.next_if(|next| next.text.ends_with(':')).is_some() {
+            // The colon of a long heading has been wrapped to the next line.
+            blocks.push(new_block(BlockKind::Heading));
         } else if !contains_any(&lower, &["microsoft", "ipconfig", "netsh "]) {
             export.warn(line, FOREIGN_LINE.into());
         }
     }
     blocks
+}
+
+/// Estimates the number of console columns that `text` takes.
+fn console_width(text: &str) -> usize {
+    text.chars().map(|c| if c >= FIRST_WIDE_CHAR { 2 } else { 1 }).sum()
 }
 
 /// Splits a line into its label and value. `is_level` is `false` if the line is indented less than
@@ -127,5 +136,7 @@ fn is_title(line: &str) -> bool {
 
 /// Returns `true` for `Ethernet adapter LAN:` and `Configuration for interface "LAN"`.
 fn is_heading(line: &str) -> bool {
-    line.ends_with(':') && !line.ends_with("::") && line.len() > 1 || line.matches('"').count() == 2
+    // An IPv6 address may end in two colons.
+    let ends_in_colon = line.ends_with(':') && !line.ends_with("::") && line.len() > 1;
+    ends_in_colon || line.matches('"').count() == 2
 }

@@ -77,37 +77,45 @@ pub(crate) fn read(text: &str, export: &mut Export) {
     while let Some(line) = all.next() {
         let has_no_node = sections.len() == 1 && sections[0].address.is_none();
         let section = sections.last_mut().expect("there is always a section");
-        let is_rule = |line: &ExportLine| line.text.bytes().all(|byte| byte == b'-');
-        let mut outcome = Ok(());
         if let Some((address, scope)) = node_address(line.text) {
             let scope = export.ok_or_warn(line, fields::scope(export.code_page, scope));
             let mut new = Section { heading, line, address: Some(address), ..Section::default() };
             new.scope = scope.unwrap_or_default();
             if has_no_node {
+                // Statistics that precede the first node address belong to that node.
                 new.counters = std::mem::take(&mut section.counters);
                 new.resolved = std::mem::take(&mut section.resolved);
             }
             sections.push(new);
         } else if let Some((name, suffix, rest)) = split_row(line.text) {
             let name = fields::name(export.code_page, name, suffix);
-            outcome = name.and_then(|name| section.read_row(line, name, rest));
+            export.ok_or_warn(line, name.and_then(|name| section.read_row(line, name, rest)));
         } else if let Some(count) = counter(line.text) {
             section.counters.push(Counter { line, count });
-        } else if line.text.split_once('=').is_some_and(|(_, mac)| mac.matches('-').count() == 5) {
+        } else if is_mac_address_line(line.text) {
             section.is_remote = true;
         } else if line.text.ends_with(':') {
             heading = line;
-        } else if !(line.is_indented
-            || is_prompt(line.text)
-            || is_rule(&line)
-            || contains_any(&line.text.to_lowercase(), &["netbios", "nbtstat"])
-            || all.peek().is_some_and(is_rule))
-        {
-            outcome = Err("not a line of nbtstat output".into());
+        } else if !is_decoration(&line, all.peek()) {
+            export.warn(line, "not a line of nbtstat output".into());
         }
-        export.ok_or_warn(line, outcome);
     }
     add_computers(sections, export);
+}
+
+/// Returns `true` for `MAC Address = 00-11-22-33-44-55`, which ends the table of a remote computer.
+fn is_mac_address_line(text: &str) -> bool {
+    text.split_once('=').is_some_and(|(_, mac)| mac.matches('-').count() == 5)
+}
+
+/// Returns `true` for a line without data, such as a prompt, a title, a rule or the headings above one.
+fn is_decoration(line: &ExportLine, next: Option<&ExportLine>) -> bool {
+    let is_rule = |line: &ExportLine| line.text.bytes().all(|byte| byte == b'-');
+    line.is_indented
+        || is_prompt(line.text)
+        || is_rule(line)
+        || contains_any(&line.text.to_lowercase(), &["netbios", "nbtstat"])
+        || next.is_some_and(is_rule)
 }
 
 /// Groups the sections by computer. Adapters that register the same name belong to one computer.

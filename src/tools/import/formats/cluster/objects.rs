@@ -91,50 +91,56 @@ pub(super) fn read(listing: &Listing, export: &mut Export) {
 /// Returns the command that prints the columns of `row`. The command line decides only if the columns
 /// do not, because it may be missing, or be a comment about several commands.
 fn recognize(row: &Row, command_line: &str) -> Option<Command> {
-    let has = |headings| row.first_of(headings).is_some();
-    let is_of_cluster = |property: &Property| *property != Domain && has(property.name());
-    let command = if has("DependencyExpression") {
+    let has_any = |headings| row.first_of(headings).is_some();
+    let is_of_cluster = |property: &Property| *property != Domain && has_any(property.name());
+    // Commands share columns such as `State` and `Node`, so the distinctive columns are tested first.
+    let command = if has_any("DependencyExpression") {
         Command::Dependency
-    } else if has("OwnerNodes") {
+    } else if has_any("OwnerNodes") {
         Command::OwnerNode
-    } else if has("QuorumResource QuorumType") {
+    } else if has_any("QuorumResource QuorumType") {
         Command::Quorum
-    } else if has("Object ClusterObject") && has("Name") && has("Value") {
+    } else if has_any("Object ClusterObject") && has_any("Name") && has_any("Value") {
         Command::Parameter
     } else if OF_CLUSTER.iter().any(is_of_cluster) {
         Command::Cluster
-    } else if has("ResourceType OwnerGroup RestartAction RestartThreshold") {
+    } else if has_any("ResourceType OwnerGroup RestartAction RestartThreshold") {
         Command::Resource
-    } else if has("Node") && has("Network") {
+    } else if has_any("Node") && has_any("Network") {
         Command::Interface
-    } else if has("ParentName ChildrenNames") {
+    } else if has_any("ParentName ChildrenNames") {
         Command::FaultDomain
-    } else if has("NodeWeight DynamicWeight") {
+    } else if has_any("NodeWeight DynamicWeight") {
         Command::Node
-    } else if has("SharedVolumeInfo") || command_line.contains("get-clustersharedvolume") {
+    } else if has_any("SharedVolumeInfo") || command_line.contains("get-clustersharedvolume") {
         Command::SharedVolume
-    } else if has("OwnerNode GroupType FailoverThreshold") {
+    } else if has_any("OwnerNode GroupType FailoverThreshold") {
         Command::Group
-    } else if has("AddressMask") || has("Role") && has("Metric State Address") {
+    } else if has_any("AddressMask") || has_any("Role") && has_any("Metric State Address") {
         Command::Network
-    } else if has("Resource") && has("Name") {
+    } else if has_any("Resource") && has_any("Name") {
         Command::Checkpoint
-    } else if has("State") && has("Node") {
+    } else if has_any("State") && has_any("Node") {
         Command::SharedVolume
-    } else if has("State") && has("Id Type") {
+    } else if has_any("State") && has_any("Id Type") {
         Command::Node
     } else {
-        let words = command_line.split(|letter: char| !letter.is_alphanumeric() && letter != '-');
-        match words.rev().find(|word| word.starts_with("get-cluster"))? {
-            "get-cluster" => Command::Cluster,
-            "get-clusternode" => Command::Node,
-            "get-clustergroup" => Command::Group,
-            "get-clusternetwork" => Command::Network,
-            _ => return None,
-        }
+        last_command_in(command_line)?
     };
     let needs_name = !matches!(command, Command::Cluster | Command::Quorum | Command::Interface);
-    (!needs_name || has(command.name_headings())).then_some(command)
+    (!needs_name || has_any(command.name_headings())).then_some(command)
+}
+
+/// Returns the last cluster cmdlet in `command_line`, if it lists clusters, nodes, groups or networks.
+fn last_command_in(command_line: &str) -> Option<Command> {
+    let words = command_line.split(|letter: char| !letter.is_alphanumeric() && letter != '-');
+    match words.rev().find(|word| word.starts_with("get-cluster"))? {
+        "get-cluster" => Some(Command::Cluster),
+        "get-clusternode" => Some(Command::Node),
+        "get-clustergroup" => Some(Command::Group),
+        "get-clusternetwork" => Some(Command::Network),
+        _ => None,
+    }
 }
 
 /// Returns the object in `row`, or `None` if the row has nothing that is imported.

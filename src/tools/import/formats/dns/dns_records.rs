@@ -196,8 +196,11 @@ fn add_record(record: &Record, zone: &mut ZoneFact, export: &Export) -> LineResu
         return Ok(());
     }
     let is_needed =
-        is_among(kind, "a cname wins") || kind == "srv" && name.starts_with(CONTROLLERS);
-    if !is_needed && (kind != "ns" || data.is_empty() || is_cut(data) || is_cut(name)) {
+        is_among(kind, "a cname wins") || (kind == "srv" && name.starts_with(CONTROLLERS));
+    let is_shortened = is_cut(name) || is_cut(data);
+    // An NS record is used if it is whole, but an incomplete one is no error.
+    let is_whole_ns = kind == "ns" && !data.is_empty() && !is_shortened;
+    if !is_needed && !is_whole_ns {
         return Err(UNUSED_TYPE);
     }
     let owner = match name.trim_end_matches('.') {
@@ -210,9 +213,10 @@ fn add_record(record: &Record, zone: &mut ZoneFact, export: &Export) -> LineResu
     let at = export.cite(record.line);
     let parsed = ResourceRecord { owner: &owner, ttl: record.ttl, kind, data: &words };
     if kind == "wins" && (words.is_empty() || is_cut(data)) {
+        // Keep the servers that are shown. The error below replaces any error of the parser.
         _ = ZoneParser::default().read_record(at, &parsed, zone);
         Err("this zone looks up missing names in WINS, but not all servers are shown".into())
-    } else if is_cut(name) || is_cut(data) {
+    } else if is_shortened {
         Err("PowerShell shortened this record; use `winstorm import --collector`".into())
     } else if words.is_empty() {
         Err("the record's data is missing; use `winstorm import --collector`".into())

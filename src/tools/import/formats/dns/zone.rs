@@ -150,20 +150,29 @@ impl ZoneParser {
     }
 
     fn read_entry(&mut self, line: ExportLine, words: &[&str], export: &mut Export) -> LineResult {
-        let (owner, rest) = match words {
-            ["$origin", name] => {
-                self.origin =
-                    Some(if *name == "." { String::new() } else { dns_name(&self.qualify(name))? });
-                return Ok(());
-            }
-            ["$ttl", ttl] => {
-                self.default_ttl = Some(duration(ttl)?);
-                return Ok(());
-            }
+        match words {
+            ["$origin", "."] => self.origin = Some(String::new()),
+            ["$origin", name] => self.origin = Some(dns_name(&self.qualify(name))?),
+            ["$ttl", ttl] => self.default_ttl = Some(duration(ttl)?),
             ["$include", ..] => return Err(LineIssue::INCLUDE),
+            _ => return self.read_record_entry(line, words, export),
+        }
+        Ok(())
+    }
+
+    /// Reads `[owner] [TTL] [class] type data` (RFC 1035 section 5.1). A record without an owner has
+    /// that of the previous record.
+    fn read_record_entry(
+        &mut self,
+        line: ExportLine,
+        words: &[&str],
+        export: &mut Export,
+    ) -> LineResult {
+        let (owner, rest) = match words {
             [owner, rest @ ..] if !line.is_indented || *owner == "@" => (Some(*owner), rest),
             _ => (None, words),
         };
+        // Windows writes the timestamp of a dynamic record as `[AGE:n]` or `[Aging:n]`.
         let is_age = |word: &str| word.starts_with("[ag");
         let before = rest.iter().take_while(|w| **w == "in" || is_age(w) || duration(w).is_ok());
         let (before, rest_of_record) = rest.split_at(before.count());
@@ -173,15 +182,15 @@ impl ZoneParser {
         let is_soa = *kind == "soa";
         let minimum = data.get(SOA_MINIMUM).filter(|_| is_soa).and_then(|word| duration(word).ok());
         let ttl = self.ttl_of(before.iter().find_map(|word| duration(word).ok()), minimum);
+        if self.origin.is_none() && is_soa {
+            self.origin = owner.and_then(|owner| owner.strip_suffix('.')).map(String::from);
+        }
         if self.origin.is_none() {
-            let own = owner.filter(|_| is_soa).and_then(|owner| owner.strip_suffix('.'));
-            self.origin = Some(own.map(str::to_string).unwrap_or_else(|| {
-                let why =
-                    "the zone name is derived from the name of the file or its server, or else a \
-                     placeholder is used";
-                export.warn(line, LineIssue::guessed(why));
-                guess_zone_name(&export.base_name(), data.first().copied().filter(|_| is_soa))
-            }));
+            let why = "the zone name is derived from the name of the file or its server, or else a \
+                placeholder is used";
+            export.warn(line, LineIssue::guessed(why));
+            let primary = data.first().copied().filter(|_| is_soa);
+            self.origin = Some(guess_zone_name(&export.base_name(), primary));
         }
         let owner =
             owner.map(|name| self.qualify(name)).or(self.owner.take()).unwrap_or(self.qualify("@"));

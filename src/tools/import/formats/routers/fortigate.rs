@@ -27,6 +27,8 @@ const LEASE_HOURS: u64 = 7 * 24;
 
 /// A section, and the name of the virtual domain that contains it.
 type InDomain<'s> = (&'s Section<'s>, &'s str);
+/// The `firewall address` objects, by virtual domain and name.
+type AddressObjects<'s> = SortedMap<(&'s str, &'s str), &'s Section<'s>>;
 
 /// The SSL VPN settings of a virtual domain, which its portals inherit.
 #[derive(Clone, Default)]
@@ -185,15 +187,28 @@ fn read_vpns(router: &mut Router, all: &[Section], domains: &[String]) {
     let objects = with_domain(all, domains, &["firewall address"])
         .map(|(object, domain)| ((domain, &*object.name), object));
     let objects = SortedMap::from_iter(objects);
-    let ranges = |(section, domain): InDomain, key: &str| -> Vec<Range> {
-        let named = section.list(key).into_iter().filter_map(|name| objects.get(&(domain, name)));
-        named.take(RANGES_MAX).filter_map(|object| object_range(object)).collect()
-    };
+    read_ssl_vpns(router, all, domains, &objects);
+    read_ipsec_tunnels(router, all, domains, &objects);
+}
+
+/// Returns the ranges of the address objects that the setting `key` names.
+fn named_ranges(objects: &AddressObjects, (section, domain): InDomain, key: &str) -> Vec<Range> {
+    let named = section.list(key).into_iter().filter_map(|name| objects.get(&(domain, name)));
+    named.take(RANGES_MAX).filter_map(|object| object_range(object)).collect()
+}
+
+/// Reads the SSL VPN of each virtual domain, and the portals that differ from its settings.
+fn read_ssl_vpns(
+    router: &mut Router,
+    all: &[Section],
+    domains: &[String],
+    objects: &AddressObjects,
+) {
     let mut ssl = SortedMap::new();
     for (section, domain) in with_domain(all, domains, &["vpn ssl settings"]) {
         let origin = in_domain(domain, Origin::vpn(VpnKind::Ssl, ""));
         let shared = options(router, section, &origin, "");
-        let ranges = ranges((section, domain), "tunnel-ip-pools");
+        let ranges = named_ranges(objects, (section, domain), "tunnel-ip-pools");
         ssl.insert(domain, SslSettings { options: shared.clone(), ranges: ranges.clone() });
         if section.text("status") != "disable" && (!ranges.is_empty() || shared.wins.is_some()) {
             router.add_vpn_pool(Pool { name: "ssl", ranges, ..Pool::new(section, origin, shared) });
@@ -203,13 +218,21 @@ fn read_vpns(router: &mut Router, all: &[Section], domains: &[String]) {
         let shared = ssl.get(domain).cloned().unwrap_or_default();
         let origin = in_domain(domain, Origin::vpn(VpnKind::SslPortal, &section.name));
         let options = options(router, section, &origin, "").or(&shared.options);
-        let stated = ranges((section, domain), "ip-pools");
+        let stated = named_ranges(objects, (section, domain), "ip-pools");
         let ranges = if stated.is_empty() { shared.ranges.clone() } else { stated };
         let has_other_wins_clients = ranges != shared.ranges && options.wins.is_some();
         if options != shared.options || has_other_wins_clients {
             router.add_vpn_pool(Pool { ranges, ..Pool::new(section, origin, options) });
         }
     }
+}
+
+fn read_ipsec_tunnels(
+    router: &mut Router,
+    all: &[Section],
+    domains: &[String],
+    objects: &AddressObjects,
+) {
     for (section, domain) in
         with_domain(all, domains, &["vpn ipsec phase1-interface", "vpn ipsec phase1"])
     {
@@ -223,7 +246,7 @@ fn read_vpns(router: &mut Router, all: &[Section], domains: &[String]) {
         let mut pool = Pool::new(section, origin, options);
         let stated = range(section.text("ipv4-start-ip"), section.text("ipv4-end-ip"));
         pool.ranges.extend(stated.ok().filter(|(first, _)| !first.is_unspecified()));
-        pool.ranges.extend(ranges((section, domain), "ipv4-name"));
+        pool.ranges.extend(named_ranges(objects, (section, domain), "ipv4-name"));
         if !pool.ranges.is_empty() || pool.options.wins.is_some() {
             router.add_vpn_pool(pool);
         }

@@ -51,7 +51,8 @@ pub(super) fn read(
     for section in dnsmasq.nested(all, "dhcp_ranges") {
         let name = section.text("interface");
         let start = section.text("start_addr");
-        if start.contains(':') || without_dhcp.contains(&name) {
+        let is_ipv6 = start.contains(':');
+        if is_ipv6 || without_dhcp.contains(&name) {
             section.disable(all);
             continue;
         }
@@ -63,14 +64,14 @@ pub(super) fn read(
         let (name, interface) =
             attached.map_or((name, None), |(name, found)| (*name, Some(*found)));
         let client = Client { interface_name: name, interface, tags: items_of(section, "set_tag") };
+        // Strongest first: explicit options, the range's settings, the server's, the defaults.
         let mut own = options.of_client(router, &client, &[]).or(&lease(router, section));
         own = own.or(&router.options(section, &[("domain", DOMAIN)])).or(&shared);
         own = own.or(&interface.map(|(address, _)| own_options(address)).unwrap_or_default());
         let given = network(&[start, section.text("subnet_mask")]).ok();
         let subnet = given.or(interface).map(|(_, subnet)| subnet);
-        if let Some((pool, _)) =
-            pools.iter_mut().find(|(pool, _)| subnet.is_some() && pool.subnet == subnet)
-        {
+        let earlier = pools.iter_mut().find(|(pool, _)| subnet.is_some() && pool.subnet == subnet);
+        if let Some((pool, _)) = earlier {
             pool.ranges.push(range);
             if pool.options != own {
                 let why = "the range is simulated with the options of its subnet's first range";
@@ -82,24 +83,29 @@ pub(super) fn read(
         }
     }
     for host in dnsmasq.nested(all, "hosts") {
-        // An entry that identifies no client is only a DNS record.
-        if host.text("hwaddr").is_empty() && host.text("client_id").is_empty() {
-            continue;
-        }
-        for text in items_of(host, "ip") {
-            let Ok(reserved) = address(text) else { continue };
-            let mut own = lease(router, host);
-            let is_home = |pool: &Pool| pool.subnet.is_some_and(|subnet| subnet.contains(reserved));
-            if let Some((_, client)) = pools.iter().find(|(pool, _)| is_home(pool))
-                && !host.text("set_tag").is_empty()
-            {
-                own = options.of_client(router, client, &items_of(host, "set_tag")).or(&own);
-            }
-            router.reserve(host.line, text, host.text("host"), own);
-        }
+        read_host(router, host, &pools, &mut options);
     }
     for (pool, _) in pools {
         router.add_dhcp_pool(pool, LEASE_HOURS);
+    }
+}
+
+/// Reserves the addresses of a host entry, with the options that its tags select.
+fn read_host(router: &mut Router, host: &Section, pools: &[(Pool, Client)], options: &mut Options) {
+    // An entry that identifies no client is only a DNS record.
+    if host.text("hwaddr").is_empty() && host.text("client_id").is_empty() {
+        return;
+    }
+    for text in items_of(host, "ip") {
+        let Ok(reserved) = address(text) else { continue };
+        let mut own = lease(router, host);
+        let is_home = |pool: &Pool| pool.subnet.is_some_and(|subnet| subnet.contains(reserved));
+        if let Some((_, client)) = pools.iter().find(|(pool, _)| is_home(pool))
+            && !host.text("set_tag").is_empty()
+        {
+            own = options.of_client(router, client, &items_of(host, "set_tag")).or(&own);
+        }
+        router.reserve(host.line, text, host.text("host"), own);
     }
 }
 
@@ -162,6 +168,7 @@ impl<'s> Options<'s> {
                 continue;
             };
             let mut values = items_of(entry, "value");
+            // In dnsmasq, 0.0.0.0 stands for the server's own address.
             for value in values.iter_mut().filter(|value| **value == "0.0.0.0") {
                 match &own {
                     Some(own) => *value = own,
@@ -171,16 +178,21 @@ impl<'s> Options<'s> {
             let mut new = OptionFacts::default();
             router.add_option(&mut new, entry.line, code, &values);
             if self.recorded.insert(index) {
-                let names = tags.iter().filter_map(|tag| self.tag_names.get(tag).copied());
-                let origin = match (interface, &tags[..]) {
-                    ("", []) => Origin::new(OriginLevel::Server),
-                    (_, []) => client.scope(),
-                    _ => Origin::named(OriginLevel::Class, &Vec::from_iter(names).join(",")),
-                };
+                let origin = self.origin(client, interface, &tags);
                 router.record(OptionSyntax::Number, entry.line, &origin, &new);
             }
             options = new.or(&options);
         }
         options
+    }
+
+    /// Returns the place of an entry that applies to `client` through `interface` and `tags`.
+    fn origin(&self, client: &Client, interface: &str, tags: &[&str]) -> Origin {
+        let names = tags.iter().filter_map(|tag| self.tag_names.get(tag).copied());
+        match (interface, tags) {
+            ("", []) => Origin::new(OriginLevel::Server),
+            (_, []) => client.scope(),
+            _ => Origin::named(OriginLevel::Class, &Vec::from_iter(names).join(",")),
+        }
     }
 }

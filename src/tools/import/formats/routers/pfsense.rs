@@ -110,14 +110,7 @@ fn read(text: &str, export: &mut Export, software: DhcpSoftware) {
     let children = |kind| top(kind).flat_map(|section| &section.children).map(|&index| &all[index]);
     let system = |key| top("system").next().map_or("", |system| system.text(key));
     let mut router = Router::new(export, software, system("hostname"));
-    for section in &all {
-        // A service of OPNsense has its switch in `general`.
-        let general = section.nested(&all, "general").next().unwrap_or(section);
-        let needs_flag = is_among(&section.path, "unbound dnsmasq");
-        if general.text("enabled") == "0" || needs_flag && !is_on(section, "enable") {
-            section.disable(&all);
-        }
-    }
+    disable_stopped_services(&all);
     let mut interfaces = SortedMap::new();
     for section in children("interfaces") {
         let words = [section.text("ipaddr"), section.text("subnet")];
@@ -125,55 +118,80 @@ fn read(text: &str, export: &mut Export, software: DhcpSoftware) {
         interfaces.extend(interface.map(|interface| (&*section.kind, interface)));
     }
     let shared = top("system").next().map(|system| router.options(system, &[("domain", DOMAIN)]));
+    let shared = shared.unwrap_or_default();
     for section in children("dhcpd") {
         let interface = interfaces.get(&*section.kind).copied();
-        read_dhcp(&mut router, &all, section, interface, &shared.clone().unwrap_or_default());
+        read_dhcp(&mut router, &all, section, interface, &shared);
     }
     let mobile = top("ipsec").flat_map(|ipsec| ipsec.nested(&all, "client"));
     let tunnels =
         children("openvpn").filter(|section| is_among(&section.kind, "openvpn-server openvpn-csc"));
     for section in tunnels.chain(mobile) {
-        let mut custom = Section::default();
-        for (line, values) in section.all("custom_options") {
-            let text = values.concat();
-            for directive in text.split([';', '\n']) {
-                custom.push(line, openvpn::directive(directive));
-            }
-        }
-        let mut options = router.options(section, &VPN_OPTIONS);
-        let pushed = openvpn::options(&mut router, &custom);
-        unread::report("", &[custom], openvpn::HARMLESS, router.export);
-        let (name, subnet) = match &*section.kind {
-            "client" => ("ipsec", [section.text("pool_address"), section.text("pool_netbits")]),
-            _ => ("openvpn", [section.text("tunnel_network"), ""]),
-        };
-        let subnet = network(&subnet).ok().map(|(_, subnet)| subnet);
-        let origin = match &*section.kind {
-            "client" => Origin::vpn(VpnKind::Ipsec, ""),
-            "openvpn-csc" => Origin::vpn(VpnKind::OpenVpnClient, section.text("common_name")),
-            _ => Origin { network: subnet, ..Origin::vpn(VpnKind::OpenVpn, "") },
-        };
-        router.record(OptionSyntax::Keyword, section.line, &origin, &options);
-        router.record(OptionSyntax::Custom, section.line, &origin, &pushed);
-        if let Some(more) = &pushed.wins {
-            options.wins.get_or_insert_default().extend(more);
-        }
-        let is_for_clients = subnet.is_some()
-            && section.kind != "openvpn-csc"
-            && !section.text("mode").starts_with("p2p");
-        if !is_on(section, "disable") && (is_for_clients || options.wins.is_some()) {
-            router.add_vpn_pool(Pool {
-                name,
-                subnet,
-                ..Pool::new(section, origin, options.or(&pushed))
-            });
-        }
+        read_vpn(&mut router, section);
     }
     for dnsmasq in top("dnsmasq").filter(|section| is_on(section, "enable")) {
         opnsense_dnsmasq::read(&mut router, &all, dnsmasq, &interfaces, system("domain"));
     }
     pfsense_dns::read(&mut router, &all, system("domain"));
     router.finish(text, &all, HARMLESS);
+}
+
+/// Disables the sections of everything that is switched off.
+fn disable_stopped_services(all: &[Section]) {
+    for section in all {
+        // A service of OPNsense has its switch in `general`.
+        let general = section.nested(all, "general").next().unwrap_or(section);
+        let needs_flag = is_among(&section.path, "unbound dnsmasq");
+        if general.text("enabled") == "0" || (needs_flag && !is_on(section, "enable")) {
+            section.disable(all);
+        }
+    }
+}
+
+/// Reads an OpenVPN server, an OpenVPN client-specific override (`openvpn-csc`), or the settings of
+/// the IPsec mobile clients (`client`).
+fn read_vpn(router: &mut Router, section: &Section) {
+    let mut options = router.options(section, &VPN_OPTIONS);
+    let pushed = read_pushed_options(router, section);
+    let (name, subnet) = match &*section.kind {
+        "client" => ("ipsec", [section.text("pool_address"), section.text("pool_netbits")]),
+        _ => ("openvpn", [section.text("tunnel_network"), ""]),
+    };
+    let subnet = network(&subnet).ok().map(|(_, subnet)| subnet);
+    let origin = match &*section.kind {
+        "client" => Origin::vpn(VpnKind::Ipsec, ""),
+        "openvpn-csc" => Origin::vpn(VpnKind::OpenVpnClient, section.text("common_name")),
+        _ => Origin { network: subnet, ..Origin::vpn(VpnKind::OpenVpn, "") },
+    };
+    router.record(OptionSyntax::Keyword, section.line, &origin, &options);
+    router.record(OptionSyntax::Custom, section.line, &origin, &pushed);
+    if let Some(more) = &pushed.wins {
+        options.wins.get_or_insert_default().extend(more);
+    }
+    let is_for_clients = subnet.is_some()
+        && section.kind != "openvpn-csc"
+        && !section.text("mode").starts_with("p2p");
+    if !is_on(section, "disable") && (is_for_clients || options.wins.is_some()) {
+        router.add_vpn_pool(Pool {
+            name,
+            subnet,
+            ..Pool::new(section, origin, options.or(&pushed))
+        });
+    }
+}
+
+/// Reads the options that the OpenVPN directives in `custom_options` push to clients.
+fn read_pushed_options(router: &mut Router, section: &Section) -> OptionFacts {
+    let mut custom = Section::default();
+    for (line, values) in section.all("custom_options") {
+        let text = values.concat();
+        for directive in text.split([';', '\n']) {
+            custom.push(line, openvpn::directive(directive));
+        }
+    }
+    let pushed = openvpn::options(router, &custom);
+    unread::report("", &[custom], openvpn::HARMLESS, router.export);
+    pushed
 }
 
 /// Returns `true` if a flag is set. An empty element means that the flag is set.

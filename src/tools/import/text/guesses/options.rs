@@ -12,6 +12,14 @@ use winstorm_dns::DnsName;
 /// The maximum number of alternatives that are simulated for one kind of unsettled option.
 pub(crate) const OPTION_ALTERNATIVES_MAX: usize = 3;
 
+/// The effects of one kind of unsettled option.
+#[derive(Default)]
+struct Unsettled {
+    hosts: SortedSet<Ipv4Addr>,
+    /// The changes to the scenario under each alternative.
+    runs: [Changes; OPTION_ALTERNATIVES_MAX],
+}
+
 impl ImportedNetwork {
     /// Returns the keys of a host entry that would differ under `options`, with their values.
     pub(crate) fn host_changes(&self, host: &ImportedHost, options: &OptionFacts) -> Changes {
@@ -26,6 +34,21 @@ impl ImportedNetwork {
             Some((key.into(), value))
         });
         keys.collect()
+    }
+
+    /// Returns the changes that give the scope at `path` the options `new` in place of `old`.
+    fn scope_changes(&self, path: &str, old: &OptionFacts, new: &OptionFacts) -> Changes {
+        let old = self.option_values(old);
+        let mut changes = Changes::new();
+        for (key, value) in self.option_values(new) {
+            if value != "[]" {
+                changes.push((format!("{path}.{key}"), value));
+            } else if old.iter().any(|(old_key, old_value)| *old_key == key && old_value != "[]") {
+                // A scope cannot have an empty list, so the option is removed.
+                changes.push((format!("{path}.{key}"), String::new()));
+            }
+        }
+        changes
     }
 
     /// Returns the options that are set, by their keys in a DHCP scope.
@@ -100,32 +123,20 @@ impl Guesser<'_> {
     /// Returns one guess for each kind of option that a parser could not settle. The n-th
     /// alternative of the guess applies the n-th alternative of every scope and host.
     pub(super) fn options(&self) -> Vec<Guess> {
-        let mut all: SortedMap<_, (SortedSet<Ipv4Addr>, Vec<Changes>)> = SortedMap::new();
+        let mut all: SortedMap<_, Unsettled> = SortedMap::new();
         let mut add = |hosts: &[Ipv4Addr], options, changes: &dyn Fn(&OptionFacts) -> Changes| {
             for (kind, alternatives) in by_kind(options) {
-                let (concerned, runs) = all.entry(kind).or_default();
-                concerned.extend(hosts);
-                runs.resize(OPTION_ALTERNATIVES_MAX, Vec::new());
-                for (run, options) in runs.iter_mut().zip(alternatives) {
+                let unsettled = all.entry(kind).or_default();
+                unsettled.hosts.extend(hosts);
+                for (run, options) in unsettled.runs.iter_mut().zip(alternatives) {
                     run.extend(changes(options));
                 }
             }
         };
         for PlacedScope { subnet, scope, path, .. } in self.network.placed_scopes() {
-            let leased =
-                self.network.machines_on(subnet.prefix).filter(|(_, host)| host.is_leased());
-            let leased = Vec::from_iter(leased.map(|(&address, _)| address));
+            let leased = self.network.leased_addresses(subnet.prefix);
             add(&leased, &scope.options, &|options| {
-                // A scope cannot have an empty list, so the option is removed if the scope has it.
-                let own = self.network.option_values(&scope.options);
-                let is_set =
-                    |key| own.iter().any(|(own_key, value)| *own_key == key && value != "[]");
-                let values = self.network.option_values(options).into_iter();
-                let values = values.filter_map(|(key, value)| match &*value {
-                    "[]" => is_set(key).then(|| (key, String::new())),
-                    _ => Some((key, value)),
-                });
-                values.map(|(key, value)| (format!("{path}.{key}"), value)).collect()
+                self.network.scope_changes(&path, &scope.options, options)
             });
         }
         for HostEntry { template, .. } in self.entries {
@@ -135,17 +146,21 @@ impl Guesser<'_> {
                 keys.map(|(key, value)| (format!("host.{}.{key}", template.text), value)).collect()
             });
         }
-        let guesses = all.into_iter().map(|((unknown, settled_by), (hosts, runs))| {
+        let mut guesses = Vec::new();
+        for ((unknown, settled_by), Unsettled { hosts, runs }) in all {
             let is_concerned = |address, _: &ImportedHost| hosts.contains(&address);
             let clients = self.clients(is_concerned);
             let owners = self.owners(is_concerned);
-            let guess = Guess { clients, owners, ..Guess::new(unknown, settled_by) };
-            (1..).zip(runs).fold(guess, |guess, (n, changes)| match n {
-                1 => guess.or("other options apply", changes),
-                _ => guess.or(format!("other options apply (variant {n})"), changes),
-            })
-        });
-        guesses.collect()
+            let mut guess = Guess { clients, owners, ..Guess::new(unknown, settled_by) };
+            for (variant, changes) in (1..).zip(runs) {
+                guess = match variant {
+                    1 => guess.or("other options apply", changes),
+                    _ => guess.or(format!("other options apply (variant {variant})"), changes),
+                };
+            }
+            guesses.push(guess);
+        }
+        guesses
     }
 }
 
