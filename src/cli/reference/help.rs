@@ -139,10 +139,7 @@ fn search(plugins: &Plugins, query: &str, arguments: &HelpArguments) -> Result<E
         metrics = metrics_mentioning(plugins, query);
     }
     if keys.is_empty() && metrics.is_empty() {
-        let commands = GROUPS.iter().flat_map(|(_, names)| names.iter().copied());
-        let near = nearest(query, index.iter().map(own_name).chain(commands));
-        let near = near.map(|word| format!("; did you mean `{word}`?")).unwrap_or_default();
-        return Err(usage_error!("no command, key or metric mentions `{query}`{near}"));
+        return Err(no_match(&index, query));
     }
 
     if arguments.format == SummaryFormat::Json {
@@ -154,17 +151,25 @@ fn search(plugins: &Plugins, query: &str, arguments: &HelpArguments) -> Result<E
     }
     let most = if arguments.verbose { usize::MAX } else { MATCHES_MAX };
     let (keys, advanced): (Vec<_>, Vec<_>) = keys.into_iter().partition(is_listed);
-    let count = pluralize(advanced.len() as u64, "advanced key");
-    let sections = [
-        section(
-            "Scenario keys",
-            &Vec::from_iter(keys.into_iter().map(describe_key)),
-            most.max(exact),
-        ),
-        (!advanced.is_empty()).then(|| format!("Not shown: {count} (use --verbose)\n")),
-        section("Metrics", &Vec::from_iter(metrics.into_iter().map(describe_metric)), most),
-    ];
-    print(&Vec::from_iter(sections.into_iter().flatten()).join("\n")).map(|()| Exit::Success)
+    let keys = Vec::from_iter(keys.into_iter().map(describe_key));
+    let metrics = Vec::from_iter(metrics.into_iter().map(describe_metric));
+    // The keys that the query names are all shown, however many they are.
+    let mut sections = Vec::from_iter(section("Scenario keys", &keys, most.max(exact)));
+    if !advanced.is_empty() {
+        let count = pluralize(advanced.len() as u64, "advanced key");
+        sections.push(format!("Not shown: {count} (use --verbose)\n"));
+    }
+    sections.extend(section("Metrics", &metrics, most));
+    print(&sections.join("\n"))?;
+    Ok(Exit::Success)
+}
+
+/// Returns the error for a `query` that matches nothing, which suggests a similar key or command.
+fn no_match(index: &[KeyHelp], query: &str) -> Exit {
+    let commands = GROUPS.iter().flat_map(|(_, names)| names.iter().copied());
+    let near = nearest(query, index.iter().map(own_name).chain(commands));
+    let near = near.map(|word| format!("; did you mean `{word}`?")).unwrap_or_default();
+    usage_error!("no command, key or metric mentions `{query}`{near}")
 }
 
 /// Returns the keys besides `known` that mention `query`: first in their own name, then in their

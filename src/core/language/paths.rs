@@ -9,6 +9,9 @@ use crate::host_templates::{HostTemplates, enclosing_template};
 use crate::tables::{FaultKeys, HostKeys, ProbeKeys, ScenarioKeys, SubnetKeys};
 use std::iter::successors;
 
+/// The number of segments in the path of a named entry, such as `host.wins1`.
+const ENTRY_DEPTH: usize = 2;
+
 /// A segment of a path, with its source location.
 pub type PathSegment = (String, Span);
 
@@ -292,6 +295,15 @@ pub fn set(
         return paths.iter().try_for_each(|path| set(vocabulary, root, path, node.clone()));
     }
     let Err(node) = add_labelled(root, path, node) else { return Ok(()) };
+    make_entry_explicit(root, path)?;
+    // A named entry must already exist before keys inside it can be set.
+    let top = path.first().and_then(|(key, _)| ScenarioKeys::SPEC.find(vocabulary, key));
+    let named = top.is_some_and(|key| matches!(key.kind, Kind::Named(..)));
+    set_in(root, path, node, if named { ENTRY_DEPTH } else { 1 })
+}
+
+/// Gives the host or subnet that `path` leads into a table of its own, if it only has a shorthand.
+fn make_entry_explicit(root: &mut Table, path: &[PathSegment]) -> Result<(), Diagnostic> {
     if let [(hosts, _), (name, span), _, ..] = path
         && hosts == ScenarioKeys::HOST
         && root.inner(hosts).get(name).is_none()
@@ -299,7 +311,7 @@ pub fn set(
     {
         // A member of a template gets an entry of its own when one of its keys is first set.
         let entry = Item { span: *span, value: Toml::Table(Table::default()) };
-        set_in(root, &path[..2], entry, 2)?;
+        set_in(root, &path[..ENTRY_DEPTH], entry, ENTRY_DEPTH)?;
     }
     if let [(subnets, _), (name, span), _, ..] = path
         && subnets == ScenarioKeys::SUBNET
@@ -308,12 +320,14 @@ pub fn set(
         // A bare prefix is shorthand for a table; expand it so that a key can be added.
         let mut table = Table::default();
         table.or_insert(SubnetKeys::NETWORK, prefix.span, prefix.value.clone());
-        set_in(root, &path[..2], Item { span: *span, value: Toml::Table(table) }, 2)?;
+        set_in(
+            root,
+            &path[..ENTRY_DEPTH],
+            Item { span: *span, value: Toml::Table(table) },
+            ENTRY_DEPTH,
+        )?;
     }
-    // A named entry must already exist before keys inside it can be set.
-    let top = path.first().and_then(|(key, _)| ScenarioKeys::SPEC.find(vocabulary, key));
-    let named = top.is_some_and(|key| matches!(key.kind, Kind::Named(..)));
-    set_in(root, path, node, if named { 2 } else { 1 })
+    Ok(())
 }
 
 /// The keys of a host whose table switches on a service, besides configuring it.
@@ -339,7 +353,7 @@ fn set_in(
 ) -> Result<(), Diagnostic> {
     let ((key, span), rest) = path.split_first().expect("a path has a segment");
     // Allow the first entry of its kind: `host.new` can be set even if there is no `host` table.
-    let first = strict == 2 && rest.len() == 1;
+    let first = strict == ENTRY_DEPTH && rest.len() == 1;
     if table.get(key).is_none() && strict > 0 && !rest.is_empty() && !first {
         let diagnostic = Diagnostic::new(*span, format!("the scenario has no `{key}` to change"));
         return Err(with_known_keys(table, key, diagnostic));

@@ -311,8 +311,8 @@ impl Settings {
         for name in self.static_only_names() {
             let is_plain =
                 name.bytes().all(|byte| byte.is_ascii_graphic() && !b"#<*".contains(&byte));
-            if !is_plain || !(1..=15).contains(&name.trim_end_matches('.').len()) || name == "none"
-            {
+            let has_valid_length = (1..=15).contains(&name.trim_end_matches('.').len());
+            if !is_plain || !has_valid_length || name == "none" {
                 let message = format!(
                     "--static-only `{name}`: expected names of 1 to 15 ASCII characters without a \
                      suffix or wildcard, or `none` alone"

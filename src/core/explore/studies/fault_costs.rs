@@ -68,6 +68,17 @@ pub fn confirm_fault_costs(
     let internal =
         InternalOptions { confirmed: Some(Arc::new(confirmed)), ..InternalOptions::default() };
     let charged = replay(RunOptions { internal, ..RunOptions::default() })?;
+    adopt_costs(result, charged);
+    Ok(())
+}
+
+/// Returns whether [`confirm_fault_costs`] can change a verdict of `result`.
+pub(super) fn expects_fault_cost(result: &RunResult) -> bool {
+    result.expected_metrics.iter().any(|name| is_harm_to_lookups(name))
+}
+
+/// Replaces the parts of `result` that depend on the costs of faults with those of its replay.
+fn adopt_costs(result: &mut RunResult, charged: RunResult) {
     result.faults = charged.faults;
     result.metrics = charged.metrics;
     result.zeros = charged.zeros;
@@ -77,10 +88,4 @@ pub fn confirm_fault_costs(
     if !result.activity.lost_names.is_empty() {
         result.activity.lost_names = charged.activity.lost_names;
     }
-    Ok(())
-}
-
-/// Returns whether [`confirm_fault_costs`] can change a verdict of `result`.
-pub(super) fn expects_fault_cost(result: &RunResult) -> bool {
-    result.expected_metrics.iter().any(|name| is_harm_to_lookups(name))
 }

@@ -555,19 +555,20 @@ impl RuleEffect {
     fn applies_to(&self, packet: &PacketAttributes) -> bool {
         let (source_subnet, source_host) = packet.source;
         let (to_subnet, to_host) = packet.destination;
+        let sends = |side: &SideMembers| side.has(Some(source_subnet), Some(source_host));
+        let hears = |side: &SideMembers| side.has(to_subnet, to_host);
+        let is_from = |host, subnet| host == source_host && subnet == source_subnet;
+        let is_to = |host, subnet| to_host == Some(host) && to_subnet == Some(subnet);
         match self {
             RuleEffect::Partition { from, to, both_ways } => {
-                let sends = |m: &SideMembers| m.has(Some(source_subnet), Some(source_host));
-                let hears = |m: &SideMembers| m.has(to_subnet, to_host);
                 (sends(from) && hears(to)) || (*both_ways && sends(to) && hears(from))
             }
             RuleEffect::Block(PacketFilter { from, to, ports, only_broadcasts }) => {
-                from.as_ref().is_none_or(|from| from.has(Some(source_subnet), Some(source_host)))
-                    && to.has(to_subnet, to_host)
-                    && packet.port.is_none_or(|(port, is_broadcast)| {
-                        (is_broadcast || !only_broadcasts)
-                            && (ports.is_empty() || ports.contains(&port))
-                    })
+                let blocks_port = |(port, is_broadcast): (u16, bool)| {
+                    (is_broadcast || !only_broadcasts)
+                        && (ports.is_empty() || ports.contains(&port))
+                };
+                from.as_ref().is_none_or(sends) && hears(to) && packet.port.is_none_or(blocks_port)
             }
             // `Rules::apply_to_message` handles actual packets.
             RuleEffect::Messages(messages) => {
@@ -578,14 +579,13 @@ impl RuleEffect {
                 (RuleScope::Subnet(mine), FrameLocation::Subnet(subnet)) => mine == subnet,
                 (RuleScope::Link(mine), FrameLocation::Link { link, .. }) => mine == link,
                 (RuleScope::Sent(host, mine), FrameLocation::Subnet(subnet)) => {
-                    mine == subnet && host == source_host && subnet == source_subnet
+                    mine == subnet && is_from(host, subnet)
                 }
                 (RuleScope::Received(host, mine), FrameLocation::Subnet(subnet)) => {
-                    mine == subnet && to_host == Some(host) && to_subnet == Some(subnet)
+                    mine == subnet && is_to(host, subnet)
                 }
                 (RuleScope::Host(host), FrameLocation::Subnet(subnet)) => {
-                    (host == source_host && subnet == source_subnet)
-                        || (to_host == Some(host) && to_subnet == Some(subnet))
+                    is_from(host, subnet) || is_to(host, subnet)
                 }
                 _ => false,
             },

@@ -73,13 +73,9 @@ pub(super) fn document(report: &SurvivalReport, limits: Limits) -> Document {
 
 /// Returns the answer in a few sentences, the most important first.
 pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
-    let is_fatal = |result: &&CaseResult| result.outcome.verdict != Survival::Survives;
     let (patched, singles): (Vec<_>, Vec<_>) = cases_in(table, Section::Singles)
         .partition(|result| table.failures[result.case.first()].is_patching);
-    let all = pluralize(singles.len() as u64, "single failure");
-    let title = |result: &CaseResult| &table.failures[result.case.first()].title;
-    let (lost, survived): (Vec<_>, Vec<_>) = singles.iter().copied().partition(is_fatal);
-    let has_fatal_single = !lost.is_empty();
+    let has_fatal_single = singles.iter().copied().any(is_fatal);
 
     let mut statements = Vec::new();
     if !table.defects.is_empty() {
@@ -89,30 +85,8 @@ pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
         statements
             .push(format!("out even without a failure: {}", abbreviate_list(&table.already_out)));
     }
-    let survived_where = |test: fn(&Outcome) -> bool| {
-        abbreviate_list(survived.iter().copied().filter(|result| test(&result.outcome)).map(title))
-    };
-    let doubtful = survived_where(Outcome::is_doubtful);
-    let partial = survived_where(|outcome| outcome.has_clients_apart);
-    statements.push(if has_fatal_single {
-        let named =
-            Vec::from_iter(lost.iter().take(FATAL_NAMED_MAX).map(|result| title(result).as_str()));
-        let rest = if named.len() < lost.len() { ", ..." } else { "" };
-        format!("not survived: {} of {all} ({}{rest})", lost.len(), named.join(", "))
-    } else if doubtful.is_empty() && partial.is_empty() && table.warnings.is_empty() {
-        format!("all {all} are survived")
-    } else {
-        format!("the {all} that were tried are survived, with these reservations")
-    });
-    if !doubtful.is_empty() {
-        statements.push(format!("may not be survived, as the caveats explain: {doubtful}"));
-    }
-    if !partial.is_empty() {
-        statements.push(format!(
-            "survived, but not for the clients in a site that is lost or cut off: {partial}"
-        ));
-    }
-    let fatal = patched.into_iter().filter(is_fatal);
+    statements.extend(about_singles(table, &singles));
+    let fatal = patched.into_iter().filter(|result| is_fatal(result));
     let nodes = abbreviate_list(fatal.map(|result| &table.failures[result.case.first()].name));
     if !nodes.is_empty() {
         statements.push(format!("not survived either: a drain and shutdown of {nodes}"));
@@ -121,36 +95,76 @@ pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
     let worse = Vec::from_iter(cases_in(table, Section::WorsePairs));
     let pairs = worse.len() + cases_in(table, Section::OtherPairs).count();
     if pairs > 0 {
-        let fatal = grouped(worse.iter().copied().filter(is_fatal).count() as u64);
+        let fatal = grouped(worse.iter().filter(|result| is_fatal(result)).count() as u64);
         statements.push(format!(
             "worse than either failure alone: {} of {}, of which {fatal} not survived",
             grouped(worse.len() as u64),
             pluralize(pairs as u64, "pair"),
         ));
     }
-    if let Some(best) = table.advice.first() {
-        let mut effects = table.advice.iter().flat_map(|advice| &advice.effects);
-        let cures_a_single = effects.any(|effect| {
-            effect.change == Change::Cures
-                && effect.row.is_some_and(|row| table.rows[row].section == Section::Singles)
-        });
-        let opening = if has_fatal_single && !cures_a_single && best.restores.is_empty() {
-            "no remedy cures a single failure; the best is"
-        } else {
-            "the best remedy that was tried"
-        };
-        let mut text = format!("{opening}: {}", best.description);
-        let harm = &best.effects[..best.effects.partition_point(|effect| effect.change.is_harm())];
-        if let [worst, others @ ..] = harm {
-            text += &format!("; but it {} {}", change_verb(worst.change), effect_words(worst));
-            if !others.is_empty() {
-                text +=
-                    &format!(", and makes {} worse", pluralize(others.len() as u64, "other case"));
-            }
-        }
-        statements.push(text);
+    statements.extend(about_best_remedy(table, has_fatal_single));
+    statements
+}
+
+/// Returns the verdict on the single failures, followed by its reservations.
+fn about_singles(table: &SurvivalTable, singles: &[&CaseResult]) -> Vec<String> {
+    let all = pluralize(singles.len() as u64, "single failure");
+    let title = |result: &CaseResult| &table.failures[result.case.first()].title;
+    let (lost, survived): (Vec<_>, Vec<_>) =
+        singles.iter().copied().partition(|result| is_fatal(result));
+    let survived_where = |test: fn(&Outcome) -> bool| {
+        abbreviate_list(survived.iter().copied().filter(|result| test(&result.outcome)).map(title))
+    };
+    let doubtful = survived_where(Outcome::is_doubtful);
+    let partial = survived_where(|outcome| outcome.has_clients_apart);
+    let answer = if !lost.is_empty() {
+        let named =
+            Vec::from_iter(lost.iter().take(FATAL_NAMED_MAX).map(|result| title(result).as_str()));
+        let rest = if named.len() < lost.len() { ", ..." } else { "" };
+        format!("not survived: {} of {all} ({}{rest})", lost.len(), named.join(", "))
+    } else if doubtful.is_empty() && partial.is_empty() && table.warnings.is_empty() {
+        format!("all {all} are survived")
+    } else {
+        format!("the {all} that were tried are survived, with these reservations")
+    };
+    let mut statements = vec![answer];
+    if !doubtful.is_empty() {
+        statements.push(format!("may not be survived, as the caveats explain: {doubtful}"));
+    }
+    if !partial.is_empty() {
+        statements.push(format!(
+            "survived, but not for the clients in a site that is lost or cut off: {partial}"
+        ));
     }
     statements
+}
+
+/// Names the best remedy, if any, and the harm that it does.
+fn about_best_remedy(table: &SurvivalTable, has_fatal_single: bool) -> Option<String> {
+    let best = table.advice.first()?;
+    let mut effects = table.advice.iter().flat_map(|advice| &advice.effects);
+    let cures_a_single = effects.any(|effect| {
+        effect.change == Change::Cures
+            && effect.row.is_some_and(|row| table.rows[row].section == Section::Singles)
+    });
+    let opening = if has_fatal_single && !cures_a_single && best.restores.is_empty() {
+        "no remedy cures a single failure; the best is"
+    } else {
+        "the best remedy that was tried"
+    };
+    let mut text = format!("{opening}: {}", best.description);
+    let harm = &best.effects[..best.effects.partition_point(|effect| effect.change.is_harm())];
+    if let [worst, others @ ..] = harm {
+        text += &format!("; but it {} {}", change_verb(worst.change), effect_words(worst));
+        if !others.is_empty() {
+            text += &format!(", and makes {} worse", pluralize(others.len() as u64, "other case"));
+        }
+    }
+    Some(text)
+}
+
+fn is_fatal(result: &CaseResult) -> bool {
+    result.outcome.verdict != Survival::Survives
 }
 
 /// Returns every caveat once, those that matter most first: of single failures, with the most at stake, and

@@ -232,31 +232,28 @@ impl FolderContents {
         for (name, is_dir) in winstorm_base::sorted_by_key(names, Clone::clone) {
             let relative = format!("{inside}{name}");
             let path = dir.join(&relative);
-            if is_dir && known.iter().any(|known| known.starts_with(&format!("{relative}/"))) {
-                ensure_no_links(dir, &path)?;
-                self.scan(dir, &format!("{relative}/"), known)?;
-            } else if !is_dir && (known.contains(&relative) || relative == MANIFEST) {
-                self.old.push(relative);
-            } else if !is_dir && is_desktop_file(&name) {
-                continue;
-            } else if !is_dir && let Some(writer) = writer_of(&name) {
-                self.temporary.push((writer, path));
-            } else if !is_dir && inside.is_empty() && is_journal(&name) {
-                self.journals.push(path);
-            } else if is_dir && is_empty(&path) {
-                // A process that was killed before it wrote a manifest may have left temporary
-                // files here. An unreadable folder, such as `lost+found`, is harmless.
-                let _ = self.scan(dir, &format!("{relative}/"), known);
-            } else {
-                // Emptying a folder with saved progress would lose its runs.
-                let advice = if journals_in(dir).is_empty() && !dir.join(SAVED_JOBS).exists() {
-                    "choose another folder, or empty this folder"
+            if is_dir {
+                let subfolder = format!("{relative}/");
+                if known.iter().any(|known| known.starts_with(&subfolder)) {
+                    ensure_no_links(dir, &path)?;
+                    self.scan(dir, &subfolder, known)?;
+                } else if is_empty(&path) {
+                    // A process that was killed before it wrote a manifest may have left temporary
+                    // files here. An unreadable folder, such as `lost+found`, is harmless.
+                    let _ = self.scan(dir, &subfolder, known);
                 } else {
-                    "move the file elsewhere"
-                };
-                let name = relative.replace('/', std::path::MAIN_SEPARATOR_STR);
-                let why = format!("it contains `{name}`, which winstorm did not write; {advice}");
-                return Err(refused(dir, &why));
+                    return Err(refused_as_foreign(dir, &relative));
+                }
+            } else if known.contains(&relative) || relative == MANIFEST {
+                self.old.push(relative);
+            } else if is_desktop_file(&name) {
+                continue;
+            } else if let Some(writer) = writer_of(&name) {
+                self.temporary.push((writer, path));
+            } else if inside.is_empty() && is_journal(&name) {
+                self.journals.push(path);
+            } else {
+                return Err(refused_as_foreign(dir, &relative));
             }
         }
         Ok(())
@@ -333,6 +330,18 @@ fn open_lock(path: &Path) -> io::Result<File> {
 
 fn refused(dir: &Path, why: &str) -> OutputError {
     failed("replace", dir)(io::Error::new(io::ErrorKind::DirectoryNotEmpty, why))
+}
+
+fn refused_as_foreign(dir: &Path, relative: &str) -> OutputError {
+    // Emptying a folder with saved progress would lose its runs.
+    let advice = if journals_in(dir).is_empty() && !dir.join(SAVED_JOBS).exists() {
+        "choose another folder, or empty this folder"
+    } else {
+        "move the file elsewhere"
+    };
+    let name = relative.replace('/', std::path::MAIN_SEPARATOR_STR);
+    let why = format!("it contains `{name}`, which winstorm did not write; {advice}");
+    refused(dir, &why)
 }
 
 fn how_to_finish(journal: &str, dir: &Path) -> String {

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_explore::studies::comparison::Outage;
-use winstorm_explore::studies::results::survival::{Survival, SurvivalTable};
+use winstorm_explore::studies::results::survival::{Outcome, Survival, SurvivalTable};
 use winstorm_scenario::metrics::{CaveatKind, Verdict};
 
 /// The verdict of `--fail-if` on a table.
@@ -30,21 +30,14 @@ impl SurvivalGate {
             if failures.any(|index| accepted.contains(&table.failures[index].title)) {
                 continue;
             }
-            let (title, outcome) = (result.case.title(&table.failures), &result.outcome);
-            let longest =
-                outcome.longest_outage().max(outcome.longest_otherwise.unwrap_or(Outage::None));
-            let exceeds_limit = |outage| outage_max.is_some_and(|limit| outage > Outage::of(limit));
-            let may_be_longer =
-                outcome.caveats.iter().any(|caveat| caveat.kind == CaveatKind::WorseFigure);
-            if outcome.verdict != Survival::Survives
-                || outcome.has_bug
-                || exceeds_limit(outcome.longest_outage())
-            {
-                failed.push(title);
-            } else if exceeds_limit(longest) {
-                failed.push(format!("{title}, which can take {longest}"));
-            } else if outcome.is_doubtful() || outage_max.is_some() && may_be_longer {
-                doubtful.push(title);
+            let title = result.case.title(&table.failures);
+            match breach(&result.outcome, outage_max) {
+                Some(Breach::Certain) => failed.push(title),
+                Some(Breach::CanTake(longest)) => {
+                    failed.push(format!("{title}, which can take {longest}"))
+                }
+                Some(Breach::Possible) => doubtful.push(title),
+                None => {}
             }
         }
         let exceptions = if accepted.is_empty() { "" } else { " that is not accepted" };
@@ -59,4 +52,29 @@ impl SurvivalGate {
         };
         SurvivalGate { verdict, statement }
     }
+}
+
+/// How a case breaks the limit.
+enum Breach {
+    /// The outcome that the table shows breaks it.
+    Certain,
+    /// Only [`Outcome::longest_otherwise`] breaks it.
+    CanTake(Outage),
+    /// A caveat says that the case may break it.
+    Possible,
+}
+
+fn breach(outcome: &Outcome, outage_max: Option<SimDuration>) -> Option<Breach> {
+    let exceeds_limit = |outage| outage_max.is_some_and(|limit| outage > Outage::of(limit));
+    let shown = outcome.longest_outage();
+    if outcome.verdict != Survival::Survives || outcome.has_bug || exceeds_limit(shown) {
+        return Some(Breach::Certain);
+    }
+    let longest = shown.max(outcome.longest_otherwise.unwrap_or(Outage::None));
+    if exceeds_limit(longest) {
+        return Some(Breach::CanTake(longest));
+    }
+    let may_be_longer = outcome.caveats.iter().any(|caveat| caveat.kind == CaveatKind::WorseFigure);
+    let may_exceed_limit = outage_max.is_some() && may_be_longer;
+    (outcome.is_doubtful() || may_exceed_limit).then_some(Breach::Possible)
 }

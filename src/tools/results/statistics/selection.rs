@@ -11,6 +11,9 @@ use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_scenario::metrics::Catalogue;
 use winstorm_scenario::metrics::definition::{Prominence, slug};
 
+/// Two medians differ if the lower is less than this part of the higher.
+const DIFFERS_BELOW: f64 = 0.9;
+
 /// Returns whether any run has data for the `--metric` argument `wanted`.
 pub fn is_measured(sweep: &Sweep, wanted: &str) -> bool {
     compared_metrics(sweep).iter().any(|metric| is_selected(sweep, metric, wanted))
@@ -63,75 +66,22 @@ pub fn key_metrics(
     chosen: &[String],
 ) -> Vec<ComparedMetric> {
     if !chosen.is_empty() {
-        let place = |metric: &ComparedMetric| {
-            chosen.iter().position(|wanted| {
-                // A median is shown only if its printed name asks for it.
-                let wants_median =
-                    wanted.contains(MEDIAN_SUFFIX) && metric.statistic != Statistic::Value;
-                is_selected(sweep, metric, wanted)
-                    && wants_median == (metric.statistic == Statistic::Median)
-            })
-        };
-        return sorted_by_key(
-            metrics.iter().filter(|metric| place(metric).is_some()).cloned(),
-            place,
-        );
+        return chosen_metrics(sweep, metrics, chosen);
     }
-    let headlines = headline_keys(sweep);
     if sweep.rows.iter().any(|row| row.impact.is_some()) {
         return Vec::new();
     }
-    let settings = || 0..sweep.combinations.len();
-    let is_expected = |metric: &ComparedMetric| {
-        sweep.expected_metrics.iter().any(|name| without_occurrence(name) == metric.key)
-    };
-    let is_nonzero = |metric: &ComparedMetric| {
-        settings().flat_map(|c| metric.values(c)).any(|&v| v != Bounds::exact(0.0))
-    };
-    let has_lower_bound = |metric: &ComparedMetric| {
-        settings().flat_map(|c| metric.values(c)).any(|value| !value.is_exact())
-    };
-    let mut all = metrics.to_vec();
-    all.retain(|metric| {
-        metric.statistic != Statistic::Median
-            && !metric.is_unconfirmed
-            && match sweep.catalogue.prominence(&metric.key) {
-                Prominence::Headline if !metric.of_incidents || is_nonzero(metric) => true,
-                Prominence::Cost if is_nonzero(metric) => true,
-                Prominence::Unfinished if has_lower_bound(metric) => true,
-                _ => is_expected(metric) || headlines.contains(&metric.key),
-            }
-    });
-    let mut all = sorted_by_key(all, |metric| {
-        let spreads = Vec::from_iter(settings().filter_map(|c| metric.spread(c)));
-        // An event that some run never reached is the most important finding.
-        let is_unreached =
-            metric.is_time_until_event() && spreads.iter().any(|spread| spread.unfinished > 0);
-        // Settings are best compared by metrics whose medians differ by more than a tenth.
-        let lowest = spreads.iter().map(|spread| spread.median.low).fold(f64::INFINITY, f64::min);
-        let differs = spreads.iter().any(|spread| lowest < 0.9 * spread.median.high);
-        let is_lacking = spreads.len() < settings().len();
-        // The metrics of the whole run include what its faults cost, but not their recovery times.
-        let of_fault = metric.key.starts_with("fault.") && !metric.is_time_until_event();
-        // The first headline figure that the settings change is what the sweep asks about.
-        let is_comparable = settings().len() == 1 || differs && !is_lacking;
-        let place = headlines.iter().position(|key| *key == metric.key && is_comparable);
-        (
-            place.unwrap_or(usize::MAX),
-            !is_unreached,
-            !differs,
-            !is_expected(metric),
-            !is_lacking,
-            of_fault,
-        )
-    });
+    let headlines = headline_keys(sweep);
+    let shown = metrics.iter().filter(|metric| is_key_metric(sweep, metric, &headlines));
+    let mut all = sorted_by_key(shown.cloned(), |metric| rank(sweep, metric, &headlines));
     if sweep.combinations.len() > 1 {
         // Omit a column that would repeat an earlier one. Two zeros are separate findings.
         let mut seen = Vec::new();
         all.retain(|metric| {
-            let values = Vec::from_iter(settings().map(|c| metric.values(c).to_vec()));
+            let settings = 0..sweep.combinations.len();
+            let values = Vec::from_iter(settings.map(|setting| metric.values(setting).to_vec()));
             let column = (metric.unit.clone(), values);
-            let is_new = !seen.contains(&column) || !is_nonzero(metric);
+            let is_new = !seen.contains(&column) || !is_nonzero(sweep, metric);
             seen.push(column);
             is_new
         });
@@ -143,4 +93,83 @@ pub fn key_metrics(
 pub fn headline_keys(sweep: &Sweep) -> Vec<String> {
     let names = unique_in_order(sweep.rows.iter().flat_map(|row| &row.headlines));
     names.into_iter().map(|name| without_occurrence(name)).collect()
+}
+
+/// Returns the `metrics` that the `--metric` arguments select, in the order of the arguments.
+fn chosen_metrics(
+    sweep: &Sweep,
+    metrics: &[ComparedMetric],
+    chosen: &[String],
+) -> Vec<ComparedMetric> {
+    let place = |metric: &ComparedMetric| {
+        chosen.iter().position(|wanted| {
+            // A median is shown only if its printed name asks for it.
+            let wants_median =
+                wanted.contains(MEDIAN_SUFFIX) && metric.statistic != Statistic::Value;
+            is_selected(sweep, metric, wanted)
+                && wants_median == (metric.statistic == Statistic::Median)
+        })
+    };
+    sorted_by_key(metrics.iter().filter(|metric| place(metric).is_some()).cloned(), place)
+}
+
+fn is_key_metric(sweep: &Sweep, metric: &ComparedMetric, headlines: &[String]) -> bool {
+    if metric.statistic == Statistic::Median || metric.is_unconfirmed {
+        return false;
+    }
+    let is_prominent = match sweep.catalogue.prominence(&metric.key) {
+        Prominence::Headline => !metric.of_incidents || is_nonzero(sweep, metric),
+        Prominence::Cost => is_nonzero(sweep, metric),
+        Prominence::Unfinished => any_value(sweep, metric, |value| !value.is_exact()),
+        _ => false,
+    };
+    is_prominent || is_expected(sweep, metric) || headlines.contains(&metric.key)
+}
+
+/// The place of a metric in the summary. Earlier fields take precedence, and `false` comes first.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct Rank {
+    /// The first headline figure that the settings change is what the sweep asks about.
+    headline: usize,
+    /// An event that some run never reached is the most important finding.
+    is_always_reached: bool,
+    /// Settings are best compared by metrics whose medians differ.
+    has_similar_medians: bool,
+    has_no_expectation: bool,
+    is_in_every_setting: bool,
+    /// The metrics of the whole run include what its faults cost, but not their recovery times.
+    is_cost_of_fault: bool,
+}
+
+fn rank(sweep: &Sweep, metric: &ComparedMetric, headlines: &[String]) -> Rank {
+    let settings = sweep.combinations.len();
+    let spreads = Vec::from_iter((0..settings).filter_map(|setting| metric.spread(setting)));
+    let is_unreached =
+        metric.is_time_until_event() && spreads.iter().any(|spread| spread.unfinished > 0);
+    let lowest = spreads.iter().map(|spread| spread.median.low).fold(f64::INFINITY, f64::min);
+    let differs = spreads.iter().any(|spread| lowest < DIFFERS_BELOW * spread.median.high);
+    let is_in_every_setting = spreads.len() == settings;
+    let is_comparable = settings == 1 || (differs && is_in_every_setting);
+    let headline = headlines.iter().position(|key| *key == metric.key && is_comparable);
+    Rank {
+        headline: headline.unwrap_or(usize::MAX),
+        is_always_reached: !is_unreached,
+        has_similar_medians: !differs,
+        has_no_expectation: !is_expected(sweep, metric),
+        is_in_every_setting,
+        is_cost_of_fault: metric.key.starts_with("fault.") && !metric.is_time_until_event(),
+    }
+}
+
+/// Returns whether an expectation of the scenario tests `metric`.
+fn is_expected(sweep: &Sweep, metric: &ComparedMetric) -> bool {
+    sweep.expected_metrics.iter().any(|name| without_occurrence(name) == metric.key)
+}
+
+fn is_nonzero(sweep: &Sweep, metric: &ComparedMetric) -> bool {
+    any_value(sweep, metric, |&value| value != Bounds::exact(0.0))
+}
+
+fn any_value(sweep: &Sweep, metric: &ComparedMetric, test: fn(&Bounds) -> bool) -> bool {
+    (0..sweep.combinations.len()).flat_map(|setting| metric.values(setting)).any(test)
 }

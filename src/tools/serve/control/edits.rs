@@ -41,7 +41,21 @@ pub(super) fn add(target: &mut impl Target, new: &NewName) -> Result<Value, Stri
     let active: Vec<_> = stored.filter(|record| record.is_active()).collect();
     let other_owner = active.iter().find(|record| record.is_static() && record.owner != core.own);
     let notes = Vec::from_iter(other_owner.map(|record| static_replica_note(record.owner)));
-    if !new.dynamic {
+    if new.dynamic {
+        if core.is_static_only(&mapping.name) {
+            return Err(format!("{label} can only have a static mapping (--static-only)"));
+        }
+        if let Some(record) = active.first() {
+            return Err(format!("{} is active; delete it first", name_list(wins, &[record.name])));
+        }
+        // The record of a normal group holds the broadcast address as a placeholder.
+        let is_group = kind == MappingType::Group;
+        let addresses = if is_group { vec![Ipv4Addr::BROADCAST] } else { mapping.addresses };
+        for name in &names {
+            let key = Key::new(name, scope);
+            target.apply(&Change::AddDynamic { key, kind, addresses: addresses.clone() });
+        }
+    } else {
         let key = Key::new(&mapping.name, scope);
         let change =
             Change::AddStatic { key, kind, exact: mapping.exact, addresses: mapping.addresses };
@@ -49,18 +63,6 @@ pub(super) fn add(target: &mut impl Target, new: &NewName) -> Result<Value, Stri
             let mut why = format!("{error}; delete the existing record first");
             target.wins().code_page.decode_escapes(&mut why);
             return Err(why);
-        }
-    } else if core.is_static_only(&mapping.name) {
-        return Err(format!("{label} can only have a static mapping (--static-only)"));
-    } else if let Some(record) = active.first() {
-        return Err(format!("{} is active; delete it first", name_list(wins, &[record.name])));
-    } else {
-        // The record of a normal group holds the broadcast address as a placeholder.
-        let is_group = kind == MappingType::Group;
-        let addresses = if is_group { vec![Ipv4Addr::BROADCAST] } else { mapping.addresses };
-        for name in &names {
-            let key = Key::new(name, scope);
-            target.apply(&Change::AddDynamic { key, kind, addresses: addresses.clone() });
         }
     }
 

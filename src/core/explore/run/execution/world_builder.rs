@@ -61,51 +61,22 @@ pub(crate) fn build(
         kernel.shuffle_simultaneous_events(streams.stream("shuffle").next_u64());
     }
     let mut actor_names = Vec::new();
-    let actor = |kernel: &mut Kernel, names: &mut Vec<String>, name: String| {
-        names.push(name);
-        kernel.add_actor()
-    };
-    let add_fault_actors = |kernel: &mut Kernel, names: &mut Vec<String>| {
-        let actors = plan.faults.iter().map(|fault| actor(kernel, names, fault_actor_name(fault)));
-        let actors = Vec::from_iter(actors);
-        kernel.add_spare_actors(spare_faults);
-        names.resize(kernel.actors(), String::new());
-        actors
-    };
+    // Hosts come first, so that a host and its actor have the same number.
     for host in &plan.hosts {
-        actor(&mut kernel, &mut actor_names, host.name.clone());
+        add_actor(&mut kernel, &mut actor_names, host.name.clone());
     }
-    let mut net = Network::new(streams.clone());
-    for subnet in &plan.subnets {
-        let actor = actor(&mut kernel, &mut actor_names, format!("subnet {}", subnet.name));
-        let id = net
-            .add_subnet(&subnet.name, actor, subnet.prefix, subnet.medium)
-            .map_err(failed(&subnet.name))?;
-        net.set_arp_config(id, subnet.arp);
-    }
-    for host in plan.host_refs() {
-        if !matches!(plan.group_of(host).profile, HostProfile::Samba | HostProfile::Later(_)) {
-            net.use_nt_arp_aging(ActorId(host.0));
-        }
-    }
-    for RouterPlan { name, attached, config, .. } in &plan.routers {
-        let actor = actor(&mut kernel, &mut actor_names, format!("router {name}"));
-        net.add_router(name, actor, attached, *config).map_err(failed(name))?;
-    }
-    for LinkPlan { name, ends: [a, b], medium, .. } in &plan.links {
-        net.add_link(name, *a, *b, *medium).map_err(failed(name))?;
-    }
+    let mut net = build_network(plan, streams, &mut kernel, &mut actor_names)?;
     // A shuffled order depends on the numbers of the actors, which a further fault must not change.
     let mut fault_actors = Vec::new();
     if !plan.shuffles_events {
-        fault_actors = add_fault_actors(&mut kernel, &mut actor_names);
+        fault_actors = add_fault_actors(plan, spare_faults, &mut kernel, &mut actor_names);
     }
     let workload_actors = plan
         .workloads
         .iter()
-        .map(|w| actor(&mut kernel, &mut actor_names, format!("workload {}", w.name)))
+        .map(|w| add_actor(&mut kernel, &mut actor_names, format!("workload {}", w.name)))
         .collect();
-    let operator = actor(&mut kernel, &mut actor_names, "operator".into());
+    let operator = add_actor(&mut kernel, &mut actor_names, "operator".into());
     net.start(&mut kernel);
     let mut world = World::new(net, streams.clone());
     world.emits_packets =
@@ -120,6 +91,70 @@ pub(crate) fn build(
         sched: &mut kernel,
         actor_names: &mut actor_names,
     };
+    install_software(plan, builder)?;
+
+    if plan.shuffles_events {
+        fault_actors = add_fault_actors(plan, spare_faults, &mut kernel, &mut actor_names);
+    }
+    let actors = PlanActors { fault_actors, workload_actors, operator };
+    Ok(BuiltWorld { kernel, world, actors, actor_names })
+}
+
+pub(super) fn fault_actor_name(fault: &FaultPlan) -> String {
+    format!("fault {}", fault.label)
+}
+
+fn add_actor(kernel: &mut Kernel, names: &mut Vec<String>, name: String) -> ActorId {
+    names.push(name);
+    kernel.add_actor()
+}
+
+/// Adds and returns an actor for each fault of `plan`. They are followed by `spare` unnamed actors.
+fn add_fault_actors(
+    plan: &Plan,
+    spare: u32,
+    kernel: &mut Kernel,
+    names: &mut Vec<String>,
+) -> Vec<ActorId> {
+    let actors =
+        plan.faults.iter().map(|fault| add_actor(kernel, names, fault_actor_name(fault))).collect();
+    kernel.add_spare_actors(spare);
+    names.resize(kernel.actors(), String::new());
+    actors
+}
+
+/// Builds the subnets, routers and links of `plan`.
+fn build_network(
+    plan: &Plan,
+    streams: &RngFactory,
+    kernel: &mut Kernel,
+    actor_names: &mut Vec<String>,
+) -> Result<Network, RunError> {
+    let mut net = Network::new(streams.clone());
+    for subnet in &plan.subnets {
+        let actor = add_actor(kernel, actor_names, format!("subnet {}", subnet.name));
+        let id = net
+            .add_subnet(&subnet.name, actor, subnet.prefix, subnet.medium)
+            .map_err(failed(&subnet.name))?;
+        net.set_arp_config(id, subnet.arp);
+    }
+    for host in plan.host_refs() {
+        if !matches!(plan.group_of(host).profile, HostProfile::Samba | HostProfile::Later(_)) {
+            net.use_nt_arp_aging(ActorId(host.0));
+        }
+    }
+    for RouterPlan { name, attached, config, .. } in &plan.routers {
+        let actor = add_actor(kernel, actor_names, format!("router {name}"));
+        net.add_router(name, actor, attached, *config).map_err(failed(name))?;
+    }
+    for LinkPlan { name, ends: [a, b], medium, .. } in &plan.links {
+        net.add_link(name, *a, *b, *medium).map_err(failed(name))?;
+    }
+    Ok(net)
+}
+
+/// Installs the services, registries and programs of all hosts.
+fn install_software(plan: &Plan, builder: &mut WorldBuilder<'_>) -> Result<(), RunError> {
     install(plan, true, builder);
     plan.plugins.setups().try_for_each(|setup| setup.install(builder))?;
     install(plan, false, builder);
@@ -131,16 +166,7 @@ pub(crate) fn build(
     for setup in plan.plugins.setups() {
         setup.join(builder);
     }
-
-    if plan.shuffles_events {
-        fault_actors = add_fault_actors(&mut kernel, &mut actor_names);
-    }
-    let actors = PlanActors { fault_actors, workload_actors, operator };
-    Ok(BuiltWorld { kernel, world, actors, actor_names })
-}
-
-pub(super) fn fault_actor_name(fault: &FaultPlan) -> String {
-    format!("fault {}", fault.label)
+    Ok(())
 }
 
 fn failed(name: &str) -> impl FnOnce(TopologyError) -> RunError {
@@ -151,9 +177,9 @@ fn failed(name: &str) -> impl FnOnce(TopologyError) -> RunError {
 /// start before all others.
 fn install(plan: &Plan, first: bool, builder: &mut WorldBuilder<'_>) {
     for one in plan.installed.iter().filter(|one| one.what.is_first == first) {
-        one.hosts
-            .iter()
-            .for_each(|&host| (one.what.install)(plan, host, builder.world, builder.sched));
+        for &host in one.hosts.iter() {
+            (one.what.install)(plan, host, builder.world, builder.sched);
+        }
     }
 }
 

@@ -434,14 +434,15 @@ impl TrackedNeed {
         let usual_ns = past.took_ns.or(self.before.took_ns).unwrap_or(0);
         let is_slower = took.is_some_and(|took| took >= usual_ns + NOTICEABLE.nanos());
         let slower = is_slower.then_some(Slower);
+        let failed_before = missed.is_some().then_some(FailedBefore);
         let never_resolved = self.before.always_failed() || (past.asked > 1 && !past.has_found);
         // `lost` tells whether the host lacks the address that it needs, and `harm` how the lookup
         // is reported. A miss is not blamed on the change if the host missed before it too.
         let (lost, harm) = if !past.other_addresses.is_empty() {
             let lost = past.compare_with_other_addresses(ended);
-            (lost, lost.or(slower).or(missed.and(Some(FailedBefore))))
+            (lost, lost.or(slower).or(failed_before))
         } else if never_resolved {
-            (missed, slower.or(missed.and(Some(FailedBefore))))
+            (missed, slower.or(failed_before))
         } else {
             (missed, missed.or(slower))
         };

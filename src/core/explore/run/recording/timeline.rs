@@ -121,14 +121,20 @@ impl Timeline {
         occurrences.iter().filter(|occurrence| occurrence.from <= end).map(span).collect()
     }
 
-    fn span(&self, end: SimTime, o: &Occurrence, why_no_effect: Option<&str>) -> FaultSpan {
-        let fault = &self.plan.faults[o.fault.index()];
-        let last = if fault.what.is_instantaneous { o.from } else { end };
-        let hits_hosts = fault.what.hosts.is_some() || !o.hosts.is_empty();
-        let hosts = || describe_hosts(&self.plan, &o.hosts);
+    fn span(
+        &self,
+        end: SimTime,
+        occurrence: &Occurrence,
+        why_no_effect: Option<&str>,
+    ) -> FaultSpan {
+        let fault = &self.plan.faults[occurrence.fault.index()];
+        let last = if fault.what.is_instantaneous { occurrence.from } else { end };
+        let until = occurrence.repaired_at.or(occurrence.until).unwrap_or(last).min(end);
+        let hits_hosts = fault.what.hosts.is_some() || !occurrence.hosts.is_empty();
+        let hosts = || describe_hosts(&self.plan, &occurrence.hosts);
         let hit = match (hits_hosts, why_no_effect) {
             (false, why) => why.unwrap_or_default().into(),
-            (true, None) if o.effective_from.is_some() => {
+            (true, None) if occurrence.effective_from.is_some() => {
                 format!("{}, already off at first", hosts())
             }
             (true, None) => hosts(),
@@ -138,24 +144,26 @@ impl Timeline {
         let is_chosen =
             fault.what.hosts.as_ref().is_some_and(|hosts| hosts.selection != Selection::All);
         // The description of a fault names its targets, but not the outcome of a choice among them.
-        let is_plain = why_no_effect.is_none() && o.effective_from.is_none();
-        let is_implied = hit.is_empty() || is_plain && !is_chosen && fault.what.hosts.is_some();
+        let is_plain = why_no_effect.is_none() && occurrence.effective_from.is_none();
+        let names_targets = fault.what.hosts.is_some() && !is_chosen;
+        let is_implied = hit.is_empty() || (is_plain && names_targets);
         // A default label repeats the scenario's syntax, whose words may also be names of hosts.
-        let is_part = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
+        let is_in_word = |c: char| c.is_alphanumeric() || c == '-' || c == '_';
         let is_named_after_hosts = (fault.has_own_label || !is_chosen)
-            && fault.label.split(|c| !is_part(c)).any(|word| word == hit);
+            && fault.label.split(|c| !is_in_word(c)).any(|word| word == hit);
         FaultSpan {
             name: fault.label.clone(),
             description: if is_implied { action.clone() } else { format!("{action} ({hit})") },
             has_default_name: !fault.has_own_label,
-            from: o.from.as_secs_f64(),
-            until: o.repaired_at.or(o.until).unwrap_or(last).min(end).as_secs_f64(),
+            from: occurrence.from.as_secs_f64(),
+            until: until.as_secs_f64(),
             hit,
             is_named_after_hosts,
-            hosts: o.hosts.clone(),
+            hosts: occurrence.hosts.clone(),
             had_no_effect: why_no_effect.is_some(),
-            acts_on_network: o.acts_on_network() && (!o.stops_hosts || o.hosts.is_empty()),
-            effective_from: o.effective_from,
+            acts_on_network: occurrence.acts_on_network()
+                && (!occurrence.stops_hosts || occurrence.hosts.is_empty()),
+            effective_from: occurrence.effective_from,
             begins_with_message: fault.what.trigger.is_some(),
             ..FaultSpan::default()
         }

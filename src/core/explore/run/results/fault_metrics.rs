@@ -86,56 +86,9 @@ impl EndedRun<'_> {
     /// Adds the metrics of the faults to `out`, which must already have the interruptions and
     /// failovers. Also records the costs in `spans`, which are the occurrences that began, in order.
     pub(crate) fn charge_faults(&self, spans: &mut [FaultSpan], out: &mut Readings) {
-        for (index, span) in spans.iter_mut().enumerate() {
-            let damage = self.lookups.episodes.damage(index);
-            span.harmed_lookups = damage.harmed;
-            span.is_shared = damage.is_shared;
-            span.is_inferred = damage.is_inferred;
-            // A name that stays lost although its servers run may have been missing anyway.
-            let is_over = end_of(&self.faults.occurrences[index], self.view.plan) < self.end;
-            let is_lasting = damage.not_recovered > 0 && (is_over || span.acts_on_network);
-            span.needs_confirmation = damage.harmed + damage.stale > 0
-                && (damage.is_inferred || damage.is_shared || is_lasting);
-            span.separates_servers = self.faults.occurrences[index]
-                .separates_servers(self.faults.actions, self.view.world);
-        }
+        self.record_damage(spans);
         self.charge(&mut out.interruptions, spans, &|_| true);
-        let failovers = std::mem::take(&mut out.failovers);
-        // Otherwise a reader would look for the server that failed.
-        if !failovers.is_empty() && failovers.iter().all(|failover| failover.was_server_up) {
-            let title =
-                format!("{} (server up, but not answering in time)", faults::FAILOVER.title);
-            out.labels.insert(faults::FAILOVER.name.into(), title);
-        }
-        // The failover of a cluster group needs no headline, because its downtime has one.
-        let length = |&(from, until): &Period| until.unwrap_or(self.end).since(from);
-        let of_clients = failovers.iter().filter(|failover| !failover.is_downtime);
-        let mut longest_wait = of_clients.rev().map(|failover| failover.period).max_by_key(length);
-        // The headline is the first metric whose largest value is that wait.
-        let mut propose = |metric: &Metric, longest: Option<SimDuration>, out: &mut Readings| {
-            let period = longest_wait.take_if(|wait| Some(length(wait)) == longest);
-            if period.is_some() {
-                let metric = metric.name.clone();
-                out.headlines.push(Headline { subject: Subject::Failover, metric, period });
-            }
-        };
-        let periods =
-            failovers.into_iter().map(|Failover { period, hosts, .. }| (period, hosts)).collect();
-        let mut failovers = [Interruptions::new(String::new(), periods)];
-        // A step on a client may reveal that a server has failed, but cannot make it fail.
-        let hosts = &self.view.plan.hosts;
-        self.charge(&mut failovers, spans, &|step| {
-            step.performed_by.is_empty()
-                || step.performed_by.iter().any(|host| is_server(&hosts[host.index()]))
-        });
-        let [failovers] = failovers;
-        let all = failovers.periods.iter().map(|(period, _)| period);
-        let failover_time =
-            faults::FAILOVER.summarize(&[], &Distribution::of_periods(all.clone(), self.end));
-        if let Some(metric) = &failover_time {
-            propose(metric, all.map(length).max(), out);
-        }
-        out.under(Heading::NAMES).splice(..0, failover_time);
+        let mut failovers = self.charge_failovers(spans, out);
         // If clients lost their service and nothing took over, a failover time of zero would flatter.
         let could_fail_over = self.could_fail_over(out);
         let is_unharmed = spans.iter().all(|span| span.harmed_lookups == 0)
@@ -156,13 +109,15 @@ impl EndedRun<'_> {
                 && span.harmed_lookups == 0
                 && spares_services
                 && span.acts_on_network;
-            let caused = if is_cleared { Vec::new() } else { failovers.caused_by(span, spans) };
+            let caused =
+                if is_cleared { Vec::new() } else { failovers.charged.caused_by(span, spans) };
             let lengths = Distribution::of_periods(&caused, self.end);
             let mut metrics = Vec::from_iter(faults::FAILOVER_TIME.summarize(&[label], &lengths));
             if let Some(metric) = metrics.first()
                 && !span.is_inferred
             {
-                propose(metric, caused.iter().map(length).max(), out);
+                let longest = caused.iter().map(|period| length(period, self.end)).max();
+                out.headlines.extend(failovers.take_headline(metric, longest, self.end));
             }
             if fault.took_effect() && span.harmed_lookups == 0 {
                 if could_fail_over && (is_unharmed || spares_services) {
@@ -175,10 +130,8 @@ impl EndedRun<'_> {
             let of_lookups = self.lookup_metrics(fault, label, effects[fault.index]);
             mark_lookup_metrics(&mut out.metric_caveats, &of_lookups, self.view.plan);
             metrics.extend(of_lookups);
-            for metric in metrics.iter().filter(|metric| span.is_inferred && metric.max > 0.0) {
-                if is_harm_to_lookups(&metric.name) {
-                    out.metric_caveats.insert(metric.name.clone(), faults::UNCONFIRMED.into());
-                }
+            if span.is_inferred {
+                mark_unconfirmed(&metrics, out);
             }
             if effects[fault.index].disturbs {
                 metrics.extend(self.recovery_metrics(fault, label, &effects, spans));
@@ -190,6 +143,60 @@ impl EndedRun<'_> {
             }
             out.under(Heading::FAULTS).extend(metrics);
         }
+    }
+
+    /// Records in each of `spans` what its fault did to lookups, and how certain that is.
+    fn record_damage(&self, spans: &mut [FaultSpan]) {
+        for (index, span) in spans.iter_mut().enumerate() {
+            let damage = self.lookups.episodes.damage(index);
+            span.harmed_lookups = damage.harmed;
+            span.is_shared = damage.is_shared;
+            span.is_inferred = damage.is_inferred;
+            // A name that stays lost although its servers run may have been missing anyway.
+            let is_over = end_of(&self.faults.occurrences[index], self.view.plan) < self.end;
+            let is_lasting = damage.not_recovered > 0 && (is_over || span.acts_on_network);
+            span.needs_confirmation = damage.harmed + damage.stale > 0
+                && (damage.is_inferred || damage.is_shared || is_lasting);
+            span.separates_servers = self.faults.occurrences[index]
+                .separates_servers(self.faults.actions, self.view.world);
+        }
+    }
+
+    /// Takes the failovers from `out`, charges them to `spans`, and adds the failover time of the run.
+    fn charge_failovers(&self, spans: &mut [FaultSpan], out: &mut Readings) -> Failovers {
+        let failovers = std::mem::take(&mut out.failovers);
+        // Otherwise a reader would look for the server that failed.
+        if !failovers.is_empty() && failovers.iter().all(|failover| failover.was_server_up) {
+            let title =
+                format!("{} (server up, but not answering in time)", faults::FAILOVER.title);
+            out.labels.insert(faults::FAILOVER.name.into(), title);
+        }
+        // The failover of a cluster group needs no headline, because its downtime has one.
+        let of_clients = failovers.iter().filter(|failover| !failover.is_downtime);
+        let waits = of_clients.map(|failover| failover.period);
+        let longest_wait = waits.rev().max_by_key(|wait| length(wait, self.end));
+
+        let periods =
+            failovers.into_iter().map(|Failover { period, hosts, .. }| (period, hosts)).collect();
+        let mut charged = [Interruptions::new(String::new(), periods)];
+        // A step on a client may reveal that a server has failed, but cannot make it fail.
+        let hosts = &self.view.plan.hosts;
+        self.charge(&mut charged, spans, &|step| {
+            step.performed_by.is_empty()
+                || step.performed_by.iter().any(|host| is_server(&hosts[host.index()]))
+        });
+        let [charged] = charged;
+
+        let all = charged.periods.iter().map(|(period, _)| period);
+        let longest = all.clone().map(|period| length(period, self.end)).max();
+        let failover_time =
+            faults::FAILOVER.summarize(&[], &Distribution::of_periods(all, self.end));
+        let mut failovers = Failovers { charged, longest_wait };
+        if let Some(metric) = &failover_time {
+            out.headlines.extend(failovers.take_headline(metric, longest, self.end));
+        }
+        out.under(Heading::NAMES).splice(..0, failover_time);
+        failovers
     }
 
     /// Returns whether the run had a working service that another server could have taken over.
@@ -323,6 +330,44 @@ impl EndedRun<'_> {
 
     fn is_over_at_once(&self, fault: &Occurrence) -> bool {
         fault.until.is_none() && self.view.plan.faults[fault.fault.index()].what.is_instantaneous
+    }
+}
+
+/// The failovers of a run, charged to its faults.
+struct Failovers {
+    charged: Interruptions,
+    /// The longest failover of a client, until it has a headline.
+    longest_wait: Option<Period>,
+}
+
+impl Failovers {
+    /// Returns a headline for the first `metric` whose `longest` value is the longest wait.
+    fn take_headline(
+        &mut self,
+        metric: &Metric,
+        longest: Option<SimDuration>,
+        end: SimTime,
+    ) -> Option<Headline> {
+        let wait = self.longest_wait.take_if(|wait| Some(length(wait, end)) == longest)?;
+        Some(Headline {
+            subject: Subject::Failover,
+            metric: metric.name.clone(),
+            period: Some(wait),
+        })
+    }
+}
+
+/// Returns the length of a period in a run that ends at `end`.
+fn length(&(from, until): &Period, end: SimTime) -> SimDuration {
+    until.unwrap_or(end).since(from)
+}
+
+/// Adds a caveat to each of `metrics` that reports harm to lookups.
+fn mark_unconfirmed(metrics: &[Metric], out: &mut Readings) {
+    for metric in metrics {
+        if metric.max > 0.0 && is_harm_to_lookups(&metric.name) {
+            out.metric_caveats.insert(metric.name.clone(), faults::UNCONFIRMED.into());
+        }
     }
 }
 

@@ -299,18 +299,8 @@ pub(crate) fn evaluate_metric(
         (None, _) if counted => (0.0, ""),
         (None, _) => return (Verdict::Inconclusive, "the metric has no values in this run".into()),
     };
-    let Limit { at_least, at_most } = limit;
-    let holds = at_least.is_none_or(|low| value >= in_unit(low))
-        && at_most.is_none_or(|high| value <= in_unit(high));
-    // The true value exceeds a lower bound. An upper limit that holds may yet be exceeded, and a
-    // lower limit that fails may yet be met.
     let is_open = *figure != Figure::Count && found.is_some_and(|metric| metric.is_lower_bound);
-    let verdict = match (holds, is_open) {
-        (true, true) if at_most.is_some() => Verdict::Inconclusive,
-        (false, true) if at_least.is_some_and(|low| value < in_unit(low)) => Verdict::Inconclusive,
-        (true, _) => Verdict::Pass,
-        (false, _) => Verdict::Fail,
-    };
+    let verdict = judge_value(value, is_open, limit);
     let unit = match (figure, found, definition) {
         (Figure::Count, ..) => "1",
         (_, Some(metric), _) => metric.unit.as_str(),
@@ -328,6 +318,23 @@ pub(crate) fn evaluate_metric(
     let wanted = if mode == Mode::Never { "must never be" } else { "expected" };
     let (at_least, open) = if is_open { ("at least ", "; the run ended first") } else { ("", "") };
     (verdict, format!("{}: {which}{at_least}{text} ({wanted} {bounds}){open}", measured.title()))
+}
+
+/// Compares `value` with `limit`. If the value is only a lower bound, an upper limit that holds may
+/// yet be exceeded, and a lower limit that fails may yet be met.
+fn judge_value(value: f64, is_lower_bound: bool, limit: &Limit) -> Verdict {
+    let Limit { at_least, at_most } = limit;
+    let holds = at_least.is_none_or(|low| value >= in_unit(low))
+        && at_most.is_none_or(|high| value <= in_unit(high));
+    let may_be_exceeded = holds && at_most.is_some();
+    let may_be_met = at_least.is_some_and(|low| value < in_unit(low));
+    if is_lower_bound && (may_be_exceeded || may_be_met) {
+        Verdict::Inconclusive
+    } else if holds {
+        Verdict::Pass
+    } else {
+        Verdict::Fail
+    }
 }
 
 /// Converts a limit to the unit of metrics: seconds, a count or a percentage.

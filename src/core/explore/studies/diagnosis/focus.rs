@@ -6,8 +6,8 @@
 use super::causal_trace::{CausalTrace, Suspect, TracedAction};
 use super::failure::Diagnosis;
 use winstorm_base::{ActorId, SimTime, SortedSet};
-use winstorm_scenario::ConditionEvaluation;
 use winstorm_scenario::metrics::{Findings, IncidentKind, MessageDelivery, Topic};
+use winstorm_scenario::{ConditionEvaluation, FailedLookup, Plan};
 
 /// The number of recent actions that are examined to find the hosts involved in a failure.
 ///
@@ -31,7 +31,7 @@ pub(super) enum Relevance {
     Both,
 }
 
-/// The subject of a failure: the hosts and objects that it concerns.
+/// A failure, with the hosts and objects by which traced actions are related to it.
 pub(super) struct Focus {
     /// The description of the failure, which no reason should repeat.
     pub description: String,
@@ -39,23 +39,39 @@ pub(super) struct Focus {
     pub since: Option<SimTime>,
     /// The time of the failure.
     pub at: SimTime,
+    subject: Subject,
+    involvement: Involvement,
+    /// Whether an expectation of the scenario failed, rather than an invariant.
+    pub is_expectation: bool,
+    /// The lookup that violated the expectation, if one did.
+    lookup: Option<LookupFocus>,
+}
+
+/// What a failure directly concerns.
+struct Subject {
     /// The topic of the incidents that the expectation tests.
     topic: Option<Topic>,
     /// The names, addresses and keys of the violation that occur in the trace.
     objects: Vec<String>,
     /// The hosts of the violation.
     hosts: SortedSet<ActorId>,
-    /// The hosts that took part in the latest actions on `objects`.
-    involved: SortedSet<ActorId>,
-    /// The time of the last action on `objects`.
+}
+
+/// The hosts that a failure involves, whether or not the violation names them.
+struct Involvement {
+    /// The hosts that took part in the latest actions on the objects of the failure.
+    hosts: SortedSet<ActorId>,
+    /// The time of the last such action.
     quiet_since: SimTime,
     /// The hosts that have lost a message to an involved host after `quiet_since`. They may have
     /// had to take over from that host, so their actions help explain why they did not.
     survivors: SortedSet<ActorId>,
-    /// Whether an expectation of the scenario failed, rather than an invariant.
-    pub is_expectation: bool,
-    /// The client and start of the lookup that violated the expectation, if one did.
-    lookup: Option<(ActorId, SimTime)>,
+}
+
+/// What tells a failed lookup from the others in the trace.
+struct LookupFocus {
+    client: ActorId,
+    started: SimTime,
     /// The other hosts that looked up the same name. Their lookups do not explain this one.
     other_clients: SortedSet<ActorId>,
 }
@@ -70,122 +86,52 @@ impl Focus {
         findings: &Findings,
     ) -> Focus {
         let violation = diagnosis.violation;
-        // `why --diff` may trace another plan, which numbers its hosts differently.
-        let hosts = violation
-            .host_names
-            .iter()
-            .chain(&findings.subjects)
-            .filter_map(|name| diagnosis.plan.host(name));
-        let mut hosts = SortedSet::from_iter(hosts.map(|host| ActorId(host.0)));
-        let of_hosts = trace.actions.iter().filter(|one| one.incident.kind < IncidentKind::Step);
-        let mut objects = [&violation.objects[..], &findings.objects].concat();
-        objects.retain(|object| of_hosts.clone().any(|one| one.incident.about.contains(object)));
-        if at < violation.at
-            && findings.subjects.is_empty()
-            && findings.objects.is_empty()
-            && let Some(last) = of_hosts.clone().rfind(|action| action.message.is_none())
-        {
-            // A metric exceeded its limit at `at`, because of the action that has just completed.
-            hosts.insert(last.incident.actor);
-            objects.extend_from_slice(&last.incident.about);
-        }
-
-        let topic = match diagnosis.expectation().map(|expect| &expect.condition.evaluation) {
-            Some(ConditionEvaluation::Event(_, id)) => Some(Topic::Logged(*id)),
-            _ => None,
-        };
+        let subject = Subject::of(diagnosis, at, trace, findings);
         let has_own_start = violation.lookup.is_none() && violation.since > SimTime::ZERO;
-        let mut focus = Focus {
-            objects,
-            hosts,
-            topic,
-            involved: SortedSet::new(),
-            quiet_since: at,
-            survivors: SortedSet::new(),
+        let lookup = violation.lookup.as_ref();
+        Focus {
             description: violation.description.clone(),
             since: has_own_start.then_some(violation.since),
             at,
+            involvement: Involvement::of(&subject, at, trace),
+            subject,
             is_expectation: violation.invariant.is_none(),
-            lookup: None,
-            other_clients: SortedSet::new(),
-        };
-
-        if let Some(lookup) = &violation.lookup {
-            let client = ActorId(lookup.client.0);
-            let name = lookup.name.to_string();
-            let incidents = trace.actions.iter().map(|action| &action.incident);
-            let lookups = incidents
-                .filter(|incident| incident.about.contains(&name) && incident.is_lookup_result());
-            // A server may perform lookups too, but its actions are part of the path.
-            let is_client = |actor: &ActorId| !diagnosis.plan.hosts[actor.0 as usize].has_server;
-            let actors = lookups.map(|incident| incident.actor);
-            focus.other_clients =
-                actors.filter(|actor| *actor != client && is_client(actor)).collect();
-            focus.lookup = Some((client, lookup.started));
+            lookup: lookup.map(|lookup| LookupFocus::of(lookup, diagnosis.plan, trace)),
         }
-        if focus.objects.is_empty() {
-            // The failure names no object, so use the objects of the message that triggered it.
-            let last = trace.actions.iter().rev().take_while(|action| action.incident.at == at);
-            let mut own = last.filter(|action| focus.hosts.contains(&action.incident.actor));
-            if let Some(message) = own.find_map(|action| trace.triggered_by(action)) {
-                focus.objects.clone_from(&message.incident.about);
-            }
-        }
-        focus.find_involved_hosts(trace);
-        focus
-    }
-
-    /// Fills in `involved`, `survivors` and `quiet_since` from the latest actions on the objects.
-    fn find_involved_hosts(&mut self, trace: &CausalTrace) {
-        let latest_first = trace.actions.iter().rev();
-        let near = latest_first.filter(|action| self.relevance(action) >= Some(Relevance::Object));
-        let quiet = near.clone().next().map_or(self.at, |action| action.incident.at);
-        self.involved = near.take(INVOLVING_ACTIONS).flat_map(parties).collect();
-
-        let since = trace.actions.iter().rev().take_while(|action| action.incident.at > quiet);
-        let is_lost_call = |delivery: &MessageDelivery| {
-            !delivery.lost.is_empty() && delivery.to.is_some_and(|to| self.involved.contains(&to))
-        };
-        let calls = since.filter(|action| {
-            action.incident.about.is_empty() && action.message.as_ref().is_some_and(is_lost_call)
-        });
-        self.survivors = calls.map(|action| action.incident.actor).collect();
-        self.quiet_since = quiet;
     }
 
     /// Returns whether an action is of the kind that the expectation tests, such as the logging of
     /// event 1148.
     pub(crate) fn is_on_topic(&self, action: &TracedAction) -> bool {
-        self.topic.is_some() && action.incident.topic == self.topic
+        self.subject.is_on_topic(action)
     }
 
     /// Returns whether `action` concerns an object of the failure.
     pub(super) fn is_about_object(&self, action: &TracedAction) -> bool {
-        self.objects.iter().any(|object| action.incident.about.contains(object))
+        self.subject.is_about_object(action)
     }
 
     /// Returns the hosts that the failure names or involves.
     pub(super) fn parties(&self) -> impl Iterator<Item = ActorId> + '_ {
-        self.hosts.iter().chain(&self.involved).copied()
+        self.subject.hosts.iter().chain(&self.involvement.hosts).copied()
     }
 
     /// Returns whether `action` is merely the start or the end of the lookup that failed.
     pub(super) fn is_the_lookup(&self, action: &TracedAction) -> bool {
         let incident = &action.incident;
-        self.lookup.is_some_and(|(client, started)| {
-            let is_start = incident.at == started && incident.kind == IncidentKind::Routine;
-            incident.actor == client
-                && action.message.is_none()
-                && (is_start || incident.at == self.at)
-        })
+        let Some(lookup) = &self.lookup else { return false };
+        let is_start = incident.at == lookup.started && incident.kind == IncidentKind::Routine;
+        let is_end = incident.at == self.at;
+        incident.actor == lookup.client && action.message.is_none() && (is_start || is_end)
     }
 
     /// Returns whether `action` belongs to another client's lookup of the same name.
     pub(super) fn is_of_other_client(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
+        let Some(LookupFocus { other_clients, .. }) = &self.lookup else { return false };
         let involves_other_client = |action: &TracedAction| {
             let receiver = action.message.as_ref().and_then(|message| message.to);
-            receiver.is_some_and(|host| self.other_clients.contains(&host))
-                || self.other_clients.contains(&action.incident.actor)
+            receiver.is_some_and(|host| other_clients.contains(&host))
+                || other_clients.contains(&action.incident.actor)
         };
         involves_other_client(action)
             || trace.triggered_by(action).is_some_and(involves_other_client)
@@ -193,42 +139,28 @@ impl Focus {
 
     /// Returns whether the failure names `host`.
     pub(super) fn names(&self, host: ActorId) -> bool {
-        self.hosts.contains(&host)
+        self.subject.hosts.contains(&host)
     }
 
     /// Returns the relevance of an action to the failure, or `None` if it is unrelated.
     pub(crate) fn relevance(&self, action: &TracedAction) -> Option<Relevance> {
         let incident = &action.incident;
-        let is_named = parties(action).any(|party| self.hosts.contains(&party));
-        // An event that the timeline shows matters to its host as a whole, whatever it is about.
-        let is_of_host = incident.about.is_empty() || incident.kind == IncidentKind::Notable;
-        let is_whole = is_of_host || self.objects.is_empty();
-
-        // The event that the expectation tests is relevant whichever name it concerns.
-        if self.is_about_object(action) || self.is_on_topic(action) {
-            return Some(if is_named { Relevance::Both } else { Relevance::Object });
+        if let Some(relevance) = self.subject.relevance(action) {
+            return Some(relevance);
         }
-        if self.objects.is_empty() && (is_named || self.hosts.is_empty()) {
-            // A host has many names and files, most of which are unrelated to the failure.
-            return Some(if is_of_host { Relevance::Object } else { Relevance::Host });
-        }
-        if is_whole && is_named {
-            return Some(Relevance::Host);
-        }
-
-        let survives = self.survivors.contains(&incident.actor) && incident.at > self.quiet_since;
-        let is_involved = survives || is_whole && self.involved.contains(&incident.actor);
-        is_involved.then_some(Relevance::Involved)
+        let Involvement { hosts, quiet_since, survivors } = &self.involvement;
+        let survives = survivors.contains(&incident.actor) && incident.at > *quiet_since;
+        let may_matter = concerns_whole_host(action) || self.subject.objects.is_empty();
+        let is_involved = may_matter && hosts.contains(&incident.actor);
+        (survives || is_involved).then_some(Relevance::Involved)
     }
 
     /// Returns `true` if the fault or step in `action` directly targets the subject of the failure.
     /// A fault does so if it targets a host of the violation. Both do so if a host acts on an object
     /// of the violation at the same instant.
     pub(crate) fn is_hit_by(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
-        let mut effects = trace
-            .actions_at(action.incident.at)
-            .filter(|one| one.incident.kind < IncidentKind::Step);
-        self.hosts.iter().any(|&host| is_victim(host, action, trace))
+        let mut effects = trace.actions_at(action.incident.at).filter(|other| is_by_host(other));
+        self.subject.hosts.iter().any(|&host| is_victim(host, action, trace))
             || effects.any(|effect| self.is_about_object(effect))
     }
 
@@ -247,6 +179,128 @@ impl Focus {
         };
         touches_host || self.is_hit_by(action, trace)
     }
+}
+
+impl Subject {
+    fn of(
+        diagnosis: &Diagnosis<'_>,
+        at: SimTime,
+        trace: &CausalTrace,
+        findings: &Findings,
+    ) -> Subject {
+        let violation = diagnosis.violation;
+        let mut hosts = SortedSet::new();
+        // `why --diff` may trace another plan, which numbers its hosts differently.
+        for name in violation.host_names.iter().chain(&findings.subjects) {
+            if let Some(host) = diagnosis.plan.host(name) {
+                hosts.insert(ActorId(host.0));
+            }
+        }
+        let host_actions = || trace.actions.iter().filter(|action| is_by_host(action));
+        let mut objects = [&violation.objects[..], &findings.objects].concat();
+        objects
+            .retain(|object| host_actions().any(|action| action.incident.about.contains(object)));
+
+        let has_findings = !findings.subjects.is_empty() || !findings.objects.is_empty();
+        if at < violation.at
+            && !has_findings
+            && let Some(last) = host_actions().rfind(|action| action.message.is_none())
+        {
+            // A metric exceeded its limit at `at`, because of the action that has just completed.
+            hosts.insert(last.incident.actor);
+            objects.extend_from_slice(&last.incident.about);
+        }
+        if objects.is_empty() {
+            // The failure names no object, so use the objects of the message that triggered it.
+            for action in trace.actions.iter().rev().take_while(|action| action.incident.at == at) {
+                if hosts.contains(&action.incident.actor)
+                    && let Some(message) = trace.triggered_by(action)
+                {
+                    objects.clone_from(&message.incident.about);
+                    break;
+                }
+            }
+        }
+
+        let topic = match diagnosis.expectation().map(|expect| &expect.condition.evaluation) {
+            Some(ConditionEvaluation::Event(_, id)) => Some(Topic::Logged(*id)),
+            _ => None,
+        };
+        Subject { topic, objects, hosts }
+    }
+
+    fn is_on_topic(&self, action: &TracedAction) -> bool {
+        self.topic.is_some() && action.incident.topic == self.topic
+    }
+
+    fn is_about_object(&self, action: &TracedAction) -> bool {
+        self.objects.iter().any(|object| action.incident.about.contains(object))
+    }
+
+    /// Returns the relevance of `action`, if it is at least [`Relevance::Host`].
+    fn relevance(&self, action: &TracedAction) -> Option<Relevance> {
+        let is_named = parties(action).any(|party| self.hosts.contains(&party));
+        // The event that the expectation tests is relevant whichever name it concerns.
+        if self.is_about_object(action) || self.is_on_topic(action) {
+            return Some(if is_named { Relevance::Both } else { Relevance::Object });
+        }
+        let is_of_host = concerns_whole_host(action);
+        if self.objects.is_empty() && (is_named || self.hosts.is_empty()) {
+            // The host itself is the object. Most of its names and files are unrelated to the failure.
+            return Some(if is_of_host { Relevance::Object } else { Relevance::Host });
+        }
+        (is_named && is_of_host).then_some(Relevance::Host)
+    }
+}
+
+impl Involvement {
+    fn of(subject: &Subject, failed_at: SimTime, trace: &CausalTrace) -> Involvement {
+        let latest_first = || trace.actions.iter().rev();
+        let mut on_objects = latest_first()
+            .filter(|action| subject.relevance(action) >= Some(Relevance::Object))
+            .peekable();
+        let quiet_since = on_objects.peek().map_or(failed_at, |action| action.incident.at);
+        let hosts = SortedSet::from_iter(on_objects.take(INVOLVING_ACTIONS).flat_map(parties));
+
+        let mut survivors = SortedSet::new();
+        for action in latest_first().take_while(|action| action.incident.at > quiet_since) {
+            let Some(MessageDelivery { to: Some(to), lost, .. }) = &action.message else {
+                continue;
+            };
+            if !lost.is_empty() && hosts.contains(to) && action.incident.about.is_empty() {
+                survivors.insert(action.incident.actor);
+            }
+        }
+        Involvement { hosts, quiet_since, survivors }
+    }
+}
+
+impl LookupFocus {
+    fn of(lookup: &FailedLookup, plan: &Plan, trace: &CausalTrace) -> LookupFocus {
+        let client = ActorId(lookup.client.0);
+        let name = lookup.name.to_string();
+        let mut other_clients = SortedSet::new();
+        for TracedAction { incident, .. } in &trace.actions {
+            let actor = incident.actor;
+            let is_same_lookup = incident.about.contains(&name) && incident.is_lookup_result();
+            // A server may perform lookups too, but its actions are part of the path.
+            if is_same_lookup && actor != client && !plan.hosts[actor.0 as usize].has_server {
+                other_clients.insert(actor);
+            }
+        }
+        LookupFocus { client, started: lookup.started, other_clients }
+    }
+}
+
+/// Returns whether `action` is neither an operator's step, nor the start or end of a fault.
+fn is_by_host(action: &TracedAction) -> bool {
+    !matches!(action.incident.kind, IncidentKind::Step | IncidentKind::Fault | IncidentKind::Heal)
+}
+
+/// Returns whether `action` matters to its host as a whole. An event that the timeline shows does,
+/// whatever it is about.
+fn concerns_whole_host(action: &TracedAction) -> bool {
+    action.incident.about.is_empty() || action.incident.kind == IncidentKind::Notable
 }
 
 /// Returns `true` if `action` is a fault that targets `host`.

@@ -82,6 +82,22 @@ pub(super) fn is_guess(kind: AssumptionKind) -> bool {
     matches!(kind, AssumptionKind::Parameter | AssumptionKind::Input)
 }
 
+/// Returns how the `other` outcome, without an `assumption`, differs from the one that is `shown`.
+/// A better outcome counts only if the assumption is a guess.
+fn caveat_kind(shown: &Outcome, other: &Outcome, assumption: AssumptionKind) -> Option<CaveatKind> {
+    if other.verdict > shown.verdict {
+        Some(CaveatKind::WorseVerdict)
+    } else if other.is_worse_than(shown) {
+        Some(CaveatKind::WorseFigure)
+    } else if !shown.is_worse_than(other) || !is_guess(assumption) {
+        None
+    } else if other.verdict < shown.verdict {
+        Some(CaveatKind::BetterVerdict)
+    } else {
+        Some(CaveatKind::BetterFigure)
+    }
+}
+
 impl<'a> Context<'a> {
     pub(super) fn new(
         quiet: &'a Plan,
@@ -197,23 +213,25 @@ impl<'a> Judge<'a> {
             shown.at_best = Some(format!("{result} {condition}"));
         }
 
-        // An assumption gets one caveat, for its worst alternative.
+        self.add_assumption_caveats(shown, tried);
+        // A split brain counts whichever owner has it, but one of them is enough to warn of it.
+        for other in routine {
+            let has_warning =
+                shown.caveats.iter().any(|caveat| caveat.kind == CaveatKind::Integrity);
+            if !has_warning || (other.has_bug && !shown.has_bug) {
+                shown.has_bug |= other.has_bug;
+                shown.caveats.extend_from_slice(&other.caveats);
+            }
+        }
+        shown.caveats = SortedSet::from_iter(shown.caveats.drain(..)).into_iter().collect();
+    }
+
+    /// Adds one caveat to `shown` for each assumption that matters, about its worst alternative.
+    fn add_assumption_caveats(&self, shown: &mut Outcome, tried: &[Weighed<'_, Trial>]) {
         let mut by_subject = SortedMap::new();
         for weighed in tried {
             let other = &weighed.outcome.outcome;
-            let kind = if other.verdict > shown.verdict {
-                CaveatKind::WorseVerdict
-            } else if other.is_worse_than(shown) {
-                CaveatKind::WorseFigure
-            } else if shown.is_worse_than(other) && is_guess(weighed.assumption.kind) {
-                if other.verdict < shown.verdict {
-                    CaveatKind::BetterVerdict
-                } else {
-                    CaveatKind::BetterFigure
-                }
-            } else {
-                continue;
-            };
+            let Some(kind) = caveat_kind(shown, other, weighed.assumption.kind) else { continue };
             let column = other.longer_outage(shown).or(shown.longer_outage(other));
             let mut text = weighed.caveat(&self.describe(other, shown, column)) + ".";
             text[..1].make_ascii_uppercase();
@@ -224,16 +242,6 @@ impl<'a> Judge<'a> {
         shown
             .caveats
             .extend(by_subject.into_values().map(|(_, kind, text)| RowCaveat { kind, text }));
-        // A split brain counts whichever owner has it, but one of them is enough to warn of it.
-        for other in routine {
-            let has_warning =
-                shown.caveats.iter().any(|caveat| caveat.kind == CaveatKind::Integrity);
-            if !has_warning || other.has_bug && !shown.has_bug {
-                shown.has_bug |= other.has_bug;
-                shown.caveats.extend_from_slice(&other.caveats);
-            }
-        }
-        shown.caveats = SortedSet::from_iter(shown.caveats.drain(..)).into_iter().collect();
     }
 
     /// Returns a phrase for the way in which `other` differs from the outcome that is `shown`, most of all in

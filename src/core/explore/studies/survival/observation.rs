@@ -112,17 +112,7 @@ pub(super) fn observe(
         clients.push(state);
     }
 
-    // The clients are the reason only where they make the longest outage materially longer.
-    let worst = (0..outages.len()).rev().max_by_key(|&index| outages[index]);
-    let mut reason =
-        worst.and_then(|worst| service_reason(&investigation.answers[worst].causes, setting, plan));
-    if let Some(state) = clients.iter().rev().max_by_key(|state| state.outage)
-        && state.outage.exceeds(worst.map_or(Outage::None, |worst| outages[worst]))
-    {
-        let details = reason.map(|reason| reason.details).unwrap_or_default();
-        reason = state.reason.clone().map(|reason| Reason { details, ..reason });
-    }
-
+    let reason = main_reason(&outages, &clients, &investigation, setting, plan);
     let mut outcome = Outcome { reason, ..Outcome::default() };
     outages.extend(clients.iter().map(|state| state.outage));
     for column in &setting.columns[outages.len()..] {
@@ -142,17 +132,8 @@ pub(super) fn observe(
     outcome.verdict = Survival::of(&outages, &setting.columns);
     outcome.outages = outages;
 
-    let mut violations = Vec::from_iter(invariant_violations(&result));
-    violations.retain(|violation| !setting.known_violations.contains(&violation.code()));
-    let mut caveats = describe(&violations);
-    if result.services.iter().any(|service| service.ran_twice) {
-        caveats.insert(0, "A group runs on two nodes at once for a while (split brain).".into());
-    }
-    outcome
-        .caveats
-        .extend(caveats.into_iter().map(|text| RowCaveat { kind: CaveatKind::Integrity, text }));
+    add_violations(&mut outcome, &result, setting);
     outcome.caveats.extend(not_simulated(&services));
-    outcome.has_bug = violations.iter().any(|violation| violation.excuse.is_none());
     Ok(Observation {
         outcome,
         ended,
@@ -163,6 +144,41 @@ pub(super) fn observe(
         can_connect,
         assumptions: result.assumptions,
     })
+}
+
+/// Returns the reason for the longest outage. `outages` and `investigation` have an entry per service.
+fn main_reason(
+    outages: &[Outage],
+    clients: &[ClientState],
+    investigation: &Investigation,
+    setting: &Setting,
+    plan: &Plan,
+) -> Option<Reason> {
+    // The clients are the reason only where they make the longest outage materially longer.
+    let worst = (0..outages.len()).rev().max_by_key(|&index| outages[index]);
+    let mut reason =
+        worst.and_then(|worst| service_reason(&investigation.answers[worst].causes, setting, plan));
+    if let Some(state) = clients.iter().rev().max_by_key(|state| state.outage)
+        && state.outage.exceeds(worst.map_or(Outage::None, |worst| outages[worst]))
+    {
+        let details = reason.map(|reason| reason.details).unwrap_or_default();
+        reason = state.reason.clone().map(|reason| Reason { details, ..reason });
+    }
+    reason
+}
+
+/// Enters in `outcome` any split brain, and the invariant violations that are not already known.
+fn add_violations(outcome: &mut Outcome, result: &RunResult, setting: &Setting) {
+    let mut violations = Vec::from_iter(invariant_violations(result));
+    violations.retain(|violation| !setting.known_violations.contains(&violation.code()));
+    let mut caveats = describe(&violations);
+    if result.services.iter().any(|service| service.ran_twice) {
+        caveats.insert(0, "A group runs on two nodes at once for a while (split brain).".into());
+    }
+    outcome
+        .caveats
+        .extend(caveats.into_iter().map(|text| RowCaveat { kind: CaveatKind::Integrity, text }));
+    outcome.has_bug = violations.iter().any(|violation| violation.excuse.is_none());
 }
 
 /// Returns clauses about the clients that are still out, although their service runs.

@@ -427,7 +427,6 @@ impl Connection {
             self.ack_now = true;
             return;
         }
-        let position = (self.received as i64 + i64::from(ahead)).max(self.received as i64) as u64;
         let overlap = (-ahead).max(0) as usize;
         if segment.has(FIN) && !self.peer_closed {
             self.fin_at = Some((self.received as i64 + end) as u64);
@@ -435,25 +434,14 @@ impl Connection {
         if ahead > 0 {
             self.ack_now = true; // A duplicate acknowledgement tells the sender of the hole.
             if !payload.is_empty() {
-                let stored = self.out_of_order.entry(position).or_default();
+                let stored = self.out_of_order.entry(self.received + ahead as u64).or_default();
                 if stored.len() < payload.len() {
                     *stored = payload.to_vec();
                 }
             }
         } else if overlap < payload.len() {
             self.deliver_in_order(&payload[overlap..], out);
-            // The segment may have filled the hole before stored segments.
-            while let Some((start, bytes)) = self.out_of_order.pop_first() {
-                if start > self.received {
-                    self.out_of_order.insert(start, bytes);
-                    break;
-                }
-                let overlap = (self.received - start) as usize;
-                if overlap < bytes.len() {
-                    self.deliver_in_order(&bytes[overlap..], out);
-                }
-                self.ack_now = true;
-            }
+            self.deliver_stored(out);
             self.unacked_segments += 1;
             // At least every second segment is acknowledged (RFC 1122 section 4.2.3.2).
             if self.unacked_segments >= 2 || overlap > 0 {
@@ -463,18 +451,38 @@ impl Connection {
             }
         }
         if self.fin_at == Some(self.received) && !self.peer_closed {
-            // Report first, because `peer_closed` suppresses all events.
-            self.report_event(StreamEvent::Closed, out);
-            self.peer_closed = true;
-            self.receive_next = self.receive_next.wrapping_add(1);
-            self.ack_now = true;
-            // Half-closed streams are not modelled, so close the local side too.
-            if !self.closing {
-                self.closing = true;
-                self.wait_until = None;
-            }
+            self.accept_fin(out);
         } else if self.peer_closed && segment.has(FIN) {
             self.ack_now = true;
+        }
+    }
+
+    /// Delivers the out-of-order segments that no longer follow a hole.
+    fn deliver_stored(&mut self, out: &mut TcpOutbox) {
+        while let Some((start, bytes)) = self.out_of_order.pop_first() {
+            if start > self.received {
+                self.out_of_order.insert(start, bytes);
+                break;
+            }
+            let overlap = (self.received - start) as usize;
+            if overlap < bytes.len() {
+                self.deliver_in_order(&bytes[overlap..], out);
+            }
+            self.ack_now = true;
+        }
+    }
+
+    /// Acts on the peer's FIN, once all the data before it has been delivered.
+    fn accept_fin(&mut self, out: &mut TcpOutbox) {
+        // Report first, because `peer_closed` suppresses all events.
+        self.report_event(StreamEvent::Closed, out);
+        self.peer_closed = true;
+        self.receive_next = self.receive_next.wrapping_add(1);
+        self.ack_now = true;
+        // Half-closed streams are not modelled, so close the local side too.
+        if !self.closing {
+            self.closing = true;
+            self.wait_until = None;
         }
     }
 
