@@ -191,6 +191,32 @@ times: Array<number>,
 states: Array<number>, };
 
 /**
+ * One statement about a state, such as `serving WINS`.
+ */
+export type LaneClause = {
+/**
+ * The words, without a subject.
+ */
+text: string,
+/**
+ * The aspect of a host that the clause describes, such as `wins`, with the tone of that aspect.
+ */
+aspect: [string, LaneTone] | null, };
+
+/**
+ * The description of a state in a lane. It is displayed as its clauses, separated by commas.
+ */
+export type LaneText = {
+/**
+ * The parts that a diagram may reorder or show alone.
+ */
+clauses: Array<LaneClause>,
+/**
+ * The name of the host that has the lane's resource.
+ */
+owner: string | null, };
+
+/**
  * The state of a host or resource, which determines the colour of its lane in the timeline. If
  * several states apply at once, the one declared last in this enum is shown.
  */
@@ -580,7 +606,7 @@ generation: number, };
 /**
  * A tone, or null if the state was not recorded, and a description.
  */
-export type State = [LaneTone | null, string];
+export type State = [LaneTone | null, LaneText];
 
 /**
  * A setting that a sweep could vary.

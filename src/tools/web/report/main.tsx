@@ -177,7 +177,9 @@ for (const link of document.querySelectorAll<HTMLElement>("a[data-at]")) {
   const victims: number[] = JSON.parse(link.dataset.hosts ?? "[]");
   const during = lost.filter(
     (row) =>
-      row.at >= from && row.at <= until && (!victims.length || parties(row).some((host) => victims.includes(host.index))),
+      row.at >= from &&
+      row.at <= until &&
+      (!victims.length || parties(row).some((host) => victims.includes(host.index))),
   );
   const first = during.find((row) => row.label === "query") ?? during[0];
   const cell = link.closest("tr")?.lastChild;
