@@ -1,6 +1,6 @@
 //! Sorting and deduplication for code in which speed does not matter.
 
-use crate::SortedSet;
+use crate::sorted_map::SortedSet;
 use std::cmp::Ordering;
 use std::mem;
 

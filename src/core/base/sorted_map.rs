@@ -7,10 +7,9 @@
 
 use serde::{Serialize, Serializer};
 use std::borrow::Borrow;
-use std::fmt;
 use std::iter::{self, Flatten};
 use std::ops::{Bound, Index, RangeBounds};
-use std::{mem, slice, vec};
+use std::{fmt, mem, slice, vec};
 
 /// The most entries in a chunk, which bounds the number that an insertion or removal moves.
 const CHUNK_MAX: usize = 64;
@@ -128,7 +127,7 @@ impl<K, V> SortedMap<K, V> {
     #[inline]
     pub fn prefetch(&self, count: usize) {
         if self.earlier.is_none() && self.last.len() <= count {
-            crate::prefetch_all(&self.last[..]);
+            crate::prefetch::prefetch_all(&self.last[..]);
         }
     }
 

@@ -17,8 +17,8 @@
 use super::diagnose::{Diagnostic, Diagnostics, nearest};
 use super::document::{Entry, Item, Span, Table, Toml, bare_value, span_of, write_value};
 use super::paths::{is_within, put, remove_gaps, take};
-use crate::Keys;
 use crate::grammar::Vocabulary;
+use crate::keys::Keys;
 use crate::tables::{ImpactKeys, ManualKey, ScenarioKeys};
 use crate::values::slug;
 use winstorm_base::SortedMap;

@@ -40,7 +40,6 @@ mod plugin;
 
 pub use machines::describe::{describe_election_cause, describe_election_step};
 pub use machines::host::BrowserHost;
-pub(crate) use machines::injected_bugs::InjectedBug;
 pub use machines::io::{
     BrowseFailure, BrowserEvent, BrowserInput, BrowserObservation, BrowserOutput, BrowserRole,
     ElectionCause, ElectionGround, ElectionStep, ListKind,

@@ -37,14 +37,12 @@ mod machines;
 mod plugin;
 
 pub use machines::availability::{AvailabilityGroup, ReplicaRecord, ReplicaState};
-pub(crate) use machines::config::FAILOVER_PERIOD;
 pub use machines::config::{
     ClusterConfig, DiskConfig, Failback, GroupConfig, HostRecord, NetworkConfig, NetworkRole,
     NodeConfig, QuorumKind, ResourceConfig, ResourceKind, RestartAction, Voting, WitnessKind,
 };
 pub use machines::database::{Database, RegistryCheckpoint};
 pub use machines::events::ClusterEvent;
-pub(crate) use machines::io::CLUSDB;
 pub use machines::io::{
     ClusterInput, ClusterObservation, ClusterOutput, Control, FailureCause, FileLocation,
     FileOperation, FileResult, GiveUpReason, HaltReason, Inaction, Part, RegistryAction,
@@ -53,10 +51,6 @@ pub use machines::io::{
 };
 pub use machines::node::{ClusterNode, PORT};
 pub use machines::profile::ClusterProfile;
-pub(crate) use machines::profile::{
-    BadLogPolicy, ClusterInjectedBugs, ClusterVersion, IdOrder, PruningRule, SurvivalRule,
-};
-pub(crate) use machines::resource_type::ResourceType;
 pub use machines::votes::VoteRule;
 pub use machines::wire;
 pub use machines::wire::{

@@ -17,7 +17,7 @@ pub fn plugin() -> &'static Plugin {
 }
 
 const CLUSTER: Plugin = Plugin {
-    ports: &[Port::Udp(crate::PORT)],
+    ports: &[Port::Udp(crate::machines::node::PORT)],
     keywords: Keywords {
         faults: faults::FAULTS,
         steps: steps::STEPS,

@@ -47,10 +47,9 @@ mod machines;
 mod plugin;
 
 pub use machines::behavior::{AddressOrder, Behavior, KeepaliveTimes, Retries, Usage};
-pub use machines::client::{Client, ClientEvent, ClientInput, ClientOutput, Failure, OperationId};
+pub use machines::client::{
+    Client, ClientEvent, ClientInput, ClientOutput, Failure, OperationId, PORT,
+};
 pub use machines::presets::{Driver, Evidence, Preset};
 #[cfg(feature = "simulator")]
 pub use plugin::plugin;
-
-/// The port to which simulated programs connect. Their requests are those of the echo protocol (RFC 862).
-pub const PORT: u16 = 7;

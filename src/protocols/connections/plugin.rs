@@ -1,9 +1,9 @@
 //! The plugin for workloads of connections: programs on client hosts, and the servers that answer them.
 
-use crate::PORT;
 use crate::explain::{causes, packets, resilience, trace};
 use crate::history::{metrics, recorder};
 use crate::keys::{keywords, setup};
+use crate::machines::client::PORT;
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{
     Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing, table_keyword,

@@ -4,7 +4,7 @@ use crate::explain::{causes, packets, state, trace};
 use crate::history::{invariants, metrics, recorder};
 use crate::host::events;
 use crate::keys::{keywords, setup};
-use crate::{CLIENT_PORT, SERVER_PORT};
+use crate::machines::message::{CLIENT_PORT, SERVER_PORT};
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{
     Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing,

@@ -47,18 +47,10 @@ pub use machines::client::{
 };
 pub use machines::message::{DnsAnswer, DnsBody, DnsMessage, DnsStatus};
 pub use machines::name::{BadDnsName, CONTROLLERS, DnsName};
+pub use machines::ports::{CLIENT_PORT, LLMNR_PORT, MDNS_PORT, PORT};
 pub use machines::server::{
     DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, DnsSoftware, RecordOrder,
     UpdateRefusal, WinsLookup, Zone, ZoneData, ZoneList,
 };
 #[cfg(feature = "simulator")]
 pub use plugin::plugin;
-
-/// The port on which DNS servers listen (RFC 1035 4.2).
-pub const PORT: u16 = 53;
-/// The port on which hosts answer LLMNR queries (RFC 4795 section 2).
-pub const LLMNR_PORT: u16 = 5355;
-/// The port on which hosts answer mDNS queries (RFC 6762 section 3).
-pub const MDNS_PORT: u16 = 5353;
-/// The source port of simulated resolvers. Real resolvers use any dynamic port.
-pub const CLIENT_PORT: u16 = 49153;

@@ -6,7 +6,7 @@ use crate::keys::keywords::DnsHostKeys;
 use crate::keys::resolver_config::ResolverKeys;
 use crate::keys::zones::ServerKeys;
 use crate::keys::{setup, steps};
-use crate::{CLIENT_PORT, LLMNR_PORT, MDNS_PORT, PORT};
+use crate::machines::ports::{CLIENT_PORT, LLMNR_PORT, MDNS_PORT, PORT};
 use winstorm_scenario::metrics::{Heading, Rank};
 use winstorm_scenario::{
     Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing,

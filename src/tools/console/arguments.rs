@@ -1,6 +1,6 @@
 //! The name of the program, and the errors in its arguments.
 
-use crate::Exit;
+use crate::exit::Exit;
 use clap::error::{ContextKind, ContextValue, ErrorKind};
 use std::borrow::Cow;
 use std::ffi::OsString;

@@ -1,6 +1,6 @@
 //! Keeps a command from overwriting a file that it also uses for another purpose, under any name.
 
-use crate::Exit;
+use crate::exit::Exit;
 use std::fs::{self, Metadata};
 use std::path::{Path, PathBuf};
 

@@ -1,7 +1,8 @@
 //! The commands `completions` and `manpages`, which generate their output from the definition of a
 //! command line.
 
-use crate::{Exit, cannot_write, print};
+use crate::exit::{Exit, cannot_write};
+use crate::print;
 use clap::{Args, Command};
 use clap_complete::Shell;
 use std::path::PathBuf;

@@ -1,7 +1,7 @@
 //! Writes to standard output and standard error. Control characters from files, packets and options
 //! are made visible, so that they cannot reach the terminal.
 
-use crate::{Exit, report_fatal};
+use crate::exit::{Exit, report_fatal};
 use std::borrow::Cow;
 use std::fmt::Display;
 use std::io::{IsTerminal, Write};

@@ -1,6 +1,9 @@
 //! Reads the copies of the values that the overview charts of a run show.
 
-use crate::{NameHistory, RunError, RunOptions, run};
+use super::RunOptions;
+use super::execution::world_builder::RunError;
+use super::recording::name_history::NameHistory;
+use crate::run;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::Plan;

@@ -3,9 +3,10 @@
 
 use super::triggers::WhenKey;
 use crate::document::Item;
-use crate::{Keys, Spanned};
+use crate::keys::Spanned;
 use std::ops::RangeInclusive;
 use winstorm_base::{DurationRange, SimDuration, SimTime};
+use winstorm_derive::Keys;
 
 /// The key of an entry that expands to several faults or steps.
 pub const EACH_OF: &str = FaultBundleKey::EACH_OF;

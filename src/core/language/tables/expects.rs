@@ -1,8 +1,9 @@
 //! The keys of expectations: what must hold, and when.
 
+use crate::keys::Spanned;
 use crate::parameters::keyword_enum;
-use crate::{Keys, Spanned};
 use winstorm_base::SimDuration;
+use winstorm_derive::Keys;
 
 /// The keys of an `[[expect]]` entry.
 #[derive(Keys)]

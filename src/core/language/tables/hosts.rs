@@ -2,9 +2,10 @@
 
 use super::services::ServiceKeys;
 use crate::document::{Item, Table};
-use crate::{Keys, Spanned, Value};
+use crate::keys::{Spanned, Value};
 use std::ops::RangeInclusive;
 use winstorm_base::{DurationRange, SimDuration, SimTime};
+use winstorm_derive::Keys;
 
 /// The operating system versions that a host can emulate, starting with the default.
 pub const PROFILES: &[&str] = &[

@@ -1,8 +1,9 @@
 //! The keys of `[impact]`: when a change begins, and what is not known about the network.
 
 use crate::document::Item;
-use crate::{Keys, Spanned};
+use crate::keys::Spanned;
 use winstorm_base::SimTime;
+use winstorm_derive::Keys;
 
 /// The keys of the `[impact]` table.
 #[derive(Keys)]

@@ -2,7 +2,8 @@
 //! distinguish its two sides.
 
 use crate::document::Item;
-use crate::{Keys, Spanned};
+use crate::keys::Spanned;
+use winstorm_derive::Keys;
 
 /// The keys of the `[kb]` table.
 #[derive(Keys)]

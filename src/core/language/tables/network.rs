@@ -1,9 +1,10 @@
 //! The keys of subnets, routers and links.
 
 use crate::document::{Item, Table};
+use crate::keys::Spanned;
 use crate::parameters::keyword_enum;
-use crate::{Keys, Spanned};
 use winstorm_base::{DurationRange, Odds, SimDuration};
+use winstorm_derive::Keys;
 
 /// The keys of a `[subnet.NAME]` entry. A plain string in its place stands for `network`.
 #[derive(Keys)]

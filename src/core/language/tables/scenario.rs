@@ -8,8 +8,9 @@ use super::kb::KbKeys;
 use super::network::{LinkKeys, RouterKeys, SubnetKeys};
 use super::swarm::SwarmKeys;
 use crate::document::{Item, Table};
-use crate::{Keys, Spanned};
+use crate::keys::Spanned;
 use winstorm_base::SimDuration;
+use winstorm_derive::Keys;
 
 /// The keys at the top level of a scenario file.
 ///

@@ -1,8 +1,9 @@
 //! The keys of the services that a scenario itself defines.
 
 use crate::document::Item;
-use crate::{Keys, Spanned};
+use crate::keys::Spanned;
 use winstorm_base::{DurationRange, Odds, SimDuration};
+use winstorm_derive::Keys;
 
 /// The keys of a `[host.NAME.service.NAME]` entry.
 #[derive(Keys)]

@@ -1,9 +1,10 @@
 //! The keys of `[swarm]`.
 
 use crate::document::Item;
+use crate::keys::Spanned;
 use crate::parameters::keyword_enum;
-use crate::{Keys, Spanned};
 use winstorm_base::{Odds, SimDuration, SimTime};
+use winstorm_derive::Keys;
 
 /// The keys of the `[swarm]` table.
 #[derive(Keys)]

@@ -2,8 +2,9 @@
 
 use crate::document::Item;
 use crate::grammar::Kind;
-use crate::{Keys, Spanned};
+use crate::keys::Spanned;
 use winstorm_base::DurationRange;
+use winstorm_derive::Keys;
 
 /// The kind of the `nth` keys.
 pub const POSITION: Kind = Kind::Number(1, u32::MAX as u64);

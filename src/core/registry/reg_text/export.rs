@@ -1,8 +1,11 @@
 //! Export of registry subtrees to `.reg` files.
 
 use super::{RegDialect, ansi};
-use crate::value::is_string_type;
-use crate::{HKEY_LOCAL_MACHINE, KeyPath, REG_BINARY, RegKey, Registry, RegistryError, Value};
+use crate::error::RegistryError;
+use crate::key::RegKey;
+use crate::path::{HKEY_LOCAL_MACHINE, KeyPath};
+use crate::tree::Registry;
+use crate::value::{REG_BINARY, Value, is_string_type};
 use std::fmt::Write;
 use thiserror::Error;
 

@@ -2,8 +2,11 @@
 //! applied.
 
 use super::{RegDialect, ansi};
-use crate::value::{REG_BINARY, REG_EXPAND_SZ, REG_SZ, check_value_name, is_string_type};
-use crate::{KeyPath, PathError, Registry, Value, ValueError, names_equal};
+use crate::path::{KeyPath, PathError, names_equal};
+use crate::tree::Registry;
+use crate::value::{
+    REG_BINARY, REG_EXPAND_SZ, REG_SZ, Value, ValueError, check_value_name, is_string_type,
+};
 use thiserror::Error;
 
 /// The maximum number of lines in a `.reg` file. For comparison, a 30 MB export of a whole server

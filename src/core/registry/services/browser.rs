@@ -4,7 +4,8 @@
 
 use super::unread::{ANY, ServiceKey, key};
 use super::{Parameter, ParsedSettings, SettingsReader, constant_path, parameters};
-use crate::{Registry, Value};
+use crate::tree::Registry;
+use crate::value::Value;
 
 /// The key of the browser's parameters.
 pub const PARAMETERS: &str = r"System\CurrentControlSet\Services\Browser\Parameters";

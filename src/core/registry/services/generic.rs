@@ -5,7 +5,8 @@
 //! while online can never start again (Q290651). Only its subkeys should be checkpointed.
 
 use super::{Parameter, constant_path, parameters};
-use crate::{KeyPath, PathError, Value};
+use crate::path::{KeyPath, PathError};
+use crate::value::Value;
 
 /// The parent key of all service keys.
 pub const SERVICES: &str = r"System\CurrentControlSet\Services";

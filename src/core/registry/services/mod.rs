@@ -18,7 +18,10 @@ pub use generic::{SERVICES, ServiceEntry, StartType, service_key};
 pub use profile::{Bounded, Conversion, Encoding, Milliseconds, Plain, ProfileValue, Seconds};
 pub use unread::{ServiceKey, UnreadEntry};
 
-use crate::{KeyPath, Registry, RegistryError, Value};
+use crate::error::RegistryError;
+use crate::path::KeyPath;
+use crate::tree::Registry;
+use crate::value::Value;
 use std::fmt;
 use std::str::FromStr;
 use thiserror::Error;

@@ -3,7 +3,7 @@
 
 use super::unread::{ANY, ServiceKey, key};
 use super::{ParsedSettings, SettingsReader, constant_path, parameters, subkeys};
-use crate::Registry;
+use crate::tree::Registry;
 use std::net::Ipv4Addr;
 use winstorm_wire::{NameError, ScopeId};
 

@@ -3,7 +3,7 @@
 //! A field declares its value with `#[key(registry = ...)]`; see `Profile` in `winstorm-language`.
 
 use super::Parameter;
-use crate::Value;
+use crate::value::Value;
 use std::ops::RangeInclusive;
 use winstorm_base::SimDuration;
 

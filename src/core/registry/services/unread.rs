@@ -4,7 +4,9 @@
 //! The registry accepts such values, so their author may wrongly believe that they take effect.
 
 use super::{SERVICES, constant_path};
-use crate::{KeyPath, RegKey, Registry, names_equal};
+use crate::key::RegKey;
+use crate::path::{KeyPath, names_equal};
+use crate::tree::Registry;
 
 /// A wildcard for the list of value names in a `ServiceKey`.
 ///

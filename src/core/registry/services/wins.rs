@@ -9,7 +9,10 @@ use super::{
     ADDRESS_KEY, Parameter, ParsedSettings, SettingsReader, TimeOfDay, constant_path, parameters,
     subkeys,
 };
-use crate::{KeyPath, Registry, RegistryError, Value};
+use crate::error::RegistryError;
+use crate::path::KeyPath;
+use crate::tree::Registry;
+use crate::value::Value;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
 

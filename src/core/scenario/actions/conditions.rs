@@ -5,15 +5,16 @@ use crate::faults::shared_keys::RegistryPathKeys;
 use crate::investigation::causes::ServiceRuns;
 use crate::investigation::causes::services::runs;
 use crate::investigation::values::{ValueTest, WantedData};
-use crate::lower::{METRIC_KEYWORD, MetricKeys};
+use crate::lower::{METRIC_KEYWORD, MetricKeys, PlanBuilder};
 use crate::metrics::catalogue;
-use crate::observation::condition::MetricCondition;
-use crate::plan::facts::DependsOnHistory;
-use crate::wording::amounts::{odds, time};
-use crate::{
-    Condition, ConditionEvaluation, Edits, HostTarget, Keyword, Offenders, PlanBuilder, Selection,
-    View, data_of, first_mismatch, keyword, table_keyword,
+use crate::observation::condition::{
+    Condition, ConditionEvaluation, MetricCondition, Offenders, View, first_mismatch,
 };
+use crate::plan::facts::{DependsOnHistory, Edits};
+use crate::plugin::keyword::{Keyword, keyword, table_keyword};
+use crate::wording::amounts::{odds, time};
+use crate::wording::values::data_of;
+use crate::world::target::{HostTarget, Selection};
 use winstorm_language::document::{Item, Table};
 use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::key;

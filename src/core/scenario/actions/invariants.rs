@@ -1,10 +1,11 @@
 //! The `invariants_hold` condition.
 
-use crate::observation::invariant::RequestedInvariants;
-use crate::{
-    Checking, Condition, ConditionEvaluation, IntervalCondition, Invariant, InvariantLog,
-    ObservesPackets, PlanBuilder, View, amounts,
-};
+use crate::lower::PlanBuilder;
+use crate::metrics::violation::Invariant;
+use crate::observation::condition::{Condition, ConditionEvaluation, IntervalCondition, View};
+use crate::observation::invariant::{Checking, InvariantLog, RequestedInvariants};
+use crate::plan::facts::ObservesPackets;
+use crate::wording::amounts;
 use winstorm_base::SimTime;
 use winstorm_language::document::{Entry, Item, Toml};
 

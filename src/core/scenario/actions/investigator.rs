@@ -5,10 +5,16 @@
 
 use super::conditions::RegistryCheck;
 use crate::investigation::causes::services::{running_offender, runs};
+use crate::investigation::inquiry::Inquiry;
 use crate::investigation::questions::{MissingValue, UnreplicatedValue};
 use crate::investigation::values::ValueTest;
 use crate::metrics::CauseKind::{Event, Setting, Timer};
-use crate::{Detail, Edits, History, HostOutage, Inquiry, Plan, Recording, StepPlan, data_of};
+use crate::observation::history::{Detail, History, Recording};
+use crate::observation::host_history::HostOutage;
+use crate::plan::facts::Edits;
+use crate::plan::scenario_plan::Plan;
+use crate::plan::step::StepPlan;
+use crate::wording::values::data_of;
 use std::any::Any;
 use std::sync::Arc;
 use winstorm_base::SimTime;

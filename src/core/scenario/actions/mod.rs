@@ -9,7 +9,8 @@ mod workloads;
 
 pub use crate::investigation::questions::{FailedService, UnreplicatedValue, UnstartedService};
 
-use crate::{Instrumentation, Investigator, Keywords, PacketFormat, Plugin, Tracing};
+use crate::plugin::hooks::{Instrumentation, Investigator, PacketFormat, Plugin, Tracing};
+use crate::plugin::keyword::Keywords;
 
 /// The keyword of the condition that no invariant is violated.
 pub const INVARIANTS_HOLD: &str = "invariants_hold";
@@ -34,7 +35,7 @@ const COMMON: Plugin = Plugin {
             kinds: &["connect", "connected", "ack", "close", "reset", "unknown"],
             ..PacketFormat::NONE
         },
-        write_kinds: &[crate::WriteKind {
+        write_kinds: &[crate::plan::trigger::WriteKind {
             name: "registry hive",
             has_file: |path| path.starts_with("config/"),
         }],

@@ -1,10 +1,14 @@
 //! Steps that edit registries, as an administrator would with `regedit`.
 
 use crate::faults::shared_keys::{RegistryPathKeys, TargetKeys};
-use crate::{
-    Edits, HostTarget, Keyword, PlanBuilder, RegistryOrigin, RegistryValues, Step, data_of,
-    known_key, table_keyword, unavailable_reason, value_name,
-};
+use crate::lower::PlanBuilder;
+use crate::plan::facts::Edits;
+use crate::plan::step::Step;
+use crate::plugin::keyword::{Keyword, table_keyword};
+use crate::runtime::action_context::unavailable_reason;
+use crate::wording::values::{data_of, value_name};
+use crate::world::registry_file::{RegistryOrigin, RegistryValues, known_key};
+use crate::world::target::HostTarget;
 use winstorm_language::Keys;
 use winstorm_language::document::Item;
 use winstorm_language::grammar::Kind::*;

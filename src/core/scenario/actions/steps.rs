@@ -1,7 +1,10 @@
 //! Steps that boot, shut down and move hosts.
 
-use crate::lower::AddressOwner;
-use crate::{Boots, Keyword, Moves, PlanBuilder, Step, keyword, table_keyword, unavailable_reason};
+use crate::lower::{AddressOwner, PlanBuilder};
+use crate::plan::facts::{Boots, Moves};
+use crate::plan::step::Step;
+use crate::plugin::keyword::{Keyword, keyword, table_keyword};
+use crate::runtime::action_context::unavailable_reason;
 use std::net::Ipv4Addr;
 use winstorm_language::document::{Item, Table};
 use winstorm_language::grammar::Kind::*;

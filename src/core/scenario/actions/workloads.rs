@@ -1,10 +1,13 @@
 //! Workloads that boot, shut down and move clients. Each host has its own random number stream.
 
+use crate::lower::PlanBuilder;
 use crate::lower::pace::PeriodKeys;
-use crate::plan::workload::Work;
-use crate::{
-    Boot, Keyword, Moves, NextWork, PlanBuilder, Workload, WorkloadRef, amounts, table_keyword,
-};
+use crate::plan::facts::Moves;
+use crate::plan::workload::{NextWork, Work, Workload};
+use crate::plugin::keyword::{Keyword, table_keyword};
+use crate::wording::amounts;
+use crate::world::types::WorkloadRef;
+use crate::world::world_plan::Boot;
 use std::ops;
 use winstorm_base::{DurationRange, RngStream, SimDuration, SimTime};
 use winstorm_language::document::{Item, Table};

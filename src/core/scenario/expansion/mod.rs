@@ -12,7 +12,6 @@
 mod hosts;
 mod programs;
 
-use crate::FailureDomainKind;
 use crate::metrics::EquipmentPlace;
 use crate::plan::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 use crate::plan::fault::{FaultPlan, FaultSchedule};
@@ -23,6 +22,7 @@ use crate::plugin::setup::{Cells, ExplainSections};
 use crate::wording::amounts;
 use crate::wording::amounts::{clock, drawn, odds, plural, size, time};
 use crate::wording::describer::Describer;
+use crate::world::failure_domain::FailureDomainKind;
 use crate::world::types::{BundleRef, KbPlan, VaryPlan, VaryValue};
 use crate::world::world_plan::{LinkPlan, RouterPlan};
 pub use hosts::{changes, host_row};

@@ -2,7 +2,10 @@
 //! passes everything else.
 
 use super::partition::Side;
-use crate::{Fault, Keyword, PlanBuilder, Undo, table_keyword};
+use crate::lower::PlanBuilder;
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, table_keyword};
+use crate::runtime::occurrence::Undo;
 use winstorm_language::Keys;
 use winstorm_language::document::{Item, Table};
 use winstorm_language::grammar::{Kind, key};

@@ -1,7 +1,9 @@
 //! The `clock_drift` fault: a clock runs fast or slow.
 
 use crate::observation::serving::ClockChanged;
-use crate::{Fault, Keyword, amounts, table_keyword};
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, table_keyword};
+use crate::wording::amounts;
 use std::ops::RangeInclusive;
 use winstorm_base::Scheduler;
 use winstorm_language::document::Item;

@@ -2,7 +2,9 @@
 //! jump is reversed at its end.
 
 use crate::observation::serving::ClockChanged;
-use crate::{Fault, Keyword, amounts, table_keyword};
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, table_keyword};
+use crate::wording::amounts;
 use winstorm_base::Scheduler;
 use winstorm_language::Keys;
 use winstorm_language::document::Item;
@@ -34,7 +36,7 @@ pub(super) const CLOCK_JUMP: Keyword<Fault> = table_keyword(
         let who = builder.describer().target(&hosts);
         let description = format!("the clock of {who} jumps by {}", amounts::signed(by));
         let candidates = hosts.hosts.clone();
-        let fact = crate::SetsClocks(candidates.clone());
+        let fact = crate::plan::facts::SetsClocks(candidates.clone());
         builder.warn_no_effect_if(move |builder| {
             let mut services = candidates.iter().flat_map(|&host| builder.plan.services_of(host));
             let message = "this fault has no effect because nothing on these hosts reads the date";

@@ -1,8 +1,11 @@
 //! The `slow_disk` and `full_disk` faults, for the local disks of hosts and for shared disks.
 
-use crate::{
-    DiskImpairment, Fault, HostTarget, Keyword, PlanBuilder, Undo, keyword, table_keyword,
-};
+use crate::lower::PlanBuilder;
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, keyword, table_keyword};
+use crate::runtime::impairments::DiskImpairment;
+use crate::runtime::occurrence::Undo;
+use crate::world::target::HostTarget;
 use winstorm_language::Keys;
 use winstorm_language::document::{Item, Span};
 use winstorm_language::grammar::{Kind, key};

@@ -1,6 +1,9 @@
 //! The `link_down` fault: a link drops all packets in both directions.
 
-use crate::{AffectedPart, Fault, Keyword, Undo, keyword};
+use crate::plan::facts::AffectedPart;
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, keyword};
+use crate::runtime::occurrence::Undo;
 use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::net::Carrier;
 

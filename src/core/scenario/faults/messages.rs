@@ -1,9 +1,12 @@
 //! The faults that drop, delay, duplicate or corrupt messages of a certain sender, receiver and kind.
 
+use crate::lower::PlanBuilder;
+use crate::plan::facts::AffectedPart;
+use crate::plan::fault::Fault;
 use crate::plan::trigger::{AwaitedEvent, Trigger, ordinal};
 use crate::plugin::keyword::{Keyword, table_keyword};
+use crate::runtime::occurrence::Undo;
 use crate::wording::amounts;
-use crate::{AffectedPart, Fault, PlanBuilder, Undo};
 use winstorm_base::DurationRange;
 use winstorm_language::Keys;
 use winstorm_language::grammar::Kind::Table;

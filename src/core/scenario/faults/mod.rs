@@ -22,7 +22,8 @@ mod slow_host;
 mod subnet_down;
 mod switch_down;
 
-use crate::{Fault, Keyword};
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::Keyword;
 
 /// The built-in fault keywords, most common first.
 pub(crate) const FAULTS: &[Keyword<Fault>] = &[

@@ -2,10 +2,13 @@
 //! fault ends.
 
 use super::sites::with_parts_of;
-use crate::{
-    ActionContext, Fault, HostTarget, Keyword, Occurrence, PlanBuilder, Selection, SitePlan, Undo,
-    keyword,
-};
+use crate::lower::PlanBuilder;
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, keyword};
+use crate::runtime::action_context::ActionContext;
+use crate::runtime::occurrence::{Occurrence, Undo};
+use crate::world::site::SitePlan;
+use crate::world::target::{HostTarget, Selection};
 use winstorm_base::{SimDuration, keyword_of};
 use winstorm_language::Keys;
 use winstorm_language::document::{Entry, Item, text_node};

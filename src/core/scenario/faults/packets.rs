@@ -1,8 +1,12 @@
 //! The `loss`, `delay` and `duplicate` faults: datagrams are impaired on some links, on some
 //! subnets, or to and from some hosts.
 
-use crate::lower::NetworkPart;
-use crate::{AffectedPart, Fault, Keyword, PlanBuilder, Undo, amounts, table_keyword};
+use crate::lower::{NetworkPart, PlanBuilder};
+use crate::plan::facts::AffectedPart;
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, table_keyword};
+use crate::runtime::occurrence::Undo;
+use crate::wording::amounts;
 use winstorm_base::{ActorId, DurationRange, Odds};
 use winstorm_language::diagnose::{Diagnostic, nearest};
 use winstorm_language::document::Item;

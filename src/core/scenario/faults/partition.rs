@@ -1,9 +1,12 @@
 //! The `partition` fault: nothing passes between two sides, in both directions or in one.
 
-use crate::plan::facts::PartitionedHosts;
-use crate::{
-    AffectedPart, Describer, Fault, HostTarget, Keyword, PlanBuilder, Selection, Undo, keyword,
-};
+use crate::lower::PlanBuilder;
+use crate::plan::facts::{AffectedPart, PartitionedHosts};
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, keyword};
+use crate::runtime::occurrence::Undo;
+use crate::wording::describer::Describer;
+use crate::world::target::{HostTarget, Selection};
 use winstorm_base::ActorId;
 use winstorm_language::Keys;
 use winstorm_language::document::{Item, Toml};

@@ -1,6 +1,8 @@
 //! The `pause` fault: a host freezes, and later resumes where it stopped.
 
-use crate::{ActionContext, Fault, Keyword, keyword};
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, keyword};
+use crate::runtime::action_context::ActionContext;
 use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::{HostId, HostState};
 

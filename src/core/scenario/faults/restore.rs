@@ -3,7 +3,10 @@
 
 use super::outage;
 use crate::lower::faults::{RESTORE_KEYWORD, RestoreKeys};
-use crate::{Fault, Keyword, Undo, amounts, table_keyword};
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, table_keyword};
+use crate::runtime::occurrence::Undo;
+use crate::wording::amounts;
 use winstorm_language::Keys;
 use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::StopKind;

@@ -1,7 +1,10 @@
 //! The `router_down` fault: a router forwards nothing.
 
 use crate::lower::NetworkPart;
-use crate::{AffectedPart, Fault, Keyword, Undo, keyword};
+use crate::plan::facts::AffectedPart;
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, keyword};
+use crate::runtime::occurrence::Undo;
 use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::net::{Carrier, RouterId};
 

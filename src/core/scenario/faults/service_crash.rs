@@ -2,7 +2,8 @@
 //! restarted when the fault ends.
 
 use super::shared_keys::TargetKeys;
-use crate::{Fault, Keyword, off_already, table_keyword};
+use crate::plan::fault::{Fault, off_already};
+use crate::plugin::keyword::{Keyword, table_keyword};
 use winstorm_base::hash_bytes;
 use winstorm_language::grammar::{Kind, key};
 use winstorm_language::{Keys, Spanned};

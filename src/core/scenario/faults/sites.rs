@@ -2,12 +2,15 @@
 //! site other than its hosts.
 
 use super::subnet_down::take_subnet_down;
-use crate::plan::facts::PartitionedHosts;
-use crate::world::site::SubnetsOfLostSites;
-use crate::{
-    ActionContext, AffectedPart, Fault, Keyword, PlanBuilder, Setup, SiteFailure, SitePlan, Undo,
-    WorldPlan, keyword,
-};
+use crate::lower::PlanBuilder;
+use crate::plan::facts::{AffectedPart, PartitionedHosts};
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, keyword};
+use crate::plugin::setup::Setup;
+use crate::runtime::action_context::ActionContext;
+use crate::runtime::occurrence::Undo;
+use crate::world::site::{SiteFailure, SitePlan, SubnetsOfLostSites};
+use crate::world::world_plan::WorldPlan;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SortedSet};
 use winstorm_language::document::Entry;

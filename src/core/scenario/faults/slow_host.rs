@@ -1,7 +1,9 @@
 //! The `slow_host` fault: a server's processor takes longer by a factor. If several such faults
 //! overlap, the largest factor applies.
 
-use crate::{Fault, Keyword, Undo, table_keyword};
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, table_keyword};
+use crate::runtime::occurrence::Undo;
 use winstorm_language::Keys;
 use winstorm_language::document::Item;
 use winstorm_language::grammar::{Kind, key};

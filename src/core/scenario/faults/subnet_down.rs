@@ -1,7 +1,11 @@
 //! The `subnet_down` fault: a subnet carries nothing, and routes avoid it.
 
 use crate::lower::NetworkPart;
-use crate::{ActionContext, AffectedPart, Fault, Keyword, Occurrence, Undo, keyword};
+use crate::plan::facts::AffectedPart;
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, keyword};
+use crate::runtime::action_context::ActionContext;
+use crate::runtime::occurrence::{Occurrence, Undo};
 use winstorm_base::Odds;
 use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::net::{Carrier, Impairment, RuleEffect, RuleScope, SubnetId};

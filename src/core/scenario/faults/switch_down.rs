@@ -1,6 +1,10 @@
 //! The `switch_down` fault: the hosts on a switch can reach no other host, including each other.
 
-use crate::{AffectedPart, FailureDomainKind, Fault, Keyword, Undo, keyword};
+use crate::plan::facts::AffectedPart;
+use crate::plan::fault::Fault;
+use crate::plugin::keyword::{Keyword, keyword};
+use crate::runtime::occurrence::Undo;
+use crate::world::failure_domain::FailureDomainKind;
 use winstorm_base::{ActorId, SortedSet};
 use winstorm_language::grammar::{Kind, key};
 use winstorm_sim::HostId;

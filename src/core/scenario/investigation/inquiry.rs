@@ -1,16 +1,16 @@
 //! An inquiry into a failure, and the questions that any protocol can ask or answer.
 
-use crate::amounts::clock;
 use crate::metrics::faults::{FAILOVER, FAILOVER_TIME};
 use crate::metrics::values::slug;
 use crate::metrics::{Cause, CauseKind, Findings, Hop, Violation};
-use crate::observation::condition::View;
+use crate::observation::condition::{ConditionEvaluation, View};
 use crate::runtime::occurrence::Occurrence;
+use crate::wording::amounts::clock;
 use crate::world::types::Port;
-use crate::{ConditionEvaluation, LimitValue};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
+use winstorm_language::limits::LimitValue;
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
@@ -254,7 +254,7 @@ pub enum ServiceSelector {
         name: String,
     },
     /// The service that clients find under this name.
-    Behind(crate::VirtualServerRef),
+    Behind(crate::world::failover::VirtualServerRef),
 }
 
 impl From<&crate::metrics::ClusteredService> for ServiceSelector {

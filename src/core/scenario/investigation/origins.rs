@@ -1,7 +1,10 @@
 //! Traces a blamed setting to the scenario, to the host's profile or to a registry file.
 
+use super::inquiry::Inquiry;
 use crate::metrics::{BlamedSetting, CauseKind, Origin};
-use crate::{Inquiry, Plan, RegistryFile, View};
+use crate::observation::condition::View;
+use crate::plan::scenario_plan::Plan;
+use crate::world::registry_file::RegistryFile;
 use winstorm_base::SortedSet;
 use winstorm_language::document::write_value;
 use winstorm_language::grammar::{Key, Kind, Vocabulary};

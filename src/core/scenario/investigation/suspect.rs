@@ -1,6 +1,6 @@
 //! A shorthand with which an investigator blames settings and proposes other values for them.
 
-use crate::Inquiry;
+use super::inquiry::Inquiry;
 use crate::metrics::{Cause, CauseKind, Origin};
 use std::fmt::Display;
 use winstorm_sim::HostId;

@@ -1,6 +1,6 @@
 //! The test of a registry value, which conditions apply and investigators explain.
 
-use crate::value_name;
+use crate::wording::values::value_name;
 use winstorm_registry::{KeyPath, Value as Data};
 use winstorm_sim::ProgramSpec;
 

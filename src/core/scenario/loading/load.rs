@@ -232,7 +232,7 @@ impl Plan {
     }
 
     /// Returns the values that the scenario marks as guessed.
-    pub fn guesses(&self) -> Vec<crate::Assumption> {
+    pub fn guesses(&self) -> Vec<crate::source::assumption::Assumption> {
         self.impact_guesses.iter().map(|guess| guess.assumption.clone()).collect()
     }
 

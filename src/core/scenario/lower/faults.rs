@@ -7,9 +7,9 @@
 
 use super::PlanBuilder;
 use crate::metrics::values::slug;
-use crate::plan::fault::{FaultPlan, FaultSchedule};
+use crate::plan::fault::{Fault, FaultPlan, FaultSchedule};
+use crate::plan::trigger::Trigger;
 use crate::world::types::{DurationRange, FaultRef};
-use crate::{Fault, Trigger};
 use winstorm_base::SimTime;
 use winstorm_language::check::has_key_or_misspelling;
 use winstorm_language::diagnose::{Basis, Diagnostic};

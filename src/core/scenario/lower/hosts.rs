@@ -610,7 +610,9 @@ impl HostProfile {
 
 /// Returns the operating system version that `word` names.
 fn profile(word: &str) -> HostProfile {
-    if let Some(later) = crate::LaterWindows::ALL.iter().find(|later| later.keyword == word) {
+    if let Some(later) =
+        crate::world::later_windows::LaterWindows::ALL.iter().find(|later| later.keyword == word)
+    {
         return HostProfile::Later(later);
     }
     match values::version(word) {

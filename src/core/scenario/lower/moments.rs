@@ -2,10 +2,11 @@
 //! moment that never occurs, or occurs too late for anything to be evaluated, is an error.
 
 use super::PlanBuilder;
+use crate::plan::entry::EntryRef;
 use crate::plan::expectation::Moment;
 use crate::plan::fault::{FaultPlan, FaultSchedule};
+use crate::plan::scenario_plan::Plan;
 use crate::world::types::{DurationRange, FaultRef};
-use crate::{EntryRef, Plan};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_language::document::Item;

@@ -3,7 +3,7 @@
 use super::failure_domains::split_selector;
 use super::network::NetworkPart;
 use super::{AddressOwner, PlanBuilder};
-use crate::KeywordMatch;
+use crate::plugin::setup::KeywordMatch;
 use crate::world::target::{HostTarget, Selection};
 use std::net::Ipv4Addr;
 use winstorm_base::{sort_by_key, sorted_by_key};

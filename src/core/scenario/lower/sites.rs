@@ -1,7 +1,9 @@
 //! Reads the keys `site`, and infers the sites of the parts that lack one.
 
 use super::PlanBuilder;
-use crate::{NodesAndWitness, Plan, SitePlan};
+use crate::plan::scenario_plan::Plan;
+use crate::world::failover::NodesAndWitness;
+use crate::world::site::SitePlan;
 use winstorm_base::{SortedSet, unique_in_order};
 use winstorm_language::document::Item;
 use winstorm_sim::net::{LinkId, RouterId, SubnetId};

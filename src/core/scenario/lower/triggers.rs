@@ -1,8 +1,8 @@
 //! Lowers `when`, and the selection of messages and disk writes.
 
 use super::PlanBuilder;
-use crate::ConditionEvaluation;
 use crate::metrics::values::slug;
+use crate::observation::condition::ConditionEvaluation;
 use crate::plan::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 use crate::plan::trigger::{AwaitedEvent, MessageSelector, OTHER_WRITES, Trigger, ordinal};
 use std::sync::Arc;

@@ -19,7 +19,7 @@ pub struct ClusteredService {
     /// Whether the service belongs to the cluster itself, so that only administrators use it.
     pub is_built_in: bool,
     /// The names under which clients find the service.
-    pub virtual_servers: Vec<crate::VirtualServerRef>,
+    pub virtual_servers: Vec<crate::world::failover::VirtualServerRef>,
     /// What the real service depends on, but the simulation lacks, such as `Storage Spaces Direct`.
     /// Unless the list is empty, the service may be out although `outages` says otherwise.
     pub not_simulated: Vec<String>,
@@ -115,7 +115,7 @@ pub struct ClientKind {
     /// The program as users know it, such as `ODBC Driver 18 with MultiSubnetFailover`.
     pub program: String,
     /// The clustered name to which the programs connect, or `None` if they connect to a host.
-    pub virtual_server: Option<crate::VirtualServerRef>,
+    pub virtual_server: Option<crate::world::failover::VirtualServerRef>,
     /// A few words on why the outages are uncertain, such as `from documents, not measured`.
     pub caveat: Option<String>,
     /// The name of the metric that has the lengths of the counted outages.

@@ -11,7 +11,8 @@
 use super::distribution::{Distribution, Summary};
 use super::values::Metric;
 pub use super::values::slug;
-use crate::{FaultPlan, Plan};
+use crate::plan::fault::FaultPlan;
+use crate::plan::scenario_plan::Plan;
 use serde::Serialize;
 use winstorm_base::SimDuration;
 

@@ -89,7 +89,7 @@ pub struct Readings {
     /// See [`super::RunResult::metric_caveats`].
     pub metric_caveats: SortedMap<String, String>,
     /// The assumptions that the run has consulted.
-    pub assumptions: Vec<crate::Assumption>,
+    pub assumptions: Vec<crate::source::assumption::Assumption>,
     /// Display labels for metrics. See [`super::RunResult::labels`].
     pub labels: SortedMap<String, String>,
     /// The time series for the charts.

@@ -2,8 +2,9 @@
 //!
 //! Each function returns the reason why a plan can never record a metric, or `None` if it can.
 
+use crate::plan::fault::FaultPlan;
+use crate::plan::scenario_plan::Plan;
 use crate::world::service_description::ServiceRole;
-use crate::{FaultPlan, Plan};
 
 /// The reason why a requirement is not met, or `None` if it is.
 type Unmet = Option<&'static str>;

@@ -71,7 +71,7 @@ pub struct RunResult {
     /// [`UNCONFIRMED`](super::faults::UNCONFIRMED), or the assumption on which the value depends.
     pub metric_caveats: SortedMap<String, String>,
     /// The assumptions that the run has consulted.
-    pub assumptions: Vec<crate::Assumption>,
+    pub assumptions: Vec<crate::source::assumption::Assumption>,
     /// The subjects of the assumptions whose alternatives a command has simulated.
     pub weighed: Vec<String>,
     /// The alternatives that change the result or were left out, the most important first.

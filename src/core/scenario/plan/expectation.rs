@@ -27,7 +27,9 @@ impl ExpectPlan {
     /// Returns the name of the metric that the expectation tests, if it tests one.
     pub fn metric_name(&self) -> Option<String> {
         match &self.condition.evaluation {
-            crate::ConditionEvaluation::Metric(metric) => Some(metric.name.clone()),
+            crate::observation::condition::ConditionEvaluation::Metric(metric) => {
+                Some(metric.name.clone())
+            }
             _ => None,
         }
     }

@@ -82,7 +82,7 @@ pub(crate) struct BootPeriod {
     pub within: SimDuration,
 }
 
-impl crate::Plan {
+impl super::scenario_plan::Plan {
     /// Returns the boot storms among the workloads.
     pub fn storms(&self) -> impl Iterator<Item = Storm> {
         self.workloads.iter().filter_map(|WorkloadPlan { name, workload, .. }| {
@@ -129,7 +129,7 @@ pub enum ProbeSource {
     World(Box<dyn Fn(&WorldPlan, &World) -> Vec<f64> + Send + Sync>),
     /// Samples the percentage of the hosts for which the predicate holds. Unlike a function of the
     /// world, this examines only the hosts that have changed.
-    Share(crate::PerHostCondition),
+    Share(crate::observation::condition::PerHostCondition),
     /// Samples the success rate of the lookups that these hosts have made since the previous
     /// sample.
     Successes(Vec<HostId>),

@@ -6,14 +6,16 @@
 //! [`ServiceDescription`](crate::ServiceDescription), which [`Setup::read`] adds to the plan.
 
 use crate::lower::PlanBuilder;
+use crate::plan::fault::Fault;
 use crate::plan::memory_use::MemoryUse;
 use crate::plan::scenario_plan::Plan;
+use crate::runtime::action_context::ActionContext;
 use crate::runtime::impairments::DiskImpairment;
 use crate::world::registry_file::RegistryValues;
+use crate::world::site::{SiteFailure, SitePlan};
 use crate::world::target::HostTarget;
 use crate::world::types::GroupRef;
 use crate::world::world_plan::WorldPlan;
-use crate::{ActionContext, Fault, SiteFailure, SitePlan};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_language::document::{Item, Span, Table};

@@ -8,8 +8,8 @@
 //! | pause | kept | unchanged | remain in the cache |
 
 use super::{BootReport, BusNodeState, Initiator, ResetScope, SharedBus, Signature};
-use crate::StopKind;
 use crate::disk::DiskLossReport;
+use crate::host_state::StopKind;
 use winstorm_base::{RngStream, SimTime};
 
 impl SharedBus {

@@ -63,7 +63,7 @@ impl HostContext<'_> {
     }
 
     /// Returns the host, through which a service can read the state of its other services.
-    pub fn own_host(&self) -> &crate::Host {
+    pub fn own_host(&self) -> &super::host::Host {
         &self.world.hosts[self.h]
     }
 

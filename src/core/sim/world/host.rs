@@ -60,7 +60,7 @@ pub struct Host {
 }
 
 impl Host {
-    pub(crate) fn new(spec: crate::HostSpec, interface: InterfaceId, timer: TimerId) -> Host {
+    pub(crate) fn new(spec: super::HostSpec, interface: InterfaceId, timer: TimerId) -> Host {
         Host {
             state: HostState::Off,
             interface,

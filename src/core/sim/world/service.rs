@@ -4,8 +4,8 @@
 //! through a [`HostContext`] and has no direct access to the world. Services on one host
 //! communicate by typed notices, which are delivered when the sender's callback returns.
 
+use super::context::HostContext;
 use super::host::Host;
-use crate::HostContext;
 use crate::cloning::{Cloner, Handle};
 use crate::cpu::CpuWork;
 use crate::disk::DiskLease;

@@ -3,7 +3,8 @@
 use crate::history::describe::{describe_electorate, describe_role};
 use crate::host::events::{EventKind, event_of};
 use crate::host::service::{browser_status, browser_statuses, lists, machine_of};
-use crate::{BrowseEntry, ListKind};
+use crate::machines::io::ListKind;
+use crate::machines::list::BrowseEntry;
 use winstorm_scenario::metrics::{LaneMarker, LaneTone, StateTableHeader, StateTables};
 use winstorm_scenario::{HostView, NameReader, Plan};
 use winstorm_sim::HostEventKind;

@@ -3,9 +3,9 @@
 use super::lists::ListAudit;
 use super::masters::Mastership;
 use super::propagation::{ChangeKind, Delays, Propagation};
-use crate::BrowserRole;
 use crate::host::events::{BrowserId, BrowserStatus, Electorate};
 use crate::keys::plan::{BrowserPlanExt, BrowsingHosts, ExternalBrowser};
+use crate::machines::io::BrowserRole;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Plan;
 use winstorm_sim::HostId;

@@ -25,8 +25,8 @@ use crate::keys::plan::{BrowserPlanExt, BrowsingHosts, ElectorateFilter};
 use crate::keys::targets::{
     FilterKeys, browsers_in, group, listed_servers, named_browsers, read_filter,
 };
+use crate::machines::io::{BrowserRole, ListKind};
 use crate::machines::wire::browse::FrameKind;
-use crate::{BrowserRole, ListKind};
 use std::sync::Arc;
 use stranded::LeasedBrowsers;
 use winstorm_base::keyword_of;

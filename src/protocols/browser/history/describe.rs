@@ -3,7 +3,7 @@
 
 use crate::host::events::{BrowserStatus, Electorate};
 use crate::machines::fetch::FetchedList;
-use crate::{BrowseFailure, BrowserRole};
+use crate::machines::io::{BrowseFailure, BrowserRole};
 use winstorm_scenario::{WorldPlan, amounts};
 
 /// Describes an electorate (the hosts that elect one master browser) by its workgroup and subnet,

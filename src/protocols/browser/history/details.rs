@@ -1,8 +1,8 @@
 //! The latest events of each browser host, which only explanations need.
 
 use crate::host::events::EventKind;
+use crate::machines::io::{ElectionStep, ListKind};
 use crate::machines::wire::browse::FrameKind;
-use crate::{ElectionStep, ListKind};
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_wire::NetbiosName;
 

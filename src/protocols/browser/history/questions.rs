@@ -1,7 +1,7 @@
 //! The facts through which conditions on browsers address the browser investigator.
 
 use crate::keys::plan::ElectorateFilter;
-use crate::{BrowserRole, ListKind};
+use crate::machines::io::{BrowserRole, ListKind};
 use winstorm_scenario::HostTarget;
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;

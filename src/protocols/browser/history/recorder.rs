@@ -13,8 +13,8 @@ use crate::host::events::{
 };
 use crate::keys::plan::BrowserPlanExt;
 use crate::machines::describe::describe_election_cause;
+use crate::machines::io::{ElectionCause, ListKind};
 use crate::machines::wire::browse::FrameKind;
-use crate::{ElectionCause, ListKind};
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet, keyword_of};
 use winstorm_scenario::observation::serving::Isolated;

@@ -1,9 +1,9 @@
 //! The browse requests of users, and their results.
 
 use super::describe::describe_browse_outcome;
-use crate::BrowseFailure;
 use crate::host::events::BrowseRequestEvent;
 use crate::machines::fetch::FetchedList;
+use crate::machines::io::BrowseFailure;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::{Plan, Recording};

@@ -1,8 +1,10 @@
 //! Events that simulated browsers emit for the history of a run.
 
 use crate::machines::fetch::{FetchFailure, FetchedList};
+use crate::machines::io::{
+    BrowseFailure, BrowserEvent, BrowserRole, ElectionCause, ElectionStep, ListKind,
+};
 use crate::machines::wire::browse::FrameKind;
-use crate::{BrowseFailure, BrowserEvent, BrowserRole, ElectionCause, ElectionStep, ListKind};
 use winstorm_base::SimDuration;
 use winstorm_sim::net::{InterfaceId, SubnetId};
 use winstorm_sim::{HostEventKind, HostId, LogEntry, ProtocolEvent};

@@ -3,9 +3,9 @@
 //! A host announcement wakes only the master, so the cost of a subnet's announcements is linear
 //! rather than quadratic in the number of hosts.
 
+use crate::machines::topics::topic_of;
 use crate::machines::wire::browse::peek_frame;
 use crate::machines::wire::datagram::PORT;
-use crate::topic_of;
 use winstorm_sim::{Addressees, World};
 
 /// Registers the function that maps broadcasts on port 138 to their receivers.

@@ -1,7 +1,7 @@
 //! Browser settings from a host's registry. They have the same effect as scenario keys, which take
 //! precedence.
 
-use crate::{BrowserConfig, BrowserProfile, DomainRole};
+use crate::machines::profile::{BrowserConfig, BrowserProfile, DomainRole};
 use std::sync::Arc;
 use winstorm_registry::services::ProfileValue;
 use winstorm_registry::services::browser::{

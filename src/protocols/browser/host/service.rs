@@ -18,13 +18,15 @@ use super::registry::{BrowserPlan, configured};
 use super::sessions::SessionStreams;
 use super::sniffing::Sniffing;
 use crate::machines::fetch::{SESSION_PORT, SessionEvent};
-use crate::machines::host::RunningSettings;
+use crate::machines::host::{BrowserHost, RunningSettings};
+use crate::machines::io::{
+    BrowseFailure, BrowserInput, BrowserObservation, BrowserOutput, BrowserRole, ElectionCause,
+    ListKind,
+};
+use crate::machines::list::BrowseList;
+use crate::machines::profile::{BrowserConfig, DomainRole};
 use crate::machines::wire::browse::{FrameKind, peek_frame};
 use crate::machines::wire::datagram::PORT;
-use crate::{
-    BrowseFailure, BrowseList, BrowserConfig, BrowserHost, BrowserInput, BrowserObservation,
-    BrowserOutput, BrowserRole, DomainRole, ElectionCause, ListKind,
-};
 use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;

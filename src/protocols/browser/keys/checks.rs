@@ -3,7 +3,7 @@
 use super::keywords::{BrowserHostKeys, BrowserKeys};
 use super::plan::BrowserPlanExt;
 use crate::host::registry::{BrowserPlan, IgnoredValue, read};
-use crate::{BrowserProfile, DomainRole, MaintainServerList};
+use crate::machines::profile::{BrowserProfile, DomainRole, MaintainServerList};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_language::Keys;
 use winstorm_language::diagnose::Diagnostic;

@@ -1,7 +1,9 @@
 //! The scenario keys of a host's browser service.
 
+use crate::machines::injected_bugs::InjectedBug;
+use crate::machines::io::{BrowserRole, ElectionCause};
+use crate::machines::profile::{BrowserProfile, MaintainServerList};
 use crate::machines::wire::browse::FrameKind;
-use crate::{BrowserProfile, BrowserRole, ElectionCause, InjectedBug, MaintainServerList};
 use winstorm_language::document::{Item, Table, Toml};
 use winstorm_language::grammar::ContributedKeys;
 use winstorm_language::parameters::{EnumKind, keyword_enum};

@@ -1,7 +1,7 @@
 //! Estimates the memory of the browsers in a plan.
 
 use super::plan::BrowserPlanExt;
-use crate::{DomainRole, MaintainServerList};
+use crate::machines::profile::{DomainRole, MaintainServerList};
 use winstorm_base::SortedMap;
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
 use winstorm_scenario::{MemoryUse, WorldPlan};

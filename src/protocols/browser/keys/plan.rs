@@ -1,8 +1,8 @@
 //! The browser parts of a plan: which hosts run the service, and with which settings.
 
-use crate::DomainRole;
 use crate::host::events::Electorate;
 use crate::host::registry::BrowserPlan;
+use crate::machines::profile::DomainRole;
 use std::sync::Arc;
 use winstorm_netbios::keys::nbt::plan::{DomainRef, NbtPlanExt};
 use winstorm_scenario::WorldPlan;

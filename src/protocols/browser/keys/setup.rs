@@ -8,10 +8,11 @@ use super::targets;
 use crate::host::ports;
 use crate::host::registry::{BrowserPlan, configured};
 use crate::host::service::BrowserService;
-use crate::machines::wire::browse::FrameKind;
-use crate::{
-    BrowserConfig, BrowserProfile, BrowserVersion, DomainRole, ElectionCause, MaintainServerList,
+use crate::machines::io::ElectionCause;
+use crate::machines::profile::{
+    BrowserConfig, BrowserProfile, BrowserVersion, DomainRole, MaintainServerList,
 };
+use crate::machines::wire::browse::FrameKind;
 use std::sync::Arc;
 use winstorm_base::EnumNames;
 use winstorm_language::Keys;

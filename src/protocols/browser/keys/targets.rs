@@ -2,9 +2,9 @@
 //! `domain-master of corp`, and reads the subnet and domain that a keyword applies to.
 
 use super::plan::{BrowserPlanExt, ElectorateFilter, ExternalBrowser};
-use crate::BrowserRole;
 use crate::host::events::BrowserStatus;
 use crate::host::service::browser_statuses;
+use crate::machines::io::BrowserRole;
 use std::sync::Arc;
 use winstorm_language::Keys;
 use winstorm_language::document::{Item, Span, Toml, text_node};

@@ -3,7 +3,7 @@
 use crate::host::admin::ClusterWorld;
 use crate::host::current::{newest_stored_database, service};
 use crate::keys::plan::ClusterPlanExt;
-use crate::{Database, RegistryCheckpoint};
+use crate::machines::database::{Database, RegistryCheckpoint};
 use winstorm_registry::{Caller, Checks, Registry, RestoreOptions};
 use winstorm_scenario::{ExportedFile, Plan};
 use winstorm_sim::World;

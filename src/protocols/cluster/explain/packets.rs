@@ -7,9 +7,9 @@
 //! Each packet is described on its own. An RPC message that spans several segments is not
 //! reassembled, and the traffic of quorum shares is described only by its length.
 
-use crate::PORT;
 use crate::keys::plan::ClusterPlanExt;
 use crate::machines::config::QuorumStore;
+use crate::machines::node::PORT;
 use crate::machines::wire::{
     Ballot, CLOUD_PORT, ClusterBody, DbChange, DbRequest, EpochMessage, EpochStep, FailoverMessage,
     FileMessage, JoinMessage, KIND_JOIN, NodeSet, OFFER_BUSY, OFFER_OPENING, OFFER_READY, Packet,

@@ -17,10 +17,9 @@ use crate::host::current::resource;
 use crate::host::events::{ClusterProtocolEvent, KeyEvent};
 use crate::host::resources::codes::PROCESS_ABORTED;
 use crate::keys::describe::group_phrase;
-use crate::{
-    ClusterObservation, DiskId, GroupId, NodeId, NodeSet, RegistryCheckpoint, ResourceId,
-    ResourceState,
-};
+use crate::machines::database::RegistryCheckpoint;
+use crate::machines::io::{ClusterObservation, ResourceState};
+use crate::machines::wire::{DiskId, GroupId, NodeId, NodeSet, ResourceId};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_registry::{KeyPath, RegKey};
 use winstorm_scenario::metrics::IncidentKind::{self, Change, Decision, Lifecycle, Routine};

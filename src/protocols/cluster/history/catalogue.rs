@@ -4,7 +4,7 @@
 //! lower case with dashes.
 
 use crate::host::events::ClusterProtocolEvent::Observed;
-use crate::{ClusterObservation, ResourceState};
+use crate::machines::io::{ClusterObservation, ResourceState};
 use winstorm_scenario::metrics::Counts;
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
 use winstorm_sim::HostEventKind;

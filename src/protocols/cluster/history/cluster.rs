@@ -18,7 +18,8 @@ use crate::host::events::ClusterProtocolEvent::{
 use crate::host::resources::codes;
 use crate::keys::describe::describe_votes;
 use crate::keys::plan::ClusterPlan;
-use crate::{ClusterObservation, GroupId, NodeId, ResourceId, ResourceState};
+use crate::machines::io::{ClusterObservation, ResourceState};
+use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap, keyword_of};
 use winstorm_scenario::metrics::Counts;

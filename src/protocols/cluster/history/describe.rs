@@ -3,12 +3,10 @@
 
 use super::groups::{Outage, OutageCause};
 use crate::keys::describe::describe_votes;
+use crate::machines::io::{GiveUpReason, HaltReason, Inaction, ResourceState};
 use crate::machines::votes::{Verdict, Votes};
-use crate::machines::wire::Weights;
 use crate::machines::wire::errors::CALL_FAILED;
-use crate::{
-    ClusterError, GiveUpReason, HaltReason, Inaction, NodeId, NodeSet, ResourceId, ResourceState,
-};
+use crate::machines::wire::{ClusterError, NodeId, NodeSet, ResourceId, Weights};
 use winstorm_sim::shared::Signature;
 
 /// Describes the reason why a cluster service halted.

@@ -3,9 +3,9 @@
 
 use super::ObservedCluster;
 use super::groups::{GroupHistory, Outage, OutageCause};
-use crate::GroupId;
 use crate::host::access::{Client, ClientSet};
 use crate::host::site::ClusterSite;
+use crate::machines::wire::GroupId;
 use std::cmp::Reverse;
 use winstorm_base::{SimDuration, SimTime, SortedMap, earliest, sort_by_key};
 use winstorm_scenario::metrics::ClientDowntime;
@@ -97,7 +97,7 @@ impl Downtime<'_> {
     }
 
     /// Returns the node on which some client can use the group now.
-    pub(crate) fn server(&self) -> Option<crate::NodeId> {
+    pub(crate) fn server(&self) -> Option<crate::machines::wire::NodeId> {
         self.experiences.iter().find_map(|own| own.history.state().server())
     }
 

@@ -14,9 +14,8 @@ use crate::host::current::{
 use crate::host::events::ClusterProtocolEvent::{Down, Observed, ResourceError};
 use crate::host::resources::codes::{LEASE_EXPIRED, PROCESS_ABORTED};
 use crate::host::site::ClusterSite;
-use crate::{
-    ClusterObservation, GiveUpReason, GroupId, NodeId, NodeSet, ResourceId, ResourceState,
-};
+use crate::machines::io::{ClusterObservation, GiveUpReason, ResourceState};
+use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId};
 use winstorm_base::{SimDuration, SimTime, earliest};
 use winstorm_scenario::metrics::ServiceOutage;
 use winstorm_scenario::metrics::distribution::Period;

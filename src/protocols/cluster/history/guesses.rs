@@ -9,13 +9,12 @@ use crate::host::events::ClusterProtocolEvent;
 use crate::host::events::ClusterProtocolEvent::{Down, HangTimedOut, Observed, ResourceError};
 use crate::host::resources::codes::LEASE_EXPIRED;
 use crate::keys::plan::ClusterPlan;
+use crate::machines::config::{ClusterConfig, WitnessKind};
+use crate::machines::io::{ClusterObservation, HaltReason, ResourceState};
 use crate::machines::membership::HeartbeatTiming;
-use crate::machines::votes::Electorate;
-use crate::machines::wire::Weights;
-use crate::{
-    ClusterConfig, ClusterObservation, ClusterProfile, ClusterVersion, HaltReason, IdOrder, NodeId,
-    NodeSet, PruningRule, ResourceId, ResourceState, VoteRule, WitnessKind,
-};
+use crate::machines::profile::{ClusterProfile, ClusterVersion, IdOrder, PruningRule};
+use crate::machines::votes::{Electorate, VoteRule};
+use crate::machines::wire::{NodeId, NodeSet, ResourceId, Weights};
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, keyword_of};
 use winstorm_scenario::{Assumption, AssumptionKind, Edit, Plan, Variation};
 

@@ -7,11 +7,12 @@ use crate::host::site::ClusterSite;
 use crate::host::storage::own_path;
 use crate::keys::plan::ClusterPlan;
 use crate::machines::config::Witness;
+use crate::machines::database::Database;
+use crate::machines::node::ClusterNode;
+use crate::machines::profile::{ClusterProfile, ClusterVersion};
 use crate::machines::quorum::share::FOLDER;
 use crate::machines::votes::{Verdict, Votes};
-use crate::{
-    ClusterNode, ClusterProfile, ClusterVersion, Database, GroupId, NodeId, NodeSet, ResourceId,
-};
+use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId};
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_registry::{KeyPath, Registry};
 use winstorm_scenario::metrics::{Excuse, Violation};
@@ -83,7 +84,7 @@ pub(crate) trait ClusterInspector {
     /// Returns `true` if `nodes` are a majority of the voters that `node` knows.
     fn is_majority(&self, node: NodeId, nodes: NodeSet) -> bool;
     /// Returns the switches with which a node's service runs.
-    fn switches(&self, node: NodeId) -> crate::StartSwitches;
+    fn switches(&self, node: NodeId) -> crate::machines::io::StartSwitches;
     /// Returns a node's display name.
     fn node(&self, node: NodeId) -> &str;
     /// Returns a resource's display name according to a node's database.
@@ -327,7 +328,7 @@ impl ClusterInspector for ClusterStateView<'_> {
         self.hosts.latest_restore(self.plan.witness?)
     }
 
-    fn switches(&self, node: NodeId) -> crate::StartSwitches {
+    fn switches(&self, node: NodeId) -> crate::machines::io::StartSwitches {
         self.service(node).map(|service| service.switches()).unwrap_or_default()
     }
 

@@ -27,12 +27,11 @@ use super::inspector::{CheckContext, Checks, Quirk, removal_detection_time};
 use crate::host::events::ClusterProtocolEvent;
 use crate::keys::invariant;
 use crate::keys::plan::{ClusterPlanExt, ClusterRef};
-use crate::machines::config::QuorumStore;
+use crate::machines::config::{QuorumKind, QuorumStore};
+use crate::machines::io::{ClusterObservation, HaltReason, ResourceState};
+use crate::machines::profile::{BadLogPolicy, ClusterProfile};
 use crate::machines::quorum::LOG;
-use crate::{
-    BadLogPolicy, ClusterObservation, ClusterProfile, DiskId, GroupId, HaltReason, NodeId, NodeSet,
-    QuorumKind, ResourceId, ResourceState,
-};
+use crate::machines::wire::{DiskId, GroupId, NodeId, NodeSet, ResourceId};
 use checkpoints::{CheckpointChecker, unlisted_files};
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{Excuse, Violation};

@@ -5,7 +5,9 @@ use crate::host::current::{has_quorum, is_quarantined};
 use crate::host::events::ClusterProtocolEvent;
 use crate::host::events::ClusterProtocolEvent::{Down, Observed, Up};
 use crate::machines::config::Witness;
-use crate::{ClusterNode, ClusterObservation, NodeId, NodeSet, ResourceState};
+use crate::machines::io::{ClusterObservation, ResourceState};
+use crate::machines::node::ClusterNode;
+use crate::machines::wire::{NodeId, NodeSet};
 use winstorm_scenario::Recording;
 use winstorm_scenario::metrics::LaneTone;
 

@@ -3,8 +3,8 @@
 
 use super::inspector::ClusterStateView;
 use crate::host::events::ClusterProtocolEvent::{Down, Observed};
-use crate::machines::wire::Weights;
-use crate::{ClusterObservation, NodeId, NodeSet};
+use crate::machines::io::ClusterObservation;
+use crate::machines::wire::{NodeId, NodeSet, Weights};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::observation::serving::{AccessChanged, BootAborted, Hung};

@@ -4,10 +4,10 @@ use crate::host::admin::ClusteredHost;
 use crate::host::current::{member, resource};
 use crate::host::events::{ClusterProtocolEvent, KeyEvent};
 use crate::host::site::ClusterSite;
-use crate::{
-    ClusterEvent, ClusterObservation, GroupId, Inaction, NodeId, ResourceId, ResourceKind,
-    ResourceState,
-};
+use crate::machines::config::ResourceKind;
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterObservation, Inaction, ResourceState};
+use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::SimTime;
 use winstorm_registry::KeyPath;
 use winstorm_sim::shared::{DiskDefect, Initiator};

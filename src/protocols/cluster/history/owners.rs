@@ -4,11 +4,11 @@ use super::inspector::ClusterStateView;
 use crate::host::events::ClusterProtocolEvent::{Down, Observed};
 use crate::keys::grammar::{ClusterKeys, GroupKeys};
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
-use crate::machines::config::FIRST_OWNER_WAIT;
-use crate::{
-    ClusterConfig, ClusterObservation, Failback, GroupConfig, GroupId, NodeId, NodeSet,
-    ResourceConfig, ResourceId,
+use crate::machines::config::{
+    ClusterConfig, FIRST_OWNER_WAIT, Failback, GroupConfig, ResourceConfig,
 };
+use crate::machines::io::ClusterObservation;
+use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_language::document::quoted;

@@ -1,7 +1,8 @@
 //! The questions that cluster conditions put to the investigator when they fail.
 
 use crate::keys::plan::{ClusterPlan, ClusterRef};
-use crate::{GroupId, NodeId, ResourceId, ResourceState};
+use crate::machines::io::ResourceState;
+use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::SimDuration;
 use winstorm_scenario::{Bounds, CountRange};
 

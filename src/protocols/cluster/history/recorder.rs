@@ -8,7 +8,7 @@ use crate::host::admin::ClusterWorld;
 use crate::host::events::ClusterProtocolEvent;
 use crate::keys::facts::ExpectedQuirks;
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
-use crate::{ClusterError, NodeId};
+use crate::machines::wire::{ClusterError, NodeId};
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::{Excuse, Violation};

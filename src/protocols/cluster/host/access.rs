@@ -5,7 +5,7 @@
 //!
 //! This module has the data and the queries. `keys::clients` computes the data, which requires the plan.
 
-use crate::{GroupId, NodeId, NodeSet};
+use crate::machines::wire::{GroupId, NodeId, NodeSet};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SortedMap, SortedSet, unique_in_order};

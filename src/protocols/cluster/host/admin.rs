@@ -2,7 +2,7 @@
 
 use super::service::ClusterHost;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
-use crate::Control;
+use crate::machines::io::Control;
 use winstorm_base::ActorId;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{Host, HostContext, HostId, HostState, World};

@@ -10,11 +10,12 @@ use super::service::ClusterHost;
 use super::site::ClusterSite;
 use super::storage::own_path;
 use crate::host::access::{Cohort, Path};
+use crate::machines::config::{ResourceConfig, ResourceKind};
+use crate::machines::database::Database;
+use crate::machines::io::{CLUSDB, ResourceState};
+use crate::machines::node::ClusterNode;
 use crate::machines::votes::Votes;
-use crate::{
-    CLUSDB, ClusterNode, Database, GroupId, NodeId, NodeSet, ResourceConfig, ResourceId,
-    ResourceKind, ResourceState,
-};
+use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId};
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 use winstorm_sim::disk::Disk;

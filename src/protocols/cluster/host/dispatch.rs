@@ -2,10 +2,10 @@
 
 use super::events::{ClusterProtocolEvent, entry};
 use super::service::{ClusterHost, OWN_REQUEST, ScheduledWork};
-use crate::{
-    ClusterEvent, ClusterInput, ClusterObservation, ClusterOutput, PORT, Part, ResourceCall,
-    ResourceId,
-};
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterInput, ClusterObservation, ClusterOutput, Part, ResourceCall};
+use crate::machines::node::PORT;
+use crate::machines::wire::ResourceId;
 use std::net::SocketAddrV4;
 use winstorm_base::{Machine, Outbox};
 use winstorm_sim::net::PacketHeader;

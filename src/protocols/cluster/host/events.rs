@@ -1,6 +1,9 @@
 //! The protocol events and event log entries that a simulated cluster service emits.
 
-use crate::{ClusterEvent, ClusterObservation, HaltReason, NodeId, ReplicaState, ResourceId};
+use crate::machines::availability::ReplicaState;
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterObservation, HaltReason};
+use crate::machines::wire::{NodeId, ResourceId};
 use winstorm_registry::KeyPath;
 use winstorm_sim::{LogEntry, ProtocolEvent};
 

@@ -1,6 +1,6 @@
 //! The registry watches of a node's cluster service, indexed by ticket, by watch and by key.
 
-use crate::Ticket;
+use crate::machines::io::Ticket;
 use winstorm_base::SortedMap;
 use winstorm_registry::{KeyPath, Registry, WatchId};
 

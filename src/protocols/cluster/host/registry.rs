@@ -3,7 +3,7 @@
 
 use super::events::KeyEvent;
 use super::service::{CLUSTER_KEY, ClusterHost};
-use crate::{ClusterInput, RegistryAction, RegistryReply, Ticket};
+use crate::machines::io::{ClusterInput, RegistryAction, RegistryReply, Ticket};
 use winstorm_registry::{Caller, Checks, KeyPath, RestoreOptions, WatchFilter};
 use winstorm_sim::HostContext;
 

@@ -20,13 +20,15 @@ use super::resources::{Dll, HeldAddress, Replicas, Topic};
 use super::shares::ShareSession;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
 use super::storage::own_path;
+use crate::machines::config::ResourceConfig;
 use crate::machines::database::HiveWriter;
-use crate::machines::wire::errors::CALL_FAILED;
-use crate::{
-    CLUSDB, ClusterInput, ClusterNode, ClusterOutput, Control, DbChange, DiskId, GroupId,
-    HaltReason, NetworkId, NodeId, PORT, ResourceConfig, ResourceId, ResourceState, ShareHost,
+use crate::machines::io::{
+    CLUSDB, ClusterInput, ClusterOutput, Control, HaltReason, ResourceState, ShareHost,
     StartSwitches, StoredHive, Ticket,
 };
+use crate::machines::node::{ClusterNode, PORT};
+use crate::machines::wire::errors::CALL_FAILED;
+use crate::machines::wire::{DbChange, DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use std::any::Any;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;

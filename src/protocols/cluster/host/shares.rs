@@ -2,11 +2,11 @@
 
 use super::service::{ClusterHost, ScheduledWork};
 use super::storage::on_own_disk;
+use crate::machines::io::{ClusterInput, ShareHost};
 use crate::machines::quorum::share;
 use crate::machines::wire::{
     CLOUD_PORT, SHARE_PORT, ShareRequest, ShareResponse, frame, take_frame,
 };
-use crate::{ClusterInput, ShareHost};
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SimDuration, SimTime, SortedMap};

@@ -1,7 +1,9 @@
 //! A cluster's specification, and the state that its nodes share apart from the bus.
 
 use crate::host::access::Access;
-use crate::{ClusterConfig, DiskId, GroupId, NodeId, NodeSet, ResourceId, StartSwitches};
+use crate::machines::config::ClusterConfig;
+use crate::machines::io::StartSwitches;
+use crate::machines::wire::{DiskId, GroupId, NodeId, NodeSet, ResourceId};
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};

@@ -3,9 +3,10 @@
 //! A command takes effect immediately, but its result is delivered only when the disk has finished.
 
 use super::service::{ClusterHost, ScheduledWork};
-use crate::{
-    ClusterInput, DiskId, FileLocation, FileOperation, FileResult, ScsiCommand, ScsiResult, Ticket,
+use crate::machines::io::{
+    ClusterInput, FileLocation, FileOperation, FileResult, ScsiCommand, ScsiResult, Ticket,
 };
+use crate::machines::wire::DiskId;
 use redb::StorageBackend;
 use std::io;
 use winstorm_base::{SimTime, hash_bytes};

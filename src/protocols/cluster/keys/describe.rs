@@ -3,13 +3,14 @@
 
 use super::grammar::StartSwitch;
 use super::plan::{ClusterPlan, ClusterPlanExt, ClusterRef, SharedDiskPlan, group_key};
-use crate::machines::votes::Electorate;
-use crate::machines::wire::Weights;
-use crate::{
-    ClusterConfig, ClusterProfile, ClusterVersion, DiskConfig, DiskId, FAILOVER_PERIOD, Failback,
-    GroupId, NetworkRole, NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind,
-    RestartAction, StartSwitches, VoteRule, WitnessKind,
+use crate::machines::config::{
+    ClusterConfig, DiskConfig, FAILOVER_PERIOD, Failback, NetworkRole, QuorumKind, ResourceConfig,
+    ResourceKind, RestartAction, WitnessKind,
 };
+use crate::machines::io::StartSwitches;
+use crate::machines::profile::{ClusterProfile, ClusterVersion};
+use crate::machines::votes::{Electorate, VoteRule};
+use crate::machines::wire::{DiskId, GroupId, NodeId, ResourceId, Weights};
 use winstorm_base::{SortedMap, keyword_of};
 use winstorm_netbios::keys::wins::describe::server_lines;
 use winstorm_netbios::keys::wins::plan::ClusteredWins;

@@ -1,7 +1,8 @@
 //! The facts that steps, targets and conditions add to a plan, for the history and the explanations.
 
 use super::plan::{ClusterPlanExt, ClusterRef};
-use crate::{Database, GroupId, ResourceId};
+use crate::machines::database::Database;
+use crate::machines::wire::{GroupId, ResourceId};
 use winstorm_base::SortedSet;
 use winstorm_registry::KeyPath;
 use winstorm_scenario::Plan;

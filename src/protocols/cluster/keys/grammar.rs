@@ -1,7 +1,9 @@
 //! The scenario keys for clusters: nodes, networks, disks, groups, resources and version-specific
 //! behaviour.
 
-use crate::{ClusterProfile, NetworkRole, ResourceType, RestartAction};
+use crate::machines::config::{NetworkRole, RestartAction};
+use crate::machines::profile::ClusterProfile;
+use crate::machines::resource_type::ResourceType;
 use std::net::Ipv4Addr;
 use winstorm_base::{DurationRange, SimDuration};
 use winstorm_language::document::{Item, Table};

@@ -1,8 +1,9 @@
 //! The scenario keywords and profile parameters of the cluster service.
 
-use crate::{
-    BadLogPolicy, ClusterInjectedBugs, ClusterProfile, IdOrder, NetworkRole, PruningRule,
-    ResourceState, RestartAction, SurvivalRule,
+use crate::machines::config::{NetworkRole, RestartAction};
+use crate::machines::io::ResourceState;
+use crate::machines::profile::{
+    BadLogPolicy, ClusterInjectedBugs, ClusterProfile, IdOrder, PruningRule, SurvivalRule,
 };
 use winstorm_language::defaults::ToScenarioValue;
 use winstorm_language::document::Item;

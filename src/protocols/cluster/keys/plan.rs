@@ -6,10 +6,11 @@
 //! [`Selection`](winstorm_scenario::Selection).
 
 use super::grammar::GroupKeys;
-use crate::machines::config::dependency_closure;
-use crate::{
-    ClusterConfig, GroupConfig, NodeId, ResourceConfig, ResourceId, ResourceKind, StartSwitches,
+use crate::machines::config::{
+    ClusterConfig, GroupConfig, ResourceConfig, ResourceKind, dependency_closure,
 };
+use crate::machines::io::StartSwitches;
+use crate::machines::wire::{NodeId, ResourceId};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, index_type};
 use winstorm_language::document::{quoted, quoted_key};

@@ -3,7 +3,9 @@
 use super::plan::{ClusterPlan, ClusterPlanExt};
 use crate::host::admin::ClusterWorld;
 use crate::host::current::{address_of, serves_at, state_of};
-use crate::{ResourceId, ResourceKind, ResourceState, WitnessKind};
+use crate::machines::config::{ResourceKind, WitnessKind};
+use crate::machines::io::ResourceState;
+use crate::machines::wire::ResourceId;
 use winstorm_netbios::keys::wins::plan::{ClusteredWins, WinsPlan};
 use winstorm_registry::services::dhcp;
 use winstorm_scenario::{

@@ -38,10 +38,10 @@
 
 use super::checkpoint_slots::{Activity, ListedCheckpoint, Slot, Slots};
 use super::context::{Context, Notice, Proposer};
-use super::wire::{DbRequest, QuorumFileOperation, QuorumFileResult, errors};
-use crate::{
-    ClusterError, ClusterEvent, ClusterObservation, Part, RegistryAction, RegistryReply,
-    ResourceId, SaveCause, Ticket, Update,
+use super::events::ClusterEvent;
+use super::io::{ClusterObservation, Part, RegistryAction, RegistryReply, SaveCause, Ticket};
+use super::wire::{
+    ClusterError, DbRequest, QuorumFileOperation, QuorumFileResult, ResourceId, Update, errors,
 };
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, hash_bytes};
 use winstorm_registry::RegistryError;

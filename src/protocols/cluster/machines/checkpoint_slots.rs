@@ -3,7 +3,8 @@
 //! The state machine that uses the table is in [`crate::machines::checkpoint`].
 
 use super::context::Proposer;
-use crate::{ResourceId, SaveCause};
+use super::io::SaveCause;
+use super::wire::ResourceId;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_registry::KeyPath;
 

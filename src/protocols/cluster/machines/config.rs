@@ -3,9 +3,8 @@
 //!
 //! The running cluster reads the database instead; see [`super::database`].
 
-use crate::{
-    ClusterProfile, ClusterVersion, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId,
-};
+use super::profile::{ClusterProfile, ClusterVersion};
+use super::wire::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedSet};
 
@@ -225,7 +224,7 @@ pub enum ResourceKind {
     /// The witness of a failover cluster.
     Witness(WitnessKind),
     /// A SQL Server availability group (Server 2008 R2 and later).
-    AvailabilityGroup(Box<crate::AvailabilityGroup>),
+    AvailabilityGroup(Box<super::availability::AvailabilityGroup>),
     /// The WINS service (Windows 2000 and later).
     Wins {
         /// The path of the WINS database, including the drive letter.
@@ -415,7 +414,7 @@ impl ResourceConfig {
         self.availability_group().map_or(listed, |group| group.eligible(listed))
     }
 
-    pub(crate) fn availability_group(&self) -> Option<&crate::AvailabilityGroup> {
+    pub(crate) fn availability_group(&self) -> Option<&super::availability::AvailabilityGroup> {
         let ResourceKind::AvailabilityGroup(group) = &self.kind else { return None };
         Some(group)
     }

@@ -3,11 +3,15 @@
 //! The parts do not reference each other. A part queues a [`Notice`], and the node's state machine
 //! dispatches the notices in order until the queue is empty.
 
-use super::wire::{Ballot, QuorumFileOperation, QuorumFileResult, RpcKind, Wire, WitnessResponse};
-use crate::{
-    ClusterConfig, ClusterError, ClusterEvent, ClusterObservation, ClusterOutput, DiskId,
-    FileLocation, FileOperation, GroupId, HaltReason, NodeId, NodeSet, RegistryAction,
-    ResourceCall, ResourceEvent, ResourceId, ResourceState, ScsiCommand, Ticket, Update,
+use super::config::ClusterConfig;
+use super::events::ClusterEvent;
+use super::io::{
+    ClusterObservation, ClusterOutput, FileLocation, FileOperation, HaltReason, RegistryAction,
+    ResourceCall, ResourceEvent, ResourceState, ScsiCommand, Ticket,
+};
+use super::wire::{
+    Ballot, ClusterError, DiskId, GroupId, NodeId, NodeSet, QuorumFileOperation, QuorumFileResult,
+    ResourceId, RpcKind, Update, Wire, WitnessResponse,
 };
 use std::collections::VecDeque;
 use winstorm_base::{Now, Outbox, SimTime, TimerPhase};

@@ -10,11 +10,11 @@
 //! All disks of a node are renewed together, so an owner of many disks wakes no more often than an
 //! owner of one. A disk is renewed from its first reservation until it is released or lost.
 
+use super::config::ResourceKind;
 use super::context::{Context, Notice};
-use crate::{
-    ClusterEvent, ClusterObservation, DiskId, HaltReason, Part, ResourceKind, ScsiCommand,
-    ScsiResult, Ticket,
-};
+use super::events::ClusterEvent;
+use super::io::{ClusterObservation, HaltReason, Part, ScsiCommand, ScsiResult, Ticket};
+use super::wire::DiskId;
 use winstorm_base::{SimTime, SortedMap, earliest};
 
 /// The number of attempts to break another node's reservation before the disk counts as

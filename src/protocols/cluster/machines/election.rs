@@ -8,9 +8,9 @@
 //! The product's own mechanism was never published, so the messages and times are winstorm's.
 
 use super::context::{Context, Notice};
+use super::io::HaltReason;
 use super::votes::{Partition, Verdict, Votes};
-use super::wire::Ballot;
-use crate::{HaltReason, NodeId, NodeSet};
+use super::wire::{Ballot, NodeId, NodeSet};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 /// How long a starting service waits for enough other nodes. This is well above the delay after

@@ -1,6 +1,6 @@
 //! Event log entries, with their documented event IDs.
 
-use crate::{ClusterError, DiskId, GroupId, NetworkId, NodeId, ResourceId};
+use super::wire::{ClusterError, DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use winstorm_registry::KeyPath;
 
 /// Defines `ClusterEvent` from one line per event: the ID, the variant name, the fields and the

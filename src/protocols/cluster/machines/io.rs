@@ -5,10 +5,11 @@
 //! has a reply carries a [`Ticket`], and the reply arrives, immediately or later, as an input with
 //! the same ticket. A reply to an unknown ticket, for example after a service restart, is ignored.
 
-use super::wire::{ShareRequest, ShareResponse, Weights};
-use crate::{
-    ClusterError, ClusterEvent, DbChange, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId,
-    VoteRule,
+use super::events::ClusterEvent;
+use super::votes::VoteRule;
+use super::wire::{
+    ClusterError, DbChange, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId, ShareRequest,
+    ShareResponse, Weights,
 };
 use std::net::Ipv4Addr;
 use std::sync::Arc;

@@ -5,8 +5,7 @@
 //! overridden. Where sources disagree or a value is not published, the field's comment states the
 //! choice made.
 
-use super::wire::errors;
-use crate::{NodeId, NodeSet};
+use super::wire::{NodeId, NodeSet, errors};
 use winstorm_base::{SimDuration, profile};
 use winstorm_language::Profile;
 use winstorm_registry::STORAGE_LOST_MAX;

@@ -1,7 +1,8 @@
 //! The table of resource types: their names, the versions that have them, and their scenario keys.
 
-use crate::ClusterVersion::Nt40;
-use crate::{ClusterProfile, ResourceKind, WitnessKind};
+use super::config::{ResourceKind, WitnessKind};
+use super::profile::ClusterProfile;
+use super::profile::ClusterVersion::Nt40;
 
 /// The facts about a resource type.
 pub(crate) struct TypeInfo {

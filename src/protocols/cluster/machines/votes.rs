@@ -15,9 +15,9 @@ mod adjustment;
 pub(crate) use adjustment::Electorate;
 pub use adjustment::VoteRule;
 
-use super::config::Witness;
-use super::wire::{DynamicVotes, Weights};
-use crate::{ClusterConfig, NodeSet, SurvivalRule};
+use super::config::{ClusterConfig, Witness};
+use super::profile::SurvivalRule;
+use super::wire::{DynamicVotes, NodeSet, Weights};
 
 /// The parties that have a say in which partition is the cluster.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]

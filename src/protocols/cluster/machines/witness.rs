@@ -9,11 +9,12 @@
 
 use super::context::{Context, Notice};
 use super::disks::DiskDriver;
-use super::wire::{ShareRequest, Wire, WitnessRecord, WitnessRequest, WitnessResponse};
-use crate::{
-    ClusterEvent, ClusterOutput, FileLocation, FileOperation, FileResult, Part, ResourceCall,
-    ResourceEvent, ResourceState, ShareHost, Ticket,
+use super::events::ClusterEvent;
+use super::io::{
+    ClusterOutput, FileLocation, FileOperation, FileResult, Part, ResourceCall, ResourceEvent,
+    ResourceState, ShareHost, Ticket,
 };
+use super::wire::{ShareRequest, Wire, WitnessRecord, WitnessRequest, WitnessResponse};
 use winstorm_base::{SimDuration, SimTime};
 
 /// The path of the file with the [`WitnessRecord`] on a disk witness.

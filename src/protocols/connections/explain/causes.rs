@@ -7,7 +7,8 @@ use crate::history::metrics::{FAILED_CONNECTS, OUTAGE, OUTAGE_SHARE, TOTAL_OUTAG
 use crate::history::recorder::{ConnectionsHistory, Wait, describe_failure};
 use crate::keys::keywords::{CONNECTIONS, ConnectionsKeys};
 use crate::keys::plan::{ConnectionsPlan, Server, workloads};
-use crate::{AddressOrder, PORT};
+use crate::machines::behavior::AddressOrder;
+use crate::machines::client::PORT;
 use std::any::Any;
 use winstorm_base::{ActorId, SimDuration};
 use winstorm_language::document::quoted_key;

@@ -1,7 +1,7 @@
 //! Describes the packets of programs in traces.
 
-use crate::PORT;
 use crate::host::requests::decode_request;
+use crate::machines::client::PORT;
 use winstorm_scenario::metrics::{PacketDescription, PacketFields};
 use winstorm_scenario::{PacketFormat, Plan};
 use winstorm_sim::net::{PacketHeader, Transport};

@@ -1,9 +1,9 @@
 //! Describes the events of programs in traces.
 
-use crate::ClientEvent;
 use crate::history::recorder::describe_failure;
 use crate::host::programs::ProgramEvent;
 use crate::keys::plan::workloads;
+use crate::machines::client::ClientEvent;
 use std::net::Ipv4Addr;
 use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::{Annotation, View};

@@ -2,7 +2,8 @@
 
 use crate::host::programs::ProgramEvent;
 use crate::keys::plan::{ConnectionsPlan, workloads};
-use crate::{AddressOrder, ClientEvent, Failure};
+use crate::machines::behavior::AddressOrder;
+use crate::machines::client::{ClientEvent, Failure};
 use std::net::Ipv4Addr;
 use std::ops::Range;
 use std::sync::Arc;

@@ -1,7 +1,7 @@
 //! The stand-in for the application on a server. It answers requests while the service is online.
 
 use super::requests::decode_request;
-use crate::PORT;
+use crate::machines::client::PORT;
 use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap};

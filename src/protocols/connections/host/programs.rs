@@ -1,8 +1,9 @@
 //! The client programs of a simulated host.
 
 use super::requests::encode_request;
-use crate::{
-    Behavior, Client, ClientEvent, ClientInput, ClientOutput, Failure, OperationId, PORT, Usage,
+use crate::machines::behavior::{Behavior, Usage};
+use crate::machines::client::{
+    Client, ClientEvent, ClientInput, ClientOutput, Failure, OperationId, PORT,
 };
 use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};

@@ -3,7 +3,8 @@
 use super::plan::{ConnectionsPlan, Server, workloads};
 use crate::host::listener::CONNECTIONS_MAX;
 use crate::host::programs::ProgramService;
-use crate::{AddressOrder, Behavior, Driver, Evidence, KeepaliveTimes, Retries, Usage};
+use crate::machines::behavior::{AddressOrder, Behavior, KeepaliveTimes, Retries, Usage};
+use crate::machines::presets::{Driver, Evidence};
 use winstorm_base::{RngStream, SimDuration, SimTime};
 use winstorm_language::document::{Item, Table};
 use winstorm_language::grammar::Kind::*;
@@ -140,7 +141,11 @@ pub(crate) fn connections(
         Server::Clustered(server) => {
             let unanswered =
                 Box::new(move |host, now, view: &View<'_>| unanswered(index, host, now, view));
-            workload.facts.add(ConnectsTo { server, port: crate::PORT, unanswered });
+            workload.facts.add(ConnectsTo {
+                server,
+                port: crate::machines::client::PORT,
+                unanswered,
+            });
         }
         Server::Host(host) => workload.facts.add(ConnectsToHost(host)),
     }

@@ -1,6 +1,7 @@
 //! The workloads of connections in a plan.
 
-use crate::{Behavior, Evidence, Preset, Usage};
+use crate::machines::behavior::{Behavior, Usage};
+use crate::machines::presets::{Evidence, Preset};
 use std::net::Ipv4Addr;
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::{HostProfile, VirtualServerRef, WorldPlan, host_at};

@@ -12,10 +12,13 @@
 //! | | an error, or the timeout | `Waiting` |
 //! | `Idle` | its time | `Requesting`, or `Waiting` if the connection has broken meanwhile |
 
-use crate::{AddressOrder, Behavior, Retries, Usage};
+use super::behavior::{AddressOrder, Behavior, Retries, Usage};
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, earliest};
+
+/// The port to which simulated programs connect. Their requests are those of the echo protocol (RFC 862).
+pub const PORT: u16 = 7;
 
 /// The first and the longest pause between two rounds of Microsoft's drivers.
 const ROUND_PAUSE_MIN: SimDuration = SimDuration::from_millis(100);

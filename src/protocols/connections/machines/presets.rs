@@ -2,7 +2,7 @@
 //!
 //! `docs/protocols/connections.md` describes the measurements and names the documents.
 
-use crate::{AddressOrder, Behavior, KeepaliveTimes, Retries};
+use super::behavior::{AddressOrder, Behavior, KeepaliveTimes, Retries};
 use winstorm_base::{SimDuration, enum_names};
 use winstorm_wire::name_calls::CallerKind;
 

@@ -1,7 +1,9 @@
 //! Text descriptions of DHCP messages (RFC 2131 3.1).
 
 use crate::host::addressing::owner_of;
-use crate::{DhcpMessage, MessageType, OptionCode, Options, SERVER_PORT};
+use crate::machines::message::{DhcpMessage, SERVER_PORT};
+use crate::machines::options::Options;
+use dhcproto::v4::{MessageType, OptionCode};
 use winstorm_scenario::metrics::{PacketDescription, PacketFields};
 use winstorm_scenario::{PacketFormat, Plan};
 use winstorm_sim::net::PacketHeader;

@@ -1,7 +1,7 @@
 //! The periods in which DHCP clients had no leased address.
 
 use crate::host::client::ClientProtocolEvent;
-use crate::{LeaseOrigin, LossReason};
+use crate::machines::client::{LeaseOrigin, LossReason};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::distribution::Distribution;

@@ -1,9 +1,9 @@
 //! Invariants that DHCP servers and clients must maintain under any faults, checked by
 //! `invariants_hold`.
 
-use crate::Lease;
 use crate::host::client::{ClientProtocolEvent, lease_of};
 use crate::keys::setup::DhcpSetup;
+use crate::machines::client::Lease;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, WallTime};
 use winstorm_scenario::metrics::Violation;

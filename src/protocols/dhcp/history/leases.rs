@@ -3,7 +3,9 @@
 use super::invariants::{BAD_ADDRESS_RESTS, LEASE_KEPT, ONE_LEASE, SLACK};
 use crate::host::addressing::host_of;
 use crate::host::server::{LeasesRead, ServerService, server_of};
-use crate::{ClientId, DhcpServer, HardwareAddress, ServerEvent};
+use crate::machines::client_id::ClientId;
+use crate::machines::message::HardwareAddress;
+use crate::machines::server::{DhcpServer, ServerEvent};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap, WallTime};
 use winstorm_scenario::metrics::Violation;

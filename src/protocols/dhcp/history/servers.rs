@@ -2,7 +2,7 @@
 
 use crate::host::addressing::host_of;
 use crate::host::client::lease_of;
-use crate::{Refusal, ScopeSubnet, ServerEvent};
+use crate::machines::server::{Refusal, ScopeSubnet, ServerEvent};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::{Detail, Recording, host_at};

@@ -1,6 +1,7 @@
 //! Hardware addresses of simulated DHCP clients, and the broadcast topics derived from them.
 
-use crate::{CLIENT_PORT, ClientId, HardwareAddress, SERVER_PORT};
+use crate::machines::client_id::ClientId;
+use crate::machines::message::{CLIENT_PORT, HardwareAddress, SERVER_PORT};
 use winstorm_scenario::Plan;
 use winstorm_sim::{Addressees, HostId, Topic, World};
 

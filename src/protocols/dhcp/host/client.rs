@@ -2,10 +2,12 @@
 
 use super::addressing::{adapter_of, open_ports, topic_of};
 use super::events;
-use crate::{
-    CLIENT_PORT, ClientInput, ClientOutput, ClientProfile, DhcpClient, DhcpClientInjectedBug,
-    Lease, LeaseOrigin, LossReason, SERVER_PORT, SharedOptions,
+use crate::machines::client::{
+    ClientInput, ClientOutput, ClientProfile, DhcpClient, Lease, LeaseOrigin, LossReason,
+    SharedOptions,
 };
+use crate::machines::injected_bugs::DhcpClientInjectedBug;
+use crate::machines::message::{CLIENT_PORT, SERVER_PORT};
 use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;

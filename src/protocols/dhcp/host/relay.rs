@@ -2,9 +2,9 @@
 //! on other subnets.
 
 use super::addressing::{SERVERS, open_ports};
-use crate::{
-    CLIENT_PORT, Destination, RelayAgent, RelayConfig, RelayInput, RelayOutput, SERVER_PORT,
-};
+use crate::machines::destination::Destination;
+use crate::machines::message::{CLIENT_PORT, SERVER_PORT};
+use crate::machines::relay::{RelayAgent, RelayConfig, RelayInput, RelayOutput};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Machine, SimTime, SortedSet, SpareOutbox};
 use winstorm_scenario::{InstalledService, WorldPlan};

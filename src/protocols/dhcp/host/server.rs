@@ -7,9 +7,10 @@
 use super::addressing::{SERVERS, open_ports};
 use super::events;
 use super::relay::{RelayHosts, send};
-use crate::{
-    DhcpConfig, DhcpServer, LeaseFile, Options, SERVER_PORT, ScopeSubnet, ServerEvent, ServerInput,
-    ServerOutput,
+use crate::machines::message::SERVER_PORT;
+use crate::machines::options::Options;
+use crate::machines::server::{
+    DhcpConfig, DhcpServer, LeaseFile, ScopeSubnet, ServerEvent, ServerInput, ServerOutput,
 };
 use redb::StorageBackend;
 use std::any::Any;

@@ -14,10 +14,12 @@ use super::software::DhcpSoftware;
 use crate::host::client::install_client;
 use crate::host::relay::relay;
 use crate::host::server::{ServerService, install_server};
-use crate::{
-    AddressRange, DhcpClientInjectedBug, DhcpConfig, DhcpProfile, OptionCode, Options, Reservation,
-    ScopeConfig, ScopeSubnet,
+use crate::machines::injected_bugs::DhcpClientInjectedBug;
+use crate::machines::options::Options;
+use crate::machines::server::{
+    AddressRange, DhcpConfig, DhcpProfile, Reservation, ScopeConfig, ScopeSubnet,
 };
+use dhcproto::v4::OptionCode;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SortedSet};
 use winstorm_language::document::{Entry, Item, Span, Table, Toml};
@@ -402,8 +404,9 @@ fn read_reservations(
                 );
                 break;
             }
-            let hardware =
-                crate::HardwareAddress::ethernet(crate::host::addressing::adapter_of(host.0));
+            let hardware = crate::machines::message::HardwareAddress::ethernet(
+                crate::host::addressing::adapter_of(host.0),
+            );
             reservations.push(Reservation::new(address, hardware));
         }
     }

@@ -2,7 +2,7 @@
 
 use super::origins::OriginKeys;
 use super::software::DhcpSoftware;
-use crate::DhcpServerInjectedBug;
+use crate::machines::injected_bugs::DhcpServerInjectedBug;
 use winstorm_base::{Prefix, SimDuration};
 use winstorm_language::document::{Item, Table};
 use winstorm_language::parameters::keyword_enum;

@@ -6,7 +6,8 @@
 //! to diagnostics. `check` lists the rules, and decides which give errors and which warnings.
 
 use super::server::ScopeKeys;
-use crate::{ConfigError, Options, ScopeConfig, ScopeSubnet};
+use crate::machines::options::Options;
+use crate::machines::server::{ConfigError, ScopeConfig, ScopeSubnet};
 use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};

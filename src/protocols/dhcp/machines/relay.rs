@@ -4,8 +4,8 @@
 //! The agent changes only `hops` and `giaddr`, and keeps no state: the `giaddr` of a reply
 //! identifies the client's subnet.
 
+use super::destination::Destination;
 use super::message::{DhcpMessage, HOPS, RELAY, SERVER_PORT};
-use crate::Destination;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, Machine, Now, Outbox, SimTime};
 

@@ -1,7 +1,9 @@
 //! Describes DNS, LLMNR and mDNS messages as text.
 
-use crate::DnsStatus::{Done, NoSuchName};
-use crate::{DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, PORT};
+use crate::machines::message::DnsStatus::{Done, NoSuchName};
+use crate::machines::message::{DnsAnswer, DnsBody, DnsMessage};
+use crate::machines::name::DnsName;
+use crate::machines::ports::{LLMNR_PORT, MDNS_PORT, PORT};
 use hickory_proto::op::{Message, MessageType, OpCode};
 use hickory_proto::rr::RData;
 use winstorm_base::figures::abbreviate_list;

@@ -6,7 +6,9 @@ use crate::host::server::{DnsProtocolEvent, DnsService, SERVICE};
 use crate::keys::plan::DnsPlanExt;
 use crate::keys::zones::describe_record;
 use crate::machines::cache::AnswerCache;
-use crate::{DnsAnswer, DnsName, DnsServerConfig, DnsServerEvent};
+use crate::machines::message::DnsAnswer;
+use crate::machines::name::DnsName;
+use crate::machines::server::{DnsServerConfig, DnsServerEvent};
 use winstorm_base::SortedMap;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::metrics::{

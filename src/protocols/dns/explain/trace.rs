@@ -2,7 +2,8 @@
 
 use super::packets::about;
 use crate::host::server::DnsProtocolEvent;
-use crate::{DnsServerEvent, DnsStatus};
+use crate::machines::message::DnsStatus;
+use crate::machines::server::DnsServerEvent;
 use winstorm_scenario::metrics::IncidentKind::{Change, Decision, Routine};
 use winstorm_scenario::{Annotation, View};
 use winstorm_sim::HostEvent;

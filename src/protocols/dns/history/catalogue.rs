@@ -1,7 +1,8 @@
 //! The definitions of the DNS metrics, and the events that each counts.
 
 use crate::keys::plan::DnsPlanExt;
-use crate::{DnsServerEvent, DnsStatus};
+use crate::machines::message::DnsStatus;
+use crate::machines::server::DnsServerEvent;
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
 use winstorm_scenario::{FaultPlan, Plan};
 

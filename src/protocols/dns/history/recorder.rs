@@ -4,17 +4,17 @@ use super::catalogue::{METRICS, counter_of};
 use crate::host::client::ResolverEvent;
 use crate::host::server::DnsProtocolEvent;
 use crate::keys::setup::DnsSetup;
-use crate::{
-    CallerKind, DnsName, DnsServerEvent, DnsStatus, PreferredServer, QueryStep, UpdateRefusal,
-};
+use crate::machines::client::{CallerKind, PreferredServer, QueryStep};
+use crate::machines::message::DnsStatus;
+use crate::machines::name::DnsName;
+use crate::machines::server::{DnsServerEvent, UpdateRefusal};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_netbios::host::nbt_events::NbtProtocolEvent;
-use winstorm_scenario::Setup;
 use winstorm_scenario::metrics::Counts;
 use winstorm_scenario::metrics::definition::MetricDefinition;
-use winstorm_scenario::{Detail, History, Plan, Recording};
+use winstorm_scenario::{Detail, History, Plan, Recording, Setup};
 use winstorm_sim::{HostEvent, HostId};
 use winstorm_wire::NetbiosName;
 

@@ -1,9 +1,9 @@
 //! The resolver of a simulated host.
 
-use crate::{
-    CLIENT_PORT, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT, QueryStep, Resolver, ResolverConfig,
-    ResolverInput, ResolverOutput,
-};
+use crate::machines::client::{QueryStep, Resolver, ResolverConfig, ResolverInput, ResolverOutput};
+use crate::machines::message::DnsMessage;
+use crate::machines::name::DnsName;
+use crate::machines::ports::{CLIENT_PORT, LLMNR_PORT, MDNS_PORT};
 use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;

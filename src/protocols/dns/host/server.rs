@@ -1,7 +1,9 @@
 //! The DNS server of a simulated host. Its zones survive everything except the loss of the disk.
 
 use crate::machines::cache::AnswerCache;
-use crate::{DnsName, DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput, PORT};
+use crate::machines::name::DnsName;
+use crate::machines::ports::PORT;
+use crate::machines::server::{DnsServer, DnsServerConfig, DnsServerEvent, DnsServerOutput};
 use std::any::Any;
 use std::net::SocketAddrV4;
 use winstorm_base::{Machine, Outbox, RngStream, SimTime, SpareOutbox};

@@ -2,7 +2,8 @@
 
 use super::resolver_config::ResolverKeys;
 use super::zones::ServerKeys;
-use crate::{DnsSoftware, NameSource, ResolverProfile};
+use crate::machines::client::{NameSource, ResolverProfile};
+use crate::machines::server::DnsSoftware;
 use winstorm_language::Keys;
 use winstorm_language::document::Item;
 use winstorm_language::grammar::ContributedKeys;

@@ -1,6 +1,7 @@
 //! Accessors for the DNS parts of a plan.
 
-use crate::{DnsServerConfig, ResolverConfig};
+use crate::machines::client::ResolverConfig;
+use crate::machines::server::DnsServerConfig;
 use std::sync::Arc;
 use winstorm_scenario::WorldPlan;
 use winstorm_sim::HostId;

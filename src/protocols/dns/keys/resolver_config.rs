@@ -1,7 +1,8 @@
 //! Reads a host's resolver configuration from the scenario file.
 
 use super::keywords::DnsHostKeys;
-use crate::{DnsName, NameSource, ResolverConfig, ResolverProfile, SourceOrder};
+use crate::machines::client::{NameSource, ResolverConfig, ResolverProfile, SourceOrder};
+use crate::machines::name::DnsName;
 use std::net::Ipv4Addr;
 use winstorm_base::SortedMap;
 use winstorm_language::diagnose::Diagnostic;

@@ -11,7 +11,8 @@
 use super::plan::DnsPlanExt;
 use super::resolver_config::{dns_addresses, dns_name};
 use crate::host::server::DnsService;
-use crate::{DnsName, DnsServerConfig, DnsSoftware, Zone, ZoneData, ZoneList};
+use crate::machines::name::DnsName;
+use crate::machines::server::{DnsServerConfig, DnsSoftware, Zone, ZoneData, ZoneList};
 use std::cell::OnceCell;
 use std::net::Ipv4Addr;
 use winstorm_base::figures::abbreviate_list;

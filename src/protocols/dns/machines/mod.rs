@@ -5,4 +5,5 @@ pub(crate) mod cache;
 pub(crate) mod client;
 pub(crate) mod message;
 pub(crate) mod name;
+pub(crate) mod ports;
 pub(crate) mod server;

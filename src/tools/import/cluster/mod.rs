@@ -17,9 +17,9 @@ mod tables;
 pub use description::ClusterImportError;
 pub(crate) use names::unify_names;
 
-use crate::ImportedScenario;
 use crate::facts::Export;
 use crate::facts::ExportWarningKind::{NotUnderstood, Warning};
+use crate::text::ImportedScenario;
 use crate::text::findings::{FindingList, by_reason, unread_files};
 use crate::text::page::{TomlWriter, toml_string};
 use description::Description;

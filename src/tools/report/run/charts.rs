@@ -4,8 +4,9 @@ use crate::charts::browse_lists::browse_lists;
 use crate::charts::chart::{Chart, ChartKind, Placement, series_charts, with_unique_names};
 use crate::charts::client_outages::client_outages;
 use crate::charts::overview::overviews;
+use crate::files::set::FileSet;
 use crate::format::title_of;
-use crate::{FileSet, map};
+use crate::map;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{RunResult, Subject};
 

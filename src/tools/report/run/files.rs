@@ -1,14 +1,14 @@
 //! Renders the contents of the output folder of a run, and of `why --onset`.
 
 use super::json::json_pretty;
-use crate::charts::chart::{ChartLine, chart_files};
+use crate::charts::chart::{Chart, ChartLine, chart_files};
 use crate::files::set::FileSet;
 use crate::format::title_of;
 use crate::page::page_with;
 use crate::run::charts::charts_and_diagrams;
 use crate::sections::diagnosis::when_json;
+use crate::sections::timeline::timeline;
 use crate::sweep::run_files;
-use crate::{Chart, timeline};
 use std::path::{Path, PathBuf};
 use winstorm_base::SimTime;
 use winstorm_results::json::indented;

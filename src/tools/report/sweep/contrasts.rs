@@ -1,7 +1,7 @@
 //! The per-seed differences between the settings of a sweep, and heat maps over two axes.
 
 use super::marks;
-use crate::Chart;
+use crate::charts::chart::Chart;
 use crate::document::{Column, Document, Text, TextKind, row};
 use crate::format::{unique_in_order, value};
 use crate::style::Paint;

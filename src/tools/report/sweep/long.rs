@@ -9,9 +9,9 @@
 //! wherever the row would say nothing else.
 
 use super::tables::{describe_failures, verdict_of};
-use crate::FileSet;
 use crate::files::csv::Cell::{self, Decimal, Empty, Plain, ShortDecimal, Text};
 use crate::files::csv::CsvTable;
+use crate::files::set::FileSet;
 use crate::style::verdict_name;
 use std::io::{self, Write};
 use winstorm_base::SortedMap;

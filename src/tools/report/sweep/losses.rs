@@ -3,8 +3,7 @@
 //! sweep that compares settings and recorded these metrics.
 
 use super::marks;
-use crate::Chart;
-use crate::charts::chart::Panel;
+use crate::charts::chart::{Chart, Panel};
 use crate::charts::panels::BARS_MAX;
 use crate::document::{Column, Document, row};
 use winstorm_explore::studies::results::axis_label;

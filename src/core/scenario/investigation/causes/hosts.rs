@@ -1,12 +1,17 @@
 //! Explains why a host was not running, or could not be reached.
 
 use super::{network, services};
-use crate::amounts::{clock, drawn};
-use crate::metrics::{CauseKind, Origin};
-use crate::{
-    Boot, CrashedService, HostOutage, HostUnavailable, Inquiry, MissingAddress, Occurrence, Port,
-    StepPlan, UnexpectedEvent, Unreachable, host_at,
+use crate::investigation::inquiry::{
+    CrashedService, HostUnavailable, Inquiry, MissingAddress, UnexpectedEvent, Unreachable,
 };
+use crate::metrics::{CauseKind, Origin};
+use crate::observation::host_history::HostOutage;
+use crate::observation::observations::host_at;
+use crate::plan::step::StepPlan;
+use crate::runtime::occurrence::Occurrence;
+use crate::wording::amounts::{clock, drawn};
+use crate::world::types::Port;
+use crate::world::world_plan::Boot;
 use std::any::Any;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::tables::HostKeys;

@@ -3,9 +3,13 @@
 //! Packets are not tracked during the replay. A fault is blamed if it applies to the packet, and
 //! either was active at the end of the period in question or acted on packets during that period.
 
-use crate::amounts::{odds, time};
+use crate::investigation::inquiry::{Inquiry, Unreachable};
 use crate::metrics::CauseKind;
-use crate::{Inquiry, Occurrence, Plan, Port, Unreachable, View};
+use crate::observation::condition::View;
+use crate::plan::scenario_plan::Plan;
+use crate::runtime::occurrence::Occurrence;
+use crate::wording::amounts::{odds, time};
+use crate::world::types::Port;
 use petgraph::unionfind::UnionFind;
 use winstorm_base::{ActorId, Odds, SimDuration};
 use winstorm_language::document::{quoted, quoted_key};

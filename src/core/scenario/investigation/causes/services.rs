@@ -1,10 +1,12 @@
 //! Explains why a service is not running: one that the scenario defines, or a crashed built-in one.
 
-use crate::amounts::{between, clock, odds, time};
+use crate::investigation::inquiry::{CrashedService, HostUnavailable, Inquiry};
 use crate::investigation::questions::{FailedService, MissingValue, UnstartedService};
 use crate::investigation::values::{ValueTest, WantedData};
 use crate::metrics::CauseKind;
-use crate::{CrashedService, HostTarget, HostUnavailable, Inquiry, Selection, data_of};
+use crate::wording::amounts::{between, clock, odds, time};
+use crate::wording::values::data_of;
+use crate::world::target::{HostTarget, Selection};
 use winstorm_base::SimTime;
 use winstorm_language::document::quoted_key;
 use winstorm_language::tables::ServiceKeys;

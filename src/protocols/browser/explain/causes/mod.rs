@@ -18,7 +18,7 @@ use crate::history::questions::BrowserCheck;
 use crate::history::recorder::BrowserHistory;
 use crate::host::service::browser_statuses;
 use crate::keys::plan::{BrowserPlanExt, ElectorateFilter};
-use crate::{BrowserRole, ListKind};
+use crate::machines::io::{BrowserRole, ListKind};
 use case::{Case, Entry, Reported};
 use std::any::Any;
 use winstorm_scenario::metrics::definition::MetricDefinition;

@@ -15,10 +15,9 @@ use crate::host::events::Electorate;
 use crate::host::service::{browser_statuses, machine_of};
 use crate::keys::keywords::{BrowserHostKeys, BrowserKeys};
 use crate::keys::plan::{BrowserPlanExt, ElectorateFilter, ExternalBrowser};
+use crate::machines::io::{BrowserRole, ElectionGround, ElectionStep};
+use crate::machines::profile::{BrowserProfile, DomainRole, MaintainServerList};
 use crate::machines::wire::datagram::PORT;
-use crate::{
-    BrowserProfile, BrowserRole, DomainRole, ElectionGround, ElectionStep, MaintainServerList,
-};
 use winstorm_base::{SimTime, SortedMap, keyword_of};
 use winstorm_netbios::history::nbt::questions::RefusedName;
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;

@@ -9,9 +9,9 @@
 use super::case::{ATTEMPT, Browser, Case, Reported, before};
 use crate::keys::plan::BrowserPlanExt;
 use crate::machines::fetch::{FetchFailure, SESSION_PORT};
+use crate::machines::profile::{BrowserProfile, DomainRole};
 use crate::machines::wire::datagram::PORT;
 use crate::machines::wire::smb::rap::{NO_BROWSERS, NOT_ACCEPTED};
-use crate::{BrowserProfile, DomainRole};
 use winstorm_base::SimTime;
 use winstorm_netbios::history::nbt::questions::UnresolvedName;
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;

@@ -5,10 +5,10 @@
 //! winner for minutes and two candidates then each rank themselves above the other.
 
 use super::note_violation;
-use crate::ElectionStep;
 use crate::history::describe::describe_electorate;
 use crate::host::events::Electorate;
 use crate::keys::plan::BrowserPlanExt;
+use crate::machines::io::ElectionStep;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::{Invariant, Recording};
 use winstorm_sim::HostId;

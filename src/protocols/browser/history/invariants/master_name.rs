@@ -7,7 +7,7 @@ use super::note_violation;
 use crate::history::census::BrowserCensus;
 use crate::host::events::{BrowserId, BrowserStatus};
 use crate::keys::plan::BrowserPlanExt;
-use crate::{BrowserRole, ElectionStep};
+use crate::machines::io::{BrowserRole, ElectionStep};
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::{Invariant, Recording};
 use winstorm_sim::HostId;

@@ -9,9 +9,9 @@ pub(crate) use one_master::SeveralMasters;
 
 use super::catalogue::VIOLATIONS;
 use super::census::BrowserCensus;
-use crate::ListKind;
 use crate::host::events::{BrowserId, EventKind};
 use crate::keys::plan::BrowserPlanExt;
+use crate::machines::io::ListKind;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::Violation;
 use winstorm_scenario::{Checking, Invariant, InvariantSet, Recording};

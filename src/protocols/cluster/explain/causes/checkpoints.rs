@@ -8,7 +8,6 @@
 //! that returns [`Reported`] has added a cause to the inquiry.
 
 use super::case::{Case, Reported};
-use crate::ClusterObservation::{CheckpointSaved, CheckpointSkipped};
 use crate::history::{NodeEvent, NodeEventKind};
 use crate::host::current::{group_online, member, owner_of, resource, service};
 use crate::host::events::ClusterProtocolEvent::Observed;
@@ -16,10 +15,11 @@ use crate::host::events::KeyEvent;
 use crate::host::registry::CALLER;
 use crate::host::service::CLUSTER_KEY;
 use crate::keys::grammar::ResourceKeys;
-use crate::{
-    ClusterObservation, ClusterProfile, Database, GroupId, NodeId, RegistryCheckpoint, ResourceId,
-    ResourceState,
-};
+use crate::machines::database::{Database, RegistryCheckpoint};
+use crate::machines::io::ClusterObservation::{CheckpointSaved, CheckpointSkipped};
+use crate::machines::io::{ClusterObservation, ResourceState};
+use crate::machines::profile::ClusterProfile;
+use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::SimTime;
 use winstorm_language::document::quoted_list;
 use winstorm_language::tables::ServiceKeys;

@@ -16,11 +16,11 @@ use crate::history::{NodeEvent, NodeEventKind, Outage, OutageCause, describe_out
 use crate::host::current::{GroupState, resource, service};
 use crate::host::events::ClusterProtocolEvent::Up;
 use crate::keys::grammar::{GroupKeys, PropertyKeys};
+use crate::machines::config::{Failback, QuorumKind, ResourceConfig, ResourceKind};
+use crate::machines::io::{ClusterObservation, GiveUpReason, Inaction, ResourceState};
 use crate::machines::membership::HeartbeatTiming;
-use crate::{
-    ClusterObservation, ClusterProfile, Failback, GiveUpReason, GroupId, Inaction, NodeId,
-    QuorumKind, ResourceConfig, ResourceId, ResourceKind, ResourceState,
-};
+use crate::machines::profile::ClusterProfile;
+use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_language::tables::ServiceKeys;
 use winstorm_scenario::amounts;

@@ -6,10 +6,12 @@ use crate::host::admin::ClusteredHost;
 use crate::host::current::{member_service, service};
 use crate::host::events::ClusterProtocolEvent::{HangTimedOut, Up};
 use crate::keys::grammar::ClusterKeys;
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterObservation, HaltReason};
 use crate::machines::membership::{HeartbeatTiming, RouteScope};
-use crate::{
-    ClusterEvent, ClusterObservation, ClusterProfile, HaltReason, NetworkId, NodeId, NodeSet, PORT,
-};
+use crate::machines::node::PORT;
+use crate::machines::profile::ClusterProfile;
+use crate::machines::wire::{NetworkId, NodeId, NodeSet};
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
 use winstorm_scenario::{Port, Unreachable};

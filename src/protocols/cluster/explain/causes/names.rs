@@ -1,9 +1,9 @@
 //! Explains why clients do not find a network name, or get no answer from an address, that is online.
 
 use super::case::{Case, Reported};
-use crate::ResourceKind;
 use crate::host::current::{at_owner, resource};
 use crate::keys::grammar::PropertyKeys;
+use crate::machines::config::ResourceKind;
 use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 use winstorm_language::document::quoted;

@@ -12,10 +12,9 @@ use crate::host::current::{GroupState, at_owner, group_online, group_state, reso
 use crate::host::events::ClusterProtocolEvent::Answer;
 use crate::keys::facts::MovesGroup;
 use crate::keys::grammar::{GroupKeys, ResourceKeys};
-use crate::{
-    ClusterError, ClusterObservation, Failback, GroupId, Inaction, NodeId, ResourceConfig,
-    ResourceId, ResourceState, RestartAction,
-};
+use crate::machines::config::{Failback, ResourceConfig, RestartAction};
+use crate::machines::io::{ClusterObservation, Inaction, ResourceState};
+use crate::machines::wire::{ClusterError, GroupId, NodeId, ResourceId};
 use winstorm_base::SimTime;
 use winstorm_scenario::StepPlan;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};

@@ -3,20 +3,22 @@
 
 use super::WHOLE_CLUSTER;
 use super::case::{Case, Reported};
-use crate::ClusterObservation::{
-    ArbitrationBegan, ArbitrationEnded, FormingFailed, QuorumAchieved, QuorumForced, RegroupBegan,
-    VotesAssigned, VotesCounted,
-};
 use crate::history::{NodeEvent, NodeEventKind, describe_count};
 use crate::host::current::member_service;
 use crate::host::events::ClusterProtocolEvent::{Down, Up};
 use crate::host::storage::own_path;
 use crate::keys::describe::{describe_vote_rule, describe_votes};
 use crate::keys::grammar::VotingKeys;
-use crate::machines::votes::{Electorate, Verdict};
-use crate::machines::wire::Weights;
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::ClusterObservation::{
+    ArbitrationBegan, ArbitrationEnded, FormingFailed, QuorumAchieved, QuorumForced, RegroupBegan,
+    VotesAssigned, VotesCounted,
+};
+use crate::machines::io::HaltReason;
+use crate::machines::profile::{ClusterProfile, ClusterVersion};
+use crate::machines::votes::{Electorate, Verdict, VoteRule};
+use crate::machines::wire::{NodeId, NodeSet, Weights};
 use crate::machines::witness::share_file;
-use crate::{ClusterEvent, ClusterProfile, ClusterVersion, HaltReason, NodeId, NodeSet, VoteRule};
 use winstorm_base::SimTime;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_language::document::quoted;

@@ -4,7 +4,8 @@ use super::case::{Case, Reported};
 use crate::history::{NodeEventKind, OutageCause};
 use crate::host::current::resource;
 use crate::host::events::ClusterProtocolEvent::Replica;
-use crate::{GroupId, NodeId, ReplicaState, ResourceId};
+use crate::machines::availability::ReplicaState;
+use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::keyword_of;
 use winstorm_scenario::metrics::CauseKind::Setting;
 

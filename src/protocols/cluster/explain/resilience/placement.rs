@@ -5,7 +5,7 @@ use crate::host::admin::{ClusterWorld, ClusteredHost};
 use crate::host::current::votes;
 use crate::host::site::ClusterSite;
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
-use crate::{GroupId, NetworkId, NodeId, NodeSet, ResourceId};
+use crate::machines::wire::{GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 use winstorm_base::Digest;
 use winstorm_scenario::{Placement, Plan};
 use winstorm_sim::World;

@@ -6,8 +6,10 @@
 use crate::keys::clients::assumes_clients;
 use crate::keys::grammar::{AvailabilityKeys, ClusterKeys, PropertyKeys, VotingKeys};
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
+use crate::machines::config::ResourceKind;
 use crate::machines::membership::{HeartbeatTiming, RouteScope};
-use crate::{ClusterProfile, ClusterVersion, ResourceId, ResourceKind};
+use crate::machines::profile::{ClusterProfile, ClusterVersion};
+use crate::machines::wire::ResourceId;
 use std::net::Ipv4Addr;
 use winstorm_base::{Prefix, SimDuration, unique_in_order};
 use winstorm_language::document::{Item, quoted, quoted_key, quoted_list};

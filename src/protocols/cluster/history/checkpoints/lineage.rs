@@ -6,7 +6,7 @@
 
 use super::listed::CheckpointId;
 use super::parts::{KeyPart, PartContent, PartPath, content_at, differences};
-use crate::{NodeId, NodeSet};
+use crate::machines::wire::{NodeId, NodeSet};
 use winstorm_base::{SimTime, SortedMap, SortedSet, sorted_by_key};
 use winstorm_registry::{KeyPath, RegKey};
 

@@ -1,6 +1,7 @@
 //! The checkpoints that a cluster's database lists, indexed by checkpoint and by registry key.
 
-use crate::{RegistryCheckpoint, ResourceId};
+use crate::machines::database::RegistryCheckpoint;
+use crate::machines::wire::ResourceId;
 use std::cmp::Ordering;
 use winstorm_base::{SortedMap, sorted_by_key};
 use winstorm_registry::{KeyPath, RegKey, cmp_names};

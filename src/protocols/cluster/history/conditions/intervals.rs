@@ -13,7 +13,7 @@ use crate::keys::grammar::SelectorKeys;
 use crate::keys::invariant;
 use crate::keys::lowering::refs::{cluster_named, group_named, resource_named};
 use crate::keys::plan::{ClusterPlanExt, ClusterRef};
-use crate::{GroupId, NodeId, ResourceId};
+use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::{Item, Span, Table};

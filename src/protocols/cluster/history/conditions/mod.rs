@@ -30,8 +30,9 @@ use crate::keys::lowering::refs::{
 use crate::keys::lowering::{node_list, node_of};
 use crate::keys::plan::{ClusterPlanExt, ClusterRef};
 use crate::keys::steps::checkpointed_key;
-use crate::machines::wire::Weights;
-use crate::{ClusterObservation, ClusterVersion, GroupId, NodeId, ResourceId, ResourceState};
+use crate::machines::io::{ClusterObservation, ResourceState};
+use crate::machines::profile::ClusterVersion;
+use crate::machines::wire::{GroupId, NodeId, ResourceId, Weights};
 use intervals::{
     DowntimeKeys, LostChangesKeys, downtime, lost_changes, no_violation, violation_condition,
 };

@@ -19,7 +19,9 @@ use crate::host::events::KeyEvent;
 use crate::keys::invariant;
 use crate::machines::checkpoint::RETRY;
 use crate::machines::config::QuorumStore;
-use crate::{ClusterObservation, ClusterProfile, NodeId, NodeSet, ResourceId, ResourceState};
+use crate::machines::io::{ClusterObservation, ResourceState};
+use crate::machines::profile::ClusterProfile;
+use crate::machines::wire::{NodeId, NodeSet, ResourceId};
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{Excuse, Violation};
 

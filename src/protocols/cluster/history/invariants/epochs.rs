@@ -10,7 +10,8 @@ use super::{Invariants, UPDATES_MAX};
 use crate::history::describe::QUORUM;
 use crate::history::inspector::CheckContext;
 use crate::keys::invariant;
-use crate::{ClusterObservation, NodeId, NodeSet};
+use crate::machines::io::ClusterObservation;
+use crate::machines::wire::{NodeId, NodeSet};
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::Excuse;
 

@@ -4,9 +4,9 @@
 use super::{
     AppliedUpdate, Invariants, SequenceReuse, UPDATES_MAX, allow_time_to_halt, update_name,
 };
-use crate::NodeId;
 use crate::history::inspector::CheckContext;
 use crate::keys::invariant;
+use crate::machines::wire::NodeId;
 
 impl Invariants {
     /// Checks that the node applies updates without gaps, and the same ones as the other members.

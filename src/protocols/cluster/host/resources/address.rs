@@ -6,7 +6,9 @@
 
 use super::{DllBehavior, DllPhase, HeldAddress, ResourceFailure, codes};
 use crate::host::service::ClusterHost;
-use crate::{FailureCause, GroupId, NetworkId, ResourceId, ResourceKind};
+use crate::machines::config::ResourceKind;
+use crate::machines::io::FailureCause;
+use crate::machines::wire::{GroupId, NetworkId, ResourceId};
 use std::net::Ipv4Addr;
 use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{HostContext, HostNotice};

@@ -4,8 +4,9 @@ use super::{ResourceFailure, codes};
 use crate::host::events::ClusterProtocolEvent;
 use crate::host::service::ClusterHost;
 use crate::host::storage::own_path;
-use crate::machines::availability::{Contact, Primary, PrimaryOutput};
-use crate::{CLUSDB, ClusterInput, Control, NodeId, NodeSet, ReplicaState, ResourceId};
+use crate::machines::availability::{Contact, Primary, PrimaryOutput, ReplicaState};
+use crate::machines::io::{CLUSDB, ClusterInput, Control};
+use crate::machines::wire::{NodeId, NodeSet, ResourceId};
 use winstorm_base::{SimTime, SortedMap, earliest};
 use winstorm_sim::HostContext;
 

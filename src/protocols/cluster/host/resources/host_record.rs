@@ -3,7 +3,9 @@
 
 use super::{DllPhase, Topic};
 use crate::host::service::ClusterHost;
-use crate::{ResourceEvent, ResourceId, ResourceKind};
+use crate::machines::config::ResourceKind;
+use crate::machines::io::ResourceEvent;
+use crate::machines::wire::ResourceId;
 use winstorm_sim::HostContext;
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_notices::HostRecordRequest;

@@ -24,11 +24,9 @@ pub(crate) use availability::Replicas;
 
 use super::events::ClusterProtocolEvent;
 use super::service::{ClusterHost, ScheduledWork};
-use crate::machines::config::dependency_closure;
-use crate::{
-    ClusterInput, FailureCause, GroupId, ResourceCall, ResourceConfig, ResourceEvent, ResourceId,
-    ResourceKind,
-};
+use crate::machines::config::{ResourceConfig, ResourceKind, dependency_closure};
+use crate::machines::io::{ClusterInput, FailureCause, ResourceCall, ResourceEvent};
+use crate::machines::wire::{GroupId, ResourceId};
 use std::sync::Arc;
 use winstorm_base::SimDuration;
 use winstorm_registry::KeyPath;

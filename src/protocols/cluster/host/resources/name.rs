@@ -4,7 +4,9 @@
 
 use super::{DllPhase, ResourceFailure, Topic, codes};
 use crate::host::service::ClusterHost;
-use crate::{FailureCause, ResourceId, ResourceKind};
+use crate::machines::config::ResourceKind;
+use crate::machines::io::FailureCause;
+use crate::machines::wire::ResourceId;
 use winstorm_base::SimDuration;
 use winstorm_sim::HostContext;
 use winstorm_wire::name_notices::{VirtualNameRequest, VirtualNameStatus};

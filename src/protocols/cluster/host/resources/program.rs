@@ -10,7 +10,8 @@
 
 use super::{DllBehavior, DllPhase, ResourceFailure, TRANSITION_DELAY, Topic, codes};
 use crate::host::service::ClusterHost;
-use crate::{ResourceId, ResourceKind};
+use crate::machines::config::ResourceKind;
+use crate::machines::wire::ResourceId;
 use std::sync::Arc;
 use winstorm_sim::{HostContext, HostNotice, ServicePlacement, StopKind};
 

@@ -7,7 +7,7 @@ use crate::host::access::{
 use crate::host::admin::ClusterWorld;
 use crate::host::site::{ClusterSpec, Clusters};
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
-use crate::{NodeId, NodeSet};
+use crate::machines::wire::{NodeId, NodeSet};
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::observation::serving::{
     ASSUMED_CLIENT, AccessChanged, endpoint, is_server, set_unreachable,

@@ -2,7 +2,8 @@
 
 use crate::host::access::{Client, ClientSet, Site};
 use crate::keys::plan::ClusterPlan;
-use crate::{NetworkId, ResourceKind, WitnessKind};
+use crate::machines::config::{ResourceKind, WitnessKind};
+use crate::machines::wire::NetworkId;
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_scenario::{ConnectsTo, HostPlan, NamesWanted, Plan};
 use winstorm_sim::net::SubnetId;

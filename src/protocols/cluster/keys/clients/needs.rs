@@ -1,6 +1,7 @@
 //! The resources that clients can do without.
 
-use crate::{ClusterConfig, GroupId, ResourceConfig, ResourceId, ResourceKind};
+use crate::machines::config::{ClusterConfig, ResourceConfig, ResourceKind};
+use crate::machines::wire::{GroupId, ResourceId};
 use winstorm_base::SortedSet;
 
 /// Returns the resources of `config` whose failure is no outage, such as a witness or the telemetry service

@@ -4,7 +4,7 @@ use crate::host::access::{Adapter, Sides};
 use crate::host::current::service;
 use crate::host::site::ClusterSpec;
 use crate::machines::votes::{Partition, Verdict};
-use crate::{NetworkId, NodeId, NodeSet};
+use crate::machines::wire::{NetworkId, NodeId, NodeSet};
 use winstorm_base::SimTime;
 use winstorm_scenario::observation::serving::{ASSUMED_CLIENT, endpoint};
 use winstorm_sim::World;

@@ -8,10 +8,10 @@
 use super::draft::Draft;
 use crate::keys::describe::describe_profile;
 use crate::keys::grammar::{PropertyKeys, ResourceKeys};
-use crate::{
-    ClusterVersion, NodeSet, QuorumKind, ResourceConfig, ResourceId, ResourceKind, ResourceType,
-    WitnessKind,
-};
+use crate::machines::config::{QuorumKind, ResourceConfig, ResourceKind, WitnessKind};
+use crate::machines::profile::ClusterVersion;
+use crate::machines::resource_type::ResourceType;
+use crate::machines::wire::{NodeSet, ResourceId};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_language::document::Item;

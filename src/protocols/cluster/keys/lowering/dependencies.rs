@@ -3,7 +3,8 @@
 use super::draft::{Draft, DraftResource};
 use super::features::require_version;
 use super::groups::{CLUSTER_NAME, cluster_ip_key};
-use crate::{ClusterVersion, GroupId, ResourceId};
+use crate::machines::profile::ClusterVersion;
+use crate::machines::wire::{GroupId, ResourceId};
 use winstorm_base::SortedSet;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::{Item, Span};

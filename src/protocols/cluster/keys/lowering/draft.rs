@@ -2,7 +2,8 @@
 
 use crate::keys::grammar::{ClusterKeys, GroupKeys};
 use crate::keys::plan::ClusterPlan;
-use crate::{ClusterConfig, DiskId, GroupId, ResourceConfig, ResourceId, WitnessKind};
+use crate::machines::config::{ClusterConfig, ResourceConfig, WitnessKind};
+use crate::machines::wire::{DiskId, GroupId, ResourceId};
 use winstorm_base::SortedMap;
 use winstorm_language::document::{Span, Table};
 use winstorm_netbios::keys::wins::plan::WinsPlan;

@@ -1,9 +1,9 @@
 //! The keys of a cluster that only some Windows versions have.
 
-use crate::ClusterProfile as P;
-use crate::ClusterVersion::{self, W2008R2, W2012, W2012R2, W2016};
 use crate::keys::describe::version_name;
 use crate::keys::grammar::{ClusterKeys, VotingKeys};
+use crate::machines::profile::ClusterVersion::{W2008R2, W2012, W2012R2, W2016};
+use crate::machines::profile::{ClusterProfile as P, ClusterVersion};
 use winstorm_language::document::{Span, Table};
 use winstorm_scenario::PlanBuilder;
 

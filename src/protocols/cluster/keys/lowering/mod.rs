@@ -31,10 +31,12 @@ use super::grammar::{
 use super::plan::{ClusterPlan, ClusterPlanExt, SharedDiskPlan};
 use super::publish::publish;
 use crate::host::service::CLUSTER_KEY;
-use crate::{
-    ClusterConfig, ClusterProfile, ClusterVersion, DiskConfig, NetworkConfig, NetworkId,
-    NetworkRole, NodeConfig, NodeId, NodeSet, QuorumKind, StartSwitches,
+use crate::machines::config::{
+    ClusterConfig, DiskConfig, NetworkConfig, NetworkRole, NodeConfig, QuorumKind,
 };
+use crate::machines::io::StartSwitches;
+use crate::machines::profile::{ClusterProfile, ClusterVersion};
+use crate::machines::wire::{NetworkId, NodeId, NodeSet};
 use checks::{check_cluster, read_quorum};
 use draft::Draft;
 use groups::{cluster_groups, read_node};
@@ -109,8 +111,11 @@ fn mark_nodes(builder: &mut PlanBuilder<'_>, cluster: &ClusterPlan) {
     let service = ServiceDescription {
         process_name: Some(crate::host::service::SERVICE),
         exports_registry: true,
-        reads_date: kinds.any(|kind| matches!(kind, crate::ResourceKind::Dhcp { .. }))
-            || failbacks.any(|failback| matches!(failback, crate::Failback::Window { .. })),
+        reads_date: kinds
+            .any(|kind| matches!(kind, crate::machines::config::ResourceKind::Dhcp { .. }))
+            || failbacks.any(|failback| {
+                matches!(failback, crate::machines::config::Failback::Window { .. })
+            }),
         ..ServiceDescription::default()
     };
     for &host in &cluster.hosts {

@@ -3,7 +3,7 @@
 
 use super::draft::Draft;
 use crate::keys::describe::version_name;
-use crate::{ClusterProfile, ClusterVersion};
+use crate::machines::profile::{ClusterProfile, ClusterVersion};
 use winstorm_base::SimDuration;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::values;

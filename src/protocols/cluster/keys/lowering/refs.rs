@@ -9,7 +9,7 @@ use crate::host::current::{is_owned, owner_now};
 use crate::keys::describe::{describe_group, describe_quorum_of};
 use crate::keys::facts::OwnerlessGroup;
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef, group_key};
-use crate::{DiskId, GroupId, NetworkId, NodeId, ResourceId};
+use crate::machines::wire::{DiskId, GroupId, NetworkId, NodeId, ResourceId};
 use std::sync::Arc;
 use winstorm_language::diagnose::{Basis, Diagnostic, listed, nearest};
 use winstorm_language::document::{Item, Span, text_node};

@@ -13,10 +13,10 @@ use super::groups::{CLUSTER_NAME, WITNESS, cluster_ip_key};
 use super::node_list;
 use crate::keys::describe::{describe_profile, version_name};
 use crate::keys::grammar::{PropertyKeys, ResourceKeys};
-use crate::{
-    ClusterProfile, ClusterVersion, DiskId, HostRecord, NetworkId, NetworkRole, NodeId,
-    ResourceConfig, ResourceId, ResourceKind, ResourceType,
-};
+use crate::machines::config::{HostRecord, NetworkRole, ResourceConfig, ResourceKind};
+use crate::machines::profile::{ClusterProfile, ClusterVersion};
+use crate::machines::resource_type::ResourceType;
+use crate::machines::wire::{DiskId, NetworkId, NodeId, ResourceId};
 use std::net::Ipv4Addr;
 use winstorm_base::{EnumNames, SimDuration, keyword_of};
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};

@@ -2,7 +2,8 @@
 
 use crate::keys::grammar::{ClusterKeys, ClusterScenarioKeys, ResourceKeys};
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt, group_key};
-use crate::{ResourceKind, ResourceType};
+use crate::machines::config::ResourceKind;
+use crate::machines::resource_type::ResourceType;
 use winstorm_language::Keys;
 use winstorm_netbios::keys::wins::plan::{ClusteredWins, WINS_SERVICE, WinsPlanExt};
 use winstorm_netbios::keys::wins::server_config::read_wins_server;

@@ -3,8 +3,10 @@
 use super::draft::Draft;
 use super::groups::WITNESS;
 use super::node_list;
+use crate::machines::config::{QuorumKind, Voting, WitnessKind};
 use crate::machines::membership::{HeartbeatTiming, RouteScope};
-use crate::{ClusterProfile, GroupId, NodeSet, QuorumKind, Voting, WitnessKind};
+use crate::machines::profile::ClusterProfile;
+use crate::machines::wire::{GroupId, NodeSet};
 use winstorm_base::SimDuration;
 use winstorm_language::Value;
 use winstorm_language::diagnose::Diagnostic;

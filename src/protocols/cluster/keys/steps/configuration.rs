@@ -12,10 +12,11 @@ use crate::keys::describe::{describe_group, describe_resource};
 use crate::keys::grammar::SelectorKeys;
 use crate::keys::lowering::refs::{cluster_named, group_named, resource_named};
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
-use crate::{
-    ClusterVersion, Control, DbChange, DbData, GroupId, ResourceConfig, ResourceId, ResourceKind,
-    ResourceType,
-};
+use crate::machines::config::{ResourceConfig, ResourceKind};
+use crate::machines::io::Control;
+use crate::machines::profile::ClusterVersion;
+use crate::machines::resource_type::ResourceType;
+use crate::machines::wire::{DbChange, DbData, GroupId, ResourceId};
 use winstorm_base::keyword_of;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::{Item, Span, Table, Toml};

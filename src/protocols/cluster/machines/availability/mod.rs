@@ -7,7 +7,8 @@ mod primary;
 
 pub(crate) use primary::{Contact, Primary, PrimaryOutput};
 
-use crate::{ClusterProfile, NodeId, NodeSet};
+use super::profile::ClusterProfile;
+use super::wire::{NodeId, NodeSet};
 use winstorm_base::SimDuration;
 
 /// The private properties of an availability group resource.

@@ -5,7 +5,7 @@
 //! heartbeats stand in for the pings between replicas.
 
 use super::{AvailabilityGroup, ReplicaRecord, ReplicaState};
-use crate::{NodeId, NodeSet};
+use crate::machines::wire::{NodeId, NodeSet};
 use winstorm_base::{SimDuration, SimTime};
 
 /// The interval at which the lease is renewed and the sessions are examined. Chosen for this model.

@@ -1,12 +1,12 @@
 //! The `Parameters` key of an availability group. `LeaseTimeout` and `HealthCheckTimeout` are Microsoft's
 //! names; the other values are winstorm's own.
 
+use super::Database;
 use super::layout::{KeyWriter, nodes};
 use super::read::{list, millis, node};
-use crate::{
-    AvailabilityGroup, ClusterConfig, Database, DbChange, DbData, NodeId, NodeSet, ReplicaRecord,
-    ResourceId,
-};
+use crate::machines::availability::{AvailabilityGroup, ReplicaRecord};
+use crate::machines::config::ClusterConfig;
+use crate::machines::wire::{DbChange, DbData, NodeId, NodeSet, ResourceId};
 use winstorm_registry::RegKey;
 
 const FAILOVER_TARGET: &str = "FailoverTarget";

@@ -3,11 +3,10 @@
 
 use super::layout::{self, checkpoint_name, set_value};
 use super::read::{list, number};
-use super::{CHECKPOINTS, PAUSED, guid};
-use crate::machines::wire::{DbRequest, errors};
-use crate::{
-    ClusterConfig, ClusterError, Database, DbChange, DbData, GroupId, NodeId, ResourceConfig,
-    ResourceId,
+use super::{CHECKPOINTS, Database, PAUSED, guid};
+use crate::machines::config::{ClusterConfig, ResourceConfig};
+use crate::machines::wire::{
+    ClusterError, DbChange, DbData, DbRequest, GroupId, NodeId, ResourceId, errors,
 };
 use std::sync::Arc;
 use winstorm_base::{SortedMap, SortedSet};
@@ -35,7 +34,9 @@ impl Database {
             DbRequest::DeleteCheckpoint { resource, key } => {
                 self.delete_checkpoint(*resource, &parse(key)?)
             }
-            DbRequest::EvictNode(node) if self.nodes() == crate::NodeSet::only(*node) => {
+            DbRequest::EvictNode(node)
+                if self.nodes() == crate::machines::wire::NodeSet::only(*node) =>
+            {
                 Err(errors::LAST_NODE)
             }
             DbRequest::EvictNode(node) => self.evict(*node),
@@ -148,7 +149,10 @@ impl Database {
 
     /// Returns the ID of a new, empty group and the changes that create it.
     #[cfg(test)]
-    pub(crate) fn create_group(&self, group: &crate::GroupConfig) -> (GroupId, Vec<DbChange>) {
+    pub(crate) fn create_group(
+        &self,
+        group: &crate::machines::config::GroupConfig,
+    ) -> (GroupId, Vec<DbChange>) {
         let last = self.groups().last().map(|(id, _)| id.0);
         let id = GroupId(self.next_unused_number("Groups", last));
         (id, layout::group_keys(self.instance(), id, group))

@@ -1,6 +1,6 @@
 //! Key names: GUIDs derived from the cluster's identity and an object number, and their parsing.
 
-use crate::{GroupId, NetworkId, ResourceId};
+use crate::machines::wire::{GroupId, NetworkId, ResourceId};
 use winstorm_base::hash_path;
 
 /// The kind of object that a GUID identifies.

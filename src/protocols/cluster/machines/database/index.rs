@@ -1,8 +1,8 @@
 //! The facts about a database that would otherwise take a search of the whole hive each time.
 
-use super::guid;
 use super::read::{checkpoints_in, list};
-use crate::{Database, GroupId, RegistryCheckpoint, ResourceId};
+use super::{Database, RegistryCheckpoint, guid};
+use crate::machines::wire::{GroupId, ResourceId};
 use winstorm_base::{sort_by_key, sorted_by_key};
 
 /// An index of one state of the cluster's configuration.

@@ -1,10 +1,12 @@
 //! The layout of a cluster, its groups and its resources in the hive.
 
 use super::guid::{GuidKind, guid};
-use crate::{
-    ClusterConfig, DbChange, DbData, Failback, GroupConfig, GroupId, NetworkConfig, NetworkId,
-    NodeConfig, NodeId, QuorumKind, ResourceConfig, ResourceId, ResourceKind, ResourceType,
+use crate::machines::config::{
+    ClusterConfig, Failback, GroupConfig, NetworkConfig, NodeConfig, QuorumKind, ResourceConfig,
+    ResourceKind,
 };
+use crate::machines::resource_type::ResourceType;
+use crate::machines::wire::{DbChange, DbData, GroupId, NetworkId, NodeId, ResourceId};
 use winstorm_base::SimDuration;
 
 /// The value that means "none" or "unlimited" in the database.

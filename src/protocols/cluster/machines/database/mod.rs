@@ -31,9 +31,9 @@ mod read;
 #[cfg(test)]
 mod tests;
 
+use super::config::ClusterConfig;
 use super::votes::Electorate;
-use super::wire::{DynamicVotes, PaxosTag, QuorumRecord, Wire};
-use crate::{ClusterConfig, DbChange, DbData, ResourceId};
+use super::wire::{DbChange, DbData, DynamicVotes, PaxosTag, QuorumRecord, ResourceId, Wire};
 pub(crate) use availability::set_failover_target;
 use index::Index;
 pub(crate) use layout::{affects_configuration, set_value};

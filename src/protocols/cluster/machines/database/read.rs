@@ -5,14 +5,15 @@
 
 use super::guid::{self, GuidKind};
 use super::layout::NONE;
-use super::{CHECKPOINTS, PAUSED};
-use crate::machines::config::FAILOVER_PERIOD;
-use crate::machines::votes::Votes;
-use crate::{
-    ClusterConfig, Database, DbChange, DiskId, Failback, GroupConfig, GroupId, HostRecord,
-    NetworkId, NodeId, NodeSet, RegistryCheckpoint, ResourceConfig, ResourceId, ResourceKind,
-    ResourceType, RestartAction, StartSwitches,
+use super::{CHECKPOINTS, Database, PAUSED, RegistryCheckpoint};
+use crate::machines::config::{
+    ClusterConfig, FAILOVER_PERIOD, Failback, GroupConfig, HostRecord, ResourceConfig,
+    ResourceKind, RestartAction,
 };
+use crate::machines::io::StartSwitches;
+use crate::machines::resource_type::ResourceType;
+use crate::machines::votes::Votes;
+use crate::machines::wire::{DbChange, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, sort_by_key};
 use winstorm_registry::{KeyPath, RegKey, Value, names_equal};

@@ -3,8 +3,9 @@
 
 use super::Failover;
 use super::resource::Phase;
+use crate::machines::config::ResourceConfig;
 use crate::machines::context::Context;
-use crate::{GroupId, ResourceConfig, ResourceId};
+use crate::machines::wire::{GroupId, ResourceId};
 
 impl Failover {
     /// Returns `true` if `id` has dependents, and each of them has an alternative that passes `test`.

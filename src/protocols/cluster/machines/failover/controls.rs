@@ -8,10 +8,10 @@ use super::timers::Timer;
 use super::{Failover, Purpose, Requester};
 use crate::machines::context::{Context, Notice, Proposer};
 use crate::machines::database::set_value;
-use crate::machines::wire::{FailoverMessage, OwnerRequest, OwnerTask, RpcKind, errors};
-use crate::{
-    ClusterError, Control, DbChange, DbData, GroupId, NodeId, OwnerChange, ResourceId,
-    ResourceState, Update,
+use crate::machines::io::{Control, ResourceState};
+use crate::machines::wire::{
+    ClusterError, DbChange, DbData, FailoverMessage, GroupId, NodeId, OwnerChange, OwnerRequest,
+    OwnerTask, ResourceId, RpcKind, Update, errors,
 };
 use winstorm_base::SortedSet;
 use winstorm_registry::KeyPath;

@@ -5,7 +5,8 @@
 use super::Failover;
 use super::group::Activity;
 use crate::machines::context::Context;
-use crate::{ClusterObservation, GroupId, NodeId, OwnerChange};
+use crate::machines::io::ClusterObservation;
+use crate::machines::wire::{GroupId, NodeId, OwnerChange};
 
 impl Failover {
     /// Moves the groups of this node to other nodes.

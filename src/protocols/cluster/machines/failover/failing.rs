@@ -6,12 +6,12 @@ use super::group::Activity;
 use super::resource::{Hold, Phase, Resource};
 use super::timers::Timer;
 use super::{Failover, Purpose};
+use crate::machines::config::{ResourceKind, RestartAction};
 use crate::machines::context::Context;
 use crate::machines::database::set_value;
-use crate::{
-    ClusterEvent, ClusterObservation, DbData, GiveUpReason, GroupId, OwnerChange, ResourceId,
-    ResourceKind, RestartAction, Update,
-};
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterObservation, GiveUpReason};
+use crate::machines::wire::{DbData, GroupId, OwnerChange, ResourceId, Update};
 use std::collections::VecDeque;
 use winstorm_base::{SimDuration, SimTime};
 

@@ -2,9 +2,10 @@
 
 use super::progress::GroupProgress;
 use super::resource::Resource;
-use crate::machines::config::FIRST_OWNER_WAIT;
+use crate::machines::config::{FIRST_OWNER_WAIT, GroupConfig};
 use crate::machines::context::Context;
-use crate::{GroupConfig, Inaction, NodeId, NodeSet, OwnerChange, ResourceId};
+use crate::machines::io::Inaction;
+use crate::machines::wire::{NodeId, NodeSet, OwnerChange, ResourceId};
 use std::collections::VecDeque;
 use winstorm_base::{SimTime, SortedSet};
 

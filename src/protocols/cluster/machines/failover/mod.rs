@@ -34,11 +34,14 @@ mod stopping;
 mod tests;
 mod timers;
 
+use super::config::ResourceConfig;
 use super::context::{Context, Notice};
-use super::wire::{FailoverMessage, OwnerRow, OwnerTable, Wire, errors};
-use crate::{
-    ClusterError, ClusterEvent, ClusterObservation, Control, Database, DiskId, FailureCause,
-    GroupId, NodeId, NodeSet, ResourceConfig, ResourceEvent, ResourceId, Update,
+use super::database::Database;
+use super::events::ClusterEvent;
+use super::io::{ClusterObservation, Control, FailureCause, ResourceEvent};
+use super::wire::{
+    ClusterError, DiskId, FailoverMessage, GroupId, NodeId, NodeSet, OwnerRow, OwnerTable,
+    ResourceId, Update, Wire, errors,
 };
 use group::{Activity, Group};
 use resource::{Phase, Resource};

@@ -5,10 +5,11 @@ use super::group::{Activity, Group};
 use super::owners::failback_wait;
 use super::timers::Timer;
 use super::{Failover, Purpose};
+use crate::machines::config::Failback;
 use crate::machines::context::{Context, Notice, Proposer};
-use crate::{
-    ClusterEvent, ClusterObservation, Failback, GroupId, Inaction, NodeId, OwnerChange, Update,
-};
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterObservation, Inaction};
+use crate::machines::wire::{GroupId, NodeId, OwnerChange, Update};
 use winstorm_base::SimDuration;
 
 /// The delay between successive nodes' attempts to claim a group whose owner has left. The first

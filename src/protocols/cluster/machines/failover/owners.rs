@@ -3,8 +3,10 @@
 
 use super::Failover;
 use super::group::Group;
+use crate::machines::config::{ClusterConfig, Failback};
 use crate::machines::context::Context;
-use crate::{ClusterConfig, ClusterObservation, Failback, NodeId, NodeSet};
+use crate::machines::io::ClusterObservation;
+use crate::machines::wire::{NodeId, NodeSet};
 use winstorm_base::{RngFactory, SimDuration, WallTime};
 
 /// Returns the nodes in the group's order of preference: the preferred owners, then the other nodes

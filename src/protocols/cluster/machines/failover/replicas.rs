@@ -7,7 +7,8 @@ use super::group::{Activity, Group};
 use super::{Failover, Purpose, Requester};
 use crate::machines::context::Context;
 use crate::machines::database::set_failover_target;
-use crate::{Control, GroupId, NodeId, OwnerChange, Update};
+use crate::machines::io::Control;
+use crate::machines::wire::{GroupId, NodeId, OwnerChange, Update};
 
 impl Failover {
     /// Returns the latest primary of the availability group in `group`, if there is one.

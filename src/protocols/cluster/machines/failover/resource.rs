@@ -1,9 +1,9 @@
 //! The state of a resource on the node that owns its group.
 
 use super::progress::Progress;
-use crate::{
-    DiskId, GroupConfig, NodeSet, ResourceConfig, ResourceId, ResourceKind, ResourceState,
-};
+use crate::machines::config::{GroupConfig, ResourceConfig, ResourceKind};
+use crate::machines::io::ResourceState;
+use crate::machines::wire::{DiskId, NodeSet, ResourceId};
 use std::collections::VecDeque;
 use winstorm_base::{SimTime, TimerPhase};
 

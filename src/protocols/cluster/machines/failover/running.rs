@@ -8,11 +8,11 @@ use super::group::{Activity, Circumstances};
 use super::resource::{Hold, Phase};
 use super::timers::Timer;
 use super::{Failover, Group};
+use crate::machines::config::ResourceKind;
 use crate::machines::context::{Context, Notice};
-use crate::{
-    ClusterEvent, ClusterObservation, GiveUpReason, GroupId, Inaction, NodeId, ResourceCall,
-    ResourceId, ResourceKind,
-};
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterObservation, GiveUpReason, Inaction, ResourceCall};
+use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::{SimTime, TimerPhase};
 
 impl Failover {

@@ -5,10 +5,9 @@ use super::resource::Phase;
 use super::timers::Timer;
 use super::{Failover, Purpose, Requester, Stop};
 use crate::machines::context::{Context, Notice};
-use crate::machines::wire::{FailoverMessage, RpcKind, errors};
-use crate::{
-    ClusterObservation, GroupId, NodeId, NodeSet, OwnerChange, ResourceCall, ResourceId,
-    ResourceState,
+use crate::machines::io::{ClusterObservation, ResourceCall, ResourceState};
+use crate::machines::wire::{
+    FailoverMessage, GroupId, NodeId, NodeSet, OwnerChange, ResourceId, RpcKind, errors,
 };
 
 impl Failover {

@@ -1,6 +1,6 @@
 //! The failover manager's timers, kept in one ordered table.
 
-use crate::{GroupId, ResourceId};
+use crate::machines::wire::{GroupId, ResourceId};
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 
 /// The purpose of a deadline.

@@ -32,11 +32,11 @@ mod repair;
 
 use super::context::{Context, Notice, Proposer};
 use super::database::affects_configuration;
+use super::io::{ClusterObservation, HaltReason};
 use super::wire::{
-    DecodeResult, RepairReport, RpcKind, SequencedUpdate, UpdateMessage, UpdateOrder, UpdateOrigin,
-    Wire, errors,
+    ClusterError, DbChange, DecodeResult, NodeId, NodeSet, RepairReport, RpcKind, SequencedUpdate,
+    Update, UpdateMessage, UpdateOrder, UpdateOrigin, Wire, errors,
 };
-use crate::{ClusterError, ClusterObservation, DbChange, HaltReason, NodeId, NodeSet, Update};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use winstorm_base::SortedMap;

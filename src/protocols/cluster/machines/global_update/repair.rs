@@ -2,8 +2,10 @@
 
 use super::{GlobalUpdates, Lock, Sending, observe_commit, send};
 use crate::machines::context::{Context, Notice};
-use crate::machines::wire::{RepairReport, SequencedUpdate, UpdateMessage, errors};
-use crate::{ClusterObservation, NodeId, NodeSet, Update};
+use crate::machines::io::ClusterObservation;
+use crate::machines::wire::{
+    NodeId, NodeSet, RepairReport, SequencedUpdate, Update, UpdateMessage, errors,
+};
 use winstorm_base::sort_by_key;
 
 impl GlobalUpdates {

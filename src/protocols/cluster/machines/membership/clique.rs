@@ -3,7 +3,8 @@
 //!
 //! Ties are broken by node order, so every node finds the same set from the same matrix.
 
-use crate::{IdOrder, NodeId, NodeSet};
+use crate::machines::profile::IdOrder;
+use crate::machines::wire::{NodeId, NodeSet};
 
 /// The maximum number of branches explored in the search for the largest set of fully connected
 /// nodes. At the limit, the best set found so far is used. Realistic clusters need only a few

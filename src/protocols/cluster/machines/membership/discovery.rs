@@ -12,11 +12,12 @@ use super::join::JoinPhase;
 use super::routes::RouteId;
 use super::{Membership, Mode};
 use crate::machines::context::{Context, Notice};
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterObservation, HaltReason, StartSwitches};
 use crate::machines::votes::Verdict;
 use crate::machines::wire::{
-    ClusterBody, ClusterHeader, Packet, QuorumRecord, Seeker, ViewStatus, errors,
+    ClusterBody, ClusterHeader, NodeId, NodeSet, Packet, QuorumRecord, Seeker, ViewStatus, errors,
 };
-use crate::{ClusterEvent, ClusterObservation, HaltReason, NodeId, NodeSet, StartSwitches};
 use std::cmp::Reverse;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 

@@ -8,8 +8,9 @@
 use super::routes::{Route, RouteId};
 use super::{Membership, Mode, index};
 use crate::machines::context::Context;
-use crate::machines::wire::{ClusterBody, ClusterHeader, Packet, Wire};
-use crate::{ClusterEvent, ClusterObservation, ClusterOutput, NetworkId, NodeId, NodeSet};
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterObservation, ClusterOutput};
+use crate::machines::wire::{ClusterBody, ClusterHeader, NetworkId, NodeId, NodeSet, Packet, Wire};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, earliest};
 

@@ -27,11 +27,12 @@ use super::discovery::JOIN_PROBE;
 use super::routes::RouteId;
 use super::{Membership, Mode, Standing, index};
 use crate::machines::context::{Context, Notice, Proposer};
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::ClusterObservation;
 use crate::machines::wire::{
-    Applicant, ClusterBody, ClusterHeader, JoinMessage, KIND_JOIN, OFFER_BUSY, OFFER_OPENING,
-    OFFER_READY, Packet, Wire, errors,
+    Applicant, ClusterBody, ClusterError, ClusterHeader, JoinMessage, KIND_JOIN, NodeId, NodeSet,
+    OFFER_BUSY, OFFER_OPENING, OFFER_READY, Packet, Update, Wire, errors,
 };
-use crate::{ClusterError, ClusterEvent, ClusterObservation, NodeId, NodeSet, Update};
 use winstorm_base::{SimDuration, SimTime, earliest};
 
 /// The number of join attempts before the service gives up.

@@ -39,11 +39,12 @@ pub(crate) use discovery::{QuorumState, Standing};
 pub(crate) use routes::{HeartbeatTiming, RouteScope};
 
 use super::context::{Context, Notice};
+use super::io::{ClusterObservation, HaltReason};
 use super::votes::Votes;
 use super::wire::{
-    Ballot, ClusterBody, ClusterHeader, KIND_JOIN, Packet, RpcKind, Segment, Wire, errors,
+    Ballot, ClusterBody, ClusterHeader, KIND_JOIN, NetworkId, NodeId, NodeSet, Packet, RpcKind,
+    Segment, Wire, errors,
 };
-use crate::{ClusterObservation, HaltReason, NetworkId, NodeId, NodeSet};
 use channel::Channel;
 use discovery::Discovery;
 use join::{Joining, PendingJoin, Sponsoring};
@@ -543,7 +544,7 @@ impl Membership {
             return;
         }
         let bytes = cx.out.write(|out| packet.encode(out));
-        cx.out.push(crate::ClusterOutput::Send { network, to, bytes });
+        cx.out.push(super::io::ClusterOutput::Send { network, to, bytes });
     }
 
     /// Sends a packet to a node on all internal networks.
@@ -576,7 +577,7 @@ impl Membership {
             for &id in route.iter().chain(&spares) {
                 let Route { network, to, .. } = self.routes[id];
                 let bytes = out.write(|out| packet.encode(out));
-                out.push(crate::ClusterOutput::Send { network, to, bytes });
+                out.push(super::io::ClusterOutput::Send { network, to, bytes });
             }
         });
         self.schedule_messages();

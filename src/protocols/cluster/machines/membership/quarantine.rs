@@ -5,8 +5,9 @@
 //! even if the members fail.
 
 use crate::machines::context::Context;
-use crate::machines::wire::{NodeExit, Wire};
-use crate::{ClusterEvent, ClusterObservation, NodeId, NodeSet};
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::ClusterObservation;
+use crate::machines::wire::{NodeExit, NodeId, NodeSet, Wire};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 /// The period over which the exits of a node are counted.

@@ -32,9 +32,13 @@ use super::routes::RouteId;
 use super::{Membership, clique, index};
 use crate::machines::config::Witness;
 use crate::machines::context::{Context, Notice};
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterObservation, HaltReason};
+use crate::machines::profile::PruningRule;
 use crate::machines::votes::{Partition, Verdict};
-use crate::machines::wire::{ClusterBody, ClusterHeader, Proposal, Regroup, RegroupStage, errors};
-use crate::{ClusterEvent, ClusterObservation, HaltReason, NodeId, NodeSet, PruningRule};
+use crate::machines::wire::{
+    ClusterBody, ClusterHeader, NodeId, NodeSet, Proposal, Regroup, RegroupStage, errors,
+};
 use winstorm_base::{SimDuration, SimTime};
 
 /// How long a node may be silent during a regroup before the regroup restarts.

@@ -8,10 +8,10 @@ use super::Membership;
 use super::heartbeat::next_tick;
 use super::routes::{Route, RouteId};
 use crate::machines::context::Context;
-use crate::machines::wire::{ClusterBody, ClusterHeader};
-use crate::{
-    ClusterEvent, ClusterObservation, ClusterOutput, ClusterVersion, NetworkId, NodeId, NodeSet,
-};
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterObservation, ClusterOutput};
+use crate::machines::profile::ClusterVersion;
+use crate::machines::wire::{ClusterBody, ClusterHeader, NetworkId, NodeId, NodeSet};
 use winstorm_base::{SimTime, earliest};
 
 impl Route {

@@ -4,7 +4,9 @@
 //! has routes between subnets.
 
 use super::index;
-use crate::{ClusterConfig, ClusterProfile, NetworkId, NodeId};
+use crate::machines::config::ClusterConfig;
+use crate::machines::profile::ClusterProfile;
+use crate::machines::wire::{NetworkId, NodeId};
 use std::net::Ipv4Addr;
 use std::ops::{Index, IndexMut, Range};
 use winstorm_base::{SimDuration, SimTime};

@@ -6,9 +6,12 @@
 use super::Service;
 use crate::machines::checkpoint_slots::ListedCheckpoint;
 use crate::machines::context::{Context, Proposer};
-use crate::machines::database::set_value;
-use crate::machines::wire::{CheckpointMessage, DbRequest, RpcKind, Wire, errors};
-use crate::{ClusterError, Control, DbChange, DbData, RegistryCheckpoint, ResourceId, Update};
+use crate::machines::database::{RegistryCheckpoint, set_value};
+use crate::machines::io::Control;
+use crate::machines::wire::{
+    CheckpointMessage, ClusterError, DbChange, DbData, DbRequest, ResourceId, RpcKind, Update,
+    Wire, errors,
+};
 use std::sync::Arc;
 use winstorm_registry::KeyPath;
 

@@ -4,10 +4,11 @@
 use super::Service;
 use crate::machines::context::Context;
 use crate::machines::database::affects_configuration;
-use crate::{
+use crate::machines::io::{
     CLUSDB, ClusterObservation, FileLocation, FileOperation, HaltReason, Part, RegistryAction,
-    Ticket, Update,
+    Ticket,
 };
+use crate::machines::wire::Update;
 use winstorm_base::SimDuration;
 
 /// The delay before a database change is written to CLUSDB, the node's own copy of the

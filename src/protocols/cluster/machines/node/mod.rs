@@ -34,21 +34,25 @@ mod quorum_disk;
 mod startup;
 
 use super::checkpoint::Checkpoints;
+use super::config::{ClusterConfig, ResourceConfig};
 use super::context::{Buffers, Context, Notice};
+use super::database::Database;
 use super::disks::DiskDriver;
 use super::election::Election;
+use super::events::ClusterEvent;
 use super::failover::Failover;
 use super::global_update::GlobalUpdates;
+use super::io::{
+    ClusterInput, ClusterOutput, HaltReason, Part, ShareHost, StartSwitches, StoredHive,
+};
 use super::membership::Membership;
 use super::quorum::Quorum;
 use super::votes::{Verdict, Votes};
-use super::wire::{DbRequest, RpcKind, ShareResponse, Snapshot, Wire, WitnessResponse, errors};
-use super::witness::WitnessAccess;
-use crate::{
-    ClusterConfig, ClusterError, ClusterEvent, ClusterInput, ClusterOutput, Database, GroupId,
-    HaltReason, NodeId, NodeSet, Part, ResourceConfig, ResourceId, ShareHost, StartSwitches,
-    StoredHive, Update,
+use super::wire::{
+    ClusterError, DbRequest, GroupId, NodeId, NodeSet, ResourceId, RpcKind, ShareResponse,
+    Snapshot, Update, Wire, WitnessResponse, errors,
 };
+use super::witness::WitnessAccess;
 use majority::Majority;
 use quorum_disk::{Handover, LogQueue};
 use std::collections::VecDeque;

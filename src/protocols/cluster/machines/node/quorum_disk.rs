@@ -11,9 +11,9 @@
 //! A regroup can come between any two steps, and the old owner may then win the disk back.
 
 use super::{Phase, Service};
+use crate::machines::config::QuorumKind;
 use crate::machines::context::Context;
-use crate::machines::wire::errors;
-use crate::{ClusterError, DbChange, DiskId, GroupId, NodeId, QuorumKind};
+use crate::machines::wire::{ClusterError, DbChange, DiskId, GroupId, NodeId, errors};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use winstorm_base::SimTime;

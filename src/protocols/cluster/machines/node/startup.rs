@@ -3,10 +3,11 @@
 use super::{Phase, Service};
 use crate::machines::config::Witness;
 use crate::machines::context::Context;
+use crate::machines::database::Database;
 use crate::machines::election::WAIT_FOR_VOTERS;
+use crate::machines::io::{ClusterObservation, HaltReason};
 use crate::machines::votes::{Partition, Verdict};
-use crate::machines::wire::{Snapshot, Wire};
-use crate::{ClusterObservation, Database, HaltReason, NodeId, NodeSet};
+use crate::machines::wire::{NodeId, NodeSet, Snapshot, Wire};
 use winstorm_registry::HiveFile;
 
 /// The number of attempts to join or form a cluster before the service stops with event 1009.

@@ -12,7 +12,9 @@
 
 use crate::machines::context::{Context, Notice};
 use crate::machines::disks::DiskDriver;
-use crate::{ClusterEvent, ClusterObservation, DiskId, Part, ScsiCommand, ScsiResult, Ticket};
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterObservation, Part, ScsiCommand, ScsiResult, Ticket};
+use crate::machines::wire::DiskId;
 use winstorm_base::{SimDuration, SimTime};
 
 /// The state machine that arbitrates for the quorum disk.

@@ -7,8 +7,10 @@
 
 use super::volume::{FilePurpose, FileRequester, QuorumVolume};
 use crate::machines::context::{Context, Notice};
-use crate::machines::wire::{FileMessage, QuorumFileOperation, QuorumFileResult, RpcKind, Wire};
-use crate::{FileOperation, FileResult, NodeId, Ticket};
+use crate::machines::io::{FileOperation, FileResult, Ticket};
+use crate::machines::wire::{
+    FileMessage, NodeId, QuorumFileOperation, QuorumFileResult, RpcKind, Wire,
+};
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 
 /// The maximum number of pending file requests. The limit applies separately to this node's

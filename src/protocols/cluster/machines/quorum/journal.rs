@@ -14,11 +14,10 @@
 use super::log::{self, LOG, LogCheckpoint, LogRecord};
 use super::volume::{FilePurpose, QuorumVolume};
 use crate::machines::context::{Context, Notice};
-use crate::machines::wire::{Wire, errors};
-use crate::{
-    ClusterError, ClusterEvent, ClusterObservation, Database, DbChange, DiskId, FileOperation,
-    FileResult, HaltReason,
-};
+use crate::machines::database::Database;
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterObservation, FileOperation, FileResult, HaltReason};
+use crate::machines::wire::{ClusterError, DbChange, DiskId, Wire, errors};
 use std::collections::VecDeque;
 use std::sync::Arc;
 use winstorm_base::SimTime;

@@ -20,7 +20,7 @@
 //! contents. US6449734 states that two records can have the same number, and that the later one
 //! counts.
 
-use crate::NodeId;
+use crate::machines::wire::NodeId;
 use std::ops::Range;
 use thiserror::Error;
 use winstorm_base::LittleEndian;

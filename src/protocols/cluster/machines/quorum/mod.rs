@@ -38,13 +38,17 @@ pub(crate) mod share;
 mod tests;
 mod volume;
 
-use super::config::{QuorumStore, Witness};
+use super::config::{NetworkRole, QuorumStore, Witness};
 use super::context::{Context, Notice};
+use super::database::Database;
 use super::disks::DiskDriver;
-use super::wire::{AbsentNode, QuorumFileOperation, QuorumFileResult, ShareResponse, errors};
-use crate::{
-    ClusterEvent, Database, DbChange, DiskId, FileLocation, FileOperation, FileResult, HaltReason,
-    NetworkId, NetworkRole, NodeId, NodeSet, ScsiResult, StartSwitches, Ticket,
+use super::events::ClusterEvent;
+use super::io::{
+    FileLocation, FileOperation, FileResult, HaltReason, ScsiResult, StartSwitches, Ticket,
+};
+use super::wire::{
+    AbsentNode, DbChange, DiskId, NetworkId, NodeId, NodeSet, QuorumFileOperation,
+    QuorumFileResult, ShareResponse, errors,
 };
 use arbitration::{Arbitration, Strategy};
 use files::Files;

@@ -21,11 +21,14 @@ use super::log::{LOG, Log, LogError, LoggedChange, Replay};
 use super::volume::FilePurpose;
 use super::{Quorum, log};
 use crate::machines::context::{Context, Notice};
-use crate::machines::wire::{Wire, errors};
-use crate::{
-    BadLogPolicy, CLUSDB, ClusterError, ClusterEvent, ClusterObservation, Database, FileLocation,
-    FileOperation, FileResult, HaltReason, Part, RegistryCheckpoint, StartSwitches, Ticket, Update,
+use crate::machines::database::{Database, RegistryCheckpoint};
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{
+    CLUSDB, ClusterObservation, FileLocation, FileOperation, FileResult, HaltReason, Part,
+    StartSwitches, Ticket,
 };
+use crate::machines::profile::BadLogPolicy;
+use crate::machines::wire::{ClusterError, Update, Wire, errors};
 use std::sync::Arc;
 use winstorm_registry::Checks;
 

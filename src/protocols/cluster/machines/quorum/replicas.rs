@@ -16,11 +16,12 @@
 
 use super::volume::{FilePurpose, Finished};
 use crate::machines::context::{Context, Notice};
+use crate::machines::io::{
+    ClusterObservation, ClusterOutput, FileOperation, FileResult, HaltReason, ShareHost,
+};
 use crate::machines::votes::Votes;
-use crate::machines::wire::{FileChange, ShareFile, ShareRequest, ShareResponse, Stamp};
-use crate::{
-    ClusterObservation, ClusterOutput, FileOperation, FileResult, HaltReason, NodeId, NodeSet,
-    ShareHost,
+use crate::machines::wire::{
+    FileChange, NodeId, NodeSet, ShareFile, ShareRequest, ShareResponse, Stamp,
 };
 use std::collections::VecDeque;
 use winstorm_base::{SimDuration, SimTime, SortedMap};

@@ -4,9 +4,9 @@
 //! runs. [`super::replicas`] describes the protocol.
 
 use super::log::LOG;
+use crate::machines::io::{FileOperation, FileResult};
 use crate::machines::wire::{FileChange, ShareFile, ShareRequest, ShareResponse, Stamp, Wire};
 use crate::machines::witness::{self, Served};
-use crate::{FileOperation, FileResult};
 
 /// The folder with the files of the quorum.
 pub(crate) const FOLDER: &str = r"MSCS\";

@@ -2,7 +2,8 @@
 
 use super::replicas::Replicas;
 use crate::machines::context::Context;
-use crate::{FileLocation, FileOperation, FileResult, NodeId, Part, Ticket};
+use crate::machines::io::{FileLocation, FileOperation, FileResult, Part, Ticket};
+use crate::machines::wire::NodeId;
 use winstorm_base::{SimTime, SortedMap};
 
 /// The component that requested a file operation and is to receive the result.

@@ -5,6 +5,7 @@
 use super::devices::{NodeKeys, Storage};
 use super::lab::{Harness, Lab, address, cluster, disk, resource, secs};
 use crate::StoredHive;
+use crate::machines::io::CLUSDB;
 use crate::*;
 use std::net::Ipv4Addr;
 use std::sync::Arc;

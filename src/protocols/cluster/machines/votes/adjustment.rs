@@ -14,8 +14,9 @@
 //! Server 2008 R2 never adjusts the votes.
 
 use super::Verdict;
-use crate::machines::wire::{DynamicVotes, Weights};
-use crate::{ClusterConfig, ClusterVersion, NodeId, NodeSet, Voting};
+use crate::machines::config::{ClusterConfig, Voting};
+use crate::machines::profile::ClusterVersion;
+use crate::machines::wire::{DynamicVotes, NodeId, NodeSet, Weights};
 
 /// The reason why the votes are as they are.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]

@@ -4,7 +4,7 @@ use crate::history::recorder::DhcpHistory;
 use crate::host::server::{ServerService, server_of};
 use crate::keys::server::{ScopeKeys, ServerKeys, scope_key, server_key};
 use crate::keys::setup::ServerFact;
-use crate::{DhcpConfig, ScopeConfig};
+use crate::machines::server::{DhcpConfig, ScopeConfig};
 use std::net::Ipv4Addr;
 use winstorm_language::document::{quoted_key, write_value};
 use winstorm_scenario::metrics::{BlamedSetting, Origin};

@@ -17,7 +17,9 @@
 use super::DhcpClient;
 use super::io::{ClientOutput, LeaseOrigin, LossReason};
 use super::lease::Lease;
-use crate::{ClientId, DhcpClientInjectedBug, DhcpMessage, HardwareAddress};
+use crate::machines::client_id::ClientId;
+use crate::machines::injected_bugs::DhcpClientInjectedBug;
+use crate::machines::message::{DhcpMessage, HardwareAddress};
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 use std::sync::Arc;

@@ -3,9 +3,10 @@
 use super::config::ScopeSubnet;
 use super::io::{Refusal, ServerEvent, ServerOutput};
 use super::{DhcpServer, Request};
+use crate::machines::client::Lease;
+use crate::machines::destination::Destination;
 use crate::machines::message::DhcpMessage;
 use crate::machines::options::Options;
-use crate::{Destination, Lease};
 use dhcproto::v4::{MessageType, OptionCode};
 use std::net::Ipv4Addr;
 use winstorm_base::{Now, Outbox};

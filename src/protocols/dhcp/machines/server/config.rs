@@ -5,7 +5,7 @@
 //! configuration.
 
 use super::profile::DhcpProfile;
-use crate::ClientId;
+use crate::machines::client_id::ClientId;
 use crate::machines::message::{HardwareAddress, seconds};
 use crate::machines::options::{Options, length_fits};
 use dhcproto::v4::OptionCode;

@@ -1,8 +1,8 @@
 //! The inputs, outputs and events of the DHCP server.
 
 use super::config::ScopeSubnet;
-use crate::machines::message::MessageError;
-use crate::{Destination, HardwareAddress};
+use crate::machines::destination::Destination;
+use crate::machines::message::{HardwareAddress, MessageError};
 use std::net::Ipv4Addr;
 use winstorm_base::ByteRange;
 

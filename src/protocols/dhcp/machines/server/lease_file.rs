@@ -12,7 +12,7 @@
 //! tear only the most recent writes, so reading stops at the first incomplete record and the next
 //! write replaces the file. Everything that was reported durable precedes that point.
 
-use crate::ClientId;
+use crate::machines::client_id::ClientId;
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, WallTime};
 

@@ -21,8 +21,9 @@ pub use io::{Refusal, ServerEvent, ServerInput, ServerOutput};
 pub use lease_file::{Holder, LeaseFile, StoredLease};
 pub use profile::DhcpProfile;
 
+use super::client_id::ClientId;
 use super::message::DhcpMessage;
-use crate::{ClientId, Options};
+use super::options::Options;
 use answers::ServerOut;
 use dhcproto::v4::MessageType;
 use pool::Pool;

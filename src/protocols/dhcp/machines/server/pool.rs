@@ -7,7 +7,7 @@
 
 use super::config::ScopeConfig;
 use super::lease_file::{Holder, StoredLease};
-use crate::ClientId;
+use crate::machines::client_id::ClientId;
 use std::net::Ipv4Addr;
 use winstorm_base::{Now, SimDuration, SimTime, SortedMap, SortedSet, WallTime};
 

@@ -15,11 +15,13 @@ use crate::history::recorder::{Attempt, Query};
 use crate::keys::keywords::{DnsHostKeys, resolver_key};
 use crate::keys::plan::DnsPlanExt;
 use crate::keys::resolver_config::ResolverKeys;
-use crate::machines::client::ResolverState;
-use crate::{
-    CallerKind, DnsName, DnsServerEvent, DnsStatus, LLMNR_PORT, MDNS_PORT, NameSource, QueryStep,
-    ResolverConfig, ResolverProfile,
+use crate::machines::client::{
+    CallerKind, NameSource, QueryStep, ResolverConfig, ResolverProfile, ResolverState,
 };
+use crate::machines::message::DnsStatus;
+use crate::machines::name::DnsName;
+use crate::machines::ports::{LLMNR_PORT, MDNS_PORT};
+use crate::machines::server::DnsServerEvent;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::{quoted, quoted_list};

@@ -9,9 +9,9 @@ mod lookup;
 mod path;
 mod records;
 
-use crate::DnsServerEvent;
 use crate::history::catalogue::{FROM_WINS, REFUSED, WINS_SILENT};
 use crate::history::recorder::DnsHistory;
+use crate::machines::server::DnsServerEvent;
 use case::Case;
 use std::any::Any;
 use winstorm_scenario::{FailedMetric, Inquiry};

@@ -1,7 +1,8 @@
 //! The configuration, inputs and outputs of a resolver.
 
 use super::profile::ResolverProfile;
-use crate::{DnsName, DnsStatus};
+use crate::machines::message::DnsStatus;
+use crate::machines::name::DnsName;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, Outbox, SimTime, SortedMap};
 use winstorm_wire::name_calls::{CallerKind, LookupOutcome, LookupSources};

@@ -13,7 +13,9 @@ pub use winstorm_wire::name_calls::CallerKind;
 pub(crate) use shared_state::ResolverState;
 
 use super::cache::{AnswerCache, SmbCache};
-use crate::{CLIENT_PORT, DnsAnswer, DnsBody, DnsMessage, DnsName, LLMNR_PORT, MDNS_PORT};
+use super::message::{DnsAnswer, DnsBody, DnsMessage};
+use super::name::DnsName;
+use super::ports::{CLIENT_PORT, LLMNR_PORT, MDNS_PORT};
 use io::ResolverOutbox;
 use search::{NameSearch, SearchContext};
 use std::net::{Ipv4Addr, SocketAddrV4};

@@ -3,7 +3,9 @@
 
 use super::io::{PreferredServer, ResolverConfig, ResolverOutbox, ResolverOutput};
 use crate::machines::cache::{AnswerCache, SmbCache};
-use crate::{CLIENT_PORT, DnsMessage, DnsName, PORT};
+use crate::machines::message::DnsMessage;
+use crate::machines::name::DnsName;
+use crate::machines::ports::{CLIENT_PORT, PORT};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use winstorm_base::{RngStream, SimTime};

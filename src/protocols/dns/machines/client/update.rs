@@ -3,7 +3,8 @@
 
 use super::io::{ResolverOutbox, ResolverOutput};
 use super::shared_state::{ResolverState, send_to};
-use crate::{DnsBody, DnsMessage, DnsName, DnsStatus};
+use crate::machines::message::{DnsBody, DnsMessage, DnsStatus};
+use crate::machines::name::DnsName;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::NetbiosName;

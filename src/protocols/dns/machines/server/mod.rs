@@ -11,7 +11,9 @@ pub use zone_list::ZoneList;
 pub(crate) use zone::{Authority, Source};
 
 use super::cache::AnswerCache;
-use crate::{DnsAnswer, DnsBody, DnsMessage, DnsName, DnsStatus, PORT};
+use super::message::{DnsAnswer, DnsBody, DnsMessage, DnsStatus};
+use super::name::DnsName;
+use super::ports::PORT;
 use pending::{ClientRequest, Upstream, UpstreamKind};
 use replicas::ReplicaBacklog;
 use std::collections::VecDeque;

@@ -1,7 +1,9 @@
 //! Requests that the DNS server has sent to forwarders or to WINS, and the clients that wait for
 //! them.
 
-use crate::{DnsBody, DnsMessage, DnsName, PORT};
+use crate::machines::message::{DnsBody, DnsMessage};
+use crate::machines::name::DnsName;
+use crate::machines::ports::PORT;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SimDuration, SimTime};

@@ -3,7 +3,8 @@
 //! Active Directory replication is not simulated. Each update is forwarded unchanged, one at a
 //! time, and is retransmitted until it is acknowledged.
 
-use crate::{DnsBody, DnsMessage, DnsName};
+use crate::machines::message::{DnsBody, DnsMessage};
+use crate::machines::name::DnsName;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 /// How long to wait before resending an unacknowledged update to another server of the zone. The

@@ -1,7 +1,8 @@
 //! The configuration of a DNS server: its zones, and the servers it queries for other names.
 
 use super::ZoneList;
-use crate::{DnsAnswer, DnsName};
+use crate::machines::message::DnsAnswer;
+use crate::machines::name::DnsName;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap};
 use winstorm_wire::CodePage;

@@ -1,7 +1,7 @@
 //! The zones of a DNS server, with an index that finds the zone of a name among thousands.
 
 use super::zone::{Zone, ZoneData};
-use crate::DnsName;
+use crate::machines::name::DnsName;
 use std::fmt;
 use std::iter::successors;
 use std::ops::{Deref, DerefMut};

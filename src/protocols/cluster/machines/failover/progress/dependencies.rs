@@ -4,7 +4,7 @@ use super::{GroupProgress, Progress};
 use crate::machines::failover::Failover;
 use crate::machines::failover::group::{Activity, Group};
 use crate::machines::failover::resource::{Hold, Phase, Resource};
-use crate::{GroupId, NodeSet, ResourceId};
+use crate::machines::wire::{GroupId, NodeSet, ResourceId};
 use winstorm_base::{SortedMap, SortedSet};
 
 impl Failover {

@@ -2,8 +2,9 @@
 //! detection times.
 
 use super::harness::*;
+use crate::machines::profile::SurvivalRule;
 use crate::machines::votes::Votes;
-use crate::{ClusterProfile, HaltReason, NetworkRole, NodeId, QuorumKind, SurvivalRule};
+use crate::{ClusterProfile, HaltReason, NetworkRole, NodeId, QuorumKind};
 
 fn four(seed: u64) -> MembershipLab {
     let mut lab = MembershipLab::new(4, 1, ClusterProfile::w2k(3), seed).assembled();

@@ -12,13 +12,15 @@
 
 use super::storing::Deferred;
 use crate::machines::context::{Context, Notice};
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterObservation, HaltReason};
 use crate::machines::membership::Standing;
 use crate::machines::node::{Phase, Service};
 use crate::machines::votes::Verdict;
 use crate::machines::wire::{
-    EpochMessage, EpochStep, PaxosTag, RpcKind, Wire, WitnessRequest, WitnessResponse,
+    EpochMessage, EpochStep, GroupId, NodeId, NodeSet, PaxosTag, RpcKind, Wire, WitnessRequest,
+    WitnessResponse,
 };
-use crate::{ClusterEvent, ClusterObservation, GroupId, HaltReason, NodeId, NodeSet};
 use winstorm_base::{SimDuration, SimTime};
 
 /// The time that a challenger needs to open the witness before its `arbitration_delay`, as seen in a log.

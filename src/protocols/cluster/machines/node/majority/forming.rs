@@ -5,9 +5,12 @@
 
 use super::Majority;
 use crate::machines::context::Context;
+use crate::machines::database::Database;
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{ClusterObservation, HaltReason};
 use crate::machines::membership::Standing;
 use crate::machines::node::{Phase, Service, new_updates};
-use crate::{ClusterEvent, ClusterObservation, Database, HaltReason, NodeId, NodeSet};
+use crate::machines::wire::{NodeId, NodeSet};
 use winstorm_base::{SimDuration, SimTime};
 
 /// How long a forming node waits for the next of the expected nodes. The real value is not published.

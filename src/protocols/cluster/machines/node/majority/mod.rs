@@ -27,12 +27,12 @@ mod voting;
 
 use super::{Phase, Service};
 use crate::machines::context::{Context, Notice, Proposer};
+use crate::machines::events::ClusterEvent;
+use crate::machines::io::{HaltReason, ResourceEvent};
 use crate::machines::membership::{QuorumState, Standing};
+use crate::machines::profile::ClusterVersion;
 use crate::machines::votes::Verdict;
-use crate::machines::wire::{WitnessResponse, errors};
-use crate::{
-    ClusterEvent, ClusterVersion, GroupId, HaltReason, NodeId, NodeSet, ResourceEvent, Update,
-};
+use crate::machines::wire::{GroupId, NodeId, NodeSet, Update, WitnessResponse, errors};
 use winstorm_base::{SimDuration, SimTime, earliest};
 
 /// The interval at which a cluster announces itself to absent nodes. The real value is not published.

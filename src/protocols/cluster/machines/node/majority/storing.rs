@@ -5,12 +5,12 @@
 //! disk may form a cluster from that copy.
 
 use crate::machines::context::{Context, Proposer};
+use crate::machines::io::{ClusterObservation, FileResult, HaltReason, Ticket};
 use crate::machines::node::Service;
 use crate::machines::wire::{
-    DbRequest, EpochStep, QuorumFileOperation, QuorumFileResult, WitnessRecord, WitnessRequest,
-    errors,
+    ClusterError, DbRequest, EpochStep, NodeId, QuorumFileOperation, QuorumFileResult, Update,
+    WitnessRecord, WitnessRequest, errors,
 };
-use crate::{ClusterError, ClusterObservation, FileResult, HaltReason, NodeId, Ticket, Update};
 use winstorm_base::{SimTime, SortedMap};
 
 #[derive(Clone, Debug, Default)]

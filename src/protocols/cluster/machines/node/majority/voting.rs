@@ -4,11 +4,11 @@
 //! state, and a node that stops cleanly gives up its own vote before it leaves.
 
 use crate::machines::context::{Context, Proposer};
+use crate::machines::io::ClusterObservation;
 use crate::machines::membership::Standing;
 use crate::machines::node::Service;
 use crate::machines::votes::Electorate;
-use crate::machines::wire::{DynamicVotes, VoteChange};
-use crate::{ClusterObservation, Update};
+use crate::machines::wire::{DynamicVotes, Update, VoteChange};
 use winstorm_base::{SimDuration, SimTime, earliest};
 
 /// The time from the start of a shutdown until the node gives up its vote, as seen in one log.

@@ -2,11 +2,10 @@
 
 use super::harness::*;
 use crate::machines::context::Notice;
+use crate::machines::profile::BadLogPolicy;
 use crate::machines::quorum::{journal, log};
 use crate::machines::wire::errors;
-use crate::{
-    BadLogPolicy, ClusterProfile, Database, DbChange, NodeId, NodeSet, ResourceId, StartSwitches,
-};
+use crate::{ClusterProfile, Database, DbChange, NodeId, NodeSet, ResourceId, StartSwitches};
 use std::cell::Cell;
 use winstorm_base::{RngStream, SimDuration};
 use winstorm_registry::KeyPath;
