@@ -2,8 +2,9 @@
 //! WINS, and accessors for observers.
 
 use super::nbt_events::NbtProtocolEvent;
+use super::service::{AddressSlot, NetbiosNameService};
+use super::wins::WinsPart;
 use super::wins_events::{DatabaseEdited, DatabaseFingerprint};
-use super::{AddressSlot, NetbiosNameService, WinsPart};
 use crate::machines::nameserver::{NbtInstall, WinsInstall, wins_keys};
 use crate::machines::nbt::{NameUse, NbtClient, NbtInput, Role};
 use crate::machines::wins::{OperatorAction, WinsInput, WinsServer};

@@ -2,7 +2,7 @@
 //! its DHCP lease (KB313314).
 
 use super::nbt_events::NbtProtocolEvent;
-use super::{AddressSlot, NetbiosNameService, listen};
+use super::service::{AddressSlot, NetbiosNameService, listen};
 use crate::machines::nameserver::NameHost;
 use crate::machines::nbt::{NameState, NbtInput};
 use winstorm_sim::{HostContext, HostState, Service};

@@ -6,9 +6,10 @@
 //! always responded from the first adapter, and clients discard such responses to requests sent
 //! elsewhere (Q152705). A clustered server has a single address, which moves between nodes.
 
+use super::ports;
+use super::service::{AddressSlot, NetbiosNameService};
 use super::store::SimulatedStore;
 use super::wins_events::{FingerprintTracker, WinsProtocolEvent};
-use super::{AddressSlot, NetbiosNameService, ports};
 use crate::machines::nameserver::{LAZY_COMMIT_INTERVAL, WinsInstall, wins_keys};
 use crate::machines::wins::{
     CommitMode, EventSubject, Observation, RecordPool, StreamId, WinsConfig, WinsEvent, WinsInput,
