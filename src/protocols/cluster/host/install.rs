@@ -36,29 +36,8 @@ pub(super) fn set_up(
         path: format!("cluster/{}/disks", spec.config.name),
     };
     let bus = world.add_bus(bus, actor, sched);
-    let mut database = Database::initial(&spec.config);
-    for &host in &spec.hosts {
-        let system = world.host(host).system().expect("a cluster node has a system");
-        database.import(system.registry());
-    }
-    let first = first_checkpoints(world, &spec, &database);
-    if spec.config.store() == QuorumStore::Database {
-        for FirstCheckpoint { file, bytes, .. } in &first {
-            // An imported hive may have removed the checkpoint from its list.
-            let changes = database.save_checkpoint(file, bytes.clone()).unwrap_or_default();
-            database.apply(&changes).expect("the changes have been checked");
-        }
-    }
-    let witness_record = WitnessRecord::default().to_bytes();
-    if let Some(server) = spec.witness {
-        add_share_server(world, server.host);
-        let path = own_path(&witness::share_file(&spec.config.name));
-        install_file(world, server.host, |disk| disk.replace_file(&path, &witness_record));
-    } else if let Some(disk) = spec.config.witness_disk() {
-        let signature = spec.disks[usize::from(disk.0)].signature;
-        let write = |_| Some(witness_record);
-        world.with_bus(bus, |bus, _| bus.tamper(signature, witness::DISK_FILE, write), sched);
-    }
+    let (database, first) = initial_database(world, &spec);
+    install_witness(world, &spec, bus, sched);
     let clusdb = Arc::new(database.snapshot());
     let cards: Arc<[_]> = (0..spec.hosts.len()).map(|place| cards(world, &spec, place)).collect();
     let spec = Arc::new(spec);
@@ -99,6 +78,38 @@ pub(super) fn set_up(
             .expect("a node has the cluster service");
     }
     site
+}
+
+/// Returns the database of a new cluster, with what its nodes' registries add, and its first checkpoints.
+fn initial_database(world: &World, spec: &ClusterSpec) -> (Database, Vec<FirstCheckpoint>) {
+    let mut database = Database::initial(&spec.config);
+    for &host in &spec.hosts {
+        let system = world.host(host).system().expect("a cluster node has a system");
+        database.import(system.registry());
+    }
+    let first = first_checkpoints(world, spec, &database);
+    if spec.config.store() == QuorumStore::Database {
+        for FirstCheckpoint { file, bytes, .. } in &first {
+            // An imported hive may have removed the checkpoint from its list.
+            let changes = database.save_checkpoint(file, bytes.clone()).unwrap_or_default();
+            database.apply(&changes).expect("the changes have been checked");
+        }
+    }
+    (database, first)
+}
+
+/// Writes the initial record to the witness share or disk, if the cluster has one.
+fn install_witness(world: &mut World, spec: &ClusterSpec, bus: usize, sched: &mut Kernel) {
+    let witness_record = WitnessRecord::default().to_bytes();
+    if let Some(server) = spec.witness {
+        add_share_server(world, server.host);
+        let path = own_path(&witness::share_file(&spec.config.name));
+        install_file(world, server.host, |disk| disk.replace_file(&path, &witness_record));
+    } else if let Some(disk) = spec.config.witness_disk() {
+        let signature = spec.disks[usize::from(disk.0)].signature;
+        let write = |_| Some(witness_record);
+        world.with_bus(bus, |bus, _| bus.tamper(signature, witness::DISK_FILE, write), sched);
+    }
 }
 
 /// Lets `write` put a file on the disk of `host`, where it is durable before the run begins.

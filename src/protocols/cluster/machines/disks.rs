@@ -65,29 +65,52 @@ impl ManagedDisks {
     /// Returns the disks whose reservations this node believes that it holds.
     fn held(&self) -> impl Iterator<Item = DiskId> {
         let all = (0..self.0.len()).map(|index| DiskId(index as u16));
-        all.filter(|&disk| self.get(disk).is_some_and(|state| state.held))
+        all.filter(|&disk| self.get(disk).is_some_and(ManagedDisk::is_held))
     }
 }
 
 /// This node's state for one disk.
 #[derive(Clone, Debug, Default)]
 struct ManagedDisk {
-    held: bool,
-    mounted: bool,
+    /// `Some` while this node believes that it holds the disk.
+    reservation: Option<Reservation>,
     /// Whether this node has stopped defending the disk so that another node can take it (KB
     /// 286342). Instead of renewing the reservation, the node then only tests periodically whether
     /// the disk has been taken.
     yielded: bool,
     /// The time at which the last successful renewal was sent.
     renewed: SimTime,
-    /// The renewal in progress.
-    renewing: Option<SentCommand>,
     /// The command in progress that moves the disk towards `goal`.
     busy: Option<SentCommand>,
     goal: Goal,
     /// The number of times this node has tried to break another node's reservation during the
     /// current attempt to take the disk.
     breaks: u8,
+}
+
+/// The state that ends with a reservation: only a held disk can be mounted or renewed.
+#[derive(Clone, Debug, Default)]
+struct Reservation {
+    mounted: bool,
+    /// The renewal in progress.
+    renewing: Option<SentCommand>,
+}
+
+impl ManagedDisk {
+    fn is_held(&self) -> bool {
+        self.reservation.is_some()
+    }
+
+    fn is_mounted(&self) -> bool {
+        self.reservation.as_ref().is_some_and(|reservation| reservation.mounted)
+    }
+
+    /// Does nothing if the reservation has ended, as it can while a command is in progress.
+    fn set_mounted(&mut self, mounted: bool) {
+        if let Some(reservation) = &mut self.reservation {
+            reservation.mounted = mounted;
+        }
+    }
 }
 
 /// The state that a disk has been requested to reach.
@@ -115,12 +138,12 @@ struct SentCommand {
 impl DiskDriver {
     /// Returns `true` if this node holds the disk and has mounted it.
     pub(crate) fn is_mounted(&self, disk: DiskId) -> bool {
-        self.disks.get(disk).is_some_and(|state| state.mounted)
+        self.disks.get(disk).is_some_and(ManagedDisk::is_mounted)
     }
 
     /// Returns `true` if this node believes that it holds the disk's reservation.
     pub(crate) fn is_held(&self, disk: DiskId) -> bool {
-        self.disks.get(disk).is_some_and(|state| state.held)
+        self.disks.get(disk).is_some_and(ManagedDisk::is_held)
     }
 
     /// Reserves and mounts a disk, or only mounts it if it is already reserved. Completes with a
@@ -128,17 +151,17 @@ impl DiskDriver {
     pub(crate) fn take(
         &mut self,
         disk: DiskId,
-        skip: bool,
-        conditional: bool,
+        skip_chkdsk: bool,
+        conditional_mount: bool,
         cx: &mut Context<'_>,
     ) {
         let own = self.disks.get_or_insert(disk);
         let was_given_up = own.yielded && matches!(own.goal, Goal::Give { .. });
-        own.goal = Goal::Take { skip_chkdsk: skip, conditional_mount: conditional };
+        own.goal = Goal::Take { skip_chkdsk, conditional_mount };
         own.breaks = 0;
         // The release has not finished, but the renewals have ended. Only a new reservation resumes them.
         if was_given_up {
-            self.released(disk, cx);
+            self.end_reservation(disk, cx);
         }
         self.advance(disk, cx);
     }
@@ -147,7 +170,7 @@ impl DiskDriver {
     pub(crate) fn stays_mounted(&self, disk: DiskId) -> bool {
         self.disks
             .get(disk)
-            .is_some_and(|own| own.mounted && !matches!(own.goal, Goal::Give { .. }))
+            .is_some_and(|own| own.is_mounted() && !matches!(own.goal, Goal::Give { .. }))
     }
 
     /// Reserves and mounts the quorum disk with the settings of its resource, as `take` does.
@@ -178,7 +201,7 @@ impl DiskDriver {
             cx.observe(ClusterObservation::DiskHeld { disk, held: true });
         }
         state.renewed = state.renewed.max(sent);
-        self.held(disk, cx);
+        self.begin_reservation(disk, cx);
     }
 
     /// Stops trying to break another node's reservation, because quorum arbitration now decides on
@@ -206,12 +229,15 @@ impl DiskDriver {
     /// Handles the loss of a reservation, because another node holds the disk or the disk does not
     /// respond.
     pub(crate) fn lost(&mut self, disk: DiskId, cx: &mut Context<'_>) {
-        let Some(state) = self.disks.get_mut(disk).filter(|state| state.held) else { return };
-        (state.held, state.mounted, state.renewing, state.yielded) = (false, false, None, false);
-        cx.observe(ClusterObservation::DiskHeld { disk, held: false });
+        if !self.is_held(disk) {
+            return;
+        }
+        self.end_reservation(disk, cx);
+        let state = self.disk_mut(disk);
         match state.goal {
             Goal::Take { .. } => {
-                (state.goal, state.busy) = (Goal::Nothing, None);
+                state.goal = Goal::Nothing;
+                state.busy = None;
                 cx.notice(Notice::DiskOnline { disk, ok: false });
             }
             Goal::Give { .. } => self.advance(disk, cx),
@@ -221,7 +247,6 @@ impl DiskDriver {
         if cx.config.quorum_disk() == Some(disk) {
             cx.notice(Notice::Halt(HaltReason::LostQuorum));
         }
-        self.stop_renewal_if_idle();
     }
 
     /// Handles the completion of one of the driver's SCSI commands.
@@ -229,7 +254,9 @@ impl DiskDriver {
         let disk = DiskId((ticket.number & ((1 << DISK_BITS) - 1)) as u16);
         // A completion can arrive after `halt` or `lost` has dropped its command.
         let Some(state) = self.disks.get_mut(disk) else { return };
-        if let Some(renewal) = state.renewing.take_if(|renewal| renewal.ticket == ticket) {
+        if let Some(reservation) = &mut state.reservation
+            && let Some(renewal) = reservation.renewing.take_if(|renewal| renewal.ticket == ticket)
+        {
             self.renewal_ended(disk, renewal.sent, result, cx);
         } else if let Some(command) = state.busy.take_if(|command| command.ticket == ticket) {
             self.command_ended(disk, command, result, cx);
@@ -282,11 +309,11 @@ impl DiskDriver {
         let mut late = Vec::new();
         for index in 0..self.disks.0.len() {
             let disk = DiskId(index as u16);
-            let Some(state) =
-                self.disks.get_mut(disk).filter(|state| state.held && state.renewing.is_none())
-            else {
+            let Some(state) = self.disks.get_mut(disk) else { continue };
+            let Some(reservation) = &mut state.reservation else { continue };
+            if reservation.renewing.is_some() {
                 continue;
-            };
+            }
 
             // A node that stalled for longer than a challenger waits may have lost the disk, even
             // if it is free again.
@@ -296,7 +323,7 @@ impl DiskDriver {
                 continue;
             }
             let command = if state.yielded { ScsiCommand::Test } else { ScsiCommand::Reserve };
-            state.renewing = Some(send(&mut self.commands, disk, command, cx));
+            reservation.renewing = Some(send(&mut self.commands, disk, command, cx));
         }
         for disk in late {
             cx.log(ClusterEvent::ReservationLost { disk });
@@ -311,7 +338,8 @@ impl DiskDriver {
         result: ScsiResult,
         cx: &mut Context<'_>,
     ) {
-        let Some(state) = self.disks.get_mut(disk).filter(|state| state.held) else { return };
+        let Some(state) = self.disks.get_mut(disk) else { return };
+        let Some(reservation) = &mut state.reservation else { return };
         match result {
             ScsiResult::Done if state.yielded => {}
             ScsiResult::Done => state.renewed = state.renewed.max(sent),
@@ -322,7 +350,8 @@ impl DiskDriver {
                     // another node has mounted. Only this disk is reset; the quorum owner would
                     // defend the quorum disk and win.
                     send(&mut self.commands, disk, ScsiCommand::ResetDisk, cx);
-                    state.renewing = Some(send(&mut self.commands, disk, ScsiCommand::Reserve, cx));
+                    reservation.renewing =
+                        Some(send(&mut self.commands, disk, ScsiCommand::Reserve, cx));
                     return;
                 }
                 cx.log(ClusterEvent::ReservationLost { disk });
@@ -348,7 +377,7 @@ impl DiskDriver {
         match (command, result) {
             (ScsiCommand::Reserve, ScsiResult::Done) => {
                 state.renewed = sent;
-                self.held(disk, cx);
+                self.begin_reservation(disk, cx);
             }
             (ScsiCommand::Reserve, ScsiResult::Conflict) => {
                 if matches!(state.goal, Goal::Take { .. }) {
@@ -361,13 +390,13 @@ impl DiskDriver {
             ) => {
                 self.waits.insert(disk, now + cx.config.profile.data_disk_wait);
             }
-            (ScsiCommand::Mount { .. }, ScsiResult::Done) => state.mounted = state.held,
+            (ScsiCommand::Mount { .. }, ScsiResult::Done) => state.set_mounted(true),
             (ScsiCommand::Mount { .. }, ScsiResult::Conflict) => {
                 cx.log(ClusterEvent::ReservationLost { disk });
                 return self.lost(disk, cx);
             }
-            (ScsiCommand::Dismount, _) => state.mounted = false,
-            (ScsiCommand::Release, _) => self.released(disk, cx),
+            (ScsiCommand::Dismount, _) => state.set_mounted(false),
+            (ScsiCommand::Release, _) => self.end_reservation(disk, cx),
             (_, failure) => return self.take_failed(disk, failure, cx),
         }
         self.advance(disk, cx);
@@ -382,18 +411,18 @@ impl DiskDriver {
         }
         let command = match state.goal {
             Goal::Nothing => return,
-            Goal::Take { .. } if state.mounted => {
+            Goal::Take { .. } if state.is_mounted() => {
                 state.goal = Goal::Nothing;
                 return cx.notice(Notice::DiskOnline { disk, ok: true });
             }
             Goal::Take { .. } if is_waiting => return,
-            Goal::Take { .. } if !state.held => ScsiCommand::Reserve,
+            Goal::Take { .. } if !state.is_held() => ScsiCommand::Reserve,
             Goal::Take { skip_chkdsk, conditional_mount } => {
                 ScsiCommand::Mount { skip_chkdsk, conditional_mount }
             }
-            Goal::Give { orderly: true } if state.mounted => ScsiCommand::Dismount,
-            Goal::Give { .. } if state.held => {
-                state.mounted = false;
+            Goal::Give { orderly: true } if state.is_mounted() => ScsiCommand::Dismount,
+            Goal::Give { .. } if state.is_held() => {
+                state.set_mounted(false);
                 ScsiCommand::Release
             }
             Goal::Give { .. } => {
@@ -445,50 +474,51 @@ impl DiskDriver {
         match why {
             ScsiResult::Missing => cx.log(ClusterEvent::DiskMissing { disk }),
             ScsiResult::Corrupt => cx.log(ClusterEvent::VolumeCorrupt { disk }),
-            _ if state.held => cx.log(ClusterEvent::DiskNotMounted { disk }),
+            _ if state.is_held() => cx.log(ClusterEvent::DiskNotMounted { disk }),
             _ => {}
         }
         if !matches!(state.goal, Goal::Take { .. }) {
             return self.advance(disk, cx);
         }
         state.goal = Goal::Nothing;
-        if state.held {
+        if state.is_held() {
             self.start(disk, ScsiCommand::Release, cx);
         }
         cx.notice(Notice::DiskOnline { disk, ok: false });
     }
 
-    fn held(&mut self, disk: DiskId, cx: &mut Context<'_>) {
-        let next = cx.now.time + cx.config.profile.reservation_renewal;
-        self.renewal.get_or_insert(next);
-        if !std::mem::replace(&mut self.disk_mut(disk).held, true) {
+    /// Records and reports that this node holds `disk`. The first reservation starts the renewal timer.
+    fn begin_reservation(&mut self, disk: DiskId, cx: &mut Context<'_>) {
+        self.renewal.get_or_insert(cx.now.time + cx.config.profile.reservation_renewal);
+        let state = self.disk_mut(disk);
+        if !state.is_held() {
+            state.reservation = Some(Reservation::default());
             cx.observe(ClusterObservation::DiskHeld { disk, held: true });
         }
     }
 
-    fn released(&mut self, disk: DiskId, cx: &mut Context<'_>) {
+    /// Records and reports that this node no longer holds `disk`. The renewal timer stops with the last
+    /// reservation.
+    fn end_reservation(&mut self, disk: DiskId, cx: &mut Context<'_>) {
         let state = self.disk_mut(disk);
-        if state.held {
-            (state.held, state.mounted, state.renewing, state.yielded) =
-                (false, false, None, false);
+        if state.reservation.take().is_some() {
+            state.yielded = false;
             cx.observe(ClusterObservation::DiskHeld { disk, held: false });
         }
-        self.stop_renewal_if_idle();
+        if self.disks.held().next().is_none() {
+            self.renewal = None;
+        }
     }
 
     /// Sends the command that moves `disk` towards its goal.
     fn start(&mut self, disk: DiskId, command: ScsiCommand, cx: &mut Context<'_>) {
-        self.disk_mut(disk).busy = Some(send(&mut self.commands, disk, command, cx));
+        let sent = send(&mut self.commands, disk, command, cx);
+        let earlier = self.disk_mut(disk).busy.replace(sent);
+        assert!(earlier.is_none(), "a disk moves towards its goal by one command at a time");
     }
 
     fn disk_mut(&mut self, disk: DiskId) -> &mut ManagedDisk {
         self.disks.get_mut(disk).expect("a disk with a goal or a command has an entry")
-    }
-
-    fn stop_renewal_if_idle(&mut self) {
-        if self.disks.held().next().is_none() {
-            self.renewal = None;
-        }
     }
 }
 

@@ -19,6 +19,7 @@ use winstorm_scenario::{
     Workload, amounts, keyword, unavailable_reason,
 };
 use winstorm_sim::HostId;
+use winstorm_wire::NetbiosName;
 
 /// The interval at which a workload without `from` checks whether its server has started. The program
 /// starts one interval later, by when the server has registered its name.
@@ -124,17 +125,20 @@ pub(crate) fn connections(
         move |stream: &mut RngStream| period.start + stream.duration(SimDuration::ZERO, spread);
     let work = move |host: HostId, context: &mut ActionContext<'_>, _: &mut RngStream| {
         let now = context.now();
-        let is_over = until.is_some_and(|until| now >= until);
-        if waits_for_server && !is_over && server.address_now(context.plan, context.world).is_none()
-        {
+        if until.is_some_and(|until| now >= until) {
+            context.world.with(host, context.sched, |service: &mut ProgramService, cx| {
+                service.end(index, cx)
+            });
+            return NextWork { returns_at: None, after: None };
+        }
+        if waits_for_server && server.address_now(context.plan, context.world).is_none() {
             return NextWork { returns_at: None, after: Some(START_POLL) };
         }
         let delay = if waits_for_server { START_POLL } else { SimDuration::ZERO };
         context.world.with(host, context.sched, |service: &mut ProgramService, cx| {
-            if is_over { service.end(index, cx) } else { service.begin(index, delay, cx) }
+            service.begin(index, delay, cx)
         });
-        let after = until.filter(|_| !is_over).map(|until| until.since(now));
-        NextWork { returns_at: None, after }
+        NextWork { returns_at: None, after: until.map(|until| until.since(now)) }
     };
     let mut workload = Workload::new(description, plan.hosts.clone(), first, Some(Box::new(work)));
     match server {
@@ -187,22 +191,7 @@ fn read_plan(
     keys: &ConnectionsKeys<'_>,
 ) -> Option<ConnectionsPlan> {
     let hosts = keys.hosts.and_then(|node| builder.clients(node));
-    let to = keys.to?;
-    if to.text().is_some_and(|name| name.contains('.') && builder.plan.host(name).is_none()) {
-        let hint = "write a name such as \"SALES\"; the client's host adds its own DNS domain";
-        builder.out.refuse(to.span, "expected a name without a domain", hint);
-        return None;
-    }
-    let target = lookup_target(builder, to)?;
-    let server = match (target.resource, target.host) {
-        (Some(server), _) => Server::Clustered(server),
-        (None, Some(host)) => Server::Host(host),
-        (None, None) => {
-            let message = "no host or cluster has this name, so nothing would answer";
-            builder.report_error(to.span, message);
-            return None;
-        }
-    };
+    let (server, server_name) = read_server(builder, keys.to?)?;
     let hosts = hosts?;
     let earlier: usize = workloads(&builder.plan).iter().map(|workload| workload.hosts.len()).sum();
     if earlier + hosts.len() > CONNECTIONS_MAX {
@@ -219,6 +208,50 @@ fn read_plan(
         builder.warn_no_effect(keys.multi_subnet_failover.entry, &why);
     }
     let behavior = keys.applied_to(with_option.unwrap_or(preset.behavior));
+    check_timeouts(builder, keys, &behavior);
+
+    let mut entries = builder.named(ScenarioKeys::WORKLOAD).iter();
+    let entry =
+        entries.find(|entry| std::ptr::eq(entry.node.keys().inner(CONNECTIONS.name), table));
+    Some(ConnectionsPlan {
+        name: entry.expect("the table belongs to a workload").key.clone(),
+        hosts,
+        server,
+        server_name,
+        preset,
+        has_multi_subnet_failover: with_option.is_some(),
+        behavior,
+        usage: Usage {
+            every: keys.every,
+            retry_after: keys.retry_after,
+            request_takes: keys.request_takes.value,
+            keeps_connection: keys.keeps_connection,
+        },
+    })
+}
+
+/// Returns the server that the key `to` names, and its name.
+fn read_server(builder: &mut PlanBuilder<'_>, to: &Item) -> Option<(Server, NetbiosName)> {
+    if to.text().is_some_and(|name| name.contains('.') && builder.plan.host(name).is_none()) {
+        let hint = "write a name such as \"SALES\"; the client's host adds its own DNS domain";
+        builder.out.refuse(to.span, "expected a name without a domain", hint);
+        return None;
+    }
+    let target = lookup_target(builder, to)?;
+    let server = match (target.resource, target.host) {
+        (Some(server), _) => Server::Clustered(server),
+        (None, Some(host)) => Server::Host(host),
+        (None, None) => {
+            let message = "no host or cluster has this name, so nothing would answer";
+            builder.report_error(to.span, message);
+            return None;
+        }
+    };
+    Some((server, target.name))
+}
+
+/// Reports a timeout that has no effect, or that no request can meet.
+fn check_timeouts(builder: &mut PlanBuilder<'_>, keys: &ConnectionsKeys<'_>, behavior: &Behavior) {
     if matches!(behavior.retries, Retries::GrowingRounds | Retries::DoublingRounds) {
         let why = "this driver derives the length of its attempts from `connect_timeout`";
         builder.warn_no_effect(keys.address_timeout.entry, why);
@@ -228,25 +261,6 @@ fn read_plan(
         let message = format!("every request would fail, because the driver waits only {timeout}");
         builder.out.refuse_literal(keys.request_takes.span(), message, "raise `request_timeout`");
     }
-
-    let mut entries = builder.named(ScenarioKeys::WORKLOAD).iter();
-    let entry =
-        entries.find(|entry| std::ptr::eq(entry.node.keys().inner(CONNECTIONS.name), table));
-    Some(ConnectionsPlan {
-        name: entry.expect("the table belongs to a workload").key.clone(),
-        hosts,
-        server,
-        server_name: target.name,
-        preset,
-        has_multi_subnet_failover: with_option.is_some(),
-        behavior,
-        usage: Usage {
-            every: keys.every,
-            retry_after: keys.retry_after,
-            request_takes,
-            keeps_connection: keys.keeps_connection,
-        },
-    })
 }
 
 impl ConnectionsKeys<'_> {

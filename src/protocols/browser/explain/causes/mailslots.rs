@@ -14,9 +14,9 @@ use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
 use winstorm_netbios::keys::nbt::steps::netbios_unavailable;
 use winstorm_netbios::nbt::{NameState, NameUse};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::{HostUnavailable, Inquiry, Port, Suspect, Unreachable, View};
+use winstorm_scenario::{HostUnavailable, Inquiry, Plan, Port, Suspect, Unreachable, View};
 use winstorm_sim::HostId;
-use winstorm_wire::{NetbiosName, Suffix};
+use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// The time after a step within which its datagram is sent, including the name lookup.
 const SENDING: SimDuration = SimDuration::from_secs(30);
@@ -133,7 +133,6 @@ fn not_delivered(
     let mut names = world.host(receiver).nbt()?.owned_names();
     let held =
         names.find(|owned| owned.name == to && matches!(owned.state, NameState::Registered { .. }));
-    let scope = |host| plan.nbt_of(host).and_then(|nbt| nbt.scope.clone()).unwrap_or_default();
     let is_near = is_near(sender, receiver, &inquiry.view);
     let is_broadcast = held.is_none_or(|owned| owned.kind == NameUse::Group)
         && to.suffix() != Suffix::DOMAIN_CONTROLLERS;
@@ -142,17 +141,8 @@ fn not_delivered(
         let summary =
             format!("{name} does not hold the name {target}, to which {from} sent its datagram.");
         inquiry.stopped(receiver, Setting, "datagram.name-not-held", summary);
-    } else if scope(sender) != scope(receiver) {
-        let summary = format!(
-            "{from} and {name} are in different NetBIOS scopes, so {name} ignores the datagram."
-        );
-        let suspects = [(sender, receiver), (receiver, sender)].map(|(host, other)| {
-            let [own, theirs] = [host, other]
-                .map(|host| String::from_utf8_lossy(scope(host).as_bytes()).into_owned());
-            Suspect::new(inquiry.key_of(host, "nbt.scope"), own, theirs)
-        });
-        let suspects = suspects.into_iter().filter(|suspect| !suspect.value.is_empty());
-        inquiry.conclude(receiver, Setting, "datagram.other-scope", summary, suspects);
+    } else if scope_of(sender, plan) != scope_of(receiver, plan) {
+        other_scope(sender, receiver, inquiry);
     } else if is_broadcast && !is_near {
         let summary = format!(
             "{from} can only broadcast a datagram to {target}, because the members of that \
@@ -178,6 +168,27 @@ fn not_delivered(
         }
     }
     Some(())
+}
+
+/// Concludes that `receiver` ignores the datagrams of `sender`, because their scopes differ.
+fn other_scope(sender: HostId, receiver: HostId, inquiry: &mut Inquiry<'_>) {
+    let plan = inquiry.view.plan;
+    let from = inquiry.name(sender);
+    let name = inquiry.name(receiver);
+    let summary = format!(
+        "{from} and {name} are in different NetBIOS scopes, so {name} ignores the datagram."
+    );
+    let suspects = [(sender, receiver), (receiver, sender)].map(|(host, other)| {
+        let [own, theirs] = [host, other]
+            .map(|host| String::from_utf8_lossy(scope_of(host, plan).as_bytes()).into_owned());
+        Suspect::new(inquiry.key_of(host, "nbt.scope"), own, theirs)
+    });
+    let suspects = suspects.into_iter().filter(|suspect| !suspect.value.is_empty());
+    inquiry.conclude(receiver, Setting, "datagram.other-scope", summary, suspects);
+}
+
+fn scope_of(host: HostId, plan: &Plan) -> ScopeId {
+    plan.nbt_of(host).and_then(|nbt| nbt.scope.clone()).unwrap_or_default()
 }
 
 /// Returns whether `receiver` has an adapter on the subnet of `sender`.

@@ -149,6 +149,7 @@ impl Failover {
             order.iter().copied().filter(|&node| fits(node)).collect()
         };
         let staying = self.members.without(self.stopping);
+        let could_run = |node| staying.contains(node) && group.can_run_on(node);
         let mut candidates = choose(&|node| self.can_take(group, node));
         if group.owner.is_some() {
             shuffle_without_preference(&mut candidates, group, cx);
@@ -162,8 +163,7 @@ impl Failover {
             candidates.rotate_left(at);
         } else if let Some(first) = starts_on
             && cx.is_new_cluster
-            && staying.contains(first)
-            && group.can_run_on(first)
+            && could_run(first)
         {
             // A node that was paused without a drain has kept its groups.
             candidates.insert(0, first);
@@ -171,7 +171,7 @@ impl Failover {
         // Even if no node can take the group normally, one must own it. Prefer a node that could
         // run it, even a paused one.
         if candidates.is_empty() {
-            candidates = choose(&|node| staying.contains(node) && group.can_run_on(node));
+            candidates = choose(&could_run);
         }
         if candidates.is_empty() {
             candidates = choose(&|node| self.available_members().contains(node));
@@ -179,9 +179,10 @@ impl Failover {
         if candidates.is_empty() {
             candidates = choose(&|node| staying.contains(node));
         }
-        if let Some(winner) = self.quorum_owner.filter(|&node| {
-            group.follows_quorum && staying.contains(node) && group.can_run_on(node)
-        }) {
+        if group.follows_quorum
+            && let Some(winner) = self.quorum_owner
+            && could_run(winner)
+        {
             candidates.retain(|&node| node != winner);
             candidates.insert(0, winner);
         }

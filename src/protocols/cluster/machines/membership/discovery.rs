@@ -93,13 +93,7 @@ impl Membership {
 
         let QuorumState { record, switches, witness_retry, lacks_database, .. } = self.quorum;
         let is_forced = switches.force_quorum.is_some();
-        let mut supporters = NodeSet::only(cx.me);
-        for (&node, Received { message: other, .. }) in &self.discovery.seekers {
-            let accepts_database = is_forced || !other.tag.is_newer_than(record.tag);
-            if other.hears.contains(cx.me) && accepts_database {
-                supporters.insert(node);
-            }
-        }
+        let supporters = self.supporters(cx.me);
         let verdict = if is_forced { Verdict::Continues } else { record.votes.decide(supporters) };
         let could_have_quorum =
             verdict == Verdict::Continues || verdict == Verdict::Arbitrates && now >= witness_retry;
@@ -118,13 +112,7 @@ impl Membership {
             lacks_database,
         };
 
-        let is_outranked =
-            self.discovery.seekers.iter().any(|(&node, Received { message: other, .. })| {
-                other.is_candidate
-                    && other.hears.contains(cx.me)
-                    && rank(node, other) > rank(cx.me, &own)
-            });
-        if has_waited && !is_outranked {
+        if has_waited && !self.is_outranked(cx.me, &own) {
             if own.is_candidate {
                 self.reset();
                 return cx.notice(Notice::Gather { expected: supporters });
@@ -137,6 +125,26 @@ impl Membership {
         for node in cx.config.node_ids() {
             self.send_everywhere(node, ClusterBody::Seek(own), cx);
         }
+    }
+
+    /// Returns this node and the seekers that hear it and would accept its database.
+    fn supporters(&self, me: NodeId) -> NodeSet {
+        let is_forced = self.quorum.switches.force_quorum.is_some();
+        let mut supporters = NodeSet::only(me);
+        for (&node, Received { message: other, .. }) in &self.discovery.seekers {
+            let accepts_database = is_forced || !other.tag.is_newer_than(self.quorum.record.tag);
+            if other.hears.contains(me) && accepts_database {
+                supporters.insert(node);
+            }
+        }
+        supporters
+    }
+
+    /// Returns `true` if a candidate of a higher rank hears this node.
+    fn is_outranked(&self, me: NodeId, own: &Seeker) -> bool {
+        self.discovery.seekers.iter().any(|(&node, Received { message: other, .. })| {
+            other.is_candidate && other.hears.contains(me) && rank(node, other) > rank(me, own)
+        })
     }
 
     /// Handles the message of a starting node.

@@ -41,7 +41,8 @@ pub(super) struct Files {
     receiver: Option<NodeId>,
     /// Requests from other nodes that wait until this node can reach the quorum's files.
     remote: Vec<RemoteRequest>,
-    count: u32,
+    /// The number of the latest local request. Numbers give the order of requests and of their timeouts.
+    last_number: u32,
 }
 
 #[derive(Clone, Debug)]
@@ -49,7 +50,7 @@ struct FileRequest {
     ticket: Ticket,
     path: String,
     operation: QuorumFileOperation,
-    until: SimTime,
+    expires: SimTime,
 }
 
 /// A request from `node`, which assigned the number.
@@ -74,10 +75,10 @@ impl Files {
             let result = QuorumFileResult::Failed;
             return cx.notice(Notice::QuorumFileDone { ticket, result });
         }
-        self.count = self.count.wrapping_add(1);
-        let until = cx.now.time + REQUEST_TIMEOUT;
-        self.local.insert(self.count, FileRequest { ticket, path, operation, until });
-        self.unsent.insert(self.count);
+        self.last_number = self.last_number.wrapping_add(1);
+        let expires = cx.now.time + REQUEST_TIMEOUT;
+        self.local.insert(self.last_number, FileRequest { ticket, path, operation, expires });
+        self.unsent.insert(self.last_number);
     }
 
     /// Performs the pending requests of all nodes on this node's `volume`.
@@ -118,6 +119,7 @@ impl Files {
         }
     }
 
+    /// Takes the next request to send, unless it would overtake one that waits for a retry.
     fn pop_unsent(&mut self) -> Option<(u32, &FileRequest)> {
         let next = self.unsent.first()?;
         if self.retries.first_key_value().is_some_and(|(waiting, _)| waiting < next) {
@@ -126,6 +128,7 @@ impl Files {
         self.unsent.pop_first().map(|number| (number, &self.local[&number]))
     }
 
+    /// Returns `true` if the request awaits an answer from `node`.
     fn is_sent_to(&self, number: u32, node: NodeId) -> bool {
         let is_waiting = self.unsent.contains(&number) || self.retries.contains_key(&number);
         self.receiver == Some(node) && self.local.contains_key(&number) && !is_waiting
@@ -188,7 +191,7 @@ impl Files {
     /// Handles the completion of a file operation that was performed on this node.
     pub(super) fn ended(
         &mut self,
-        purpose: FileRequester,
+        requester: FileRequester,
         outcome: FileResult,
         cx: &mut Context<'_>,
     ) {
@@ -199,7 +202,7 @@ impl Files {
             FileResult::Full => QuorumFileResult::Full,
             FileResult::Failed | FileResult::Names(_) => QuorumFileResult::Failed,
         };
-        match purpose {
+        match requester {
             FileRequester::Local(number) => self.finish(number, result, cx),
             FileRequester::Remote(node, number) => answer(node, number, result, cx),
         }
@@ -219,8 +222,10 @@ impl Files {
     /// to be sent again.
     pub(super) fn on_deadline(&mut self, cx: &mut Context<'_>) {
         let now = cx.now.time;
-        while let Some((number, _)) = self.local.first_key_value().filter(|(_, r)| r.until <= now) {
-            self.finish(*number, QuorumFileResult::Failed, cx);
+        while let Some((&number, oldest)) = self.local.first_key_value()
+            && oldest.expires <= now
+        {
+            self.finish(number, QuorumFileResult::Failed, cx);
         }
         self.end_retry_delays(now);
     }
@@ -228,13 +233,13 @@ impl Files {
     /// Gives every request its full time again.
     pub(super) fn restart_timeouts(&mut self, now: SimTime) {
         for request in self.local.values_mut() {
-            request.until = now + REQUEST_TIMEOUT;
+            request.expires = now + REQUEST_TIMEOUT;
         }
     }
 
     /// Returns `true` if a request to read a file has run out of time.
     pub(super) fn has_overdue_read(&self, now: SimTime) -> bool {
-        let mut overdue = self.local.values().take_while(|request| request.until <= now);
+        let mut overdue = self.local.values().take_while(|request| request.expires <= now);
         overdue.any(|request| request.operation == QuorumFileOperation::Read)
     }
 
@@ -242,9 +247,10 @@ impl Files {
     #[inline]
     pub(super) fn next_deadline(&self) -> Option<SimTime> {
         let (_, oldest) = self.local.first_key_value()?;
-        Some(self.retries.values().fold(oldest.until, |first, &at| first.min(at)))
+        Some(self.retries.values().fold(oldest.expires, |first, &at| first.min(at)))
     }
 
+    /// Reports the result of a local request and forgets the request, unless it has already ended.
     fn finish(&mut self, number: u32, result: QuorumFileResult, cx: &mut Context<'_>) {
         if let Some(request) = self.local.remove(&number) {
             self.unsent.remove(&number);

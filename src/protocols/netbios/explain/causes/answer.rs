@@ -17,6 +17,7 @@ use crate::machines::nbt::{NameState, NbtProfile};
 use crate::machines::wins::{NameKind, NameRecord, WinsProfile};
 use crate::machines::wire::lmhosts::{LmhostsLine, read_lines};
 use std::net::Ipv4Addr;
+use winstorm_base::SimTime;
 use winstorm_language::document::{Item, Toml, quoted_list};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::metrics::lookups::LookupResult;
@@ -90,14 +91,12 @@ impl<'a> Case<'a, '_> {
         if method == LookupOutcome::Cache
             && let Some((.., expires)) = nbt.cached().find(|&(cached, ..)| cached == name)
         {
-            let life = nbt.config().profile.cache_life;
-            let contrast = self.right_address_clause(owner);
-            let until = clock(self.sim_time(client, expires));
-            let summary = format!(
-                "{who} keeps the old address {address} of {name} in its name cache for {life}, \
-                 until {until}{contrast}."
+            return self.old_address_cached(
+                attempt,
+                address,
+                expires,
+                &self.right_address_clause(owner),
             );
-            return self.report(self.stale_cache(attempt, summary));
         }
 
         if self.duplicate(name) {
@@ -111,6 +110,26 @@ impl<'a> Case<'a, '_> {
             return self.wrong_address(relayed, LookupOutcome::Cache, address);
         }
         false
+    }
+
+    /// Reports that the client caches `address` until `expires` on its own clock. `contrast` is the clause
+    /// that gives the right address.
+    fn old_address_cached(
+        &mut self,
+        attempt: Attempt<'a>,
+        address: Ipv4Addr,
+        expires: SimTime,
+        contrast: &str,
+    ) -> bool {
+        let Attempt { client, nbt, name, .. } = attempt;
+        let who = self.inquiry.name(client);
+        let life = nbt.config().profile.cache_life;
+        let until = clock(self.sim_time(client, expires));
+        let summary = format!(
+            "{who} keeps the old address {address} of {name} in its name cache for {life}, \
+                 until {until}{contrast}."
+        );
+        self.report(self.stale_cache(attempt, summary))
     }
 
     /// Returns the clause ", but HOST has ADDRESS", or nothing if the name has no `owner`.

@@ -193,20 +193,10 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
         if context.now() >= pace.until {
             return NextWork::default();
         }
-        // Choose among the other hosts' names, because a host already knows its own.
-        let rest = &owned[owned.partition_point(|&(owner, _)| owner < host)..];
-        let own = &rest[..rest.iter().take_while(|&&(owner, _)| owner == host).count()];
-        let others = (targets.len() - own.len()) as u64;
-        let turn = match pace.elapsed_intervals(context.now()) {
-            // The host's number is added so that the hosts do not all ask for the same name.
-            Some(elapsed) if in_turn => (elapsed + u64::from(host.0)).checked_rem(others),
-            _ => None,
-        };
-        let mut chosen = turn.unwrap_or_else(|| stream.below(others)) as usize;
-        // Turn the index among the other names into an index among all names.
-        for &(_, place) in own {
-            chosen += usize::from(place <= chosen);
-        }
+        // The host's number is added so that the hosts do not all ask for the same name.
+        let elapsed = pace.elapsed_intervals(context.now()).filter(|_| in_turn);
+        let turn = elapsed.map(|elapsed| elapsed + u64::from(host.0));
+        let chosen = choose_target(host, targets.len(), &owned, turn, stream);
         let after = Some(pace.gap(stream));
         if let Some(&target) = targets.get(chosen) {
             look_up(context, host, target, by, use_cache);
@@ -224,6 +214,31 @@ fn lookups(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
     let wanted = NamesWanted(all.iter().map(|target| target.name).collect());
     let workload = Workload::new(description, hosts, first, Some(Box::new(work)));
     Some(workload.with_fact(PerformsLookups).with_fact(wanted).with_fact(LookedUpNames(all)))
+}
+
+/// Returns the index of one of `count` targets, chosen by `turn` or else at random. The names of `host`
+/// are skipped, because a host already knows its own; if no other is left, the index is out of range.
+///
+/// `owned` has the owner and index of each target that a host owns, in ascending order.
+fn choose_target(
+    host: HostId,
+    count: usize,
+    owned: &[(HostId, usize)],
+    turn: Option<u64>,
+    stream: &mut RngStream,
+) -> usize {
+    let rest = &owned[owned.partition_point(|&(owner, _)| owner < host)..];
+    let own = &rest[..rest.iter().take_while(|&&(owner, _)| owner == host).count()];
+    let others = (count - own.len()) as u64;
+    let mut chosen = match turn {
+        Some(turn) if others > 0 => (turn % others) as usize,
+        _ => stream.below(others) as usize,
+    };
+    // Turn the index among the other names into an index among all names.
+    for &(_, place) in own {
+        chosen += usize::from(place <= chosen);
+    }
+    chosen
 }
 
 /// Makes `client` look up `target`. If `use_cache` is `false`, the client's caches are cleared

@@ -85,6 +85,30 @@ fn warn_citing_article(
 ///
 /// A WINS record holds only 25 addresses, so different servers then list different members.
 fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
+    let lists = members_of_1c_groups(builder);
+    for (name, members) in lists.into_iter().filter(|(_, all)| all.len() > MEMBERS_MAX) {
+        let role = |host: &HostId| builder.plan.nbt_of(*host).map(|nbt| nbt.role);
+        let controls =
+            |host| matches!(role(host), Some(Role::BackupController | Role::PrimaryController));
+        let what = if members.iter().all(controls) { "controllers" } else { "members" };
+        let name = name.text();
+        let count = members.len();
+        let text = format!(
+            "{name} has {count} {what}, but WINS stores at most {MEMBERS_MAX} addresses for a name"
+        );
+        let span = builder.span_of(*members.iter().nth(MEMBERS_MAX).expect("the list is too long"));
+        warn_citing_article(
+            builder,
+            span,
+            text,
+            "some of them will always be missing from the list",
+            "Q140064",
+        );
+    }
+}
+
+/// Returns the hosts that register each `<1C>` group with WINS.
+fn members_of_1c_groups(builder: &PlanBuilder<'_>) -> SortedMap<NetbiosName, SortedSet<HostId>> {
     let mut lists: SortedMap<NetbiosName, SortedSet<HostId>> = SortedMap::new();
     let mut add = |name: NetbiosName, group: bool, host: HostId| {
         if group && name.suffix() == Suffix::DOMAIN_CONTROLLERS {
@@ -112,25 +136,7 @@ fn warn_overfull_1c_groups(builder: &mut PlanBuilder<'_>) {
             add(*name, *group && registers(*host), *host);
         }
     }
-    for (name, members) in lists.into_iter().filter(|(_, all)| all.len() > MEMBERS_MAX) {
-        let role = |host: &HostId| builder.plan.nbt_of(*host).map(|nbt| nbt.role);
-        let controls =
-            |host| matches!(role(host), Some(Role::BackupController | Role::PrimaryController));
-        let what = if members.iter().all(controls) { "controllers" } else { "members" };
-        let name = name.text();
-        let count = members.len();
-        let text = format!(
-            "{name} has {count} {what}, but WINS stores at most {MEMBERS_MAX} addresses for a name"
-        );
-        let span = builder.span_of(*members.iter().nth(MEMBERS_MAX).expect("the list is too long"));
-        warn_citing_article(
-            builder,
-            span,
-            text,
-            "some of them will always be missing from the list",
-            "Q140064",
-        );
-    }
+    lists
 }
 
 fn warn_about_partners(builder: &mut PlanBuilder<'_>, host: HostId, wins: &WinsPlan) {

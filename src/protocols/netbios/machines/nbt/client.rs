@@ -4,14 +4,10 @@
 //! which [`SimTime::MAX`] means "not set". An input often only sets a timer to the current time,
 //! and leaves the sending to `run_due_timers`.
 //!
-//! A change must keep these invariants:
+//! [`Machine::handle`] ends every input with `run_due_timers`, which also caches the next deadline.
 //!
-//! - Every input ends with `run_due_timers`, the only place that updates the cached deadline.
-//! - Names are addressed by their index in the table, and a release can remove its name at once. A
-//!   loop that releases names therefore runs backward.
-//! - Servers are addressed by their index in `server_list`, which depends on both the configured
-//!   servers and the profile. A change to either must reset the `ServerChoice` and restart the
-//!   requests in progress.
+//! Names and servers are addressed by index. `for_each_name` keeps the indices of names valid while
+//! names are removed, and `start_over` drops the indices of servers when the settings change.
 
 use super::cache::Cache;
 use super::identity::{Identity, StartupName};
@@ -40,7 +36,7 @@ pub const NAMES_MAX: usize = 254;
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct NbtClient {
     pub(super) config: Arc<NbtConfig>,
-    pub(super) servers: Arc<[Ipv4Addr]>,
+    servers: Arc<[Ipv4Addr]>,
     pub(super) names: Vec<LocalName>,
     pub(super) queries: Vec<Query>,
     pub(super) cache: Cache,
@@ -80,6 +76,15 @@ pub(super) enum NbtLifecycle {
     Stopping,
     /// The client has emitted [`NbtOutput::Stopped`], and cannot boot again.
     Stopped,
+}
+
+/// How the names are claimed again after a change of settings.
+#[derive(Copy, Clone)]
+enum Reclaim {
+    /// Every name is claimed anew, even one in conflict (MS-NBTE 3.1.7).
+    All,
+    /// The names are registered with the new servers. Names in conflict are left alone.
+    WithNewServers,
 }
 
 impl NbtClient {
@@ -473,11 +478,18 @@ impl NbtClient {
         out: &mut NbtOut,
         applies: impl Fn(&LocalName) -> bool,
     ) {
-        // Backwards, because a release that has nothing to send removes its name at once.
-        for index in (0..self.names.len()).rev() {
-            if applies(&self.names[index]) {
-                self.begin_release(index, AfterRelease::Remove, now, out);
+        self.for_each_name(|client, index| {
+            if applies(&client.names[index]) {
+                client.begin_release(index, AfterRelease::Remove, now, out);
             }
+        });
+    }
+
+    /// Calls `visit` with the index of each name, from last to first, so that `visit` may remove its
+    /// name. A release that has nothing to send does so at once.
+    fn for_each_name(&mut self, mut visit: impl FnMut(&mut NbtClient, usize)) {
+        for index in (0..self.names.len()).rev() {
+            visit(self, index);
         }
     }
 
@@ -536,20 +548,28 @@ impl NbtClient {
         }
     }
 
-    /// Claims all names again under the current address, servers and configuration.
-    fn reclaim_all(&mut self, now: SimTime, out: &mut NbtOut) {
+    /// Returns to the first server and restarts the claims, releases and queries, whose server indices
+    /// may refer to a former [`Self::server_list`].
+    fn start_over(&mut self, reclaim: Reclaim, now: SimTime, out: &mut NbtOut) {
+        self.choice = ServerChoice::new();
         if !self.is_up() {
             return;
         }
         self.report_settings(out);
-        for index in (0..self.names.len()).rev() {
-            if self.names[index].is_being_released() {
-                self.restart_release(index, now, out);
-            } else {
-                // A name in conflict is tried again too (MS-NBTE 3.1.7).
-                self.claim_anew(index, now, out);
+        self.for_each_name(|client, index| {
+            let held = &client.names[index];
+            if held.is_being_released() {
+                return client.restart_release(index, now, out);
             }
-        }
+            match reclaim {
+                Reclaim::All => client.claim_anew(index, now, out),
+                Reclaim::WithNewServers => {
+                    if held.state != NameState::Conflict && !held.is_claim_scheduled() {
+                        client.schedule_claim(index, now);
+                    }
+                }
+            }
+        });
         self.restart_queries(now, out);
     }
 
@@ -566,8 +586,7 @@ impl NbtClient {
             self.release_old_address(out);
         }
         self.address = address;
-        self.replace_servers(servers);
-        self.reclaim_all(now, out);
+        self.replace_servers(servers, Reclaim::All, now, out);
     }
 
     /// Replaces the configuration, and claims all names again.
@@ -579,45 +598,31 @@ impl NbtClient {
             pending.tag_requests.clear();
         }
         self.config = config;
-        self.choice = ServerChoice::new();
-        self.reclaim_all(now, out);
+        self.start_over(Reclaim::All, now, out);
     }
 
-    /// Registers the names with `servers`, if that list is new. Unlike [`Self::reclaim_all`], this
-    /// leaves names in conflict alone.
+    /// Registers the names with `servers`, if that list is new.
     fn set_servers(&mut self, servers: &[Ipv4Addr], now: SimTime, out: &mut NbtOut) {
-        if *self.servers == *servers {
-            return;
+        if *self.servers != *servers {
+            self.replace_servers(servers, Reclaim::WithNewServers, now, out);
         }
-        self.replace_servers(servers);
-        if !self.is_up() {
-            return;
-        }
-        self.report_settings(out);
-        for index in (0..self.names.len()).rev() {
-            let held = &self.names[index];
-            let waits_for_its_service = held.phase == NamePhase::Idle
-                && held.state == NameState::Registering
-                && held.timer != SimTime::MAX;
-            if held.is_being_released() {
-                self.restart_release(index, now, out);
-            } else if held.state != NameState::Conflict && !waits_for_its_service {
-                self.schedule_claim(index, now);
-            }
-        }
-        self.restart_queries(now, out);
     }
 
-    /// Stores `servers` and returns to the first of them. The caller must restart the requests in
-    /// progress.
-    fn replace_servers(&mut self, servers: &[Ipv4Addr]) {
+    /// Stores `servers`, and starts over with the first of them.
+    fn replace_servers(
+        &mut self,
+        servers: &[Ipv4Addr],
+        reclaim: Reclaim,
+        now: SimTime,
+        out: &mut NbtOut,
+    ) {
         if *self.servers != *servers {
             self.servers = servers.into();
             if let Some(pending) = &mut self.pending {
                 pending.tag_requests.clear();
             }
         }
-        self.choice = ServerChoice::new();
+        self.start_over(reclaim, now, out);
     }
 
     /// Releases all names and claims them again, as `nbtstat -RR` does.
@@ -634,13 +639,13 @@ impl NbtClient {
         self.choice = ServerChoice::new();
         self.granted = false;
         self.adapters_forgotten = self.config.profile.reregisters_first_adapter;
-        for index in (0..self.names.len()).rev() {
-            if self.names[index].state == NameState::Conflict {
-                self.claim_anew(index, now, out);
-            } else if !self.names[index].is_being_released() {
-                self.begin_release(index, AfterRelease::ClaimAgain, now, out);
+        self.for_each_name(|client, index| {
+            if client.names[index].state == NameState::Conflict {
+                client.claim_anew(index, now, out);
+            } else if !client.names[index].is_being_released() {
+                client.begin_release(index, AfterRelease::ClaimAgain, now, out);
             }
-        }
+        });
     }
 
     /// Schedules a retry for a name that no server has accepted.

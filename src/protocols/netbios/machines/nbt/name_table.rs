@@ -3,7 +3,7 @@
 use super::identity::StartupName;
 use super::retry::RetryPolicy;
 use super::types::{NameState, NameUse, NbtOutput, Registrar};
-use winstorm_base::SimTime;
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::NetbiosName;
 
 /// The operation in progress for a name. Every phase except `Idle` has an outstanding request.
@@ -122,6 +122,24 @@ impl LocalName {
     /// Whether a server has granted the name.
     pub(crate) fn is_at_server(&self) -> bool {
         matches!(self.state, NameState::Registered { by: Registrar::Wins(_) })
+    }
+
+    /// Returns whether a server has granted the name, and no request for it is outstanding.
+    pub(super) fn is_idle_at_server(&self) -> bool {
+        self.phase == NamePhase::Idle && self.is_at_server()
+    }
+
+    /// Returns whether the name is unregistered, and its timer will start a claim.
+    pub(super) fn is_claim_scheduled(&self) -> bool {
+        self.phase == NamePhase::Idle
+            && self.state == NameState::Registering
+            && self.timer != SimTime::MAX
+    }
+
+    /// Returns the end of the granted time to live, or `None` if the name never expires.
+    pub(super) fn expires_at(&self) -> Option<SimTime> {
+        (self.ttl != TTL_FOREVER)
+            .then(|| self.granted_at + SimDuration::from_secs(u64::from(self.ttl)))
     }
 
     /// Returns whether the name is registered by broadcast only.

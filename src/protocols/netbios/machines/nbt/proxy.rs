@@ -32,17 +32,15 @@ impl NbtClient {
         now: SimTime,
         out: &mut NbtOut,
     ) {
-        let Some(question) =
-            packet.question.as_ref().filter(|question| question.rr_type == TYPE_NB)
-        else {
+        let Some(question) = &packet.question else { return };
+        if question.rr_type != TYPE_NB || packet.flags.is_response() {
             return;
-        };
+        }
         let name = &question.name;
         let scope = &question.scope;
         let serves = self.config.profile.proxy && self.is_running() && *scope == self.config.scope;
         let is_own = self.has_address(*from.ip()) || self.find(name).is_some();
-        if !serves || is_own || packet.flags.is_response() || name.suffix() == Suffix::LOCAL_MASTER
-        {
+        if !serves || is_own || name.suffix() == Suffix::LOCAL_MASTER {
             return;
         }
         match (packet.opcode(), claimed_entry(packet)) {

@@ -45,15 +45,13 @@ impl NbtClient {
         if *scope != self.config.scope || (broadcast && !self.wants_broadcast_for(&name)) {
             return;
         }
-        if packet.flags.is_response() && !packet.is_about(&name, scope) {
-            self.stray_responses = self.stray_responses.saturating_add(1);
-            return;
-        }
         if !packet.flags.is_response() {
             self.receive_request(packet, &name, source, broadcast, out);
             if broadcast && self.config.profile.answers_twice {
                 self.receive_request(packet, &name, source, broadcast, out);
             }
+        } else if !packet.is_about(&name, scope) {
+            self.stray_responses = self.stray_responses.saturating_add(1);
         } else if broadcast {
             self.receive_demand(packet, &name, from, out);
         } else if !self.receive_answer(packet, &name, from, now, out)

@@ -23,12 +23,14 @@ impl NbtClient {
     /// Sets the timers of all names that wait for a refresh.
     pub(super) fn set_refresh_timers(&mut self) {
         let wait = self.refresh_wait();
-        let skips = self.config.profile.skips_multihomed_refresh && !self.more_addresses.is_empty();
+        let skips_unique =
+            self.config.profile.skips_multihomed_refresh && !self.more_addresses.is_empty();
         for held in &mut self.names {
-            let waits = held.phase == NamePhase::Idle && held.is_at_server();
-            if waits && !held.failed && !held.claim_again {
+            if held.is_idle_at_server() && !held.failed && !held.claim_again {
                 held.timer = match wait {
-                    Some(wait) if !skips || held.is_group() => held.granted_at + nonzero_wait(wait),
+                    Some(wait) if !skips_unique || held.is_group() => {
+                        held.granted_at + nonzero_wait(wait)
+                    }
                     _ => SimTime::MAX,
                 };
             }
@@ -71,30 +73,36 @@ impl NbtClient {
     pub(super) fn sweep(&mut self, now: SimTime, out: &mut NbtOut) {
         let sweep = self.config.profile.sweep;
         let until = now + self.lowest_ttl().map_or(sweep, |ttl| sweep.min(ttl / 8));
-        let rule = self.config.profile.return_rule;
         let can_ask = self.can_use_servers_now(now);
-        let servers = [false, true].map(|failed| self.refresh_server(failed));
-        if can_ask && let ReturnRule::Cycle { tries, .. } = rule {
-            let round = u16::from(tries.max(1)) * u16::from(self.server_count().max(1));
-            let attempts = u16::from(self.choice.attempts) + 1;
-            self.choice.attempts = (attempts % round.min(u16::from(u8::MAX))) as u8;
+        // Chosen before this attempt is counted, and so the same for all names of the sweep.
+        let after_success = self.refresh_server(false);
+        let after_failure = self.refresh_server(true);
+        if can_ask {
+            self.count_attempt();
         }
         for index in 0..self.names.len() {
             let held = &self.names[index];
-            let waits = held.phase == NamePhase::Idle && held.is_at_server() && !held.claim_again;
-            if !waits || held.timer > until {
+            if !held.is_idle_at_server() || held.claim_again || held.timer > until {
                 continue;
             }
             if self.has_expired(index, now) {
                 self.claim_anew(index, now, out);
             } else if can_ask {
-                let server = servers[usize::from(held.failed)];
+                let server = if held.failed { after_failure } else { after_success };
                 self.names[index].address = 0;
                 self.ask_server(index, NamePhase::Refresh, server, now, out);
             } else {
                 self.refresh_failed(index, now, out);
             }
         }
+    }
+
+    /// Advances the position in a [`ReturnRule::Cycle`], which gives each server `tries` attempts in turn.
+    fn count_attempt(&mut self) {
+        let ReturnRule::Cycle { tries, .. } = self.config.profile.return_rule else { return };
+        let cycle_length = tries.max(1).saturating_mul(self.server_count().max(1));
+        let attempts = u16::from(self.choice.attempts) + 1;
+        self.choice.attempts = (attempts % u16::from(cycle_length)) as u8;
     }
 
     /// Handles a refresh that no server accepted by scheduling a retry.
@@ -117,17 +125,14 @@ impl NbtClient {
         held.address = 0;
         held.failed = true;
         held.timer = if asks { now + nonzero_wait(wait) } else { SimTime::MAX };
-        if reclaims && held.ttl != TTL_FOREVER {
-            let end = held.granted_at + SimDuration::from_secs(u64::from(held.ttl));
+        if reclaims && let Some(end) = held.expires_at() {
             held.timer = held.timer.min(end);
         }
     }
 
     fn has_expired(&self, index: usize, now: SimTime) -> bool {
         let held = &self.names[index];
-        self.config.profile.reclaims_after_ttl
-            && held.ttl != TTL_FOREVER
-            && now >= held.granted_at + SimDuration::from_secs(u64::from(held.ttl))
+        self.config.profile.reclaims_after_ttl && held.expires_at().is_some_and(|end| now >= end)
     }
 
     /// Checks whether the configured primary is back by refreshing one name there.
@@ -139,8 +144,7 @@ impl NbtClient {
         if !self.can_use_servers_now(now) {
             return;
         }
-        let is_idle = |held: &LocalName| held.phase == NamePhase::Idle && held.is_at_server();
-        if let Some(index) = self.names.iter().position(is_idle) {
+        if let Some(index) = self.names.iter().position(LocalName::is_idle_at_server) {
             self.names[index].address = 0;
             self.ask_server(index, NamePhase::Probe, 0, now, out);
         }

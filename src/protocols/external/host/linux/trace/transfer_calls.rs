@@ -10,6 +10,12 @@ use std::os::unix::fs::{FileTypeExt, MetadataExt};
 /// The number of bytes for which a pipe or socket has room if `poll` reports it as writable.
 const ROOM_MIN: u64 = libc::PIPE_BUF as u64;
 const WOULD_BLOCK: i64 = -libc::EAGAIN as i64;
+/// The position of `flags` among the arguments of `sendto` and `recvfrom`.
+const SENDTO_FLAGS: usize = 3;
+/// The position of `flags` among the arguments of `sendmsg` and `recvmsg`.
+const SENDMSG_FLAGS: usize = 2;
+/// The position of `count` among the arguments of `sendfile`.
+const SENDFILE_COUNT: usize = 3;
 
 impl Call<'_> {
     /// Handles `write` and `writev`.
@@ -65,15 +71,14 @@ impl Call<'_> {
             Err(Errno::EINVAL.into())
         } else if self.metadata(descriptor)?.is_file() {
             self.modify_file()
-        } else if self
-            .simulated()?
-            .is_some_and(|id| self.system.sockets.get(id).protocol != Protocol::Tcp)
+        } else if let Some(id) = self.simulated()?
+            && self.system.sockets.get(id).protocol != Protocol::Tcp
         {
             unsupported("sent a datagram with sendfile")
         } else if self.may_block(0) && !self.is_ready(descriptor, libc::POLLOUT)? {
             self.wait_for_peer(0)
         } else {
-            Ok(Outcome::Return(self.execute_with(3, length.min(ROOM_MIN))?))
+            Ok(Outcome::Return(self.execute_with(SENDFILE_COUNT, length.min(ROOM_MIN))?))
         }
     }
 
@@ -102,6 +107,7 @@ impl Call<'_> {
             match attempt(self, buffers, done)? {
                 WOULD_BLOCK => return self.wait_for_peer(done),
                 error @ ..0 if done == 0 => return Ok(Outcome::Return(error)),
+                // At the end of the stream, or on an error after some bytes, the call returns its count.
                 ..=0 => break,
                 count => done += count as u64,
             }
@@ -121,12 +127,11 @@ impl Call<'_> {
         if fits || self.is_ready(descriptor, libc::POLLERR)? {
             return Ok(self.process.tracee.execute(self.number, &self.arguments)?);
         }
-        let [address, length] = next_part(buffers, done);
-        match done {
-            0 => self.execute_without_blocking(self.number, self.arguments),
-            _ => self
-                .execute_without_blocking(libc::SYS_write, [descriptor, address, length, 0, 0, 0]),
+        if done == 0 {
+            return self.execute_without_blocking(self.number, self.arguments);
         }
+        let [address, length] = next_part(buffers, done);
+        self.execute_without_blocking(libc::SYS_write, [descriptor, address, length, 0, 0, 0])
     }
 
     fn try_socket(&mut self, buffers: &[Buffer], done: u64) -> Answer<i64> {
@@ -134,9 +139,10 @@ impl Call<'_> {
         let flags = self.message_flags() | libc::MSG_DONTWAIT as u64;
         // The first attempt has the whole message, with its address and control data.
         match (self.number, done) {
-            (libc::SYS_sendto | libc::SYS_recvfrom, 0) => self.execute_with(3, flags),
-            (libc::SYS_sendmsg | libc::SYS_recvmsg, 0) => self.execute_with(2, flags),
+            (libc::SYS_sendto | libc::SYS_recvfrom, 0) => self.execute_with(SENDTO_FLAGS, flags),
+            (libc::SYS_sendmsg | libc::SYS_recvmsg, 0) => self.execute_with(SENDMSG_FLAGS, flags),
             (libc::SYS_writev, 0) => {
+                // `writev` takes no flags, so its buffers go into an otherwise empty `msghdr`.
                 let header = self.stage(&to_bytes(&[0, 0, list, count, 0, 0, 0]))?;
                 Ok(self.process.tracee.execute(libc::SYS_sendmsg, &[descriptor, header, flags])?)
             }
@@ -156,8 +162,8 @@ impl Call<'_> {
     /// Returns the `MSG_` flags of the call.
     pub(super) fn message_flags(&self) -> u64 {
         match self.number {
-            libc::SYS_sendto | libc::SYS_recvfrom => self.arguments[3],
-            libc::SYS_sendmsg | libc::SYS_recvmsg => self.arguments[2],
+            libc::SYS_sendto | libc::SYS_recvfrom => self.arguments[SENDTO_FLAGS],
+            libc::SYS_sendmsg | libc::SYS_recvmsg => self.arguments[SENDMSG_FLAGS],
             _ => 0,
         }
     }
