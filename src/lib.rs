@@ -64,7 +64,9 @@ pub mod machine {
 pub mod sim {
     pub use winstorm_base::CpuWork;
     pub use winstorm_registry::KeyPath;
-    pub use winstorm_sim::net::{PacketHeader, StreamEvent, SubnetId, TcpConfig, TcpStreamId};
+    pub use winstorm_sim::net::{
+        PacketHeader, StreamError, StreamEvent, SubnetId, TcpConfig, TcpStreamId, Transport,
+    };
     pub use winstorm_sim::{
         Addressees, Cloner, Handle, Host, HostContext, HostEvent, HostEventKind, HostId, LogEntry,
         ProtocolEvent, Received, Service, StopKind, Subscription, Topic, TopicReader, World,
@@ -80,17 +82,17 @@ pub mod language {
     pub use winstorm_language::keys::__derive;
     pub use winstorm_language::keys::{Keys, Spanned, Value};
     pub use winstorm_language::parameters::keyword_enum;
-    pub use winstorm_scenario::{Keyword, keyword, table_keyword};
+    pub use winstorm_scenario::{Diagnostic, Keyword, keyword, table_keyword};
 }
 
 /// The declaration of a plugin, and the services, actions and invariants that it adds to a plan.
 pub mod plugin {
     pub use winstorm_scenario::{
-        ActionContext, Checking, Condition, Detail, Fault, FaultPlan, History, HostView,
-        InstalledService, Instrumentation, Invariant, InvariantSet, Investigator, KeywordMatch,
-        Keywords, NextWork, Plan, PlanBuilder, Plugin, Port, Probe, ProbeSource, ReadPass,
-        Recording, Reported, Reporting, Setup, Step, Tracing, Undo, View, Workload, WorldBuilder,
-        WorldPlan, WriteKind, host_at,
+        ActionContext, Checking, Condition, ConditionEvaluation, Detail, Fault, FaultPlan, History,
+        HostHistory, HostTarget, HostView, InstalledService, Instrumentation, Invariant,
+        InvariantSet, Investigator, KeywordMatch, Keywords, NextWork, PerHostCondition, Plan,
+        PlanBuilder, Plugin, Port, Probe, ProbeSource, ReadPass, Recording, Reported, Reporting,
+        Setup, Step, Tracing, Undo, View, Workload, WorldBuilder, WorldPlan, WriteKind, host_at,
     };
     pub use winstorm_scenario::{
         Alternative, Approximation, Assumption, AssumptionKind, Edit, PacketFormat,
@@ -113,8 +115,8 @@ pub mod metrics {
     pub use winstorm_scenario::metrics::definition::metrics;
     pub use winstorm_scenario::metrics::distribution::Distribution;
     pub use winstorm_scenario::metrics::{
-        Heading, IncidentKind, Metric, PacketDescription, PacketFields, Readings, StateTableHeader,
-        StateTables, Violation,
+        Heading, IncidentKind, Metric, NameEntries, PacketDescription, PacketFields, Readings,
+        StateTableHeader, StateTables, Violation,
     };
 }
 

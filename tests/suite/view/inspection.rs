@@ -194,5 +194,8 @@ fn only_partners_disagree_and_a_stopped_service_is_a_problem() {
     assert!(states(&source(&joined)).contains("diverged"));
     let crash =
         page.fault(&source(SITES), "service_crash = { on = 'wins', service = 'WINS' }", 9, None);
-    assert!(states(&crash).contains(r#"["troubled","WINS stopped"]"#));
+    let run = page.run(&crash);
+    let is_stopped =
+        |state: &Value| state[0] == "troubled" && state[1]["clauses"][0]["text"] == "WINS stopped";
+    assert!(run["picture"]["states"].as_array().unwrap().iter().any(is_stopped));
 }

@@ -5,8 +5,7 @@
 //! reverts them when it ends. The packets that they stop are only counted and never affect the run.
 
 use super::action_context::{ActionContext, ActionState};
-use super::impairments::DiskImpairment;
-use crate::metrics::{PacketEffect, PacketsHit};
+use super::impairments::{DiskImpairment, PacketEffect, PacketsHit};
 use crate::world::types::FaultRef;
 use crate::world::world_plan::WorldPlan;
 use dyn_clone::DynClone;
@@ -256,7 +255,8 @@ impl Occurrence {
         hosts.iter().any(|&a| hosts.iter().any(|&b| a < b && self.may_separate(a, b, now, world)))
     }
 
-    /// Returns whether the occurrence acts on a subnet that `a` and `b` share, or between their first adapters.
+    /// Returns whether the occurrence acts on a subnet that `a` and `b` share, or between their
+    /// first adapters.
     fn may_separate(&self, a: HostId, b: HostId, now: SimTime, world: &World) -> bool {
         let lies_between = |here, there| {
             self.lies_between((here, ActorId(a.0)), (there, ActorId(b.0)), now, world)

@@ -13,6 +13,7 @@ use winstorm_language::document::{override_value, quoted};
 use winstorm_netbios::wins::{WinsProfile, WinsVersion};
 
 impl ImportedNetwork {
+    /// Finds the WINS servers in `exports`, and completes their software, partners and settings.
     pub(super) fn add_servers(&mut self, exports: &[Export]) {
         let named = self.referenced_servers();
         let facts = exports.iter().flat_map(|export| &export.servers);
@@ -28,13 +29,20 @@ impl ImportedNetwork {
             }
         }
 
+        // Which hosts are servers. Configurations add their partners, among which are the readers.
+        // Only what is still missing after that is guessed.
         self.add_configurations(exports, &candidates);
         self.drop_readers(&named);
         self.add_implied_servers(&named);
         self.assign_missing_owners(&homes);
+
+        // Partners reveal a Samba host's software, so it is settled before any partner is guessed.
         self.settle_software();
+        // Guessed links get the server-wide settings too.
         self.complete_partners();
         self.resolve_partner_settings();
+
+        // Last, remove whatever the passes above have added that the software would refuse.
         self.fit_samba_partners();
         self.drop_impossible_settings();
     }
@@ -263,11 +271,12 @@ impl ImportedNetwork {
     /// values occur because Samba and the Windows registry accept them.
     fn drop_impossible_settings(&mut self) {
         for (address, server) in &mut self.servers {
-            let (version, service_pack) = match server.software.or(self.machines[address].profile) {
-                Some(SAMBA_AD) => (WinsVersion::SambaAd, 0),
-                Some(NMBD) => (WinsVersion::Nmbd, 0),
-                Some("nt40") => (WinsVersion::Nt40, 6),
-                Some("w2k") => (WinsVersion::W2k, 0),
+            let (version, service_pack) = match (server.software, self.machines[address].profile) {
+                (Some(SAMBA_AD), _) => (WinsVersion::SambaAd, 0),
+                (Some(NMBD), _) => (WinsVersion::Nmbd, 0),
+                (None, Some("nt40")) => (WinsVersion::Nt40, 6),
+                (None, Some("w2k")) => (WinsVersion::W2k, 0),
+                // A later or unknown Windows has the limits of Windows Server 2003.
                 _ => (WinsVersion::W2k3, 0),
             };
             let mut profile = WinsProfile::new(version, service_pack);

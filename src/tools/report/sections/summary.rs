@@ -254,7 +254,9 @@ fn fault_row(result: &RunResult, fault: &FaultSpan, metrics: &[&Metric], limits:
     // The link needs only one dropped message, and a storm can hit a million hosts.
     const LINKED_HOSTS_MAX: usize = 64;
     let hosts = fault.hosts.iter().take(LINKED_HOSTS_MAX).map(|host| host.0).collect();
-    let period = TextKind::Fault { from: fault.from, until: fault.until, hosts };
+    // A fault without effect has dropped nothing, so its period for the link is empty.
+    let until = if fault.had_no_effect { fault.from } else { fault.until };
+    let period = TextKind::Fault { from: fault.from, until, hosts };
     row![Text::of_kind(period, fault_time(fault, result)), fault.title()].with_notes(figures)
 }
 

@@ -76,7 +76,7 @@ export const isActive = (picture: Picture, mark: Mark, at: number) =>
 /** Returns the clauses of a description. Those that explain an alarming symbol come first. */
 export function clausesOf([tone, { clauses }]: State) {
   const isNormal = ({ aspect }: LaneClause) =>
-    tone !== "serving" && (aspect?.[1] === "serving" || aspect?.[1] === "on");
+    tone !== "serving" && (aspect?.[1] === "serving" || aspect?.[0] === "browser");
   return clauses.toSorted((a, b) => +isNormal(a) - +isNormal(b));
 }
 

@@ -3,8 +3,7 @@
 //!
 //! The base weight of an action is the sum of terms for its kind, its relevance and its topic. The
 //! weight then falls with the action's age, and with the number of later actions that weigh about
-//! as much or more. Actions must therefore be weighed latest first. The weights are heuristic, and
-//! share their scale with those of faults and steps in [`super::why`].
+//! as much or more. Actions must therefore be weighed latest first. The weights are heuristic.
 
 use super::causal_trace::{ActionTrigger, CausalTrace, TracedAction};
 use super::focus::{Focus, Relevance};

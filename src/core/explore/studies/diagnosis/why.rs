@@ -6,9 +6,8 @@
 //! serves the investigators, whose causes are shown above the ranked actions.
 //!
 //! A [`Clue`] refers to its action by the index in the trace, so a higher index is a later action.
-//! Clues are chosen by weight, and reported latest first. Among the faults and steps (the
-//! *suspects*), one that a trial has shown to be necessary weighs at least [`NEEDED`], and one that
-//! weighs at most [`UNRELATED`] is never the root cause.
+//! Clues are chosen by weight, and reported latest first. The faults and steps (the *suspects*) are
+//! ranked apart from them, by their [`Blame`].
 
 use super::causal_trace::{CausalTrace, Suspect, TracedAction};
 use super::failure::{Diagnosis, without};
@@ -41,27 +40,44 @@ const ROWS_BEFORE: usize = 3_000;
 /// The number of rows that the message diagram shows before and after each reason.
 const ROWS_AROUND: usize = 60;
 
-/// The weight given to a fault or step that is necessary for the failure, when possible causes are
-/// ranked.
-///
-/// All ranking weights share one scale, including `TOUCHING`, `UNRELATED` and the weights of host
-/// actions.
-const NEEDED: i32 = 100;
-/// The weight of a fault or step that affects the failure's subject, but is not proven necessary.
-const TOUCHING: i32 = 9;
-/// The weight of a fault or step that nothing links to the failure.
-const UNRELATED: i32 = -100;
+/// How strongly the evidence points at a suspect, weakest first.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+enum Blame {
+    /// Nothing links the suspect to the failure, so it is never the root cause.
+    Unrelated,
+    /// The suspect affects the failure's subject, but its trial did not incriminate it.
+    Unconfirmed,
+    /// The suspect affects the failure's subject, and has had no trial.
+    Untested,
+    /// A different failure occurs without the suspect.
+    Shaping,
+    /// The failure occurs later or never without the suspect. Holds the sum of the bonuses below.
+    Necessary(u8),
+}
 
-/// The bonus on top of [`NEEDED`] for a fault that directly targets the subject of the failure.
-const DIRECT_FAULT_BONUS: i32 = 2;
+/// The bonus for a necessary fault that directly targets the subject of the failure.
+const DIRECT_FAULT_BONUS: u8 = 2;
 /// The bonus for a fault whose removal prevents the failure, rather than delays it.
-const DECISIVE_FAULT_BONUS: i32 = 3;
+const DECISIVE_FAULT_BONUS: u8 = 3;
 /// The bonus for a step whose removal prevents the failure, rather than delays it.
-const DECISIVE_STEP_BONUS: i32 = 1;
+const DECISIVE_STEP_BONUS: u8 = 1;
+
+/// A fault or step that preceded the failure.
+struct Accused {
+    /// The line about it. Its weight is not used.
+    clue: Clue,
+    blame: Blame,
+}
+
+impl Accused {
+    fn is_necessary(&self) -> bool {
+        matches!(self.blame, Blame::Necessary(_))
+    }
+}
 
 /// The faults and steps that preceded the failure, and what the trials without them have shown.
 struct Suspects {
-    clues: Vec<Clue>,
+    accused: Vec<Accused>,
     /// The index in the trace of each suspect without which the expectation passes.
     sufficient: SortedSet<usize>,
     warnings: Vec<String>,
@@ -70,8 +86,7 @@ struct Suspects {
 /// The evidence about a suspect before its trial.
 #[derive(Copy, Clone)]
 struct Suspicion {
-    /// The guessed weight.
-    guess: i32,
+    guess: Blame,
     is_fault: bool,
     /// Whether the suspect directly targets the subject of the failure.
     is_direct: bool,
@@ -88,8 +103,7 @@ impl Diagnosis<'_> {
         let (trace, mut findings) = self.investigating(|options| self.causal_trace(at, options))?;
         let focus = Focus::of(self, at, &trace, &findings);
         let mut clues = clues(&trace, &focus);
-        let Suspects { clues: suspects, sufficient, mut warnings } =
-            self.suspects(&trace, &focus)?;
+        let Suspects { accused, sufficient, mut warnings } = self.suspects(&trace, &focus)?;
         if trace.from > SimTime::ZERO {
             let only = "only faults and steps were analyzed";
             warnings.push(format!(
@@ -99,19 +113,22 @@ impl Diagnosis<'_> {
         }
 
         // The short explanation ends with the root cause.
-        let root = root_cause(&suspects, &trace);
+        let root = root_cause(&accused, &trace);
         if let Some(lost) = root.and_then(|root| self.message_lost_to(root, &mut clues, &trace)) {
-            lost.weight = NEEDED;
+            lost.weight = i32::MAX;
         }
+        let root = root.map(|root| &root.clue);
 
         let room = BRIEF - usize::from(root.is_some());
         sort_by_key(&mut clues, |clue| {
             Reverse((clue.weight, clue.reason.at, clue.reason.description.len()))
         });
         let brief = latest_first(top_clues(&clues, room).chain(root).collect());
-        let needed = suspects.iter().filter(|clue| clue.weight >= NEEDED).take(BRIEF).chain(root);
+        let necessary = accused.iter().filter(|suspect| suspect.is_necessary());
+        let needed = necessary.map(|suspect| &suspect.clue).take(BRIEF).chain(root);
         let chain = latest_first(top_clues(&clues, CHAIN - BRIEF).chain(needed).collect());
-        let all = latest_first(clues.iter().chain(&suspects).collect());
+        let all =
+            latest_first(clues.iter().chain(accused.iter().map(|suspect| &suspect.clue)).collect());
         let around = top_clues(&clues, CHAIN - BRIEF)
             .map(|clue| trace.excerpt(clue.index, ROWS_AROUND, ROWS_AROUND));
         let excerpts =
@@ -219,20 +236,22 @@ impl Diagnosis<'_> {
     /// returns `None` if the failure is an invariant violation, which lost messages never excuse.
     fn message_lost_to<'c>(
         &self,
-        root: &Clue,
+        root: &Accused,
         clues: &'c mut [Clue],
         trace: &CausalTrace,
     ) -> Option<&'c mut Clue> {
-        let Suspect::Fault(occurrence) = trace.actions[root.index].suspect? else {
+        let Suspect::Fault(occurrence) = trace.actions[root.clue.index].suspect? else {
             return None;
         };
         let span = &self.result.faults[occurrence];
-        if root.weight < NEEDED || !span.hit.is_empty() || self.violation.invariant.is_some() {
+        if !root.is_necessary() || !span.hit.is_empty() || self.violation.invariant.is_some() {
             return None;
         }
         let is_during =
             |clue: &Clue| (span.from..=span.until).contains(&clue.reason.at.as_secs_f64());
-        clues.iter_mut().find(|clue| is_during(clue) && is_lost(&trace.actions[clue.index]))
+        let lost =
+            clues.iter_mut().filter(|clue| is_during(clue) && is_lost(&trace.actions[clue.index]));
+        lost.max_by_key(|clue| clue.index)
     }
 
     /// Returns the time at which the failure occurred.
@@ -285,7 +304,7 @@ impl Diagnosis<'_> {
             results.push(trial)
         })?;
 
-        let mut clues = Vec::new();
+        let mut accused = Vec::new();
         let mut sufficient = SortedSet::new();
         for (rank, &(index, action, suspect)) in ranked.iter().enumerate() {
             let is_fault = is_fault(action);
@@ -295,10 +314,13 @@ impl Diagnosis<'_> {
             } else {
                 is_direct
             };
-            let guess =
-                if may_be_cause && !self.is_ineffective(suspect) { TOUCHING } else { UNRELATED };
+            let guess = if may_be_cause && !self.is_ineffective(suspect) {
+                Blame::Untested
+            } else {
+                Blame::Unrelated
+            };
 
-            let (mut weight, outcome) = if let Some(trial) = results.get(rank) {
+            let (mut blame, outcome) = if let Some(trial) = results.get(rank) {
                 if self.is_cured_in(trial, action, suspect) {
                     sufficient.insert(index);
                 }
@@ -308,13 +330,14 @@ impl Diagnosis<'_> {
             };
             // A step that performs a lookup reveals a failure, but does not cause it.
             if self.is_lookup_step(suspect) && self.violation.lookup.is_some() {
-                weight = UNRELATED;
+                blame = Blame::Unrelated;
             }
 
             let description = self.describe_suspect(action, suspect) + &outcome;
             let who = trace.actor_label(action).into();
             let reason = Reason { at: action.incident.at, who, description };
-            clues.push(Clue { reason, index, role_shape: Default::default(), weight });
+            let clue = Clue { reason, index, role_shape: Default::default(), weight: 0 };
+            accused.push(Accused { clue, blame });
         }
 
         let mut warnings = Vec::new();
@@ -335,7 +358,7 @@ impl Diagnosis<'_> {
                 "tested the removal of {trials} of the {n} faults and steps before the failure"
             ));
         }
-        Ok(Suspects { clues, sufficient, warnings })
+        Ok(Suspects { accused, sufficient, warnings })
     }
 
     /// Replays the run without any faults, and returns whether the same failure occurs as soon.
@@ -361,27 +384,34 @@ impl Diagnosis<'_> {
         self.plan.steps[step.index()].action.facts.has::<PerformsLookups>()
     }
 
-    /// Returns the weight of a suspect, and a clause that describes the `trial` without it. A trial
-    /// that does not incriminate the suspect ranks it just below an untested one.
-    fn weigh_trial(&self, trial: &RunResult, suspicion: Suspicion) -> (i32, String) {
+    /// Returns the blame of a suspect, and a clause that describes the `trial` without it.
+    fn weigh_trial(&self, trial: &RunResult, suspicion: Suspicion) -> (Blame, String) {
         let Suspicion { guess, is_fault, is_direct } = suspicion;
         let is_open =
             self.outcome_in(trial).is_some_and(|outcome| outcome.verdict == Verdict::Inconclusive);
-        let needed = if is_fault && is_direct { NEEDED + DIRECT_FAULT_BONUS } else { NEEDED };
+        let direct = if is_fault && is_direct { DIRECT_FAULT_BONUS } else { 0 };
+        let unconfirmed = guess.min(Blame::Unconfirmed);
         let this = if is_fault { "this fault" } else { "this step" };
         match self.violation_in(trial) {
-            None if is_open => (guess - 1, format!("; without {this}, the check is inconclusive")),
+            None if is_open => {
+                (unconfirmed, format!("; without {this}, the check is inconclusive"))
+            }
             None => {
                 let bonus = if is_fault { DECISIVE_FAULT_BONUS } else { DECISIVE_STEP_BONUS };
-                (needed + bonus, format!("; without {this}, the failure does not occur"))
+                (
+                    Blame::Necessary(direct + bonus),
+                    format!("; without {this}, the failure does not occur"),
+                )
             }
             Some(other) if !self.is_as_soon(other) => {
-                (needed, format!("; without {this}, the failure is delayed until {}", other.at))
+                let delayed =
+                    format!("; without {this}, the failure is delayed until {}", other.at);
+                (Blame::Necessary(direct), delayed)
             }
             Some(other) if !self.is_alike(other) => {
-                (TOUCHING + 1, format!("; without {this}, a different failure occurs"))
+                (Blame::Shaping, format!("; without {this}, a different failure occurs"))
             }
-            Some(_) => (guess - 1, format!("; the failure also occurs without {this}")),
+            Some(_) => (unconfirmed, format!("; the failure also occurs without {this}")),
         }
     }
 
@@ -415,11 +445,13 @@ impl Diagnosis<'_> {
     }
 }
 
-/// Returns the suspect with the highest weight. Among equals, a fault is preferred to a step, and
+/// Returns the suspect with the most blame. Among equals, a fault is preferred to a step, and
 /// then the latest, which is the nearest to the period that failed.
-fn root_cause<'a>(suspects: &'a [Clue], trace: &CausalTrace) -> Option<&'a Clue> {
-    let related = suspects.iter().filter(|clue| clue.weight > UNRELATED);
-    related.max_by_key(|clue| (clue.weight, is_fault(&trace.actions[clue.index]), clue.index))
+fn root_cause<'a>(accused: &'a [Accused], trace: &CausalTrace) -> Option<&'a Accused> {
+    let related = accused.iter().filter(|suspect| suspect.blame != Blame::Unrelated);
+    related.max_by_key(|Accused { clue, blame }| {
+        (*blame, is_fault(&trace.actions[clue.index]), clue.index)
+    })
 }
 
 fn is_fault(action: &TracedAction) -> bool {

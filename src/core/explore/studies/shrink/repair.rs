@@ -20,7 +20,8 @@ const ROUNDS_MAX: usize = 12;
 ///
 /// # Errors
 ///
-/// Returns the message of an error that cannot be fixed by removal.
+/// Fails if removal does not help, or would take an expectation or the whole scenario. Returns the
+/// loader's latest error, or an empty string if the loader has reported only notes.
 pub(super) fn load_repaired(
     loader: &Loader,
     scenario: &mut ScenarioNode,
@@ -46,7 +47,8 @@ pub(super) fn load_repaired(
         if paths.is_empty() {
             return loaded.map_err(|_| why);
         }
-        if scenario.cut(&paths) || scenario.children_of(ScenarioKeys::EXPECT).len() < expected {
+        let is_nothing_left = scenario.cut(&paths);
+        if is_nothing_left || scenario.children_of(ScenarioKeys::EXPECT).len() < expected {
             break;
         }
     }

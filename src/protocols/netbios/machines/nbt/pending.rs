@@ -100,7 +100,7 @@ impl PendingWork {
         self.tag_requests.iter().map(|request| request.timer).zip(0..).min()
     }
 
-    /// Returns the memory used, in bytes.
+    /// Returns a lower bound of the memory used, in bytes: this value and its lists of requests.
     pub(super) fn memory_bytes(&self) -> usize {
         size_of::<PendingWork>()
             + size_of_val(&*self.claims)
