@@ -2,7 +2,7 @@
 //! runs.
 
 use super::PlanBuilder;
-use crate::world::world_plan::{Boot, HostPlan};
+use crate::world::world_plan::{Boot, HostPlan, is_server};
 use winstorm_language::Keys;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::{Entry, Table};
@@ -41,7 +41,7 @@ impl<'a> PlanBuilder<'a> {
                 self.warn_no_effect(keys.cpu.entry, &why);
             }
             let own = &self.plan.hosts[host.index()];
-            if !own.has_timers() {
+            if !is_server(own) {
                 let why = format!("`{name}` is neither a server nor a cluster node");
                 self.warn_no_effect(keys.timer_phase.entry, &why);
             } else if own.boot == Boot::Off {

@@ -5,5 +5,6 @@ pub(crate) mod history;
 pub(crate) mod host_history;
 pub(crate) mod host_view;
 pub(crate) mod invariant;
+pub mod isolation;
 pub(crate) mod observations;
 pub mod serving;

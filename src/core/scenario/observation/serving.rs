@@ -14,8 +14,7 @@
 //! The clients of a cluster are those of its groups, so the cluster's plugin decides whether a node
 //! that runs no other server is unreachable. See [`Setup::update_access`](crate::Setup::update_access).
 //!
-//! A role that serves only its own subnet, such as an elected one, is not served while its host is
-//! *isolated*, which means that faults separate the host from all its peers on that subnet.
+//! A role that serves only its own subnet is subject to [isolation](super::isolation) too.
 //!
 //! [`Host::is_running`]: winstorm_sim::Host::is_running
 
@@ -23,10 +22,11 @@ use crate::plan::facts::{PartitionedHosts, PerformsLookups};
 use crate::plan::fault::Fault;
 use crate::plan::scenario_plan::Plan;
 use crate::plan::workload::{ProbeSource, WorkloadPlan};
-use crate::world::world_plan::{Boot, HostPlan, WorldPlan};
 use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
 use winstorm_sim::net::{Endpoint, InterfaceId, SubnetId};
 use winstorm_sim::{HostEventKind, HostId, HostState, ProtocolEvent, World};
+
+pub use crate::world::world_plan::is_server;
 
 /// The event emitted when a server becomes reachable (`true`) or unreachable (`false`).
 #[derive(Copy, Clone, Debug)]
@@ -39,12 +39,6 @@ impl ProtocolEvent for Reachable {}
 pub struct AccessChanged;
 
 impl ProtocolEvent for AccessChanged {}
-
-/// The event emitted when a host becomes isolated on its subnet (`true`) or ceases to be (`false`).
-#[derive(Copy, Clone, Debug)]
-pub struct Isolated(pub bool);
-
-impl ProtocolEvent for Isolated {}
 
 /// The event emitted when a host's clock has jumped or has changed its drift.
 #[derive(Copy, Clone, Debug)]
@@ -70,6 +64,16 @@ impl ProtocolEvent for BootAborted {}
 pub const ASSUMED_CLIENT: ActorId = ActorId(u32::MAX);
 
 /// Determines which servers their clients can reach.
+///
+/// The result changes only in [`update`](Self::update). The owner of the run calls:
+///
+/// - [`add_fault`](Self::add_fault) when a fault begins;
+/// - `update` after each step, and after each beginning or end of a fault;
+/// - [`add_booted`](Self::add_booted) at a host's planned boot. If the host is a new client and
+///   [`is_improved_by`](Self::is_improved_by) returns `true`, `update` follows. Updating after every
+///   boot would take time quadratic in the number of clients;
+/// - `add_booted` whenever a host has come up. If a step has powered the host on, the update after
+///   that step has already counted it.
 #[derive(Clone)]
 pub struct Reachability {
     servers: SortedMap<HostId, Tracked>,
@@ -80,6 +84,7 @@ pub struct Reachability {
 #[derive(Clone)]
 struct Tracked {
     /// The best that any client of the scenario could do. Assumed clients do not count.
+    /// While no fault affects the server, no client is examined and the value is `Reached`.
     by_clients: Reach,
     /// The index of the client at which the search for one that reaches the server begins: the client
     /// that the previous search found. The result does not depend on it.
@@ -91,7 +96,7 @@ struct Tracked {
 struct Clients {
     /// The clients, in order.
     hosts: Vec<HostId>,
-    /// Whether each of `hosts` has had its first boot.
+    /// Whether [`Reachability::add_booted`] has been called for each of `hosts`.
     has_booted: Vec<bool>,
     /// The hosts other than servers that each partition names.
     partitioned: SortedSet<Vec<HostId>>,
@@ -116,6 +121,7 @@ impl Reachability {
         let mut servers = SortedMap::new();
         let mut has_server = vec![false; plan.subnets.len()];
         for (id, host) in plan.host_refs().zip(&plan.hosts).filter(|(_, host)| is_server(host)) {
+            // The cluster's plugin judges a node that runs no other server.
             if host.has_server || plan.failover_set_of(id).is_none() {
                 servers.insert(id, Tracked { by_clients: Reach::Reached, search_from: 0 });
             }
@@ -182,6 +188,9 @@ impl Tracked {
         world: &World,
         now: SimTime,
     ) -> Reach {
+        // Without a fault on the network or the primary adapter, the server is taken to be reached.
+        // That spares the search, and a missing route would not make the server unreachable either.
+        // The other adapters are not examined, even if some clients have a route only to those.
         let mut primary = world.adapters(server).take(1);
         let is_primary_unplugged =
             primary.any(|(adapter, ..)| is_unplugged(server, adapter, world));
@@ -193,9 +202,7 @@ impl Tracked {
         let reach_from = |client| reach(server, client, port, world, now);
         self.by_clients = Reach::NoRoute;
         for index in (self.search_from..clients.hosts.len()).chain(0..self.search_from) {
-            let client = clients.hosts[index];
-            // A client that a step has powered on is added only once it is up.
-            if clients.has_booted[index] || world.host(client).state() != HostState::Off {
+            if let Some(client) = clients.if_booted(index, world) {
                 self.by_clients = self.by_clients.max(reach_from(endpoint(client, world)));
             }
             if self.by_clients == Reach::Reached {
@@ -218,6 +225,13 @@ impl Clients {
         let subnets = (0..plan.subnets.len() as u32).map(SubnetId);
         let subnets = subnets.filter(|subnet| !has_server[subnet.index()]).collect();
         Clients { has_booted: vec![false; hosts.len()], hosts, subnets, ..Clients::default() }
+    }
+
+    /// Returns the client at `index` if its first boot has begun.
+    fn if_booted(&self, index: usize, world: &World) -> Option<HostId> {
+        let client = self.hosts[index];
+        // If a step has powered the client on, `has_booted` is set only once the client is up.
+        (self.has_booted[index] || world.host(client).state() != HostState::Off).then_some(client)
     }
 
     /// Returns whether `server`, to which no client has a route, could be reached if it had
@@ -281,15 +295,6 @@ impl Reach {
 #[derive(Clone, Default)]
 struct UnreachableServers(SortedSet<HostId>);
 
-/// The hosts that are currently isolated. Only observers read this set.
-#[derive(Clone, Default)]
-struct IsolatedHosts(SortedSet<HostId>);
-
-/// Returns `true` if `host` runs a server or a program, or is a cluster node.
-pub fn is_server(host: &HostPlan) -> bool {
-    host.has_server || host.needs_registry
-}
-
 /// Returns `true` if `host` is running and reachable.
 pub fn is_serving(host: HostId, world: &World) -> bool {
     world.host(host).is_running() && !is_unreachable(host, world)
@@ -314,13 +319,6 @@ pub fn set_unreachable(server: HostId, is_cut_off: bool, world: &mut World, now:
     world.events.emit(now, server, Reachable(!is_cut_off));
 }
 
-/// Returns `true` if faults separate `host` from all its peers on its subnet. The peers are the
-/// hosts with the role [`ServiceRole::SubnetPeer`](crate::ServiceRole::SubnetPeer). If a subnet
-/// has only two such hosts, neither is ever isolated, because a split leaves two equal sides.
-pub fn is_isolated(host: HostId, world: &World) -> bool {
-    world.shared::<IsolatedHosts>().is_some_and(|all| all.0.contains(&host))
-}
-
 /// Returns `true` if `event` starts or ends a period in which a host is up but not serving. No
 /// service reports such a change, because the host is unaware of it.
 #[inline]
@@ -333,54 +331,6 @@ pub fn is_silent_change(event: &HostEventKind<'_>) -> bool {
 /// Returns the primary adapter of `host`, as an endpoint of the network.
 pub fn endpoint(host: HostId, world: &World) -> Endpoint {
     (world.host(host).subnet(), ActorId(host.0))
-}
-
-/// Determines which of `peers` are isolated, and emits [`Isolated`] for each change. Call this
-/// together with [`Reachability::update`].
-///
-/// Returns the hosts that have become isolated.
-pub fn update_isolation(
-    peers: &[HostId],
-    plan: &WorldPlan,
-    world: &mut World,
-    now: SimTime,
-) -> Vec<HostId> {
-    let mut lost = Vec::new();
-    if !world.net.may_split_a_subnet(now)
-        && world.shared::<IsolatedHosts>().is_none_or(|IsolatedHosts(hosts)| hosts.is_empty())
-    {
-        return lost;
-    }
-
-    let peers = peers.iter().filter(|&&host| !is_spare(host, plan, world));
-    let ends = peers.map(|&host| endpoint(host, world));
-    let ends = winstorm_base::sorted_by_key(ends, |&(subnet, _)| subnet);
-    for subnet in ends.chunk_by(|(subnet, _), (next, _)| subnet == next) {
-        for (index, &here) in subnet.iter().enumerate() {
-            // The next host is usually on the same side of a partition, which ends the search.
-            let mut others = subnet[index + 1..].iter().chain(&subnet[..index]);
-            let is_alone =
-                subnet.len() > 2 && others.all(|&there| world.net.is_severed(here, there, now));
-            let (_, actor) = here;
-            let host = HostId(actor.0);
-            if is_alone != is_isolated(host, world) {
-                let IsolatedHosts(isolated) = world.shared_mut::<IsolatedHosts>();
-                if is_alone {
-                    isolated.insert(host);
-                    lost.push(host);
-                } else {
-                    isolated.remove(&host);
-                }
-                world.events.emit(now, host, Isolated(is_alone));
-            }
-        }
-    }
-    lost
-}
-
-/// Returns `true` if `host` is off, and only a step can power it on.
-fn is_spare(host: HostId, plan: &WorldPlan, world: &World) -> bool {
-    plan.hosts[host.index()].boot == Boot::Off && world.host(host).state() == HostState::Off
 }
 
 /// Returns the port on which `server` serves its clients, if the host needs no other.

@@ -32,7 +32,7 @@ pub enum ServiceRole {
     /// failure.
     Resolver,
     /// The service may hold a role among the hosts of its own subnet. Its host is
-    /// [isolated](crate::observation::serving::is_isolated) while faults separate it from all
+    /// [isolated](crate::observation::isolation) while faults separate it from all
     /// its peers there.
     SubnetPeer,
 }

@@ -262,7 +262,8 @@ pub struct HostPlan {
     pub boot: Boot,
     /// Whether a protocol's server uses the host's processor and disk.
     pub has_server: bool,
-    /// Whether a protocol stores data in the host's registry.
+    /// Whether a simulated service keeps data in the host's registry or on its disk, as a WINS server,
+    /// a cluster node and a witness do. Such a host also counts as a server (`is_server`).
     pub needs_registry: bool,
     /// Whether the host obtains its address at run time, and so may be without one.
     pub obtains_address: bool,
@@ -404,7 +405,7 @@ impl WorldPlan {
     pub fn has_random_timer_phase(&self, host: HostId) -> bool {
         let own = &self.hosts[host.index()];
         own.boot == Boot::Unspecified
-            && own.has_timers()
+            && is_server(own)
             && !self.runs_program(host)
             && self.group_of(host).timer_phase.is_none()
     }
@@ -439,11 +440,6 @@ impl HostPlan {
         }
     }
 
-    /// Returns `true` if the host is a server or a cluster node, whose timers can have a phase.
-    pub(crate) fn has_timers(&self) -> bool {
-        self.has_server || self.needs_registry
-    }
-
     /// Returns the subnet and address of each adapter, starting with the primary one.
     pub fn adapters(&self) -> impl Iterator<Item = (SubnetId, Ipv4Addr)> {
         let more = self.interfaces.iter().map(|adapter| (adapter.subnet, adapter.address));
@@ -459,4 +455,12 @@ impl HostPlan {
     pub fn has_address(&self, address: Ipv4Addr) -> bool {
         self.adapters().any(|(_, own)| own == address)
     }
+}
+
+/// Returns `true` if `host` runs a simulated or external server, or is a cluster node or witness.
+///
+/// Such a host is never counted as a client, and its timers can have a phase.
+pub fn is_server(host: &HostPlan) -> bool {
+    // A node or witness need not have a server that uses its processor, but it always stores data.
+    host.has_server || host.needs_registry
 }

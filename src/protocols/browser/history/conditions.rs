@@ -35,7 +35,7 @@ use winstorm_language::document::{Entry, Item, Span, Table, Toml};
 use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::key;
 use winstorm_language::{Keys, Spanned, Value};
-use winstorm_scenario::observation::serving::{Isolated, is_isolated};
+use winstorm_scenario::observation::isolation::{Isolated, is_isolated};
 use winstorm_scenario::{
     Condition, ConditionEvaluation, DependsOnHistory, HostTarget, IntervalCondition, Keyword,
     Offenders, Plan, PlanBuilder, View, amounts, hosts_by_name, keyword, table_keyword,

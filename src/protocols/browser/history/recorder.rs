@@ -17,7 +17,7 @@ use crate::machines::io::{ElectionCause, ListKind};
 use crate::machines::wire::browse::FrameKind;
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap, SortedSet, keyword_of};
-use winstorm_scenario::observation::serving::Isolated;
+use winstorm_scenario::observation::isolation::Isolated;
 use winstorm_scenario::{Detail, History, Plan, Recording, View};
 use winstorm_sim::{HostEvent, HostEventKind, HostId};
 use winstorm_wire::NetbiosName;

@@ -21,9 +21,8 @@ use crate::run::schedule::{Course, Schedule};
 use std::sync::Arc;
 use winstorm_base::{Event, RngStreamPool, Scheduler, SimTime, prefetch};
 use winstorm_scenario::metrics::IncidentKind;
-use winstorm_scenario::observation::serving::{
-    BootAborted, Reachability, endpoint, update_isolation,
-};
+use winstorm_scenario::observation::isolation::update_isolation;
+use winstorm_scenario::observation::serving::{BootAborted, Reachability, endpoint};
 use winstorm_scenario::{
     ActionContext, ActionState, Boot, DrawnFault, EntryRef, Occurrence, Plan, PlanActors,
     ProbeSource, ServiceRole, StepRef, WorkloadRef,

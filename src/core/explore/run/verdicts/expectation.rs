@@ -13,9 +13,8 @@ use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::lookups::LookupResult;
-use winstorm_scenario::observation::serving::{
-    AccessChanged, Hung, Isolated, Reachable, is_silent_change,
-};
+use winstorm_scenario::observation::isolation::Isolated;
+use winstorm_scenario::observation::serving::{AccessChanged, Hung, Reachable, is_silent_change};
 use winstorm_scenario::{
     CompletedLookup, ConditionEvaluation, EffectCheck, ExpectKind, ExpectPlan, Level, Offenders,
     Period, View,
