@@ -10,7 +10,7 @@ use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::lookups::{Lookup, LookupCounts, LookupResult};
 use winstorm_scenario::metrics::losses::Losses;
 use winstorm_scenario::{CompletedLookup, HostHistory, Occurrence, Plan};
-use winstorm_sim::HostId;
+use winstorm_sim::{HostId, World};
 
 /// The maximum number of recent fault occurrences that are searched for the cause when a client
 /// gives up on a server.
@@ -58,12 +58,10 @@ impl LookupHistory {
             && lookup.answer != LookupResult::ClientDown
         {
             impact.looked_up(plan, completed);
+            // The target of a lookup need not be a host.
+            let is_up = |host: HostId| host.index() < plan.hosts.len() && hosts.is_up(host);
             impact.check_addresses(completed, |host| {
-                // The target of a lookup need not be a host.
-                let is_up = host.index() < plan.hosts.len() && hosts.is_up(host);
-                let address = || faults.world.host(host).address();
-                is_up
-                    && (address().is_unspecified() || faults.world.unrouted_network(host).is_some())
+                is_up(host) && !has_routed_address(host, faults.world)
             });
         }
         ended_loss
@@ -80,6 +78,9 @@ impl LookupHistory {
     }
 
     /// Records that a client has given up on the server for whose host `is_server` returns `true`.
+    /// The time is charged to the latest fault on that host that is still in effect, if there is one.
+    ///
+    /// `occurrences` must be in order of start time, and may include those that are still to come.
     pub(crate) fn record_detection(
         &mut self,
         now: SimTime,
@@ -97,6 +98,11 @@ impl LookupHistory {
             times.record_duration(now.since(fault.from));
         }
     }
+}
+
+/// Returns `true` if `host` has an address that routers serve, unlike a self-assigned one.
+fn has_routed_address(host: HostId, world: &World) -> bool {
+    !world.host(host).address().is_unspecified() && world.unrouted_network(host).is_none()
 }
 
 /// Returns the length of the time windows in which lookups are counted for charts. The length is a

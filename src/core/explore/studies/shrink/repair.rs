@@ -18,17 +18,20 @@ const ROUNDS_MAX: usize = 12;
 /// Loads `scenario` in place of the original scenario. Nodes for which the loader reports an
 /// error or a new note are removed, and loading is retried. A note is new if it is not in `known`.
 ///
+/// Returns the plan of what is left in `scenario`. The plan can still have new notes, if they point
+/// at no node that may be removed.
+///
 /// # Errors
 ///
 /// Fails if removal does not help, or would take an expectation or the whole scenario. Returns the
-/// loader's latest error, or an empty string if the loader has reported only notes.
+/// loader's latest error, or `None` if the loader has reported only notes.
 pub(super) fn load_repaired(
     loader: &Loader,
     scenario: &mut ScenarioNode,
     known: &[Note],
-) -> Result<Plan, String> {
+) -> Result<Plan, Option<String>> {
     let expected = scenario.children_of(ScenarioKeys::EXPECT).len();
-    let mut why = String::new();
+    let mut latest_error = None;
     for _ in 0..ROUNDS_MAX {
         let text = toml_of(scenario);
         let loaded = loader.load(&text, &[], &[]).map(|sweep| sweep.plan);
@@ -39,20 +42,23 @@ pub(super) fn load_repaired(
                 own.filter(is_new).map(|note| offset_of(note, &text)).collect()
             }
             Err(diagnostics) => {
-                why = diagnostics.sorted().first().map_or(why, |first| first.message.clone());
-                diagnostics.sorted().iter().map(|diagnostic| diagnostic.span.start).collect()
+                let errors = diagnostics.sorted();
+                if let Some(first) = errors.first() {
+                    latest_error = Some(first.message.clone());
+                }
+                errors.iter().map(|error| error.span.start).collect()
             }
         };
         let paths = to_cut(scenario, &text, &offsets);
         if paths.is_empty() {
-            return loaded.map_err(|_| why);
+            return loaded.map_err(|_| latest_error);
         }
         let is_nothing_left = scenario.cut(&paths);
         if is_nothing_left || scenario.children_of(ScenarioKeys::EXPECT).len() < expected {
             break;
         }
     }
-    Err(why)
+    Err(latest_error)
 }
 
 /// Returns the paths of the scenario nodes to remove, given their byte `offsets` in the scenario's
@@ -68,19 +74,28 @@ fn to_cut(scenario: &ScenarioNode, text: &str, offsets: &[u32]) -> Vec<NodePath>
     paths.filter(|path| !exempt.contains(&scenario.section(path))).collect()
 }
 
+/// Returns the path from `node` to its deepest descendant whose key or value contains the byte
+/// `offset`. `item` is `node` as it was parsed from the text, and supplies the spans.
 fn innermost(node: &ScenarioNode, item: &Item, offset: u32) -> Option<NodePath> {
-    let has = |span: Span| (span.start..span.end).contains(&offset);
-    node.children.iter().enumerate().find_map(|(place, part)| {
-        let inner = match node.form {
-            NodeForm::List => item.items().get(place)?,
-            _ => item.keys().get(&part.key)?,
+    let has_offset = |span: Span| (span.start..span.end).contains(&offset);
+    for (index, child) in node.children.iter().enumerate() {
+        let parsed = match node.form {
+            NodeForm::List => item.items().get(index),
+            _ => item.keys().get(&child.key),
         };
-        let is_here = has(inner.span) || item.keys().key_span(&part.key).is_some_and(has);
-        let rest = innermost(part, inner, offset).or(is_here.then(Vec::new))?;
-        Some([vec![place], rest].concat())
-    })
+        let Some(parsed) = parsed else { continue };
+        if let Some(mut path) = innermost(child, parsed, offset) {
+            path.insert(0, index);
+            return Some(path);
+        }
+        if has_offset(parsed.span) || item.keys().key_span(&child.key).is_some_and(has_offset) {
+            return Some(vec![index]);
+        }
+    }
+    None
 }
 
+/// Returns the byte offset of `note` in `text`. A note counts lines and characters from 1.
 fn offset_of(note: &Note, text: &str) -> u32 {
     let lines = text.split_inclusive('\n').take(note.line.saturating_sub(1) as usize);
     let start: usize = lines.map(str::len).sum();
