@@ -1,4 +1,20 @@
 //! One traced process: its registers, its memory and its stops. See ptrace(2).
+//!
+//! [`Tracee::resume`] runs a process until its filter intercepts a call. The tracer may then
+//! [`execute`](Tracee::execute) any number of calls of its own, and settles the intercepted call in
+//! one of three ways before it resumes the process:
+//!
+//! | method | the intercepted call |
+//! |---|---|
+//! | [`pass_on`](Tracee::pass_on) | is executed by the kernel |
+//! | [`complete`](Tracee::complete) | returns a given result |
+//! | [`rewind`](Tracee::rewind) | is made again, and so is intercepted again |
+//!
+//! These four methods start from the registers that were saved at the interception, so the process
+//! must not have run its own code since. Two other stops meet that condition:
+//!
+//! - the end of a `fork`, to which [`Tracee::step`] leads by way of [`Stop::Forked`];
+//! - a [`Stop::Signal`] directly after `rewind`, where `complete` interrupts the call.
 
 #![expect(unsafe_code, reason = "the safe wrappers of `nix` cannot represent real-time signals")]
 
@@ -18,6 +34,11 @@ use std::process::ExitStatus;
 const SYSCALL_BYTES: u64 = 2;
 /// The system call number that makes the kernel skip a call.
 const NO_CALL: u64 = u64::MAX;
+/// The signal that reports a [`Stop::CallBoundary`]. `PTRACE_O_TRACESYSGOOD` sets the high bit, which
+/// tells it from a real `SIGTRAP`.
+const CALL_BOUNDARY_SIGNAL: c_int = libc::SIGTRAP | 0x80;
+/// The position of the `PTRACE_EVENT_*` number in a status from waitpid(2).
+const EVENT_SHIFT: u32 = 16;
 /// The distance of [`Tracee::scratch`] from the stack pointer. The top 128 bytes are the red zone.
 const SCRATCH_OFFSET: u64 = 2048;
 /// The size of the memory at [`Tracee::scratch`].
@@ -65,16 +86,28 @@ impl Mapping {
     }
 }
 
+/// How far a process has come with the call that was intercepted last.
+#[derive(Copy, Clone, PartialEq, Debug)]
+enum CallStage {
+    /// No call has been intercepted since the process was created or loaded an executable.
+    NoCall,
+    /// The kernel has not begun the call, which can still be replaced or skipped.
+    Entering,
+    /// The process has moved on, so another call needs the `syscall` instruction to be repeated.
+    Passed,
+}
+
 /// A process that is stopped between the methods of this type. Dropping it kills the process.
 pub(super) struct Tracee {
     pub pid: pid_t,
     memory: File,
     /// The result of pidfd_open(2), which needs Linux 5.3.
     handle: Option<OwnedFd>,
-    /// The registers at the last [`Stop::Intercepted`] or [`Stop::Executed`].
+    /// The registers at the last intercepted call, or at the start of the process or its executable
+    /// if that came later. Changing the registers of the process does not change this copy.
     registers: user_regs_struct,
-    /// Whether the intercepted call can still be replaced or skipped.
-    is_entering: bool,
+    stage: CallStage,
+    /// The exit status, once the process has ended and has been reaped.
     status: Option<ExitStatus>,
 }
 
@@ -83,11 +116,12 @@ impl Tracee {
     pub(super) fn new(pid: pid_t) -> io::Result<Tracee> {
         // SAFETY: The structure consists of integers.
         let registers = unsafe { std::mem::zeroed() };
+        // `open_image` replaces this placeholder and the registers once the process has stopped.
         let memory = File::open("/dev/null")?;
         // SAFETY: The call takes no pointers, and returns a new descriptor.
         let handle = unsafe { own(libc::syscall(libc::SYS_pidfd_open, pid, 0)) };
         let mut tracee =
-            Tracee { pid, memory, handle, registers, is_entering: false, status: None };
+            Tracee { pid, memory, handle, registers, stage: CallStage::NoCall, status: None };
         tracee.wait()?;
         let options = libc::PTRACE_O_EXITKILL
             | libc::PTRACE_O_TRACECLONE
@@ -96,17 +130,19 @@ impl Tracee {
             | libc::PTRACE_O_TRACESECCOMP
             | libc::PTRACE_O_TRACESYSGOOD
             | libc::PTRACE_O_TRACEVFORK;
-        tracee.control(libc::PTRACE_SETOPTIONS, options)?;
+        // SAFETY: The request takes an integer.
+        unsafe { tracee.request(libc::PTRACE_SETOPTIONS, options as usize)? };
         tracee.open_image().map(|()| tracee)
     }
 
     /// Delivers `signal` unless it is 0, and runs the process until its next stop.
     pub(super) fn resume(&mut self, signal: c_int) -> io::Result<Stop> {
-        self.control(libc::PTRACE_CONT, signal)?;
+        self.leave_entry();
+        // SAFETY: The request takes an integer.
+        unsafe { self.request(libc::PTRACE_CONT, signal as usize)? };
         let stop = self.wait()?;
-        self.is_entering = stop == Stop::Intercepted;
         match stop {
-            Stop::Intercepted => self.registers = self.current_registers()?,
+            Stop::Intercepted => self.save_call()?,
             Stop::Executed => self.open_image()?,
             _ => {}
         }
@@ -115,19 +151,18 @@ impl Tracee {
 
     /// Runs the process until it enters or leaves a call, or stops for another reason.
     pub(super) fn step(&mut self) -> io::Result<Stop> {
-        self.is_entering = false;
-        self.control(libc::PTRACE_SYSCALL, 0)?;
+        self.leave_entry();
+        // SAFETY: The request takes an integer.
+        unsafe { self.request(libc::PTRACE_SYSCALL, 0)? };
         self.wait()
     }
 
     /// Runs a process that has no filter yet until it enters a call, which then counts as intercepted.
     pub(super) fn run_to_first_call(&mut self) -> io::Result<()> {
         match self.step()? {
-            Stop::CallBoundary => self.is_entering = true,
-            other => return Err(io::Error::other(format!("unexpected stop: {other:?}"))),
+            Stop::CallBoundary => self.save_call(),
+            other => Err(io::Error::other(format!("unexpected stop: {other:?}"))),
         }
-        self.registers = self.current_registers()?;
-        Ok(())
     }
 
     /// Returns the number and the arguments of the intercepted call.
@@ -137,20 +172,23 @@ impl Tracee {
     }
 
     /// Executes a call in the process instead of the intercepted one, and returns its result, which is
-    /// a negated error number on failure. The call must not block.
+    /// a negated error number on failure, and `-EINTR` if the process ends. The call must not block.
     pub(super) fn execute(&mut self, number: c_long, arguments: &[u64]) -> io::Result<i64> {
         let [rdi, rsi, rdx, r10, r8, r9] =
             std::array::from_fn(|index| *arguments.get(index).unwrap_or(&0));
         let registers = user_regs_struct { rdi, rsi, rdx, r10, r8, r9, ..self.registers };
-        let (registers, mut boundaries) = if self.is_entering {
+        let (registers, mut boundaries) = if self.is_entering() {
+            // The call takes the place of the intercepted one, so only its exit is still to come.
             (user_regs_struct { orig_rax: number as u64, ..registers }, 1)
         } else {
+            // The process repeats the `syscall` instruction, and stops at the entry and the exit.
             (before_call(registers, number as u64), 2)
         };
         self.set_registers(registers)?;
         while boundaries > 0 {
             match self.step()? {
                 Stop::CallBoundary => boundaries -= 1,
+                // The filter may intercept this call too, between its entry and its exit.
                 Stop::Intercepted => {}
                 Stop::Ended(_) => return Ok((-libc::EINTR).into()),
                 other => return Err(io::Error::other(format!("unexpected stop: {other:?}"))),
@@ -161,9 +199,10 @@ impl Tracee {
 
     /// Lets the kernel execute the intercepted call as it is.
     pub(super) fn pass_on(&mut self) -> io::Result<()> {
-        if self.is_entering {
+        if self.is_entering() {
             return Ok(());
         }
+        // An `execute` has taken the place of the call.
         let (number, arguments) = self.call();
         let result = self.execute(number, &arguments)?;
         self.complete(result)
@@ -171,12 +210,13 @@ impl Tracee {
 
     /// Makes the intercepted call return `result` when the process resumes.
     pub(super) fn complete(&mut self, result: i64) -> io::Result<()> {
-        let orig_rax = if self.is_entering { NO_CALL } else { self.registers.orig_rax };
+        let orig_rax = if self.is_entering() { NO_CALL } else { self.registers.orig_rax };
         self.set_registers(user_regs_struct { rax: result as u64, orig_rax, ..self.registers })
     }
 
     /// Makes the process repeat the intercepted call when it resumes.
     pub(super) fn rewind(&mut self) -> io::Result<()> {
+        self.assert_has_call();
         self.set_registers(before_call(self.registers, self.registers.orig_rax))
     }
 
@@ -295,7 +335,33 @@ impl Tracee {
         self.memory.write_all_at(bytes, address).or(Err(nix::Error::EFAULT))
     }
 
+    fn assert_has_call(&self) {
+        assert_ne!(self.stage, CallStage::NoCall, "the saved registers are not those of a call");
+    }
+
+    /// Returns whether the intercepted call, which must exist, can still be replaced or skipped.
+    fn is_entering(&self) -> bool {
+        self.assert_has_call();
+        self.stage == CallStage::Entering
+    }
+
+    /// Makes the call that the process is entering the intercepted one.
+    fn save_call(&mut self) -> io::Result<()> {
+        self.stage = CallStage::Entering;
+        self.registers = self.current_registers()?;
+        Ok(())
+    }
+
+    /// Records that the process is about to run.
+    fn leave_entry(&mut self) {
+        if self.stage == CallStage::Entering {
+            self.stage = CallStage::Passed;
+        }
+    }
+
+    /// Opens the memory and saves the registers of a process that is new or has a new executable.
     fn open_image(&mut self) -> io::Result<()> {
+        self.stage = CallStage::NoCall;
         self.memory =
             File::options().read(true).write(true).open(format!("/proc/{}/mem", self.pid))?;
         self.registers = self.current_registers()?;
@@ -316,18 +382,19 @@ impl Tracee {
         if !libc::WIFSTOPPED(status) {
             return Ok(Stop::Ended(*self.status.insert(ExitStatus::from_raw(status))));
         }
-        Ok(match (status >> 16, libc::WSTOPSIG(status)) {
+        Ok(match (status >> EVENT_SHIFT, libc::WSTOPSIG(status)) {
             (libc::PTRACE_EVENT_SECCOMP, _) => Stop::Intercepted,
             (libc::PTRACE_EVENT_EXEC, _) => Stop::Executed,
-            (0, signal) if signal == libc::SIGTRAP | 0x80 => Stop::CallBoundary,
+            (0, CALL_BOUNDARY_SIGNAL) => Stop::CallBoundary,
             (0, signal) => Stop::Signal(signal),
-            _ => {
+            (libc::PTRACE_EVENT_CLONE | libc::PTRACE_EVENT_FORK | libc::PTRACE_EVENT_VFORK, _) => {
                 let mut child = 0u64;
                 // SAFETY: The request writes one `unsigned long`.
                 unsafe { self.request(libc::PTRACE_GETEVENTMSG, &raw mut child as usize)? };
                 // The request has no effect if the process was killed meanwhile.
                 if child == 0 { self.wait()? } else { Stop::Forked(child as pid_t) }
             }
+            (event, _) => unreachable!("`Tracee::new` does not ask for the event {event}"),
         })
     }
 
@@ -341,11 +408,6 @@ impl Tracee {
     fn set_registers(&self, registers: user_regs_struct) -> io::Result<()> {
         // SAFETY: The request reads one `user_regs_struct`.
         unsafe { self.request(libc::PTRACE_SETREGS, &raw const registers as usize) }
-    }
-
-    fn control(&self, request: c_uint, value: c_int) -> io::Result<()> {
-        // SAFETY: All callers pass a request that takes an integer.
-        unsafe { self.request(request, value as usize) }
     }
 
     /// Makes a request. If the process has been killed, does nothing; the next wait reports that.
