@@ -1,9 +1,13 @@
-//! Hardware addresses of simulated DHCP clients, and the broadcast topics derived from them.
+//! How messages reach simulated hosts: the hardware addresses of clients, the broadcast topics
+//! derived from them, and the sending of a server's or relay agent's messages.
 
 use crate::machines::client_id::ClientId;
+use crate::machines::destination::Destination;
 use crate::machines::message::{CLIENT_PORT, HardwareAddress, SERVER_PORT};
+use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_scenario::Plan;
-use winstorm_sim::{Addressees, HostId, Topic, World};
+use winstorm_sim::net::PacketHeader;
+use winstorm_sim::{Addressees, HostContext, HostId, Topic, World};
 
 /// The broadcast topic to which servers and relay agents subscribe.
 pub(super) const SERVERS: Topic = [0; 16];
@@ -18,6 +22,24 @@ pub(super) fn open_ports(world: &mut World) {
         let adapter = bytes.get(CHADDR_OFFSET..).and_then(<[u8]>::first_chunk);
         adapter.map_or(Addressees::NoHosts, |adapter| Addressees::All(topic_of(*adapter)))
     });
+}
+
+/// Sends a message of a server or relay agent from the adapter with address `from`, or from the
+/// primary adapter if none has that address.
+///
+/// Simulated subnets have no hardware addressing, so a client without an address is reached by a
+/// broadcast that only it receives.
+pub(super) fn send(from: Ipv4Addr, to: Destination, bytes: &[u8], cx: &mut HostContext<'_>) {
+    let to = match to {
+        Destination::Host(to) => to,
+        Destination::Adapter { .. } | Destination::Subnet => {
+            SocketAddrV4::new(Ipv4Addr::BROADCAST, CLIENT_PORT)
+        }
+    };
+    let adapter = cx.adapters().find(|&(.., address)| address == from);
+    let (interface_id, ..) = adapter.unwrap_or_else(|| cx.adapter());
+    let header = PacketHeader::udp(SocketAddrV4::new(from, SERVER_PORT), to);
+    cx.send(interface_id, &header, bytes);
 }
 
 pub(super) fn topic_of(adapter: [u8; 6]) -> Topic {

@@ -1,16 +1,15 @@
 //! The relay agent service of a simulated host or router, which forwards client messages to servers
 //! on other subnets.
 
-use super::addressing::{SERVERS, open_ports};
-use crate::machines::destination::Destination;
-use crate::machines::message::{CLIENT_PORT, SERVER_PORT};
+use super::addressing::{SERVERS, open_ports, send};
+use crate::machines::message::SERVER_PORT;
 use crate::machines::relay::{RelayAgent, RelayConfig, RelayInput, RelayOutput};
-use std::net::{Ipv4Addr, SocketAddrV4};
+use std::net::Ipv4Addr;
 use winstorm_base::{Machine, SimTime, SortedSet, SpareOutbox};
 use winstorm_scenario::{InstalledService, WorldPlan};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::kernel::Kernel;
-use winstorm_sim::net::{PacketHeader, SubnetId};
+use winstorm_sim::net::SubnetId;
 use winstorm_sim::{
     Cloner, HostContext, HostId, HostState, Received, Service, ServiceProcess, StopKind,
     Subscription, World,
@@ -44,10 +43,11 @@ struct Relay {
 }
 
 impl Relay {
+    /// Sets the subscription to the broadcasts of clients on the subnet of every adapter.
     fn listen(&self, how: Subscription, cx: &mut HostContext<'_>) {
-        let all: Vec<_> = cx.adapters().map(|(_, on, _)| on).collect();
-        for on in all {
-            cx.listen(on, SERVER_PORT, SERVERS, how);
+        let subnets: Vec<_> = cx.adapters().map(|(_, subnet, _)| subnet).collect();
+        for subnet in subnets {
+            cx.listen(subnet, SERVER_PORT, SERVERS, how);
         }
     }
 }
@@ -66,15 +66,19 @@ impl Service for Relay {
         received: &Received<'_>,
         cx: &mut HostContext<'_>,
     ) -> Option<CpuWork> {
-        let interface =
-            if received.broadcast { cx.receiving_adapter(received)?.2 } else { *received.to.ip() };
+        let own_address = if received.broadcast {
+            let (.., address) = cx.receiving_adapter(received)?;
+            address
+        } else {
+            *received.to.ip()
+        };
         let now = cx.now();
         let agent = self.agent.as_mut()?;
         let mut out = cx.shared::<SpareOutbox<_>>().take();
-        agent.handle(RelayInput { interface, bytes: received.bytes }, now, &mut out);
+        agent.handle(RelayInput { interface: own_address, bytes: received.bytes }, now, &mut out);
         for item in &out.items {
-            let RelayOutput::Send { interface, to, bytes } = item;
-            send(*interface, *to, out.bytes(*bytes), cx);
+            let RelayOutput::Send { interface: from, to, bytes } = item;
+            send(*from, *to, out.bytes(*bytes), cx);
         }
         cx.shared::<SpareOutbox<_>>().put_back(out);
         None
@@ -96,7 +100,9 @@ impl Service for Relay {
     }
 
     fn restart(&mut self, cx: &mut HostContext<'_>) {
-        if std::mem::take(&mut self.has_crashed) && !cx.adapter().2.is_unspecified() {
+        let (.., address) = cx.adapter();
+        // Without an address, the agent starts when the host gets one.
+        if std::mem::take(&mut self.has_crashed) && !address.is_unspecified() {
             self.boot(cx);
         }
     }
@@ -124,23 +130,9 @@ impl Service for Relay {
         let host = cx.host();
         cx.shared::<RelayHosts>().0.remove(&host);
         self.agent = None;
-        self.has_crashed &= cx.host_state() != HostState::Off;
-    }
-}
-
-/// Sends a message of a server or relay agent from the adapter with address `from`.
-///
-/// Simulated subnets have no hardware addressing, so a client without an address is reached by a
-/// broadcast that only it receives.
-pub(crate) fn send(from: Ipv4Addr, to: Destination, bytes: &[u8], cx: &mut HostContext<'_>) {
-    let to = match to {
-        Destination::Host(to) => to,
-        Destination::Adapter { .. } | Destination::Subnet => {
-            SocketAddrV4::new(Ipv4Addr::BROADCAST, CLIENT_PORT)
+        // A reboot starts a crashed agent again. The mere loss of the address does not.
+        if cx.host_state() == HostState::Off {
+            self.has_crashed = false;
         }
-    };
-    let adapter = cx.adapters().find(|(.., own)| *own == from);
-    let interface = adapter.unwrap_or_else(|| cx.adapter()).0;
-    let header = PacketHeader::udp(SocketAddrV4::new(from, SERVER_PORT), to);
-    cx.send(interface, &header, bytes);
+    }
 }

@@ -4,9 +4,9 @@
 //! As a cluster resource, the server runs on the node that owns its group and keeps the file on the
 //! shared disk. Changed options follow it in its checkpointed registry key (KB 816913).
 
-use super::addressing::{SERVERS, open_ports};
+use super::addressing::{SERVERS, open_ports, send};
 use super::events;
-use super::relay::{RelayHosts, send};
+use super::relay::RelayHosts;
 use crate::machines::message::SERVER_PORT;
 use crate::machines::options::Options;
 use crate::machines::server::{
