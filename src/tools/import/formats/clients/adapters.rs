@@ -7,7 +7,7 @@ use crate::facts::{ClientFact, Export, OptionFacts};
 use crate::formats::text::fields::contains_any;
 use crate::formats::text::lines::{ExportLine, LineIssue};
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, sorted_by_key, unique_in_order};
+use winstorm_base::{Prefix, sort_by_key, sorted_by_key, unique_in_order};
 use winstorm_wire::is_host_address;
 
 /// Fragments of the names and descriptions of adapters that lead to a network inside the computer.
@@ -99,7 +99,13 @@ impl Export {
         mut client: ClientFact,
         adapters: Vec<Adapter>,
     ) {
-        let adapters = self.real_adapters(adapters);
+        let mut adapters = self.real_adapters(adapters);
+        self.remove_vmware_wins(&mut adapters);
+        // The first adapter is the main one. Above all it should be no tunnel, then it should have
+        // a default gateway, and then NetBIOS. Adapters that tie keep the order of the listing.
+        sort_by_key(&mut adapters, |adapter| {
+            (adapter.is_tunnel(), !adapter.has_gateway(), !adapter.has_netbios())
+        });
         let name = client.name.as_deref().unwrap_or_default();
         if name.chars().any(|c| self.code_page.encode(c).is_none()) {
             let why = "the computer's name is not in the OEM code page; select it with --code-page";
@@ -134,8 +140,8 @@ impl Export {
         self.clients.push(ClientFact { by_dhcp: main.by_dhcp, ..client });
     }
 
-    /// Returns the adapters that connect a computer to a real network, beginning with the one that
-    /// has the default gateway. All other adapters are reported.
+    /// Returns the adapters that connect a computer to a real network, with only their usable
+    /// addresses. All other adapters are reported.
     fn real_adapters<'a>(&mut self, all: Vec<Adapter<'a>>) -> Vec<Adapter<'a>> {
         let mut real = Vec::new();
         for mut adapter in all {
@@ -157,53 +163,72 @@ impl Export {
             };
             self.warn(adapter.line, LineIssue::left_out(why));
         }
+        // A mere guess must not leave the computer without an adapter.
         if !real.iter().all(Adapter::looks_virtual) {
             for adapter in real.extract_if(.., |adapter| adapter.looks_virtual()) {
                 let why = "assumed to be a virtual network inside the computer, and left out";
                 self.warn(adapter.line, LineIssue::guessed(why));
             }
         }
-        for adapter in real.iter_mut().filter(|adapter| adapter.is_behind_vmware_nat()) {
+        real
+    }
+
+    /// Removes and reports each WINS server that is only VMware's NAT device.
+    fn remove_vmware_wins(&mut self, adapters: &mut [Adapter]) {
+        for adapter in adapters.iter_mut().filter(|adapter| adapter.is_behind_vmware_nat()) {
             adapter.options.wins = Some(Vec::new());
             let why = "the WINS server is VMware's NAT device and is left out; this guest resolves \
                        names through its host";
             self.warn(adapter.line, LineIssue::warning(why));
         }
-        sorted_by_key(real, |adapter| {
-            (adapter.is_tunnel(), !adapter.has_gateway(), !adapter.has_netbios())
-        })
     }
 }
 
 /// Merges the options of all `adapters`, of which `main` is the first, into those of `client`.
+///
+/// An option that no adapter sets keeps the value of the computer as a whole.
 fn merge_options(client: &mut ClientFact, main: &Adapter, adapters: &[Adapter]) {
-    let bound = Vec::from_iter(adapters.iter().filter(|adapter| adapter.has_netbios()));
-    // A connected VPN's DNS servers are queried first.
-    let for_dns = sorted_by_key(adapters, |adapter| !adapter.is_tunnel());
-    let dns =
-        [&client.options.dns].into_iter().chain(for_dns.iter().map(|adapter| &adapter.options.dns));
-    let wins = merge_servers(bound.iter().map(|adapter| &adapter.options.wins), main);
-    let suffixes = adapters.iter().map(|adapter| &adapter.options.domain);
-    let suffixes = [&client.options.domain].into_iter().chain(suffixes).flatten();
-    let suffixes = unique_in_order(suffixes.cloned());
-    let is_enabled = bound.iter().any(|adapter| adapter.options.netbios == Some(true));
+    // The computer's own DNS servers come first, and then those of a connected VPN, which are
+    // queried before those of the other adapters.
+    let tunnels_first = sorted_by_key(adapters, |adapter| !adapter.is_tunnel());
+    let mut dns_lists = vec![&client.options.dns];
+    dns_lists.extend(tunnels_first.iter().map(|adapter| &adapter.options.dns));
+
+    // The computer's own DNS suffix comes before those of its connections.
+    let mut suffixes = Vec::from_iter(client.options.domain.clone());
+    suffixes.extend(adapters.iter().filter_map(|adapter| adapter.options.domain.clone()));
+    let suffixes = unique_in_order(suffixes.into_iter());
+
     let options = OptionFacts {
-        wins: if bound.is_empty() { Some(Vec::new()) } else { wins },
-        netbios: (is_enabled || bound.is_empty()).then_some(is_enabled),
-        netbios_scope: bound.iter().find_map(|adapter| adapter.options.netbios_scope.clone()),
+        // The gateway of a tunnel is not a router on the computer's subnet.
         router: if main.is_tunnel() { None } else { main.options.router },
-        dns: merge_servers(dns, main),
+        dns: merge_servers(dns_lists.into_iter(), main),
         domain: suffixes.first().cloned(),
-        alternatives: bound
-            .iter()
-            .flat_map(|adapter| adapter.options.alternatives.clone())
-            .collect(),
-        ..OptionFacts::default()
+        ..netbios_options(main, adapters)
     };
+    // Without a search list of its own, Windows tries every suffix.
     if client.search.is_empty() && suffixes.len() > 1 {
         client.search = suffixes;
     }
     client.options = options.or(&client.options);
+}
+
+/// Merges the NetBIOS options and the alternatives of those `adapters` on which NetBIOS is not disabled.
+fn netbios_options(main: &Adapter, adapters: &[Adapter]) -> OptionFacts {
+    let bound = adapters.iter().filter(|adapter| adapter.has_netbios());
+    let bound = Vec::from_iter(bound.map(|adapter| &adapter.options));
+    if bound.is_empty() {
+        // The empty list overrides any WINS servers of the computer as a whole.
+        return OptionFacts { wins: Some(Vec::new()), netbios: Some(false), ..Default::default() };
+    }
+    OptionFacts {
+        wins: merge_servers(bound.iter().map(|options| &options.wins), main),
+        // The setting stays unknown unless an adapter states it.
+        netbios: bound.iter().find_map(|options| options.netbios),
+        netbios_scope: bound.iter().find_map(|options| options.netbios_scope.clone()),
+        alternatives: bound.iter().flat_map(|options| options.alternatives.clone()).collect(),
+        ..OptionFacts::default()
+    }
 }
 
 /// Joins lists of servers, replacing 127.0.0.1 with the address of `main`. Returns `None` if no

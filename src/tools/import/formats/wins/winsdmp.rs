@@ -9,11 +9,16 @@ use crate::facts::{Export, RecordFact};
 use crate::formats::text::fields;
 use crate::formats::text::fields::{address, number, number_in};
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult, lines};
+use std::cmp::Ordering;
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::Suffix;
 
 /// The value that a WINSDMP line has in its length field if the name has no NetBIOS scope.
 const UNSCOPED_LENGTH: u32 = 17;
+
+/// The common suffixes whose two decimal digits would be an unusual suffix in hexadecimal.
+const TELLING_SUFFIXES: [Suffix; 4] =
+    [Suffix::DOMAIN_MASTER, Suffix::DOMAIN_CONTROLLERS, Suffix::LOCAL_MASTER, Suffix::SERVER];
 
 pub(crate) fn is_typical(line: &str) -> bool {
     split(line).is_some_and(|(owner, ..)| address(owner).is_ok())
@@ -40,26 +45,51 @@ struct Radixes {
 }
 
 /// Infers the radixes from the file, because they are not documented.
+///
+/// Each record whose suffix suggests a radix votes for that radix, and the majority decides. A tie
+/// means decimal, unless a version has a letter. Versions are hexadecimal if one has a letter, and
+/// otherwise have the radix of the suffixes.
 fn infer_radixes(text: &str, export: &mut Export) -> Radixes {
-    let has_letter =
-        |word: &str| number_in::<u32>(word, 16).is_ok() && word.parse::<u32>().is_err();
-    let mut decimal = 0;
-    let mut hexadecimal = 0;
-    let mut matters = false;
-    let mut lettered_version = false;
+    let mut decimal_votes = 0usize;
+    let mut hexadecimal_votes = 0;
+    let mut has_several_digits = false;
+    let mut has_lettered_version = false;
     for (_, _, fields) in lines(text).filter_map(|line| split(line.text)) {
         let [suffix, _, _, _, high, low, ..] = fields[..] else { continue };
-        decimal += usize::from(matches!(suffix.parse::<u8>(), Ok(27..=29 | 32 | 100..)));
-        hexadecimal += usize::from(suffix == "20" || has_letter(suffix));
-        matters |= suffix.len() > 1 || low.len() > 1;
-        lettered_version |= has_letter(high) || has_letter(low);
+        decimal_votes += usize::from(suggests_decimal(suffix));
+        hexadecimal_votes += usize::from(suggests_hexadecimal(suffix));
+        has_several_digits |= suffix.len() > 1 || low.len() > 1;
+        has_lettered_version |= has_letter(high) || has_letter(low);
     }
-    let is_tie = decimal == hexadecimal;
-    if is_tie && matters && !lettered_version {
-        export.warn_on_file(LineIssue::guessed("suffixes and versions are read as decimal"));
-    }
-    let suffixes = if hexadecimal > decimal || is_tie && lettered_version { 16 } else { 10 };
-    Radixes { suffixes, versions: if lettered_version { 16 } else { suffixes } }
+    let suffixes = match decimal_votes.cmp(&hexadecimal_votes) {
+        Ordering::Greater => 10,
+        Ordering::Less => 16,
+        Ordering::Equal if has_lettered_version => 16,
+        Ordering::Equal => {
+            // A single digit means the same in both radixes, so it needs no guess.
+            if has_several_digits {
+                export
+                    .warn_on_file(LineIssue::guessed("suffixes and versions are read as decimal"));
+            }
+            10
+        }
+    };
+    Radixes { suffixes, versions: if has_lettered_version { 16 } else { suffixes } }
+}
+
+fn suggests_decimal(suffix: &str) -> bool {
+    // In hexadecimal, a byte has at most two digits.
+    suffix.parse::<u8>().is_ok_and(|byte| byte >= 100 || TELLING_SUFFIXES.contains(&Suffix(byte)))
+}
+
+fn suggests_hexadecimal(suffix: &str) -> bool {
+    // `<20>` is the Server service, which nearly every computer registers.
+    suffix == "20" || has_letter(suffix)
+}
+
+/// Returns `true` if `word` is a number in hexadecimal, but not in decimal.
+fn has_letter(word: &str) -> bool {
+    number_in::<u32>(word, 16).is_ok() && word.parse::<u32>().is_err()
 }
 
 fn read_record(line: ExportLine, radixes: Radixes, export: &mut Export) -> LineResult {
@@ -91,9 +121,8 @@ fn read_record(line: ExportLine, radixes: Radixes, export: &mut Export) -> LineR
         ..RecordFact::new(export.cite(line), name)
     })?;
     if has_scope {
-        return Err(LineIssue::warning(
-            "the name length indicates a NetBIOS scope, which the file does not show",
-        ));
+        let why = "the name length indicates a NetBIOS scope, which the file does not show";
+        export.warn(line, LineIssue::warning(why));
     }
     Ok(())
 }
