@@ -1,12 +1,11 @@
 //! Compares new results with a baseline, and reports only what differs.
 //!
-//! Scenarios are paired by name, settings by their varied values, and runs by seed. Both sides of a
+//! Scenarios are paired by name, settings by their labels, and runs by seed. Both sides of a
 //! scenario are joined into one sweep, with the settings of the base first, so that they share the
 //! numbers of their expectations and metrics.
 //!
 //! A finding's verdict judges the change and not the run, so a failure that the base has too is a
-//! pass. Verdicts are ordered `Pass < Inconclusive < Fail`. Every finding must be added through
-//! [`Comparison::note`], which keeps the verdict of the comparison at the worst one.
+//! pass. Verdicts are ordered `Pass < Inconclusive < Fail`.
 
 use super::advice::{missing, replay_command};
 use super::notes::caveats_of;
@@ -22,7 +21,6 @@ use crate::sections::summary::{SummaryExtras, files};
 use crate::sections::wording::mark;
 use crate::style::{Paint, Style, stated_verdict_name};
 use serde::{Serialize, Serializer};
-use std::cmp::Reverse;
 use winstorm_base::figures::number;
 use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_results::statistics::{
@@ -44,7 +42,8 @@ pub struct Comparison {
     /// Whether a side has several runs of some setting.
     #[serde(skip)]
     has_medians: bool,
-    /// The changed verdicts and the judged thresholds, the worst first.
+    /// The changed verdicts and the judged thresholds, the worst first. Only
+    /// [`Comparison::insert`] adds to them, because it keeps `verdict` at the worst one.
     findings: Vec<Finding>,
     /// The caveats of both sides, the most important first.
     #[serde(skip_serializing_if = "Vec::is_empty")]
@@ -81,6 +80,15 @@ struct MetricChange {
     is_key: bool,
 }
 
+/// What the user has asked to see and to judge.
+struct Criteria<'a> {
+    /// The metrics to show, as in [`SummaryExtras::metrics`].
+    chosen: &'a [String],
+    thresholds: &'a [Threshold],
+    /// The thresholds that have applied to no metric so far.
+    unused: Vec<&'a Threshold>,
+}
+
 /// One setting of a sweep that holds both sides, as the indices of its combinations.
 struct Pair<'a> {
     sweep: &'a Sweep,
@@ -112,23 +120,22 @@ impl Comparison {
             caveats: Vec::new(),
             metrics: Vec::new(),
         };
-        let mut unused = Vec::from_iter(thresholds);
+        let mut criteria = Criteria { chosen, thresholds, unused: Vec::from_iter(thresholds) };
         for (name, sweep) in new {
             let old = base.extract_if(.., |(other, _)| *other == name).next().map(|(_, old)| old);
-            comparison.add(&name, old, sweep, chosen, thresholds, &mut unused);
+            comparison.compare_scenario(&name, old, sweep, &mut criteria);
         }
         for (name, _) in base {
             comparison.note(Verdict::Inconclusive, &name, "only the base has this scenario".into());
         }
-        unused.dedup_by(|a, b| a.text == b.text);
-        for threshold in unused {
+        criteria.unused.dedup_by(|a, b| a.text == b.text);
+        for threshold in criteria.unused {
             comparison.note(
                 Verdict::Inconclusive,
                 "",
                 format!("{}: neither side has measured the metric", threshold.text),
             );
         }
-        comparison.findings.sort_by_key(|finding| Reverse(finding.verdict));
         winstorm_base::sort_by_key(&mut comparison.caveats, |caveat| caveat.kind);
         comparison
     }
@@ -151,11 +158,11 @@ impl Comparison {
             self.note(Verdict::Pass, name, format!("known failure: did not run: {error}"));
             return;
         }
-        // The error replaces the finding that only the base has this scenario.
+        // The error replaces the finding that only the base has this scenario. Without new results,
+        // the scenario has no other finding.
         self.findings.retain(|finding| finding.place != name);
-        self.note(Verdict::Fail, name, format!("did not run: {error}"));
-        // Move the failure to the front, so that the worst findings still come first.
-        self.findings.rotate_right(1);
+        // A scenario that did not run comes before the other failures.
+        self.insert(0, Verdict::Fail, name, format!("did not run: {error}"));
     }
 
     /// Renders the output folder: this comparison, and the charts and tables of `both` sides.
@@ -178,15 +185,13 @@ impl Comparison {
         files
     }
 
-    /// Compares one scenario, and removes the thresholds that apply to it from `unused`.
-    fn add(
+    /// Compares the two sides of the scenario `name`, setting by setting.
+    fn compare_scenario(
         &mut self,
         name: &str,
         base: Option<Sweep>,
         new: Sweep,
-        chosen: &[String],
-        thresholds: &[Threshold],
-        unused: &mut Vec<&Threshold>,
+        criteria: &mut Criteria<'_>,
     ) {
         self.compare_some_run(name, base.as_ref(), &new);
         self.add_caveats(name, base.as_ref(), &new);
@@ -197,34 +202,45 @@ impl Comparison {
         if let Some(missing) = missing(sweep) {
             self.note(Verdict::Inconclusive, name, missing);
         }
-        let places = place_names(name, sweep);
+        let metrics = compared_metrics(sweep);
+        let key = key_metrics(sweep, &metrics, criteria.chosen);
+        let mut others = Vec::new();
+        if criteria.chosen.is_empty() {
+            others.extend(metrics.iter().filter(|metric| !metric.is_among(&key)));
+        }
+        for pair in self.pair_settings(name, sweep, first_new) {
+            self.compare_run_counts(&pair);
+            self.compare_verdicts(&pair);
+            for change in key.iter().filter_map(|metric| pair.change(metric)) {
+                self.metrics.push(MetricChange { is_key: true, ..change });
+            }
+            self.metrics.extend(others.iter().filter_map(|metric| pair.change(metric)));
+            self.apply_thresholds(criteria, &pair, &metrics);
+        }
+    }
+
+    /// Pairs the settings of the new side, which begin at `first_new`, with those of the base. Notes
+    /// the settings that only the base has.
+    ///
+    /// Two settings are the same if the report shows them under the same place. A label omits the key
+    /// of a value that is a word, so such values match even if the sides vary different keys.
+    fn pair_settings<'a>(
+        &mut self,
+        scenario: &str,
+        sweep: &'a Sweep,
+        first_new: usize,
+    ) -> Vec<Pair<'a>> {
+        let places = place_names(scenario, sweep);
         let (base_places, new_places) = places.split_at(first_new);
         for place in base_places.iter().filter(|place| !new_places.contains(place)) {
             self.note(Verdict::Inconclusive, place, "only the base has this setting".into());
         }
-
-        let metrics = compared_metrics(sweep);
-        let key = key_metrics(sweep, &metrics, chosen);
+        let mut pairs = Vec::new();
         for (new, place) in (first_new..).zip(new_places) {
             let base = base_places.iter().position(|other| other == place);
-            let pair = Pair { sweep, place: place.clone(), base, new };
-            self.compare_verdicts(&pair);
-            for metric in &key {
-                if let Some(change) = pair.change(metric) {
-                    self.metrics.push(MetricChange { is_key: true, ..change });
-                }
-            }
-            if chosen.is_empty() {
-                let others = metrics.iter().filter(|metric| !metric.is_among(&key));
-                self.metrics.extend(others.filter_map(|metric| pair.change(metric)));
-            }
-            for threshold in thresholds {
-                for metric in metrics.iter().filter(|metric| applies_to(threshold, sweep, metric)) {
-                    unused.retain(|other| other.text != threshold.text);
-                    self.apply(threshold, &pair, metric);
-                }
-            }
+            pairs.push(Pair { sweep, place: place.clone(), base, new });
         }
+        pairs
     }
 
     /// Adds the caveats of the scenario `name`, and says to which side each applies.
@@ -255,27 +271,49 @@ impl Comparison {
         }
     }
 
-    /// Notes missing runs, and each expectation whose verdict has changed or that still fails.
+    /// Notes runs that a side lacks, and updates `rests_on_one_seed` and `has_medians`.
+    fn compare_run_counts(&mut self, pair: &Pair<'_>) {
+        let before = pair.base.map_or(0, |base| pair.sweep.rows_of(base).len());
+        let after = pair.sweep.rows_of(pair.new).len();
+        self.rests_on_one_seed |= before == 1 || after == 1;
+        self.has_medians |= before > 1 || after > 1;
+        if pair.base.is_none() {
+            self.note(
+                Verdict::Pass,
+                &pair.place,
+                "new, so there is nothing to compare with".into(),
+            );
+        }
+        if after < before {
+            let runs = pluralize(after as u64, "run");
+            let text = format!("only {runs}, against {before} in the base");
+            self.note(Verdict::Inconclusive, &pair.place, text);
+        }
+    }
+
+    /// Notes each expectation whose verdict has changed or that still fails.
     fn compare_verdicts(&mut self, pair: &Pair<'_>) {
         let Pair { sweep, place, .. } = pair;
-        let (before, after) =
-            (pair.base.map_or(&[][..], |base| sweep.rows_of(base)), sweep.rows_of(pair.new));
-        self.rests_on_one_seed |= before.len() == 1 || after.len() == 1;
-        self.has_medians |= before.len() > 1 || after.len() > 1;
-        if pair.base.is_none() {
-            self.note(Verdict::Pass, place, "new, so there is nothing to compare with".into());
-        }
-        if after.len() < before.len() {
-            let text = format!(
-                "only {}, against {} in the base",
-                pluralize(after.len() as u64, "run"),
-                before.len()
-            );
-            self.note(Verdict::Inconclusive, place, text);
-        }
-        for change in changed_expectations(sweep, before, after) {
+        let before = pair.base.map_or(&[][..], |base| sweep.rows_of(base));
+        for change in changed_expectations(sweep, before, sweep.rows_of(pair.new)) {
             let finding = self.note(change.verdict, place, change.statement);
             finding.rerun = change.regressed_seed.map(|seed| replay_command(sweep, pair.new, seed));
+        }
+    }
+
+    /// Judges `metrics` by each threshold that applies to them, and marks that threshold as used.
+    fn apply_thresholds(
+        &mut self,
+        criteria: &mut Criteria<'_>,
+        pair: &Pair<'_>,
+        metrics: &[ComparedMetric],
+    ) {
+        for threshold in criteria.thresholds {
+            for metric in metrics.iter().filter(|metric| applies_to(threshold, pair.sweep, metric))
+            {
+                criteria.unused.retain(|other| other.text != threshold.text);
+                self.apply(threshold, pair, metric);
+            }
         }
     }
 
@@ -305,10 +343,23 @@ impl Comparison {
         self.note(verdict, &pair.place, format!("{}: {} {what}", threshold.text, metric.name));
     }
 
+    /// Adds a finding after all that are as bad or worse.
     fn note(&mut self, verdict: Verdict, place: &str, text: String) -> &mut Finding {
+        let index = self.findings.partition_point(|finding| finding.verdict >= verdict);
+        self.insert(index, verdict, place, text)
+    }
+
+    /// Adds a finding at `index`, which must keep the worst findings first.
+    fn insert(
+        &mut self,
+        index: usize,
+        verdict: Verdict,
+        place: &str,
+        text: String,
+    ) -> &mut Finding {
         self.verdict = self.verdict.max(Some(verdict));
-        self.findings.push(Finding { verdict, place: place.into(), text, rerun: None });
-        self.findings.last_mut().expect("just added")
+        self.findings.insert(index, Finding { verdict, place: place.into(), text, rerun: None });
+        &mut self.findings[index]
     }
 
     fn document(&self, extras: &SummaryExtras, limits: Limits) -> Document {
