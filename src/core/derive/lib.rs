@@ -30,6 +30,6 @@ pub fn derive_plugin_keys(input: TokenStream) -> TokenStream {
 #[proc_macro_derive(Profile, attributes(profile, key, part))]
 pub fn derive_profile(input: TokenStream) -> TokenStream {
     let input = parse_macro_input!(input as DeriveInput);
-    let support = quote!(::winstorm_language::keys::__derive);
+    let support = quote!(::winstorm_language::profile::__derive);
     profile::expand(&input, &support).unwrap_or_else(Error::into_compile_error).into()
 }

@@ -1,11 +1,11 @@
 //! A TOML document that keeps the source location of every key and value, in file order.
 
 use super::diagnose::{Diagnostic, Diagnostics};
-use super::values::ParseError;
 use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 use toml_writer::{ToTomlKey, ToTomlValue, TomlKeyBuilder, TomlStringBuilder};
+use winstorm_base::parse::ParseError;
 use winstorm_base::{SortedMap, sort_by_key};
 
 pub use super::sources::Span;

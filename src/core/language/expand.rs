@@ -4,9 +4,9 @@
 //! lists words, and `{1..5,8}` combines ranges and lists. Several brace groups form a Cartesian
 //! product in which the last group varies fastest.
 
-use super::values::ParseError;
 use std::ops::Bound;
 use winstorm_base::SortedMap;
+use winstorm_base::parse::ParseError;
 
 /// The maximum number of names that one template may expand to.
 pub const NAMES_MAX: usize = 1_000_000;

@@ -9,7 +9,8 @@
 //! | `expand`, `host_templates` | name templates |
 //! | `limits`, `values` | values with units, and their limits |
 //! | `grammar`, `parameters`, `defaults` | the specifications of keys and tables |
-//! | `keys`, `profile` | keys that are declared as the fields of a struct |
+//! | `keys` | keys that are declared as the fields of a struct |
+//! | `profile` | the settings that differ between versions of a product, as keys |
 //! | `tables` | the core tables of a scenario |
 //! | `check`, `schema` | validation against the tables, and the JSON schema |
 //! | `paths`, `vary_ranges`, `vary` | overrides, and the parameters that a sweep varies |

@@ -7,6 +7,13 @@ use crate::keys::{Keys, Value};
 use crate::parameters::ParameterOverride;
 use std::marker::PhantomData;
 
+/// The items that `#[derive(Profile)]` uses. They are not part of the API.
+#[doc(hidden)]
+pub mod __derive {
+    pub use super::{Parameter, Profile, kind_at, with_defaults};
+    pub use crate::keys::__derive::*;
+}
+
 /// A struct whose fields a scenario can set one by one. Implement it with `#[derive(Profile)]`.
 ///
 /// As with [`Keys`], a field's name is the key, the first paragraph of its doc comment is the help

@@ -11,7 +11,7 @@ pub use spanned::Spanned;
 pub use table::Keys;
 pub use value::Value;
 
-/// The items that the derive macros use. They are not part of the API.
+/// The items that `#[derive(Keys)]` uses. They are not part of the API.
 #[doc(hidden)]
 pub mod __derive {
     pub use super::declaration::{accepts_default, can_hold, concat, has_new_names, total_length};
@@ -19,5 +19,4 @@ pub mod __derive {
     pub use super::{Keys, Spanned, Value};
     pub use crate::document::{Item, Table, Toml};
     pub use crate::grammar::{Choice, Key, KeywordKind, Kind, Spec, key};
-    pub use crate::profile::{Parameter, Profile, kind_at, with_defaults};
 }
