@@ -10,9 +10,10 @@
 //! | `shared` | options, exit codes, signals, memory checks, and the inputs that output folders keep |
 //! | `reference` | `help` and `schema`, and the lookup of metrics by name |
 //! | `networks` | the commands for real networks: `import`, `survive`, `retire` and `audit` |
-//! | `templates` | the scenarios that `new` writes |
 //! | `simulate` | `new`, `check`, `run`, `sweep`, `search`, `compare` and `view` |
 //! | `diagnose` | `why`, `show` and `shrink` |
+//!
+//! `templates` holds no code, only the scenarios that `new` writes.
 
 mod diagnose;
 mod networks;
