@@ -5,7 +5,7 @@ use crate::history::{catalogue, conditions, invariants, metrics, recorder};
 use crate::host::events;
 use crate::keys::steps::{self, repairs};
 use crate::keys::{faults, setup};
-use winstorm_scenario::metrics::{Caption, Heading, Rank};
+use winstorm_scenario::metrics::{Caption, Heading, Rank, ValueAxis};
 use winstorm_scenario::{
     Instrumentation, Investigator, Keywords, Plugin, Port, Reporting, Tracing,
 };
@@ -142,7 +142,7 @@ const CLUSTER: Plugin = Plugin {
         charts: &[Caption {
             id: "owners-",
             title: "Group owners in cluster ",
-            axis: "group: owner",
+            axis: ValueAxis::Role { kind: "group", role: "owner" },
         }],
         state: state::state,
         name_reader: key_history::name_reader,

@@ -2,7 +2,7 @@
 
 use super::definition::{MetricDefinition, Prominence};
 use super::violation::Invariant;
-use super::{Caption, Heading, Rank};
+use super::{Caption, Heading, Rank, ValueAxis};
 use std::sync::{Arc, LazyLock};
 use winstorm_base::sort_by_key;
 use winstorm_sim::{LOST_DELAYED_WRITE, LogEntry};
@@ -51,7 +51,7 @@ impl Catalogue {
         let others = &[Caption {
             id: "resolve-time",
             title: "Lookup time",
-            axis: "time from query to answer",
+            axis: ValueAxis::Quantity("time from query to answer"),
         }];
         Catalogue {
             metrics: lists.into_iter().flat_map(|(_, list)| list.iter().copied()).collect(),
@@ -89,6 +89,14 @@ impl Catalogue {
     /// Returns the captions of all known charts.
     pub fn captions(&self) -> &[Caption] {
         &self.captions
+    }
+
+    /// Returns the caption of the chart with the ID `chart`, if it has one.
+    pub fn caption(&self, chart: &str) -> Option<&Caption> {
+        self.captions.iter().find(|caption| {
+            // An ID that ends in a dash stands for all charts whose IDs start with it.
+            chart == caption.id || (caption.id.ends_with('-') && chart.starts_with(caption.id))
+        })
     }
 
     /// Returns every entry that can be written to an event log, sorted by event ID.
@@ -169,16 +177,20 @@ static RANKS: [(&str, Rank); 9] = [
 
 /// The captions of the charts that are shown first, in display order.
 pub static FIRST_CHARTS: [Caption; 3] = [
-    Caption { id: "resolution", title: "Lookups answered correctly", axis: "share of lookups" },
+    Caption {
+        id: "resolution",
+        title: "Lookups answered correctly",
+        axis: ValueAxis::Quantity("share of lookups"),
+    },
     Caption {
         id: "names-known",
         title: "Name records on each server",
-        axis: "records in the database",
+        axis: ValueAxis::Quantity("records in the database"),
     },
     Caption {
         id: "replication-lag",
         title: "Replication lag",
-        axis: "time from a change until it is replicated",
+        axis: ValueAxis::Quantity("time from a change until it is replicated"),
     },
 ];
 
@@ -186,19 +198,23 @@ pub static FIRST_CHARTS: [Caption; 3] = [
 pub static DIFFERING_RECORDS: Caption = Caption {
     id: "differing-records",
     title: "Records on which the servers disagree",
-    axis: "records",
+    axis: ValueAxis::Quantity("records"),
 };
 /// The chart of the running hosts that have become findable since their start.
 pub const HOSTS_FOUND: Caption = Caption {
     id: "hosts-found",
     title: "Hosts that can be found after their start",
-    axis: "hosts",
+    axis: ValueAxis::Quantity("hosts"),
 };
 /// The chart of the requests that wait in each server.
-pub const QUEUE: Caption = Caption { id: "queue", title: "Queue length", axis: "requests waiting" };
+pub const QUEUE: Caption =
+    Caption { id: "queue", title: "Queue length", axis: ValueAxis::Quantity("requests waiting") };
 /// The chart of the requests that overloaded servers have not processed in the normal way.
-pub const DROPPED_REQUESTS: Caption =
-    Caption { id: "dropped-requests", title: "Dropped requests so far", axis: "requests" };
+pub const DROPPED_REQUESTS: Caption = Caption {
+    id: "dropped-requests",
+    title: "Dropped requests so far",
+    axis: ValueAxis::Quantity("requests"),
+};
 /// The charts that show a storm, in display order.
 pub static STORM_CHARTS: [Caption; 3] = [HOSTS_FOUND, QUEUE, DROPPED_REQUESTS];
 
@@ -216,12 +232,23 @@ pub fn describe_event(id: u32, among: &[LogEntry]) -> String {
 /// lane, with a bar while it is true.
 pub const YES_OR_NO: &str = "yes or no";
 
-/// The suffix that marks a boolean series as meaning "none of the above". Such a series is true
-/// whenever all other boolean series of its chart are false. Its bars are drawn in gray.
+/// The holder in the name of a series that is true while no host has the role.
+const NO_HOLDER: &str = "(none)";
+
+/// Returns the name of the boolean series that is true while the host `holder` has a role for
+/// `subject`, such as the ownership of a group. Without a holder, the series is true while no host
+/// has the role, and its bars are drawn in gray.
 ///
-/// Saved sweeps know a series by its name alone. The name has the form `SUBJECT: (none)`, and the axis
-/// of its chart the form `KIND: ROLE`, as in `files: (none)` and `group: owner`.
-pub const NONE_SERIES_SUFFIX: &str = "(none)";
+/// Saved sweeps and `series.csv` know a series by its name alone, so the name is an identifier with a
+/// fixed form: `SUBJECT: HOST` or `SUBJECT: (none)`. [`vacant_subject`] reads it.
+pub fn role_series_name(subject: &str, holder: Option<&str>) -> String {
+    format!("{subject}: {}", holder.unwrap_or(NO_HOLDER))
+}
+
+/// Returns the subject if `name` is a [`role_series_name`] without a holder.
+pub fn vacant_subject(name: &str) -> Option<&str> {
+    name.strip_suffix(NO_HOLDER)?.strip_suffix(": ")
+}
 
 /// Returns `true` if values in `unit` can be summed and averaged, so that the median of several
 /// runs is meaningful.

@@ -1,6 +1,7 @@
 //! The metrics and chart data that the histories of a run produce, and their place in reports.
 
 use super::attribution::Interruptions;
+use super::catalogue::role_series_name;
 use super::definition::MetricDefinition;
 use super::distribution::Period;
 use super::{Histogram, Metric, Series};
@@ -54,9 +55,33 @@ pub struct Caption {
     pub id: &'static str,
     /// The chart's title.
     pub title: &'static str,
-    /// The label of the value axis. For boolean series named `SUBJECT: HOST`, it describes the two
-    /// parts of the name, as in `group: owner`.
-    pub axis: &'static str,
+    /// What the value axis shows.
+    pub axis: ValueAxis,
+}
+
+/// What the value axis of a chart shows.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum ValueAxis {
+    /// A quantity, with the label of the axis.
+    Quantity(&'static str),
+    /// Which host has a role. The series have a [`role_series_name`].
+    Role {
+        /// The kind of the subjects, such as `group`.
+        kind: &'static str,
+        /// The role that a host has for a subject, such as `owner`.
+        role: &'static str,
+    },
+}
+
+impl ValueAxis {
+    /// Returns the label of the axis. That of a role explains the names of the series, as in
+    /// `group: owner`.
+    pub fn label(self) -> String {
+        match self {
+            ValueAxis::Quantity(label) => label.into(),
+            ValueAxis::Role { kind, role } => role_series_name(kind, Some(role)),
+        }
+    }
 }
 
 /// A period in which a client could not use a service because its server had failed, and which

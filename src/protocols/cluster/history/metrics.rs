@@ -19,7 +19,7 @@ use crate::machines::wire::GroupId;
 use std::cmp::Reverse;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap};
-use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
+use winstorm_scenario::metrics::catalogue::{YES_OR_NO, role_series_name};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{
@@ -298,8 +298,7 @@ impl Measurement<'_> {
                 .map(|change| (change.at.as_secs_f64(), f64::from(change.state.owner() == owner)));
             let host = owner.map(|node| self.view.plan.name_of(self.plan.host(node)));
             let key = group_key(self.group_name(group));
-            let host = host.unwrap_or(NONE_SERIES_SUFFIX);
-            out.steps(&chart, &format!("{key}: {host}"), YES_OR_NO, points.collect());
+            out.steps(&chart, &role_series_name(&key, host), YES_OR_NO, points.collect());
         }
     }
 

@@ -421,13 +421,8 @@ fn find_or_add_chart<'a>(
 /// Returns the title and axis label of a chart. For an unknown chart, they are derived from its
 /// name.
 fn describe(catalogue: &Catalogue, chart: &str, unit: &str, kind: ChartKind) -> (String, String) {
-    for &Caption { id: name, title, axis } in catalogue.captions() {
-        // An ID that ends in a dash stands for all charts whose names start with it.
-        if let Some(rest) = chart.strip_prefix(name)
-            && (rest.is_empty() || name.ends_with('-'))
-        {
-            return (format!("{title}{}", humanize(rest)), axis.into());
-        }
+    if let Some(Caption { id, title, axis }) = catalogue.caption(chart) {
+        return (format!("{title}{}", humanize(&chart[id.len()..])), axis.label());
     }
     let words = humanize(chart);
     let title = capitalize(&words);

@@ -19,7 +19,7 @@ use plotters::style::RGBColor;
 use std::ops::Range;
 use winstorm_base::SortedMap;
 use winstorm_results::statistics::quantile;
-use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
+use winstorm_scenario::metrics::catalogue::vacant_subject;
 
 pub(crate) const PALETTE: [Colour; 7] = [
     RGBColor(0x00, 0x72, 0xB2),
@@ -337,11 +337,8 @@ fn lanes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
             }
         }
 
-        let colour = if line.name.ends_with(NONE_SERIES_SUFFIX) {
-            AXIS
-        } else {
-            PALETTE[lane % PALETTE.len()]
-        };
+        let colour =
+            if vacant_subject(&line.name).is_some() { AXIS } else { PALETTE[lane % PALETTE.len()] };
         for bar in bars {
             rect(out, (bar.start, y - half), (bar.end, y + half), colour, 0.9);
         }

@@ -20,10 +20,10 @@ use winstorm_explore::studies::results::sampled::{CELLS, SampledSeries, close_up
 use winstorm_explore::studies::results::sweep::{CommonFaults, Sweep};
 use winstorm_results::labels::capitalize;
 use winstorm_results::statistics::{ComparedMetric, EVERY_SETTING, ascending, is_detail, quantile};
-use winstorm_scenario::metrics::catalogue::NONE_SERIES_SUFFIX;
+use winstorm_scenario::metrics::catalogue::vacant_subject;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::lookups::ALL_SITES_LINE;
-use winstorm_scenario::metrics::{FaultSpan, catalogue, faults};
+use winstorm_scenario::metrics::{Catalogue, FaultSpan, ValueAxis, catalogue, faults};
 
 /// The maximum number of key metrics that have a chart among the main files.
 const KEY_METRICS_MAX: usize = 2;
@@ -246,7 +246,7 @@ impl TimeCharts<'_> {
         if self.is_compared {
             // Settings are compared by when no host had a role, and not by which host had it.
             keys.retain(|key| {
-                catalogue::is_quantity(key.unit) || key.line.ends_with(NONE_SERIES_SUFFIX)
+                catalogue::is_quantity(key.unit) || vacant_subject(key.line).is_some()
             });
             // Each series gets its own chart, and the overall one comes before those of the sites.
             keys = sorted_by_key(keys, |key| key.line != ALL_SITES_LINE);
@@ -259,7 +259,11 @@ impl TimeCharts<'_> {
         let line = if self.is_compared { key.line } else { "" };
         let mut chart = Chart::over_time(&sweep.catalogue, key.chart, line, key.unit, self.until);
         if self.is_compared && chart.has_lanes() {
-            describe_vacancy(&mut chart, key.line);
+            // The lanes are now those of the settings, which the label does not describe.
+            chart.axis_label.clear();
+            if let Some(title) = vacancy_title(&sweep.catalogue, key) {
+                chart.title = title;
+            }
         }
         if self.has_several_runs {
             chart.title += ", median of the runs";
@@ -333,13 +337,12 @@ fn are_all_equal(lines: &[ChartLine]) -> bool {
     lines.windows(2).all(|pair| numbers(&pair[0]) == numbers(&pair[1]))
 }
 
-/// Titles the chart of a boolean series such as `files: (none)`, whose axis is `group: owner`, as
-/// `Periods in which group "files" had no owner`.
-fn describe_vacancy(chart: &mut Chart, line: &str) {
-    let axis = std::mem::take(&mut chart.axis_label);
-    if let Some(((kind, role), (subject, _))) = axis.split_once(": ").zip(line.rsplit_once(": ")) {
-        chart.title = format!("Periods in which {kind} \"{subject}\" had no {role}");
-    }
+/// Returns a title such as `Periods in which group "files" had no owner`, if the series is true while
+/// no host has a role.
+fn vacancy_title(catalogue: &Catalogue, key: SeriesKey<'_>) -> Option<String> {
+    let ValueAxis::Role { kind, role } = catalogue.caption(key.chart)?.axis else { return None };
+    let subject = vacant_subject(key.line)?;
+    Some(format!("Periods in which {kind} \"{subject}\" had no {role}"))
 }
 
 /// Returns the time in seconds at which the change of an impact analysis began, if it is the same in

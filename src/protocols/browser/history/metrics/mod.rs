@@ -17,11 +17,12 @@ use super::recorder::BrowserHistory;
 use crate::host::events::Electorate;
 use crate::keys::plan::BrowsingHosts;
 use winstorm_base::{SimTime, keyword_of, sort_by_key};
-use winstorm_scenario::metrics::catalogue::{NONE_SERIES_SUFFIX, YES_OR_NO};
+use winstorm_scenario::metrics::catalogue::{YES_OR_NO, role_series_name};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{
     Caption, Heading, Headline, LaneTone, ListUpdate, Metric, Readings, Subject, TimeLane,
+    ValueAxis,
 };
 use winstorm_scenario::{Plan, View};
 
@@ -29,14 +30,18 @@ pub(crate) const CHARTS: [Caption; 3] = [
     Caption {
         id: "list-completeness",
         title: "Browse list completeness",
-        axis: "of running servers listed",
+        axis: ValueAxis::Quantity("of running servers listed"),
     },
     Caption {
         id: "list-staleness",
         title: "Browse list staleness",
-        axis: "of listed servers no longer running",
+        axis: ValueAxis::Quantity("of listed servers no longer running"),
     },
-    Caption { id: "master-browsers", title: "Master browsers", axis: "subnet: master browser" },
+    Caption {
+        id: "master-browsers",
+        title: "Master browsers",
+        axis: ValueAxis::Role { kind: "subnet", role: "master browser" },
+    },
 ];
 
 /// Adds the metrics, charts and outages of a run that ended at `end`.
@@ -157,8 +162,9 @@ fn draw(plan: &Plan, all: &[&ElectorateState], out: &mut Readings) {
             &name(&state.electorate),
             terms.clone().map(|(who, terms)| (who, terms.points())),
         ));
-        for (who, intervals) in terms.chain([(NONE_SERIES_SUFFIX, &state.mastership.vacant)]) {
-            let line = format!("{}: {who}", name(&state.electorate));
+        let held = terms.map(|(who, intervals)| (Some(who), intervals));
+        for (who, intervals) in held.chain([(None, &state.mastership.vacant)]) {
+            let line = role_series_name(&name(&state.electorate), who);
             out.steps(masters, &line, YES_OR_NO, intervals.points());
         }
     }
