@@ -7,7 +7,7 @@ use std::sync::Arc;
 use ts_rs::TS;
 use winstorm_base::{ActorId, SimTime};
 use winstorm_explore::{Diagnosis, NameHistory, RunOptions, Snapshots, TrialRunner, run, state};
-use winstorm_registry::{KeyPath, RegKey};
+use winstorm_registry::{KeyPath, RegKey, Value};
 use winstorm_report::data;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, StateTable};
 use winstorm_scenario::{Plan, data_of};
@@ -24,7 +24,7 @@ pub(crate) struct Tables {
     /// The time in microseconds.
     at: u64,
     tables: Vec<Table>,
-    registry: Option<Table>,
+    registry: Option<RegistryTable>,
 }
 
 /// The rows of a host's table that match the filter.
@@ -35,6 +35,49 @@ struct Table {
     rows: Vec<Vec<String>>,
     /// The number of rows, including those that were not sent.
     count: usize,
+}
+
+/// The values in a host's registry that match the filter.
+#[derive(Serialize, TS)]
+struct RegistryTable {
+    rows: Vec<RegistryRow>,
+    /// The number of rows, including those that were not sent.
+    count: usize,
+}
+
+/// One value in a host's registry.
+#[derive(Serialize, TS)]
+struct RegistryRow {
+    key: String,
+    name: String,
+    data: RegistryData,
+    /// The data as it is displayed.
+    text: String,
+    /// The checkpointed key that contains the value, or an empty string.
+    checkpoint: String,
+}
+
+/// The type of a registry value, with the data from which the page proposes an edit.
+#[derive(Serialize, TS)]
+#[serde(rename_all = "snake_case", tag = "kind", content = "value")]
+enum RegistryData {
+    Dword(u32),
+    Binary(Vec<u8>),
+    String,
+    MultiString,
+    Other,
+}
+
+impl RegistryData {
+    fn of(value: &Value) -> RegistryData {
+        match value {
+            Value::Dword(number) => RegistryData::Dword(*number),
+            Value::None(bytes) | Value::Binary(bytes) => RegistryData::Binary(bytes.to_vec()),
+            Value::Sz(_) | Value::ExpandSz(_) => RegistryData::String,
+            Value::MultiSz(_) => RegistryData::MultiString,
+            Value::Other { .. } => RegistryData::Other,
+        }
+    }
 }
 
 /// The changes to one name or registry key.
@@ -73,22 +116,28 @@ pub(crate) fn tables(
     run("", plan, options)?;
 
     let filter = filter.to_lowercase();
+    let matches = |cell: &String| cell.to_lowercase().contains(&filter);
     let table = |StateTable { head: (title, columns), rows }: &StateTable| {
         // The first cell of a row is the host.
         let mut rows = Vec::from_iter(rows.iter().map(|row| &row[1..]));
-        rows.retain(|row| row.iter().any(|cell| cell.to_lowercase().contains(&filter)));
+        rows.retain(|row| row.iter().any(matches));
         let shown = rows.iter().take(ROWS_MAX).map(|row| row.to_vec()).collect();
         Table { title, columns: columns.to_vec(), rows: shown, count: rows.len() }
     };
     let tables = tables.iter().map(table).collect();
-    Ok(Tables { at: data::micros(at), tables, registry: registry.as_ref().map(table) })
+    let registry = registry.map(|mut rows| {
+        rows.retain(|row| {
+            [&row.key, &row.name, &row.text, &row.checkpoint].into_iter().any(matches)
+        });
+        let count = rows.len();
+        rows.truncate(ROWS_MAX);
+        RegistryTable { rows, count }
+    });
+    Ok(Tables { at: data::micros(at), tables, registry })
 }
 
 /// Lists the values in the registry of a running host, those of checkpointed keys first.
-fn registry_values(plan: &Plan, host: HostId, world: &World) -> Option<StateTable> {
-    const KEY_CELL: usize = 1;
-    const CHECKPOINT_CELL: usize = 4;
-
+fn registry_values(plan: &Plan, host: HostId, world: &World) -> Option<Vec<RegistryRow>> {
     let own = world.host(host);
     if !own.is_up() || !plan.has_registry(host) {
         return None;
@@ -109,15 +158,18 @@ fn registry_values(plan: &Plan, host: HostId, world: &World) -> Option<StateTabl
         let checkpoint = checkpoints.iter().find(|(root, _)| path.is_within(root));
         let checkpoint = checkpoint.map_or("", |(_, text)| text);
         for (name, value) in key.values() {
-            let cells = [plan.name_of(host), path.as_str(), name, &data_of(value), checkpoint];
-            rows.push(cells.map(String::from).to_vec());
+            rows.push(RegistryRow {
+                key: path.as_str().into(),
+                name: name.into(),
+                data: RegistryData::of(value),
+                text: data_of(value),
+                checkpoint: checkpoint.into(),
+            });
         }
         open.extend(key.keys().filter_map(|(name, key)| Some((path.join(name).ok()?, key))));
     }
-    winstorm_base::sort_by_key(&mut rows, |row| {
-        (row[CHECKPOINT_CELL].is_empty(), row[KEY_CELL].clone())
-    });
-    Some(StateTable { head: ("registry", &["key", "value", "data", "checkpoint"]), rows })
+    winstorm_base::sort_by_key(&mut rows, |row| (row.checkpoint.is_empty(), row.key.clone()));
+    Some(rows)
 }
 
 /// Returns the changes to a name, or to a checkpointed registry key, on all hosts.

@@ -524,6 +524,33 @@ opening: Opening, lanes: Array<Lane>, states: Array<State>, marks: Array<Mark>, 
 export type Place = { x: number, y: number, width: number, height: number, form: Form, };
 
 /**
+ * The type of a registry value, with the data from which the page proposes an edit.
+ */
+export type RegistryData = { "kind": "dword", "value": number } | { "kind": "binary", "value": Array<number> } | { "kind": "string" } | { "kind": "multi_string" } | { "kind": "other" };
+
+/**
+ * One value in a host's registry.
+ */
+export type RegistryRow = { key: string, name: string, data: RegistryData,
+/**
+ * The data as it is displayed.
+ */
+text: string,
+/**
+ * The checkpointed key that contains the value, or an empty string.
+ */
+checkpoint: string, };
+
+/**
+ * The values in a host's registry that match the filter.
+ */
+export type RegistryTable = { rows: Array<RegistryRow>,
+/**
+ * The number of rows, including those that were not sent.
+ */
+count: number, };
+
+/**
  * The answer to the request of the same name. The `kind` only pairs the two in TypeScript, and is not sent.
  */
 export type Reply = { "kind": "start", "answer": Launch } | { "kind": "examples", "answer": Array<Example> } | { "kind": "open", "answer": { text: string, revision: string | null, generation: number, } } | { "kind": "poll", "answer": { revision: string | null, generation: number, } } | { "kind": "save", "answer": string } | { "kind": "check", "answer": Check } | { "kind": "append", "answer": string } | { "kind": "change_fault", "answer": string } | { "kind": "variant", "answer": string } | { "kind": "extend", "answer": string } | { "kind": "variants", "answer": Array<VariedSetting> } | { "kind": "settings", "answer": Array<Suggestion> } | { "kind": "run", "answer": RunSummary } | { "kind": "actions", "answer": Array<OfferedAction> } | { "kind": "tables", "answer": Tables } | { "kind": "history", "answer": History } | { "kind": "messages", "answer": Messages } | { "kind": "packet", "answer": Packet } | { "kind": "why", "answer": Explanation } | { "kind": "why_lookup", "answer": Explanation } | { "kind": "sweep", "answer": SweepSummary } | { "kind": "search", "answer": Array<string> } | { "kind": "survive", "answer": Array<string> } | { "kind": "shrink", "answer": Array<string> };
@@ -667,7 +694,7 @@ export type Tables = {
 /**
  * The time in microseconds.
  */
-at: number, tables: Array<Table>, registry: Table | null, };
+at: number, tables: Array<Table>, registry: RegistryTable | null, };
 
 /**
  * A node of the map, or one host in a box.
