@@ -176,7 +176,7 @@ impl Export {
             },
             server_type: host.announced.map(|text| text.server_type.0),
             profile: host.system().and_then(|system| system.profile),
-            is_windows: host.system().is_some_and(|system| system.text.starts_with("Windows")),
+            is_windows: host.system().is_some_and(|system| system.is_windows),
             names,
             ..ClientFact::default()
         });

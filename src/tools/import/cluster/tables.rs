@@ -16,7 +16,9 @@ pub(super) struct Table {
 
 #[derive(Clone)]
 struct Line {
+    /// A key with its value in TOML, or the words of a comment.
     text: String,
+    is_comment: bool,
     guess: Option<Guess>,
 }
 
@@ -36,7 +38,7 @@ impl Table {
 
     /// Adds a key whose `value` is written in TOML.
     pub(super) fn set(&mut self, key: &str, value: impl Display) -> &mut Table {
-        self.lines.push(Line { text: format!("{key} = {value}"), guess: None });
+        self.lines.push(Line { text: format!("{key} = {value}"), is_comment: false, guess: None });
         self
     }
 
@@ -49,7 +51,7 @@ impl Table {
     }
 
     pub(super) fn comment(&mut self, text: &str) -> &mut Table {
-        self.lines.push(Line { text: format!("# {text}"), guess: None });
+        self.lines.push(Line { text: text.into(), is_comment: true, guess: None });
         self
     }
 
@@ -107,12 +109,12 @@ pub(super) fn write(tables: &[Table], page: &mut TomlWriter) {
             }
             page.line(format_args!("\n[{}]", table.path));
             for line in &table.lines {
-                match (line.text.strip_prefix("# "), line.guess) {
-                    (Some(comment), Some(_)) => page.line(format_args!("# guessed: {comment}")),
-                    (_, guess) => {
-                        page.line(&line.text);
-                        page.mark_guessed(guess.map(|guess| guess.what));
-                    }
+                if line.is_comment {
+                    let mark = if line.guess.is_some() { "guessed: " } else { "" };
+                    page.line(format_args!("# {mark}{}", line.text));
+                } else {
+                    page.line(&line.text);
+                    page.mark_guessed(line.guess.map(|guess| guess.what));
                 }
             }
         }

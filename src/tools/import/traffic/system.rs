@@ -15,12 +15,32 @@ pub struct SeenSystem {
     pub text: &'static str,
     /// The matching scenario profile, if the evidence identifies a version.
     pub profile: Option<&'static str>,
+    /// Whether the system is any version of Windows.
+    pub is_windows: bool,
     /// The evidence for the guess, such as `announcement`.
     pub sign: &'static str,
 }
 
-/// A system's display name and, if the version is known, its scenario profile.
-type SystemGuess = Option<(&'static str, Option<&'static str>)>;
+/// A [`SeenSystem`] without its evidence.
+#[derive(Copy, Clone)]
+struct System {
+    text: &'static str,
+    profile: Option<&'static str>,
+    is_windows: bool,
+}
+
+impl System {
+    const SAMBA: System = System { text: "Samba", profile: Some("samba"), is_windows: false };
+
+    fn windows(text: &'static str, profile: Option<&'static str>) -> System {
+        System { text, profile, is_windows: true }
+    }
+
+    /// Returns a system that is neither Windows nor Samba, and so has no profile.
+    fn other(text: &'static str) -> System {
+        System { text, profile: None, is_windows: false }
+    }
+}
 
 impl SeenHost {
     /// Guesses the host's operating system from the strongest available evidence.
@@ -28,10 +48,10 @@ impl SeenHost {
         let is_windows =
             self.ttl == Some(300_000) || self.dhcp_vendor.as_deref() == Some("MSFT 5.0");
         let printer = self.computer().filter(|name| is_of_printer(name.base()));
-        let vista = self.asks_llmnr.then_some(("Windows Vista or later", None));
+        let vista = self.asks_llmnr.then_some(System::windows("Windows Vista or later", None));
         let signs = [
             // Check the name first, because printers announce themselves as Windows 95.
-            ("name", printer.map(|_| ("printer", None))),
+            ("name", printer.map(|_| System::other("printer"))),
             ("announcement", self.announced.and_then(by_announcement)),
             ("LLMNR", vista.filter(|_| is_windows)),
             ("DHCP vendor class", self.dhcp_vendor.as_deref().and_then(by_vendor)),
@@ -39,7 +59,8 @@ impl SeenHost {
             ("LLMNR", vista.filter(|_| self.broadcasts > 0)),
         ];
         signs.into_iter().find_map(|(sign, guess)| {
-            guess.map(|(text, profile)| SeenSystem { text, profile, sign })
+            let System { text, profile, is_windows } = guess?;
+            Some(SeenSystem { text, profile, is_windows, sign })
         })
     }
 }
@@ -49,17 +70,17 @@ fn is_of_printer(name: &[u8]) -> bool {
     rest.is_some_and(|rest| matches!(rest.len(), 6 | 12) && rest.iter().all(u8::is_ascii_hexdigit))
 }
 
-fn by_announcement(announcement: SeenAnnouncement) -> SystemGuess {
+fn by_announcement(announcement: SeenAnnouncement) -> Option<System> {
     let has = |bits| announcement.server_type.intersects(bits);
     let is_server = has(ServerType::NT_SERVER | ServerType::PDC | ServerType::BDC);
     let (text, profile) = match (announcement.os_version, is_server) {
-        _ if has(ServerType::UNIX) && has(ServerType::NT) => ("Samba", "samba"),
-        _ if has(ServerType::UNIX) => return Some(("Unix file server", None)),
+        _ if has(ServerType::UNIX) && has(ServerType::NT) => return Some(System::SAMBA),
+        _ if has(ServerType::UNIX) => return Some(System::other("Unix file server")),
         _ if has(ServerType::WINDOWS_95) => ("Windows 95, 98 or Me", "w98"),
-        _ if has(ServerType::WFW) => return Some(("Windows for Workgroups", None)),
-        ([3, _], _) => return Some(("Windows NT 3", None)),
+        _ if has(ServerType::WFW) => return Some(System::windows("Windows for Workgroups", None)),
+        ([3, _], _) => return Some(System::windows("Windows NT 3", None)),
         ([4, 0], _) => ("Windows NT 4.0", "nt40"),
-        ([4, _], _) => ("Samba", "samba"),
+        ([4, _], _) => return Some(System::SAMBA),
         ([5, 0], _) => ("Windows 2000", "w2k"),
         ([5, 1], _) => ("Windows XP", "xp"),
         ([5, 2], _) => ("Windows Server 2003", "w2k3"),
@@ -72,22 +93,22 @@ fn by_announcement(announcement: SeenAnnouncement) -> SystemGuess {
         ([10, _], false) => ("Windows 10 or 11", "w10"),
         _ => return None,
     };
-    Some((text, Some(profile)))
+    Some(System::windows(text, Some(profile)))
 }
 
-fn by_vendor(class: &str) -> SystemGuess {
+fn by_vendor(class: &str) -> Option<System> {
     match class {
-        "MSFT 98" => Some(("Windows 98 or Me", Some("w98"))),
-        "MSFT 5.0" => Some(("Windows 2000 or later", None)),
+        "MSFT 98" => Some(System::windows("Windows 98 or Me", Some("w98"))),
+        "MSFT 5.0" => Some(System::windows("Windows 2000 or later", None)),
         _ => None,
     }
 }
 
-fn by_ttl(seconds: u32) -> SystemGuess {
+fn by_ttl(seconds: u32) -> Option<System> {
     match seconds {
-        300_000 => Some(("Windows", None)),
-        900 => Some(("macOS", None)),
-        0 | 259_200 => Some(("Samba", Some("samba"))),
+        300_000 => Some(System::windows("Windows", None)),
+        900 => Some(System::other("macOS")),
+        0 | 259_200 => Some(System::SAMBA),
         _ => None,
     }
 }

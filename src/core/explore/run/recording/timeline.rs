@@ -34,6 +34,8 @@ pub(crate) struct Timeline {
     pub(crate) is_long: bool,
     /// The index of each step in `notable`, so that its outcome can be appended.
     step_indices: SortedMap<StepRef, usize>,
+    /// The indices in `notable` of the steps whose lines have been closed with [`MORE_OUTCOMES`].
+    full_steps: SortedSet<usize>,
     /// While tracing, every incident of the current event, including those omitted from the
     /// timeline.
     pub(crate) incidents: Option<Vec<Incident>>,
@@ -55,6 +57,7 @@ impl Timeline {
             notable_left_out: 0,
             is_long: false,
             step_indices: SortedMap::new(),
+            full_steps: SortedSet::new(),
             incidents: None,
             operator: ActorId::default(),
             logged_by: SortedSet::new(),
@@ -304,7 +307,7 @@ impl Timeline {
         let reported = &mut self.notable[place].what;
         if reported.len() < STEP_TEXT_MAX {
             reported.extend(["; ", outcome]);
-        } else if !reported.ends_with(MORE_OUTCOMES) {
+        } else if self.full_steps.insert(place) {
             reported.push_str(MORE_OUTCOMES);
         }
     }

@@ -10,6 +10,9 @@ use winstorm_scenario::{DrawnActions, Plan};
 
 /// The label prefix for `loss` faults that the shrinker creates. Each such fault replaces the
 /// random packet loss of a link or subnet.
+///
+/// The shrinker recognizes these faults by their label, because every candidate is written as TOML
+/// and loaded again, and the label is the only mark that a fault keeps in that text.
 pub(super) const BACKGROUND_LOSS_LABEL: &str = "background loss on";
 
 /// A scenario together with a run of it that shows the failure.

@@ -5,7 +5,7 @@ use super::case::{Case, clock, reason};
 use crate::host::inspection::NodeTypeOrigin;
 use crate::host::operations::NetbiosHostExt;
 use crate::host::{LeaseOptions, NetbiosNameService};
-use crate::keys::nbt::keywords::{ClientKeys, in_scope, key_of};
+use crate::keys::nbt::keywords::{ClientKeys, key_of};
 use crate::keys::nbt::plan::NbtPlanExt;
 use crate::keys::setup::NetbiosKeys;
 use crate::keys::wins::plan::WinsPlanExt;
@@ -283,7 +283,7 @@ impl Case<'_, '_> {
             if scope.is_none() {
                 " without a scope".to_string()
             } else {
-                in_scope(scope).replacen("scope", "the NetBIOS scope", 1)
+                format!(" in the NetBIOS scope {}", scope.text())
             }
         };
         let asker = client.map_or("the name is needed".into(), |client| {
