@@ -103,7 +103,7 @@ pub mod plugin {
 
 /// The explanation of failures: the questions that a plugin answers or asks.
 pub mod diagnosis {
-    pub use winstorm_scenario::metrics::CauseKind;
+    pub use winstorm_scenario::metrics::{CauseKind, CauseRole, CriticalPath};
     pub use winstorm_scenario::{
         FailedInvariant, FailedLookup, FailedMetric, Inquiry, Unreachable,
     };

@@ -2,7 +2,7 @@
 
 use crate::metrics::faults::{FAILOVER, FAILOVER_TIME};
 use crate::metrics::values::slug;
-use crate::metrics::{Cause, CauseKind, Findings, Hop, Violation};
+use crate::metrics::{Cause, CauseKind, CauseRole, CriticalPath, Findings, Hop, Violation};
 use crate::observation::condition::{ConditionEvaluation, View};
 use crate::runtime::occurrence::Occurrence;
 use crate::wording::amounts::clock;
@@ -39,6 +39,9 @@ pub struct Inquiry<'a> {
     pub violation: Option<Violation>,
     /// `true` if the condition should have held, and `false` if it should not have (`never`).
     pub is_wanted: bool,
+    /// The role of the causes that are recorded from now on, also of those that other plugins find.
+    /// [`Inquiry::ask`] restores it when the question has been answered.
+    pub role: Option<CauseRole>,
     occurrences: &'a [Occurrence],
     depth: u32,
     findings: Findings,
@@ -48,7 +51,16 @@ impl<'a> Inquiry<'a> {
     /// Starts an inquiry into the failure at `at`.
     pub fn new(view: View<'a>, at: SimTime, is_wanted: bool) -> Inquiry<'a> {
         let findings = Findings::default();
-        Inquiry { view, at, violation: None, is_wanted, occurrences: &[], depth: 0, findings }
+        Inquiry {
+            view,
+            at,
+            violation: None,
+            is_wanted,
+            role: None,
+            occurrences: &[],
+            depth: 0,
+            findings,
+        }
     }
 
     /// Supplies the fault occurrences of the run, in order of their start.
@@ -150,6 +162,7 @@ impl<'a> Inquiry<'a> {
     /// so that the caller can add its own context to the summary, or `None` if there is none.
     pub fn ask(&mut self, question: &dyn Any) -> Option<&mut Cause> {
         let known = self.findings.causes.len();
+        let role = self.role;
         self.depth += 1;
         if self.depth <= DEPTH_MAX {
             super::causes::answer(question, self);
@@ -160,6 +173,7 @@ impl<'a> Inquiry<'a> {
             }
         }
         self.depth -= 1;
+        self.role = role;
         self.findings.causes.get_mut(known)
     }
 
@@ -199,8 +213,20 @@ impl<'a> Inquiry<'a> {
     ) -> &mut Cause {
         let host = self.name(host).into();
         let path = std::mem::take(&mut self.findings.ruled_out);
-        self.findings.causes.push(Cause { path, ..Cause::new(code, kind, host, summary) });
+        let role = self.role;
+        self.findings.causes.push(Cause { path, role, ..Cause::new(code, kind, host, summary) });
         self.findings.causes.last_mut().expect("a cause was just added")
+    }
+
+    /// Records the waits that make up the duration in question, in place of any that were recorded before.
+    /// The causes behind the waits are recorded as usual, each with its [role](Inquiry::role).
+    pub fn set_critical_path(&mut self, path: CriticalPath) {
+        self.findings.critical_path = Some(path);
+    }
+
+    /// Removes and returns the path that an answer has recorded, so that it can become part of a longer one.
+    pub fn take_critical_path(&mut self) -> Option<CriticalPath> {
+        self.findings.critical_path.take()
     }
 
     /// Records that the worst value of a failed metric concerns `host`, so that `why` lists the events

@@ -1,8 +1,10 @@
 //! A shorthand with which an investigator blames settings and proposes other values for them.
 
 use super::inquiry::Inquiry;
-use crate::metrics::{Cause, CauseKind, Origin};
+use crate::metrics::{Cause, CauseKind, Origin, Wait, WaitReason};
 use std::fmt::Display;
+use std::ops::Range;
+use winstorm_base::SimTime;
 use winstorm_sim::HostId;
 
 /// A setting that contributes to a cause, and a value that might remove the cause.
@@ -49,5 +51,22 @@ impl Inquiry<'_> {
             cause.candidates.push(remedies);
         }
         cause
+    }
+
+    /// Returns a wait for a [critical path](Inquiry::set_critical_path), whose length `suspects` govern.
+    /// See [`WaitReason`] for `code` and `description`.
+    pub fn wait(
+        &self,
+        period: Range<SimTime>,
+        code: &'static str,
+        description: String,
+        suspects: impl IntoIterator<Item = Suspect>,
+    ) -> Wait {
+        let mut settings = Vec::new();
+        for Suspect { path, value, otherwise, .. } in suspects {
+            settings.push(self.setting(path, Some(value), otherwise));
+        }
+        let reason = Some(WaitReason { code, description, settings });
+        Wait { from: period.start, length: period.end.since(period.start), reason }
     }
 }

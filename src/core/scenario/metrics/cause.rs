@@ -1,6 +1,8 @@
 //! The root cause of a failure, as plain data.
 
+use super::critical_path::CriticalPath;
 use serde::{Deserialize, Serialize};
+use winstorm_base::SimDuration;
 
 /// The reason why something did not happen: the hop at which it stopped, and what stopped it.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
@@ -10,6 +12,9 @@ pub struct Cause {
     pub code: &'static str,
     /// Whether an event, a timer or a setting is to blame.
     pub kind: CauseKind,
+    /// The part of the cause in an outage, or `None` if the failure is not explained as a duration.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub role: Option<CauseRole>,
     /// The name of the host at which the path stopped. Empty if the cause was found by trial and
     /// belongs to no host.
     pub host: String,
@@ -20,7 +25,7 @@ pub struct Cause {
     /// The settings that are to blame.
     pub settings: Vec<BlamedSetting>,
     /// The label of the fault that stopped a host or a packet, if one did.
-    #[serde(skip)]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub fault: Option<String>,
     /// Changes that might remove the cause, best first. Each is a list of `path=value` overrides.
     /// A candidate is a guess, so it is shown only after a run has confirmed it.
@@ -38,6 +43,17 @@ pub enum CauseKind {
     Timer,
     /// A setting has the wrong value or is missing.
     Setting,
+}
+
+/// The part that a [`Cause`] has in an outage. A greater role is listed earlier.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize)]
+pub enum CauseRole {
+    /// The cause began the outage.
+    #[serde(rename = "trigger")]
+    Trigger,
+    /// The cause made the outage last: it is behind waits of this length in all.
+    #[serde(rename = "delay_ns")]
+    Delay(SimDuration),
 }
 
 /// A part of the path by which a name, lease, value or role should have arrived.
@@ -117,7 +133,7 @@ impl Cause {
     /// Creates a cause without a path, settings or candidates.
     pub fn new(code: &'static str, kind: CauseKind, host: String, summary: String) -> Cause {
         let (path, settings, candidates) = Default::default();
-        Cause { code, kind, host, summary, path, settings, fault: None, candidates }
+        Cause { code, kind, role: None, host, summary, path, settings, fault: None, candidates }
     }
 
     /// Returns `true` if only a run without some fault, step or setting points to this cause. Such
@@ -162,9 +178,13 @@ pub struct Findings {
     /// The objects, such as names, that the failure turned out to concern.
     #[serde(skip)]
     pub objects: Vec<String>,
-    /// The independent causes: first the events of the period that failed, and then the others in
-    /// the order of the path. Empty if none was found.
+    /// The independent causes; empty if none was found. Those with a [role](Cause::role) come first: the
+    /// longest delay, the shorter ones, and the triggers. Then come the events of the period that failed,
+    /// and the others in the order of the path.
     pub causes: Vec<Cause>,
+    /// The waits that make up the duration that failed, or `None` if the failure is not explained as one.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub critical_path: Option<CriticalPath>,
     /// The hops that were found to work and that lead to no cause.
     pub ruled_out: Vec<Hop>,
     /// The `path=value` overrides with which the run passes. Empty if no candidate was confirmed.

@@ -7,6 +7,7 @@ pub mod catalogue;
 mod cause;
 mod caveat;
 pub mod cost;
+mod critical_path;
 pub mod definition;
 mod diagnosis;
 pub mod distribution;
@@ -36,8 +37,9 @@ pub use availability::{
     ClientDowntime, ClientKind, ClientOutage, ClusteredService, OutagePhase, ServiceOutage,
 };
 pub use catalogue::Catalogue;
-pub use cause::{BlamedSetting, Cause, CauseKind, FailureCause, Findings, Hop, Origin};
+pub use cause::{BlamedSetting, Cause, CauseKind, CauseRole, FailureCause, Findings, Hop, Origin};
 pub use caveat::{Caveat, CaveatKind};
+pub use critical_path::{CriticalPath, Wait, WaitReason};
 pub use definition::Counts;
 pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
 pub use expectations::{ExpectationKind, ExpectationResult, Verdict};

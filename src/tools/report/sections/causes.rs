@@ -5,7 +5,7 @@ use crate::format::{clock, unique_in_order};
 use crate::style::Paint;
 use winstorm_results::command::shell_line;
 use winstorm_scenario::is_replaced;
-use winstorm_scenario::metrics::{Explanation, Hop, Reason, RunResult};
+use winstorm_scenario::metrics::{CauseRole, Explanation, Hop, Reason, RunResult};
 
 /// The number of hops that the summary of a run lists.
 const SHORT_HOPS_MAX: usize = 2;
@@ -20,13 +20,25 @@ pub(crate) fn describe(out: &mut Document, why: &Explanation, is_detailed: bool)
         out.paragraph(statement);
     }
     for cause in causes {
-        out.paragraph(Paint::Strong.text(&cause.summary));
+        let summary = Paint::Strong.text(&cause.summary);
+        match cause.role {
+            Some(CauseRole::Trigger) => out.labelled("began it", summary),
+            Some(CauseRole::Delay(_)) => out.labelled("made it last", summary),
+            None => out.paragraph(summary),
+        }
     }
     if causes.is_empty() {
         events(out, &why.brief);
     }
     let details = details(why, if is_detailed { usize::MAX } else { SHORT_HOPS_MAX });
     out.list(details.iter().map(|(label, text)| row![Paint::Dim.text(*label), text]).collect());
+}
+
+/// Appends the waits that make up the duration that failed, if the failure is explained as one.
+pub(crate) fn waits(out: &mut Document, why: &Explanation, full: bool) {
+    if let Some(path) = &why.findings.critical_path {
+        super::waits::section(out, path, full);
+    }
 }
 
 /// Appends the most relevant events, unless [`describe`] has, and the limits of the analysis.

@@ -71,6 +71,7 @@ pub fn why_metric_text(
         } else {
             out.section("cause");
             causes::describe(&mut out, why, true);
+            causes::waits(&mut out, why, full);
         }
         out.section("improvement");
         causes::fix(&mut out, result, why, full);
@@ -101,6 +102,7 @@ pub(crate) fn further_commands(
 fn causes_and_events(out: &mut Document, why: &Explanation, full: bool) {
     out.section("cause");
     causes::describe(out, why, true);
+    causes::waits(out, why, full);
     causes::relevant_events(out, why);
     let chain = if full {
         &why.all
@@ -128,6 +130,7 @@ pub fn why_json(result: &RunResult, why: &Explanation, full: bool) -> Value {
         "time_ns": why.at.0,
         "mechanism_found": why.findings.has_mechanism(),
         "causes": why.findings.causes,
+        "critical_path": why.findings.critical_path,
         "ruled_out": why.findings.ruled_out,
         "fix": why.findings.fix,
         "fix_effect": why.findings.fix_effect,

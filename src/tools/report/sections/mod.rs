@@ -13,4 +13,5 @@ pub(crate) mod state;
 pub(crate) mod suite;
 pub(crate) mod summary;
 pub(crate) mod timeline;
+pub(crate) mod waits;
 pub(crate) mod wording;

@@ -147,6 +147,7 @@ fn failure_causes(out: &mut Document, result: &RunResult, limits: Limits) {
     causes::describe(out, why, limits.is_page);
     causes::fix(out, result, why, limits.verbose);
     if limits.is_page {
+        causes::waits(out, why, limits.verbose);
         causes::relevant_events(out, why);
     }
 }

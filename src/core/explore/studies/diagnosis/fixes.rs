@@ -560,7 +560,7 @@ impl Diagnosis<'_> {
         };
         if let Some(index) = causes.iter().position(is_corrected) {
             causes[..=index].rotate_right(1);
-            sort_by_key(causes, |cause| !self.is_change_in_period(cause));
+            self.sort_causes(causes);
         }
     }
 

@@ -4,6 +4,7 @@ use super::failure::Diagnosis;
 use crate::run::RunOptions;
 use crate::run::results::investigation::{Investigation, LookupSelector};
 use crate::studies::runner::TrialError;
+use std::cmp::Reverse;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::definition::Better;
@@ -74,16 +75,24 @@ impl Diagnosis<'_> {
             _ => investigation.at_end,
         };
         tidy(&mut findings.causes, self.plan);
-        sort_by_key(&mut findings.causes, |cause| !self.is_change_in_period(cause));
+        self.sort_causes(&mut findings.causes);
         for hop in &mut findings.ruled_out {
             self.plan.code_page.decode_escapes(&mut hop.description);
         }
         Ok((value, findings))
     }
 
+    /// Puts `causes` into the order that [`Findings::causes`] documents.
+    pub(super) fn sort_causes(&self, causes: &mut [Cause]) {
+        // Within one role, the investigator's order leads from the effect to the fault behind it.
+        sort_by_key(causes, |cause| {
+            (Reverse(cause.role), cause.role.is_none() && !self.is_change_in_period(cause))
+        });
+    }
+
     /// Returns `true` if `cause` is something that happened in the period that failed, rather than a
     /// standing setting, a timer, or a fault that was over by then.
-    pub(super) fn is_change_in_period(&self, cause: &Cause) -> bool {
+    fn is_change_in_period(&self, cause: &Cause) -> bool {
         let [since, at] = [self.violation.since, self.violation.at].map(|time| time.as_secs_f64());
         let is_active = |label: &String| {
             let mut spans = self.result.faults.iter().filter(|span| span.name == *label);
