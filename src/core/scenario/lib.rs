@@ -68,8 +68,9 @@ mod world;
 
 pub use expansion::{changes, explain, host_row};
 pub use investigation::inquiry::{
-    CrashedService, FailedInvariant, FailedMetric, HostUnavailable, Inquiry, LeaseOption,
-    MissingAddress, MissingName, ServiceSelector, UnavailableService, UnexpectedEvent, Unreachable,
+    CrashedService, FailedInvariant, FailedMetric, HostStopped, HostUnavailable, Inquiry,
+    LeaseOption, MissingAddress, MissingName, ServiceSelector, UnavailableService, UnexpectedEvent,
+    Unreachable,
 };
 pub use loading::load::{Loader, SweepPlan, load, load_file, load_sweep, load_text, read_text};
 pub use lower::pace::{PaceKeys, WorkPace};
@@ -90,9 +91,9 @@ pub use observation::invariant::{Checking, InvariantLog, InvariantSet};
 pub use plan::entry::EntryRef;
 pub use plan::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 pub use plan::facts::{
-    AffectedPart, Boots, ConnectsToHost, DependsOnHistory, Edits, Facts, Moves, NamesWanted,
-    NeedsFixedAddress, ObservesPackets, PerformsLookups, PropagationDelay, RelaysRequests,
-    SetsClocks,
+    AffectedPart, Boots, ConnectsToHost, CoversIncidents, DependsOnHistory, Edits, Facts, Moves,
+    NamesWanted, NeedsFixedAddress, ObservesPackets, PerformsLookups, PropagationDelay,
+    RelaysRequests, SetsClocks,
 };
 pub use plan::fault::{Fault, FaultPlan, FaultSchedule, off_already};
 pub use plan::installed::{InstalledPlan, InstalledService};

@@ -2,8 +2,11 @@
 
 use crate::metrics::faults::{FAILOVER, FAILOVER_TIME};
 use crate::metrics::values::slug;
-use crate::metrics::{Cause, CauseKind, CauseRole, CriticalPath, Findings, Hop, Violation};
+use crate::metrics::{
+    Cause, CauseKind, CauseRole, ClusteredService, CriticalPath, Findings, Hop, Readings, Violation,
+};
 use crate::observation::condition::{ConditionEvaluation, View};
+use crate::observation::host_history::HostOutage;
 use crate::runtime::occurrence::Occurrence;
 use crate::wording::amounts::clock;
 use crate::world::types::Port;
@@ -119,10 +122,12 @@ impl<'a> Inquiry<'a> {
             |fault: &&Occurrence| fault.from <= at && fault.until.is_none_or(|until| at < until);
         let mut active = Vec::from_iter(self.faults().filter(is_active));
         let first = active.iter().copied().rfind(|fault| fault.cut_off.contains(&server));
-        // The fault that cut the server off may have ended. Another one is certain only if alone.
-        active.retain(|fault| fault.acts_on_network());
+        // The fault that cut the server off may have ended. Another one is certain only if it has just
+        // begun, or is alone.
+        active.retain(|fault| fault.acts_on_network() || fault.unplugs_from.is_some());
+        let just_begun = active.iter().copied().rfind(|fault| fault.from == at);
         let only = if let [only] = active[..] { Some(only) } else { None };
-        let fault = first.or(only);
+        let fault = first.or(just_begun).or(only);
         let change = match fault {
             Some(fault) => format!("Because of {}", self.describe_fault(fault)),
             None => format!("At {at}"),
@@ -218,6 +223,33 @@ impl<'a> Inquiry<'a> {
         self.findings.causes.last_mut().expect("a cause was just added")
     }
 
+    /// Records that `fault` is behind the cause that was recorded last, and says so in its summary.
+    ///
+    /// # Panics
+    ///
+    /// Panics if no cause has been recorded.
+    pub fn attribute_last_cause(&mut self, fault: &Occurrence) {
+        let text = self.describe_fault(fault);
+        let cause = self.findings.causes.last_mut().expect("a cause has been recorded");
+        cause.summary += &format!(" That follows from {text}.");
+        cause.fault = Some(fault.label.clone());
+    }
+
+    /// Returns the causes so far, so that an investigator can drop or reword those of the questions that it has
+    /// asked. The causes that were there before must stay.
+    pub fn causes_mut(&mut self) -> &mut Vec<Cause> {
+        &mut self.findings.causes
+    }
+
+    /// Returns the clustered services, with their outages up to the time of the failure.
+    pub fn clustered_services(&self) -> Vec<ClusteredService> {
+        let mut readings = Readings::default();
+        for plugin in self.view.plan.plugins.iter() {
+            (plugin.instrumentation.measure)(self.at, &self.view, &mut readings);
+        }
+        readings.services
+    }
+
     /// Records the waits that make up the duration in question, in place of any that were recorded before.
     /// The causes behind the waits are recorded as usual, each with its [role](Inquiry::role).
     pub fn set_critical_path(&mut self, path: CriticalPath) {
@@ -251,8 +283,11 @@ impl<'a> Inquiry<'a> {
         format!("host.{}.{key}", winstorm_language::document::quoted_key(self.name(host)))
     }
 
-    /// Ends the inquiry and returns what it found.
-    pub fn finish(self) -> Findings {
+    /// Ends the inquiry and returns what it found, with the causes in the order of their roles.
+    pub fn finish(mut self) -> Findings {
+        winstorm_base::sort_by_key(&mut self.findings.causes, |cause| {
+            std::cmp::Reverse(cause.role)
+        });
         self.findings
     }
 }
@@ -268,6 +303,9 @@ pub struct UnavailableService {
     pub service: ServiceSelector,
     /// The period in question.
     pub period: std::ops::Range<SimTime>,
+    /// The host of a program that connects to the service. If it is given, the answer explains all outages of
+    /// that host that overlap the period, and its [critical path](Inquiry::take_critical_path) covers them.
+    pub client: Option<HostId>,
 }
 
 /// A way to name a [clustered service](crate::metrics::ClusteredService).
@@ -299,6 +337,9 @@ pub struct UnexpectedEvent(pub u32, pub Vec<HostId>);
 /// The question why a host is not running or has no usable address. There is no cause if it runs
 /// and has one.
 pub struct HostUnavailable(pub HostId);
+
+/// The question which fault or step has caused this outage of a host.
+pub struct HostStopped(pub HostId, pub HostOutage);
 
 /// The question why a built-in service was not running on a host at some time in a period. There is
 /// no cause unless a fault crashed the service.

@@ -1,10 +1,11 @@
 //! The availability of clustered services, on the side of the cluster and on that of its clients.
 //!
 //! A cluster plugin reports each service as a [`ClusteredService`]. A workload of connections reports
-//! a [`ClientKind`], whose outages are split at the milestones of the service's outages.
+//! a [`ClientKind`], whose outages are split by the phases of the service's outages.
 
 use serde::{Deserialize, Serialize};
 use std::fmt;
+use std::ops::Range;
 use winstorm_base::figures::{abbreviate_list, duration};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_sim::HostId;
@@ -87,21 +88,18 @@ impl fmt::Display for ClientDowntime {
     }
 }
 
-/// A period in which a [`ClusteredService`] could not be used, with the milestones of its recovery.
-///
-/// A milestone is `None` if the run ended before it. The others are in order.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+/// A period in which a [`ClusteredService`] could not be used.
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub struct ServiceOutage {
     /// The start of the outage.
     pub from: SimTime,
-    /// The time at which the cluster first reacted.
-    pub detected: Option<SimTime>,
-    /// The time from which the node that then served had quorum and owned the service.
-    pub placed: Option<SimTime>,
-    /// The time from which the service ran on that node, so that only the network kept the client out.
-    pub online: Option<SimTime>,
-    /// The end of the outage.
+    /// The end of the outage, or `None` if the run ended first.
     pub until: Option<SimTime>,
+    /// The phases of the recovery, which cover the outage in order. A phase may recur. Only
+    /// [`ClusteredService::outages_by_host`] has them.
+    pub phases: Vec<(Range<SimTime>, OutagePhase)>,
+    /// Whether the outage has not ended although the service runs, because the network keeps the clients out.
+    pub is_out_of_reach: bool,
     /// Whether the client's site was lost or cut off as a whole, while other clients were served. No
     /// cluster can prevent that, so the outage is no part of the service's downtime.
     pub is_apart: bool,
@@ -147,11 +145,11 @@ pub struct ClientOutage {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum OutagePhase {
-    /// Until the cluster notices the failure.
+    /// While the cluster has not noticed a failure.
     Detection,
-    /// Until a node has quorum and owns the service.
+    /// While no node has both quorum and the service.
     Quorum,
-    /// Until the service's resources are online.
+    /// While a node stops, starts or restarts the service's resources, or leaves them offline.
     Start,
     /// While the service runs, but faults keep the client's packets from it.
     Network,
@@ -190,6 +188,16 @@ impl ClientKind {
     /// fared, so they count only if there are no others.
     pub fn counted(&self) -> impl Iterator<Item = &ClientOutage> {
         self.outages.iter().filter(|outage| self.is_all_apart || !outage.is_apart)
+    }
+
+    /// Returns the counted outages of the host for which their sum is largest, in order.
+    pub fn of_worst_host(&self) -> Vec<&ClientOutage> {
+        let mut totals = SortedMap::<HostId, SimDuration>::new();
+        for outage in self.counted() {
+            *totals.entry(outage.host).or_default() += outage.length();
+        }
+        let worst = totals.iter().max_by_key(|&(_, &total)| total).map(|(&host, _)| host);
+        self.counted().filter(|outage| Some(outage.host) == worst).collect()
     }
 
     /// Returns the longest counted outage that begins at or after `since`.

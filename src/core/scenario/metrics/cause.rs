@@ -54,6 +54,9 @@ pub enum CauseRole {
     /// The cause made the outage last: it is behind waits of this length in all.
     #[serde(rename = "delay_ns")]
     Delay(SimDuration),
+    /// The cause still keeps the outage from ending, and the question is why the service is down now.
+    #[serde(rename = "blocker")]
+    Blocker,
 }
 
 /// A part of the path by which a name, lease, value or role should have arrived.
@@ -178,8 +181,8 @@ pub struct Findings {
     /// The objects, such as names, that the failure turned out to concern.
     #[serde(skip)]
     pub objects: Vec<String>,
-    /// The independent causes; empty if none was found. Those with a [role](Cause::role) come first: the
-    /// longest delay, the shorter ones, and the triggers. Then come the events of the period that failed,
+    /// The independent causes; empty if none was found. Those with a [role](Cause::role) come first: a
+    /// blocker, the longest delay, the shorter ones, and the triggers. Then come the events of the period that failed,
     /// and the others in the order of the path.
     pub causes: Vec<Cause>,
     /// The waits that make up the duration that failed, or `None` if the failure is not explained as one.

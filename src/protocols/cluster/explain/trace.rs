@@ -8,7 +8,7 @@
 
 use crate::history::ObservedCluster;
 use crate::history::checkpoints::parts::differences;
-use crate::history::describe::{QUORUM, describe_inaction, describe_state};
+use crate::history::describe::{QUORUM, describe_inaction, describe_move, describe_state};
 use crate::history::inspector::{ClusterInspector, ClusterStateView};
 use crate::history::node_events::NodeEventKind;
 use crate::history::recorder::ClusterHistory;
@@ -114,7 +114,6 @@ impl ObservedCluster {
             }
             ClusterProtocolEvent::Down(_)
             | ClusterProtocolEvent::Answer { .. }
-            | ClusterProtocolEvent::HangTimedOut
             | ClusterProtocolEvent::Replica { .. } => None,
         }
     }
@@ -140,7 +139,7 @@ impl ObservedCluster {
     /// Returns `true` if `node` has restored `key` since `resource` last ran there.
     fn was_restored(&self, key: &KeyPath, resource: ResourceId, node: NodeId) -> bool {
         let service_start = NodeEventKind::Service(ClusterProtocolEvent::Up);
-        let earlier = self.events.on(node).rev();
+        let earlier = self.events().on(node).rev();
         let mut since =
             earlier.take_while(|event| !event.is_run_of(resource) && event.kind != service_start);
         since.any(|event| event.key_event(key) == Some(KeyEvent::Restored))
@@ -258,6 +257,12 @@ impl ObservedCluster {
                 let name = view.plan.config.groups.get(usize::from(group.0))?.name.clone();
                 Annotation::new(Change, format!("hands over {name}"), vec![name])
             }
+            ClusterObservation::GroupLeaving { group, to, why } => {
+                let name = view.plan.config.groups.get(usize::from(group.0))?.name.clone();
+                let reason = describe_move(why, &|id| view.resource(node, id));
+                let text = format!("begins to move {name} to {}: {reason}", view.node(to));
+                Annotation::new(Decision, text, vec![name])
+            }
             ClusterObservation::Declined { group, why } => {
                 let name = view.plan.config.groups.get(usize::from(group.0))?.name.clone();
                 let resource = |id| view.resource(node, id);
@@ -298,9 +303,16 @@ impl ObservedCluster {
                 format!("has quorum, with the paxos tag {epoch}:{epoch}:{changes}"),
                 vec![QUORUM.into()],
             ),
-            ClusterObservation::TagAdvanced { .. } | ClusterObservation::RandomOwner { .. } => {
-                return None;
-            }
+            // These are the reasons for other events, or matter only to the invariants.
+            ClusterObservation::TagAdvanced { .. }
+            | ClusterObservation::RandomOwner { .. }
+            | ClusterObservation::VotesKept { .. }
+            | ClusterObservation::QuorumPrevented
+            | ClusterObservation::GroupClaimed(_)
+            | ClusterObservation::StopBegan
+            | ClusterObservation::MoveRefused { .. }
+            | ClusterObservation::TakenOffline { .. }
+            | ClusterObservation::ResourceFailed { .. } => return None,
             // The timeline already shows these.
             ClusterObservation::VotesCounted { .. }
             | ClusterObservation::VotesAssigned { .. }

@@ -3,18 +3,18 @@
 use super::catalogue;
 use super::checkpoints::tracker::KeyTracker;
 use super::describe::{describe_count, describe_give_up, describe_halt, describe_overwrite};
-use super::groups::{GaveUp, GroupHistory, Outage};
+use super::groups::{GaveUp, GroupHistory, Outage, Ownership};
 use super::guesses::Guesses;
 use super::inspector::{ClusterInspector, ClusterStateView};
 use super::invariants::Invariants;
 use super::lanes::mark_lanes;
 use super::membership::Membership;
-use super::node_events::NodeEvents;
+use super::node_events::{NodeEvent, NodeEvents};
 use super::owners::Owners;
+use super::stages::Stages;
 use crate::host::current::{is_service_exit, name_of, online_nodes, resource};
-use crate::host::events::ClusterProtocolEvent::{
-    Down, HangTimedOut, Observed, Replica, ResourceError,
-};
+use crate::host::events::ClusterProtocolEvent::{Down, Observed, Replica, ResourceError};
+use crate::host::events::ExitReason;
 use crate::host::resources::codes;
 use crate::keys::describe::describe_votes;
 use crate::keys::plan::ClusterPlan;
@@ -36,6 +36,7 @@ pub(crate) struct ObservedCluster {
     /// The same groups as their clients experience them, indexed by group and cohort.
     by_cohort: Vec<Vec<GroupHistory>>,
     pub membership: Membership,
+    pub stages: Stages,
     pub guesses: Guesses,
     pub owners: Owners,
     /// The first time at which a failover cluster had a group other than the Cluster Group online twice.
@@ -45,11 +46,12 @@ pub(crate) struct ObservedCluster {
     pub keys: KeyTracker,
     /// The number of events of each kind that a metric counts.
     pub counts: Counts,
-    /// The events of the nodes. Empty at [`Detail::Metrics`].
-    pub events: NodeEvents,
+    events: Vec<NodeEvent>,
     pub(super) invariants: Invariants,
     /// The number of changes to groups that had occurred when a service last exited.
     changes_seen: u64,
+    /// The group that a node has claimed, until its next event reports that it has taken the group.
+    claimed: Option<GroupId>,
 }
 
 #[derive(Copy, Clone, Debug)]
@@ -73,16 +75,23 @@ impl ObservedCluster {
             groups: groups.clone().map(|id| GroupHistory::new(id, None)).collect(),
             by_cohort: groups.map(|id| vec![GroupHistory::new(id, Some(0))]).collect(),
             membership: Membership::default(),
+            stages: Stages::new(plan.config.nodes.len()),
             guesses: Guesses::new(&plan.config),
             owners: Owners::default(),
             overlap: None,
             halt_while_serving: None,
             keys: KeyTracker::new(&plan.config),
             counts: catalogue::counts(),
-            events: NodeEvents::default(),
+            events: Vec::new(),
             invariants: Invariants::default(),
             changes_seen: 0,
+            claimed: None,
         }
+    }
+
+    /// Returns the events of the nodes, of which there are none at [`Detail::Metrics`].
+    pub(crate) fn events(&self) -> NodeEvents<'_> {
+        NodeEvents(&self.events)
     }
 
     /// Returns the history of a group that the scenario declares.
@@ -114,11 +123,12 @@ impl ObservedCluster {
         run: &mut Recording<'_>,
     ) {
         if run.detail > Detail::Metrics {
-            self.events.record(event, node, now.site, now.world);
+            self.events.extend(NodeEvent::new(self.events.len(), event, node, now.site, now.world));
         }
         catalogue::count(event.kind, &mut self.counts);
         let is_news = self.membership.is_news(event.kind, node);
         self.membership.record(event.kind, node, now);
+        self.stages.record(event.kind, node, now);
         self.owners.record(event.kind, node, now);
         if is_news && let Some(text) = timeline_entry(event.kind, now) {
             match timeline_subject(event.kind, now) {
@@ -134,7 +144,7 @@ impl ObservedCluster {
         }
         self.record_groups(event, node, now, run);
         if now.plan.config.is_failover_cluster()
-            && let Some(Down(Some(_))) = event.kind.protocol_event()
+            && let Some(Down(ExitReason::Halted(_))) = event.kind.protocol_event()
         {
             self.record_halt(node, now);
         }
@@ -177,12 +187,17 @@ impl ObservedCluster {
         now: &ClusterStateView,
         run: &mut Recording<'_>,
     ) {
-        use ClusterObservation::{GroupGiven, GroupTaken, Reloaded, Resource};
+        use ClusterObservation::{GroupClaimed, GroupGiven, GroupTaken, Reloaded, Resource};
         let kind = event.kind;
         let site = now.site;
         let group_of = |id: ResourceId| resource(id, site, now.world).map(|config| config.group);
         match kind.protocol_event() {
+            Some(&Observed(GroupClaimed(group))) => self.claimed = Some(group),
             Some(&Observed(GroupTaken(group))) => {
+                let is_claim = self.claimed.take() == Some(group);
+                if let Some(history) = self.groups.get_mut(usize::from(group.0)) {
+                    history.owners.push(Ownership { since: now.at, node, is_claim });
+                }
                 for history in self.histories_mut(group) {
                     history.taken(now);
                 }
@@ -191,20 +206,7 @@ impl ObservedCluster {
             Some(&Observed(GroupGiven(group) | Reloaded(Some(group)))) => {
                 self.update_groups([group], event, node, now, run);
             }
-            Some(Observed(ClusterObservation::RegroupBegan)) => {
-                for history in self.by_cohort.iter_mut().flatten().chain(&mut self.groups) {
-                    // The owner's own regroup does nothing for a group that it cannot serve.
-                    if history.open_outage().is_some_and(|outage| outage.node != node) {
-                        history.noticed_failure(now.at);
-                    }
-                }
-            }
-            Some(&Observed(Resource { resource, state })) => {
-                if state == ResourceState::Failed
-                    && let Some(group) = group_of(resource)
-                {
-                    self.histories_mut(group).for_each(|history| history.noticed_failure(now.at));
-                }
+            Some(&Observed(Resource { resource, .. })) => {
                 if now.plan.config.is_failover_cluster()
                     && let Some(group) = group_of(resource)
                         .filter(|group| (1..self.groups.len()).contains(&group.0.into()))
@@ -279,7 +281,6 @@ impl ObservedCluster {
         for (index, history) in histories.iter_mut().enumerate() {
             let was_out = history.open_outage().is_some();
             history.update(event, node, &self.membership, now);
-            history.track_online(now);
             if history.open_outage().is_some() != was_out {
                 changed.push(index);
             }
@@ -355,8 +356,10 @@ fn timeline_subject(event: HostEventKind, now: &ClusterStateView) -> Option<Stri
 fn timeline_entry(event: HostEventKind, now: &ClusterStateView) -> Option<String> {
     let name = |id| name_of(id, now.site, now.world);
     Some(match (event, event.protocol_event()) {
-        (_, Some(&Down(why))) => format!("cluster service halts: {}", describe_halt(why?)),
-        (_, Some(HangTimedOut)) => "ends its hung cluster service".into(),
+        (_, Some(&Down(ExitReason::Halted(why)))) => {
+            format!("cluster service halts: {}", describe_halt(why))
+        }
+        (_, Some(Down(ExitReason::HangTimedOut))) => "ends its hung cluster service".into(),
         (_, Some(&Replica { resource, node, state })) => format!(
             "the replica of {} on {} is {}",
             name(resource),

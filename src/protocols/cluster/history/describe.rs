@@ -3,7 +3,8 @@
 
 use super::groups::{Outage, OutageCause};
 use crate::keys::describe::describe_votes;
-use crate::machines::io::{GiveUpReason, HaltReason, Inaction, ResourceState};
+use crate::machines::availability::ReplicaRefusal;
+use crate::machines::io::{GiveUpReason, HaltReason, Inaction, MoveReason, ResourceState};
 use crate::machines::votes::{Verdict, Votes};
 use crate::machines::wire::errors::CALL_FAILED;
 use crate::machines::wire::{ClusterError, NodeId, NodeSet, ResourceId, Weights};
@@ -124,16 +125,50 @@ pub(crate) fn describe_inaction(
     resource: &dyn Fn(ResourceId) -> String,
     node: &dyn Fn(NodeId) -> String,
 ) -> String {
-    let start = |id, reason| format!("does not bring {} online: {reason}", resource(id));
+    let start = |id, reason: &str| format!("does not bring {} online: {reason}", resource(id));
     let fail_back =
         |to, reason: String| format!("does not move {group} back to {}: {reason}", node(to));
     match why {
         Inaction::NotPossibleOwner(id) => start(id, "it is not a possible owner"),
+        Inaction::Replica(id, refusal) => start(id, &describe_refusal(refusal, node)),
         Inaction::SetOffline(id) => start(id, "the resource is set to stay offline"),
         Inaction::FailbackPrevented(to) => fail_back(to, "failback is not allowed".into()),
         Inaction::FailbackWaits(to, wait) => {
             fail_back(to, format!("the failback window opens only after {wait}"))
         }
+    }
+}
+
+/// Describes why a replica may not become the primary, as a clause. `node` returns names.
+pub(crate) fn describe_refusal(refusal: ReplicaRefusal, node: &dyn Fn(NodeId) -> String) -> String {
+    match refusal {
+        ReplicaRefusal::QuorumForced => {
+            "after forced quorum, no replica is known to be up to date".into()
+        }
+        ReplicaRefusal::NotSynchronized { primary } => {
+            format!(
+                "that replica was not synchronized with {}, so data could be lost",
+                node(primary)
+            )
+        }
+        ReplicaRefusal::Manual { node: replica, is_asynchronous, .. } => {
+            let mode = if is_asynchronous { "asynchronous commit" } else { "manual failover" };
+            format!("the replica on {} has {mode}", node(replica))
+        }
+    }
+}
+
+/// Describes why an owner hands a group over, as a clause. `resource` returns names.
+pub(crate) fn describe_move(why: MoveReason, resource: &dyn Fn(ResourceId) -> String) -> String {
+    match why {
+        MoveReason::Requested => "a step has requested the move".into(),
+        MoveReason::ResourceFailed(id) => format!("{} has used up its restarts", resource(id)),
+        MoveReason::Failback => "the group fails back to a preferred owner".into(),
+        MoveReason::Drained => "a step drains the node".into(),
+        MoveReason::DrainEnded => "a step has resumed the node that was drained".into(),
+        MoveReason::NodeStopping => "its cluster service is stopping".into(),
+        MoveReason::FirstOwner => "the group starts on the node in `starts_on`".into(),
+        MoveReason::CannotRunHere => "it cannot run the group itself".into(),
     }
 }
 

@@ -64,6 +64,13 @@ impl ObservedCluster {
         }
         Downtime { client_set, experiences, now }
     }
+
+    /// Returns `true` if `outage` continues only because the network keeps the clients from the group.
+    pub(super) fn is_out_of_reach(&self, outage: &Outage) -> bool {
+        let history = self.history_of(outage);
+        outage.until.is_none()
+            && (history.state().server().is_some() || history.is_out_of_reach_at(SimTime::MAX))
+    }
 }
 
 impl Experience<'_> {
@@ -103,12 +110,27 @@ impl Downtime<'_> {
 
     /// Returns the sum of the outages of the client for which that sum is largest.
     pub(crate) fn total(&self) -> SimDuration {
-        let mut largest = SimDuration::ZERO;
-        for experience in &self.experiences {
-            let total = experience.counted().map(|outage| outage.length(self.now).nanos()).sum();
-            largest = largest.max(SimDuration(total));
-        }
-        largest
+        self.sum(self.of_worst_client().iter())
+    }
+
+    /// Returns the outages that [`Downtime::total`] adds up.
+    pub(crate) fn of_worst_client(&self) -> Vec<Outage> {
+        let worst = self.experiences.iter().max_by_key(|own| self.sum(own.counted()));
+        worst.into_iter().flat_map(Experience::counted).copied().collect()
+    }
+
+    /// Returns the outages of `host`, if it runs a program that connects to the group.
+    pub(crate) fn of_program_on(&self, host: HostId) -> Option<&[Outage]> {
+        let is_host = |&client: &usize| match self.client_set.clients[client] {
+            Client::Named { host: own, port } => own == host && port.is_some(),
+            _ => false,
+        };
+        let own = self.experiences.iter().find(|own| own.clients.iter().any(is_host))?;
+        Some(&own.outages)
+    }
+
+    fn sum<'o>(&self, outages: impl Iterator<Item = &'o Outage>) -> SimDuration {
+        SimDuration(outages.map(|outage| outage.length(self.now).nanos()).sum())
     }
 
     /// Returns the outages that ended on another node, and the one that still waits for another node.
@@ -221,12 +243,7 @@ fn with_stalls(history: &GroupHistory, waits: &[Period], now: SimTime) -> Vec<Ou
             if from + grace < until.unwrap_or(now) {
                 let node = impaired.node;
                 let stall = history.outage(from, OutageCause::PathImpaired, node, Some(node));
-                outages.push(Outage {
-                    online: Some(from),
-                    until,
-                    served_after: until.map(|_| node),
-                    ..stall
-                });
+                outages.push(Outage { until, served_after: until.map(|_| node), ..stall });
             }
         }
     }
@@ -236,7 +253,6 @@ fn with_stalls(history: &GroupHistory, waits: &[Period], now: SimTime) -> Vec<Ou
         match joined.last_mut() {
             Some(last) if outage.from <= last.end() && !outage.is_apart() && !last.is_apart() => {
                 if outage.cause == OutageCause::PathImpaired {
-                    last.online = last.online.or(last.until);
                     last.until = outage.until;
                 } else {
                     *last = Outage { from: last.from, ..outage };

@@ -16,8 +16,7 @@ use crate::host::resources::codes::{LEASE_EXPIRED, PROCESS_ABORTED};
 use crate::host::site::ClusterSite;
 use crate::machines::io::{ClusterObservation, GiveUpReason, ResourceState};
 use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId};
-use winstorm_base::{SimDuration, SimTime, earliest};
-use winstorm_scenario::metrics::ServiceOutage;
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::observation::serving::{BootAborted, is_silent_change};
 use winstorm_sim::{HostEventKind, HostState, StopKind, World};
@@ -43,6 +42,22 @@ pub(crate) struct GroupHistory {
     pub starts: Vec<Period>,
     /// The periods in which the group served the cohort over an impaired path. Only the last one may be open.
     pub impaired: Vec<ImpairedService>,
+    /// The periods in which the group ran, and only the network kept the clients out. Only the last one may be
+    /// open.
+    out_of_reach: Vec<Period>,
+    /// The nodes that have taken the group, in order. Only the history of the group as a whole has them.
+    pub owners: Vec<Ownership>,
+    /// The times from which the group was [crashed](GroupState::Crashed), each with the resource at fault.
+    pub exits: Vec<(SimTime, ResourceId)>,
+}
+
+/// A node's taking of a group.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Ownership {
+    pub since: SimTime,
+    pub node: NodeId,
+    /// Whether the node claimed a group that had no owner, rather than being handed it.
+    pub is_claim: bool,
 }
 
 #[derive(Copy, Clone, Debug)]
@@ -65,12 +80,6 @@ pub(crate) struct Outage {
     /// See [`GroupHistory::cohort`].
     pub cohort: Option<usize>,
     pub from: SimTime,
-    /// The time at which the cluster first reacted, with a regroup or a change to the group.
-    pub detected: Option<SimTime>,
-    /// The last time at which a node took the group, or `None` if none has.
-    pub taken: Option<SimTime>,
-    /// The time since which the group has run out of the clients' reach, or `None` if it does not run.
-    pub online: Option<SimTime>,
     /// The end of the outage, or `None` if it continues.
     pub until: Option<SimTime>,
     /// The event that began the outage.
@@ -145,22 +154,9 @@ impl Outage {
         self.until.unwrap_or(SimTime::MAX)
     }
 
-    /// See [`ServiceOutage::is_apart`].
+    /// See [`ServiceOutage::is_apart`](winstorm_scenario::metrics::ServiceOutage::is_apart).
     pub(crate) fn is_apart(&self) -> bool {
         self.blame == Blame::LostSite
-    }
-
-    /// Returns the outage with the milestones of its recovery. `has_owner` says whether the group has an
-    /// owner now.
-    pub(crate) fn with_milestones(&self, has_owner: bool) -> ServiceOutage {
-        let Outage { from, detected, taken, until, .. } = *self;
-        let online = self.online.or(until);
-        // An outage that ends unnoticed, such as a short pause, lies wholly before its detection.
-        let detected = earliest(&[detected, online]);
-        // A group that restarts in place needs no new owner.
-        let placed = if until.is_some() || has_owner { taken.or(detected) } else { None };
-        let placed = earliest(&[placed, online]);
-        ServiceOutage { from, detected, placed, online, until, is_apart: self.is_apart() }
     }
 
     /// Returns the length of the overlap between the outage and an interval.
@@ -173,25 +169,9 @@ impl Outage {
     pub(crate) fn length(&self, now: SimTime) -> SimDuration {
         self.until.unwrap_or(now).since(self.from)
     }
-
-    /// Returns `true` if `at` lies in the outage, including its first and last instant.
-    pub(crate) fn contains(&self, at: SimTime) -> bool {
-        self.from <= at && self.until.is_none_or(|until| at <= until)
-    }
 }
 
 impl OutageCause {
-    /// Returns `true` if the outage began with something that the cluster itself did or saw.
-    fn is_known_at_once(self) -> bool {
-        use OutageCause::{
-            HandedOver, ResourceFailed, ResourceOffline, ResourcesChanged, TakenOver,
-        };
-        matches!(
-            self,
-            ResourceFailed(_) | ResourceOffline(_) | HandedOver | TakenOver | ResourcesChanged
-        )
-    }
-
     /// Returns `true` if the whole node failed, rather than something in the group.
     pub(crate) fn is_node_failure(self) -> bool {
         use OutageCause::{ClusterServiceStopped, CutOff, HostPaused, HostStopped};
@@ -210,6 +190,9 @@ impl GroupHistory {
             first_served: None,
             starts: Vec::new(),
             impaired: Vec::new(),
+            out_of_reach: Vec::new(),
+            owners: Vec::new(),
+            exits: Vec::new(),
         }
     }
 
@@ -225,6 +208,33 @@ impl GroupHistory {
     /// Returns the current state.
     pub(crate) fn state(&self) -> GroupState {
         self.changes.last().expect("a group has an initial state").state
+    }
+
+    /// Returns the state after all events at the time `at`.
+    pub(super) fn state_at(&self, at: SimTime) -> GroupState {
+        self.changes[self.changes.partition_point(|change| change.at <= at) - 1].state
+    }
+
+    pub(super) fn is_out_of_reach_at(&self, at: SimTime) -> bool {
+        let begun =
+            &self.out_of_reach[..self.out_of_reach.partition_point(|&(from, _)| from <= at)];
+        begun.last().is_some_and(|&(_, until)| until.is_none_or(|until| at < until))
+    }
+
+    pub(super) fn is_impaired_at(&self, at: SimTime) -> bool {
+        let begun = &self.impaired[..self.impaired.partition_point(|period| period.from <= at)];
+        begun.last().is_some_and(|period| period.until.is_none_or(|until| at < until))
+    }
+
+    /// Returns the times after `from` and before `until` at which one of the three answers above changes.
+    pub(super) fn turns(&self, from: SimTime, until: SimTime) -> Vec<SimTime> {
+        let later = &self.changes[self.changes.partition_point(|change| change.at <= from)..];
+        let mut times = Vec::from_iter(later.iter().map(|own| own.at).take_while(|&at| at < until));
+        let impaired = self.impaired.iter().map(|period| (period.from, period.until));
+        for (start, end) in impaired.chain(self.out_of_reach.iter().copied()) {
+            times.extend([start].into_iter().chain(end).filter(|&at| from < at && at < until));
+        }
+        times
     }
 
     /// Returns the current outage, or `None` if the group serves or is making its first start.
@@ -272,9 +282,6 @@ impl GroupHistory {
             group: self.id,
             cohort: self.cohort,
             from,
-            detected: cause.is_known_at_once().then_some(from),
-            taken: None,
-            online: None,
             until: None,
             cause,
             node,
@@ -285,19 +292,8 @@ impl GroupHistory {
         }
     }
 
-    /// Records that the cluster has noticed a failure, which may be the cause of the current outage.
-    pub(super) fn noticed_failure(&mut self, at: SimTime) {
-        if let Some(outage) = self.open_outage_mut() {
-            outage.detected.get_or_insert(at);
-        }
-    }
-
     /// Records that a node has taken ownership of the group.
     pub(super) fn taken(&mut self, now: &ClusterStateView) {
-        if let Some(outage) = self.open_outage_mut() {
-            outage.detected.get_or_insert(now.at);
-            outage.taken = Some(now.at);
-        }
         let is_awaited = self.state().server().is_none() && self.is_wanted(now.site, now.world);
         // A group that moves between nodes without coming online keeps its original start time.
         let open = self.starts.pop_if(|(_, until)| until.is_none());
@@ -346,7 +342,12 @@ impl GroupHistory {
         let before = self.state();
         if state != before {
             self.changes.push(StateChange { at: now.at, state });
+            if let GroupState::Crashed(_) = state {
+                self.exits
+                    .extend(crashed_resource(self.id, now.site, now.world).map(|id| (now.at, id)));
+            }
         }
+        self.update_reach(now);
         if let Some(server) = state.server() {
             self.first_served.get_or_insert(now.at);
             if let Some(outage) = self.open_outage_mut() {
@@ -375,12 +376,14 @@ impl GroupHistory {
         }
     }
 
-    /// Records whether only the network now keeps the clients out. Call this after [`Self::update`].
-    pub(super) fn track_online(&mut self, now: &ClusterStateView) {
-        let is_online = matches!(self.state(), GroupState::Unreachable(_))
+    /// Records whether only the network now keeps the clients out.
+    fn update_reach(&mut self, now: &ClusterStateView) {
+        let is_out_of_reach = matches!(self.state(), GroupState::Unreachable(_))
             && runs_for_clients(self.id, now.site, now.world);
-        if let Some(outage) = self.open_outage_mut() {
-            outage.online = is_online.then(|| outage.online.unwrap_or(now.at));
+        match self.out_of_reach.last_mut() {
+            Some((_, until @ None)) if !is_out_of_reach => *until = Some(now.at),
+            Some((_, None)) => {}
+            _ => self.out_of_reach.extend(is_out_of_reach.then_some((now.at, None))),
         }
     }
 
@@ -458,7 +461,7 @@ impl GroupHistory {
         let mut outage =
             previous.unwrap_or(self.outage(from, OutageCause::CutOff, server, Some(server)));
         (outage.until, outage.served_after) = (None, None);
-        outage.detected.get_or_insert(split.detected.unwrap_or(now.at).max(from));
+        self.out_of_reach.push((from, None));
         self.outages.push(outage);
         if now.site.owner(self.id).is_some_and(|owner| owner != server) {
             self.taken(now);

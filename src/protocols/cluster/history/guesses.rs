@@ -6,7 +6,8 @@
 use super::inspector::{ClusterInspector, ClusterStateView};
 use super::questions::{ClusterCheck, Subject};
 use crate::host::events::ClusterProtocolEvent;
-use crate::host::events::ClusterProtocolEvent::{Down, HangTimedOut, Observed, ResourceError};
+use crate::host::events::ClusterProtocolEvent::{Down, Observed, ResourceError};
+use crate::host::events::ExitReason::{Halted, HangTimedOut};
 use crate::host::resources::codes::LEASE_EXPIRED;
 use crate::keys::plan::ClusterPlan;
 use crate::machines::config::{ClusterConfig, WitnessKind};
@@ -128,7 +129,7 @@ impl Guesses {
             Observed(Resource { resource, state: ResourceState::Failed }) => {
                 self.resource_failed(resource, now)
             }
-            Down(Some(HaltReason::NoNetwork)) => {
+            Down(Halted(HaltReason::NoNetwork)) => {
                 self.used.insert(Guess::IsolatedOwner);
             }
             Observed(VotesAssigned { weights, rule: Some(rule) }) => {
@@ -150,7 +151,7 @@ impl Guesses {
             Observed(GaveUp { .. }) => {
                 self.used.insert(Guess::RetryPeriod);
             }
-            HangTimedOut => {
+            Down(HangTimedOut) => {
                 self.used.insert(Guess::HangTimeout);
             }
             ResourceError { error: LEASE_EXPIRED, .. } => {
@@ -159,10 +160,10 @@ impl Guesses {
             Observed(CheckpointSkipped { .. }) => {
                 self.used.insert(Guess::DeletedKey);
             }
-            Down(Some(HaltReason::DatabaseStalled)) => {
+            Down(Halted(HaltReason::DatabaseStalled)) => {
                 self.used.insert(Guess::StalledMember);
             }
-            Down(Some(HaltReason::Pruned)) => {
+            Down(Halted(HaltReason::Pruned)) => {
                 self.used.extend([Guess::Pruning, Guess::PruningOrder]);
                 // Pruning prefers the nodes with a vote.
                 self.try_other_loser(config.node_ids().collect::<NodeSet>().except(node));

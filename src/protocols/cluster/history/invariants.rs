@@ -25,6 +25,7 @@ use super::checkpoints::listed::CheckpointId;
 use super::describe::{QUORUM, describe_overwrite};
 use super::inspector::{CheckContext, Checks, Quirk, removal_detection_time};
 use crate::host::events::ClusterProtocolEvent;
+use crate::host::events::ExitReason;
 use crate::keys::invariant;
 use crate::keys::plan::{ClusterPlanExt, ClusterRef};
 use crate::machines::config::{QuorumKind, QuorumStore};
@@ -443,9 +444,9 @@ impl Invariants {
     }
 
     /// Handles the end of a node's service. `why` is the reason if the service halted.
-    fn on_down(&mut self, cx: &mut CheckContext, why: Option<HaltReason>) {
+    fn on_down(&mut self, cx: &mut CheckContext, why: ExitReason) {
         let node = cx.node;
-        if why == Some(HaltReason::UpdateFailed) {
+        if why == ExitReason::Halted(HaltReason::UpdateFailed) {
             let action = "cannot apply an update that other nodes have applied";
             let mut violation = cx.blame(invariant::UPDATE_ORDER, action);
             if let Some(last) = self.last_applied.get(&node) {

@@ -3,6 +3,7 @@
 
 use super::inspector::ClusterStateView;
 use crate::host::events::ClusterProtocolEvent::{Down, Observed};
+use crate::host::events::ExitReason;
 use crate::machines::io::ClusterObservation;
 use crate::machines::wire::{NodeId, NodeSet, Weights};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
@@ -50,8 +51,8 @@ struct Failure {
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Split {
     pub since: SimTime,
-    /// The time of the first regroup since then.
-    pub detected: Option<SimTime>,
+    /// Whether a regroup has begun since then.
+    is_detected: bool,
 }
 
 /// An arbitration in progress.
@@ -113,11 +114,9 @@ impl Membership {
                 self.undetected = self.undetected.filter(|failure| self.is_missed(failure.node));
                 let since = self.hung_since.remove(&node).unwrap_or(at);
                 // The losing nodes of a partition halt one after the other. The failure was the cut.
-                let has_lost_split = self
-                    .splits
-                    .iter()
-                    .any(|(&(own, _), split)| own == node && split.detected.is_some())
-                    && matches!(event.protocol_event(), Some(Down(Some(_))));
+                let has_lost_split =
+                    self.splits.iter().any(|(&(own, _), split)| own == node && split.is_detected)
+                        && matches!(event.protocol_event(), Some(Down(ExitReason::Halted(_))));
                 self.splits.retain(|&(_, peer), _| peer != node);
                 if has_lost_split {
                     self.stopped.insert(node);
@@ -157,7 +156,7 @@ impl Membership {
             ClusterObservation::FormingFailed(_) => self.retrying.insert(node),
             ClusterObservation::RegroupBegan => {
                 for split in self.splits.values_mut() {
-                    split.detected.get_or_insert(at);
+                    split.is_detected = true;
                 }
                 if let Some(failure) = self.undetected.take()
                     && at.since(failure.at) >= DETECTION_MIN
@@ -187,7 +186,7 @@ impl Membership {
             let members = self.views.get(&node).copied().unwrap_or_default();
             for peer in members.intersection(peers).without(self.stopped).iter() {
                 if !self.splits.contains_key(&(node, peer)) {
-                    self.splits.insert((node, peer), Split { since: now.at, detected: None });
+                    self.splits.insert((node, peer), Split { since: now.at, is_detected: false });
                     self.undetected.get_or_insert(Failure {
                         node: peer,
                         at: now.at,

@@ -182,18 +182,19 @@ impl Measurement<'_> {
         virtual_servers: Vec<VirtualServerRef>,
     ) -> ClusteredService {
         let downtime = self.downtime_of(group);
-        let has_owner = group.state().owner().is_some();
-        let with_milestones = |outages: &[Outage]| {
-            Vec::from_iter(outages.iter().map(|outage| outage.with_milestones(has_owner)))
-        };
         let mut outages_by_host = SortedMap::new();
         for experience in &downtime.experiences {
+            // Only programs need the phases, and the clients of an experience share them.
+            let mut outages = None;
             for &client in &experience.clients {
                 if let Client::Named { host, port: Some(_) } = downtime.client_set.clients[client] {
-                    outages_by_host.insert(host, with_milestones(&experience.outages));
+                    let with_phases = |outage| self.observed.with_phases(outage, self.end);
+                    let all = || Vec::from_iter(experience.outages.iter().map(with_phases));
+                    outages_by_host.insert(host, outages.get_or_insert_with(all).clone());
                 }
             }
         }
+        let outages = downtime.outages();
         let server = downtime.server().filter(|_| downtime.open_outage().is_none());
         ClusteredService {
             cluster: self.plan.name.clone(),
@@ -205,7 +206,7 @@ impl Measurement<'_> {
             served_by: server.map(|node| self.plan.host(node)),
             ran_twice: self.observed.overlap.is_some_and(|overlap| overlap.group == group.id),
             downtime_metric: GROUP_DOWNTIME.named(&[self.name, &slug(self.group_name(group))]),
-            outages: with_milestones(&downtime.outages()),
+            outages: outages.iter().map(|outage| self.observed.without_phases(outage)).collect(),
             outages_by_host,
             by_client: downtime.by_client((SimTime::ZERO, self.end), self.view.plan),
         }
@@ -415,7 +416,10 @@ impl Measurement<'_> {
             if group.state().server().is_none() && downtime.server().is_some() {
                 partly_online.push(name());
             } else if group.state().server().is_none() && self.is_wanted(group) {
-                let list = if downtime.open_outage().is_some_and(|outage| outage.online.is_some()) {
+                let list = if downtime
+                    .open_outage()
+                    .is_some_and(|outage| self.observed.is_out_of_reach(&outage))
+                {
                     &mut unreachable
                 } else if downtime.first_served().is_some() {
                     &mut offline

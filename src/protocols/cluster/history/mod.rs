@@ -7,6 +7,8 @@
 //! | --- | --- |
 //! | [`groups`] | the states and outages of each group |
 //! | [`downtime`] | nothing; it combines the outages of the clients |
+//! | [`holdups`] | nothing; it divides an outage into the things that the recovery waited for |
+//! | [`stages`] | the stage of each node, such as booted, joining or regrouping |
 //! | [`membership`] | failure detection and quorum arbitration |
 //! | [`guesses`] | the guessed parameters that have had a say |
 //! | [`owners`] | the owners that the scenario leaves open |
@@ -24,6 +26,7 @@ pub(crate) mod describe;
 mod downtime;
 mod groups;
 mod guesses;
+mod holdups;
 pub(crate) mod inspector;
 pub(crate) mod invariants;
 mod lanes;
@@ -33,12 +36,16 @@ pub(crate) mod node_events;
 mod owners;
 pub(crate) mod questions;
 pub(crate) mod recorder;
+mod stages;
 
 pub(crate) use checkpoints::tracker::KeyLoss;
 pub(crate) use cluster::ObservedCluster;
 pub(crate) use describe::{
-    describe_count, describe_give_up, describe_halt, describe_inaction, describe_outage_cause,
+    describe_count, describe_give_up, describe_halt, describe_inaction, describe_move,
+    describe_outage_cause, describe_refusal,
 };
 pub(crate) use downtime::Downtime;
 pub(crate) use groups::{GroupHistory, Outage, OutageCause};
+pub(crate) use holdups::Holdup;
 pub(crate) use node_events::{NodeEvent, NodeEventKind, NodeEvents};
+pub(crate) use stages::Stage;

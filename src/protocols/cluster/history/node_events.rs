@@ -1,8 +1,8 @@
 //! The events of the nodes of one cluster, which traces and explanations consult.
 
 use crate::host::admin::ClusteredHost;
-use crate::host::current::{member, resource};
-use crate::host::events::{ClusterProtocolEvent, KeyEvent};
+use crate::host::current::resource;
+use crate::host::events::{ClusterProtocolEvent, ExitReason, KeyEvent};
 use crate::host::site::ClusterSite;
 use crate::machines::config::ResourceKind;
 use crate::machines::events::ClusterEvent;
@@ -13,11 +13,9 @@ use winstorm_registry::KeyPath;
 use winstorm_sim::shared::{DiskDefect, Initiator};
 use winstorm_sim::{HostEvent, HostEventKind, StopKind, World};
 
-/// The events of all nodes, in order.
-#[derive(Clone, Default, Debug)]
-pub(crate) struct NodeEvents {
-    events: Vec<NodeEvent>,
-}
+/// The events of all nodes from the start of the run, in order.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct NodeEvents<'a>(pub(super) &'a [NodeEvent]);
 
 /// An event on a node.
 #[derive(Copy, Clone, Debug)]
@@ -29,8 +27,6 @@ pub(crate) struct NodeEvent {
     pub kind: NodeEventKind,
     /// The group that the event concerns, if it concerns only one.
     pub group: Option<GroupId>,
-    /// Whether the cluster had a running member after the event.
-    pub has_member: bool,
     /// The defect at this time of the disk that the event concerns, or else of the quorum or witness disk.
     pub defect: Option<DiskDefect>,
     /// Whether the volume of that disk needed a check.
@@ -50,15 +46,16 @@ pub(crate) enum NodeEventKind {
     Service(ClusterProtocolEvent),
 }
 
-impl NodeEvents {
-    pub(super) fn record(
-        &mut self,
+impl NodeEvent {
+    /// Returns `event` on `node` as the entry at `index`, or `None` if it is of no interest.
+    pub(super) fn new(
+        index: usize,
         event: &HostEvent<'_>,
         node: NodeId,
         site: &ClusterSite,
         world: &World,
-    ) {
-        use ClusterObservation::{Declined, GaveUp, GroupGiven, GroupTaken, Resource};
+    ) -> Option<NodeEvent> {
+        use ClusterObservation as O;
         let kind = match (event.kind, event.kind.protocol_event()) {
             (HostEventKind::Up, _) => NodeEventKind::Booted,
             (HostEventKind::Down(how), _) => NodeEventKind::Stopped(how),
@@ -66,14 +63,26 @@ impl NodeEvents {
             (HostEventKind::Paused(false), _) => NodeEventKind::Resumed,
             (HostEventKind::Logged(entry), _) => NodeEventKind::Logged(entry.id),
             (_, Some(&event)) => NodeEventKind::Service(event),
-            _ => return,
+            _ => return None,
         };
         let mut group = None;
         let mut disk = site.spec().config.quorum_disk().or(site.spec().config.witness_disk());
         let mut is_interface_failed = false;
         match kind.observed() {
-            Some(GroupTaken(id) | GroupGiven(id) | Declined { group: id, .. }) => group = Some(id),
-            Some(Resource { resource: id, .. } | GaveUp { resource: id, .. }) => {
+            Some(
+                O::GroupTaken(id)
+                | O::GroupGiven(id)
+                | O::GroupClaimed(id)
+                | O::GroupLeaving { group: id, .. }
+                | O::MoveRefused { group: id, .. }
+                | O::TakenOffline { group: id, .. }
+                | O::Declined { group: id, .. },
+            ) => group = Some(id),
+            Some(
+                O::Resource { resource: id, .. }
+                | O::ResourceFailed { resource: id, .. }
+                | O::GaveUp { resource: id, .. },
+            ) => {
                 let config = resource(id, site, world);
                 group = config.map(|config| config.group);
                 if let Some(&ResourceKind::PhysicalDisk { disk: own, .. }) =
@@ -94,47 +103,54 @@ impl NodeEvents {
         let signature = disk.and_then(|disk| site.spec().signature(disk));
         let defect = signature.and_then(|disk| site.bus(world).defect(Initiator(node.0 - 1), disk));
         let needs_check = signature.is_some_and(|disk| site.bus(world).needs_check(disk, event.at));
-        let index = self.events.len();
-        let has_member = member(site, world).is_some();
-        let event = NodeEvent {
-            index,
-            at: event.at,
-            node,
-            kind,
-            group,
-            has_member,
-            defect,
-            needs_check,
-            is_interface_failed,
-        };
-        self.events.push(event);
+        let at = event.at;
+        Some(NodeEvent { index, at, node, kind, group, defect, needs_check, is_interface_failed })
+    }
+}
+
+impl<'a> NodeEvents<'a> {
+    pub(crate) fn events(self) -> impl DoubleEndedIterator<Item = NodeEvent> + Clone + use<'a> {
+        self.0.iter().copied()
     }
 
-    pub(crate) fn events(&self) -> impl DoubleEndedIterator<Item = NodeEvent> + Clone {
-        self.events.iter().copied()
+    /// Returns the history as it was after all events at the time `at`.
+    pub(crate) fn until(self, at: SimTime) -> NodeEvents<'a> {
+        NodeEvents(&self.0[..self.0.partition_point(|event| event.at <= at)])
+    }
+
+    /// Returns the history as it was just after `event`.
+    pub(crate) fn up_to(self, event: NodeEvent) -> NodeEvents<'a> {
+        NodeEvents(&self.0[..=event.index])
+    }
+
+    /// Returns the events at or after the time `at`.
+    pub(crate) fn since(
+        self,
+        at: SimTime,
+    ) -> impl DoubleEndedIterator<Item = NodeEvent> + Clone + use<'a> {
+        self.0[self.0.partition_point(|event| event.at < at)..].iter().copied()
     }
 
     /// Returns the events of one node.
-    pub(crate) fn on(&self, node: NodeId) -> impl DoubleEndedIterator<Item = NodeEvent> + Clone {
+    pub(crate) fn on(
+        self,
+        node: NodeId,
+    ) -> impl DoubleEndedIterator<Item = NodeEvent> + Clone + use<'a> {
         self.events().filter(move |event| event.node == node)
     }
 
     /// Returns `true` if the node of `event` logged one of `ids` at the time of `event`.
-    pub(crate) fn logged_with(&self, event: NodeEvent, ids: &[u16]) -> bool {
+    pub(crate) fn logged_with(self, event: NodeEvent, ids: &[u16]) -> bool {
         self.simultaneous(event)
             .any(|other| matches!(other.kind, NodeEventKind::Logged(id) if ids.contains(&id)))
     }
 
-    /// Returns `true` if the cluster service starts again at the moment of the departure `event`, as a
-    /// waiting service does when a step gives it a switch.
-    pub(crate) fn is_restart(&self, event: NodeEvent) -> bool {
-        self.simultaneous(event)
-            .any(|other| other.kind == NodeEventKind::Service(ClusterProtocolEvent::Up))
-    }
-
     /// Returns the events with the node and the time of `event`.
-    fn simultaneous(&self, event: NodeEvent) -> impl Iterator<Item = NodeEvent> {
-        self.on(event.node).filter(move |other| other.at == event.at)
+    pub(crate) fn simultaneous(
+        self,
+        event: NodeEvent,
+    ) -> impl Iterator<Item = NodeEvent> + use<'a> {
+        self.until(event.at).since(event.at).filter(move |other| other.node == event.node)
     }
 }
 
@@ -166,8 +182,8 @@ impl NodeEvent {
 
     /// Returns the resource whose failure this event reports.
     pub(crate) fn failed(self) -> Option<ResourceId> {
-        match self.state()? {
-            (resource, ResourceState::Failed) => Some(resource),
+        match self.kind.observed()? {
+            ClusterObservation::ResourceFailed { resource, .. } => Some(resource),
             _ => None,
         }
     }
@@ -201,11 +217,19 @@ impl NodeEvent {
 
     /// Returns `true` if the cluster service has ended by its own decision.
     pub(crate) fn is_halt(self) -> bool {
-        matches!(self.kind, NodeEventKind::Service(ClusterProtocolEvent::Down(Some(_))))
+        matches!(self.exit(), Some(ExitReason::Halted(_)))
+    }
+
+    /// Returns the reason that the cluster service has ended, if the event reports that.
+    pub(crate) fn exit(self) -> Option<ExitReason> {
+        let NodeEventKind::Service(ClusterProtocolEvent::Down(why)) = self.kind else {
+            return None;
+        };
+        Some(why)
     }
 
     pub(crate) fn ends_service(self) -> bool {
-        matches!(self.kind, NodeEventKind::Service(ClusterProtocolEvent::Down(_)))
+        self.exit().is_some()
     }
 
     pub(crate) fn is(self, observation: ClusterObservation) -> bool {

@@ -26,9 +26,8 @@ pub(crate) fn events() -> Vec<LogEntry> {
 pub enum ClusterProtocolEvent {
     /// The cluster service was started.
     Up,
-    /// The cluster service has ended: it halted for the given reason, or was stopped or killed
-    /// (`None`).
-    Down(Option<HaltReason>),
+    /// The cluster service has ended.
+    Down(ExitReason),
     /// The cluster service reported an observation.
     Observed(ClusterObservation),
     /// The cluster service has answered a request, or has ended without answering it.
@@ -61,8 +60,6 @@ pub enum ClusterProtocolEvent {
         /// The digest of the key's subtree after the event.
         digest: u64,
     },
-    /// The cluster service has hung for `clus_svc_hang_timeout`, and is about to be ended.
-    HangTimedOut,
     /// The primary of an availability group sees a secondary in a new state.
     Replica {
         /// The availability group.
@@ -72,6 +69,23 @@ pub enum ClusterProtocolEvent {
         /// The new state.
         state: ReplicaState,
     },
+}
+
+/// The reason that the process of a cluster service has ended.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum ExitReason {
+    /// The service has halted itself.
+    Halted(HaltReason),
+    /// An administrator has stopped the service gracefully.
+    Stopped,
+    /// An administrator has killed the process.
+    Killed,
+    /// A fault has crashed the process.
+    Crashed,
+    /// The cluster driver has ended the service, which had hung for `clus_svc_hang_timeout`.
+    HangTimedOut,
+    /// The host is shutting down or has stopped.
+    HostStopped,
 }
 
 impl ProtocolEvent for ClusterProtocolEvent {

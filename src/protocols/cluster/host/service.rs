@@ -14,7 +14,7 @@
 //! - Two fields are caches. Call `update_next_due` after changing `due`. Keep `online_counts` right
 //!   with `set_state`, or with `recount_online` after changing the configurations in `dlls`.
 
-use super::events::{ClusterProtocolEvent, ENDED_WITH_ERROR};
+use super::events::{ClusterProtocolEvent, ENDED_WITH_ERROR, ExitReason};
 use super::key_watches::KeyWatches;
 use super::resources::{Dll, HeldAddress, Replicas, Topic};
 use super::shares::ShareSession;
@@ -401,10 +401,10 @@ impl ClusterHost {
     }
 
     /// Kills the service's process. The service control manager may restart it.
-    pub(crate) fn kill(&mut self, cx: &mut HostContext<'_>) {
+    pub(crate) fn kill(&mut self, why: ExitReason, cx: &mut HostContext<'_>) {
         if self.machine.is_some() {
             self.input(ClusterInput::Killed, cx);
-            self.on_process_exit(None, cx);
+            self.on_process_exit(why, cx);
             self.restart_later(cx);
         }
     }
@@ -457,7 +457,9 @@ impl ClusterHost {
     /// a graceful stop. If the host is shutting down, the shutdown continues; otherwise a halted
     /// service may be restarted later.
     pub(super) fn on_stopped(&mut self, why: Option<HaltReason>, cx: &mut HostContext<'_>) {
-        self.on_process_exit(why, cx);
+        let stop =
+            if self.is_stop_requested { ExitReason::Stopped } else { ExitReason::HostStopped };
+        self.on_process_exit(why.map_or(stop, ExitReason::Halted), cx);
         if self.stop_by.take().is_some() {
             cx.stopped();
         } else if why.is_some() && !self.is_stop_requested {
@@ -473,7 +475,7 @@ impl ClusterHost {
 
     /// Cleans up after the process has ended: terminates its resources and takes away its disks and
     /// addresses.
-    fn on_process_exit(&mut self, why: Option<HaltReason>, cx: &mut HostContext<'_>) {
+    fn on_process_exit(&mut self, why: ExitReason, cx: &mut HostContext<'_>) {
         if self.machine.take().is_none() {
             return;
         }
@@ -531,7 +533,7 @@ impl Service for ClusterHost {
     }
 
     fn crash(&mut self, cx: &mut HostContext<'_>) {
-        self.kill(cx);
+        self.kill(ExitReason::Crashed, cx);
         self.has_crashed = true;
     }
 
@@ -601,8 +603,7 @@ impl Service for ClusterHost {
             self.run_primaries(cx);
         }
         if is_due(self.hang_limit) {
-            cx.emit_event(ClusterProtocolEvent::HangTimedOut);
-            self.kill(cx);
+            self.kill(ExitReason::HangTimedOut, cx);
         }
         if is_due(self.start_at) {
             self.start(cx);
@@ -639,7 +640,7 @@ impl Service for ClusterHost {
     }
 
     fn on_host_down(&mut self, _how: StopKind, cx: &mut HostContext<'_>) {
-        self.on_process_exit(None, cx);
+        self.on_process_exit(ExitReason::HostStopped, cx);
         (self.start_at, self.stop_by, self.has_crashed) = (None, None, false);
     }
 

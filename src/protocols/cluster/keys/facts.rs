@@ -2,7 +2,7 @@
 
 use super::plan::{ClusterPlanExt, ClusterRef};
 use crate::machines::database::Database;
-use crate::machines::wire::{GroupId, ResourceId};
+use crate::machines::wire::GroupId;
 use winstorm_base::SortedSet;
 use winstorm_registry::KeyPath;
 use winstorm_scenario::Plan;
@@ -12,12 +12,6 @@ pub(crate) struct OwnerlessGroup {
     pub cluster: ClusterRef,
     pub group: GroupId,
 }
-
-/// Marks a step that moves a group.
-pub(crate) struct MovesGroup(pub ClusterRef, pub GroupId);
-
-/// Marks a step that forces a resource to fail.
-pub(crate) struct FailsResource(pub ClusterRef, pub ResourceId);
 
 /// Records in the plan that some step adds this registry key as a checkpoint, so that other steps
 /// and conditions may refer to the key.

@@ -3,6 +3,7 @@
 //!
 //! The running cluster reads the database instead; see [`super::database`].
 
+use super::availability::ReplicaRefusal;
 use super::profile::{ClusterProfile, ClusterVersion};
 use super::wire::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 use std::net::Ipv4Addr;
@@ -412,6 +413,11 @@ impl ResourceConfig {
     pub(crate) fn eligible_owners(&self) -> NodeSet {
         let listed = self.listed_owners();
         self.availability_group().map_or(listed, |group| group.eligible(listed))
+    }
+
+    /// Returns the reason that `node`, although it has a replica, may not run this availability group now.
+    pub(crate) fn replica_refusal(&self, node: NodeId) -> Option<ReplicaRefusal> {
+        self.availability_group().filter(|_| self.listed_owners().contains(node))?.refusal(node)
     }
 
     pub(crate) fn availability_group(&self) -> Option<&super::availability::AvailabilityGroup> {

@@ -5,6 +5,7 @@
 //! has a reply carries a [`Ticket`], and the reply arrives, immediately or later, as an input with
 //! the same ticket. A reply to an unknown ticket, for example after a service restart, is ignored.
 
+use super::availability::ReplicaRefusal;
 use super::events::ClusterEvent;
 use super::votes::VoteRule;
 use super::wire::{
@@ -562,6 +563,46 @@ impl HaltReason {
     }
 }
 
+/// The reason that the failover manager counts a resource as failed.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum FailureReason {
+    /// The resource's DLL has reported the failure, or a health poll has found it.
+    Reported,
+    /// An administrator has initiated the failure (FailClusterResource).
+    Requested,
+    /// The resource has not reported for this long, its PendingTimeout, while it went online or offline.
+    PendingTimeout(SimDuration),
+    /// The resource monitor that hosted the resource has died.
+    MonitorDied,
+    /// The resource monitor was ended, because a health check in it hung.
+    Deadlock,
+    /// The disk could not be reserved or mounted, or its reservation was lost.
+    Disk,
+    /// The node monitors more resources than it can (Q277550).
+    TooManyResources,
+}
+
+/// The reason that an owner hands a group to another node.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum MoveReason {
+    /// An administrator has requested the move.
+    Requested,
+    /// This resource has used up its restarts.
+    ResourceFailed(ResourceId),
+    /// A more preferred owner is available, and the group allows failback now.
+    Failback,
+    /// The owner is being drained.
+    Drained,
+    /// The node from which the group was drained has been resumed.
+    DrainEnded,
+    /// The owner's cluster service is stopping.
+    NodeStopping,
+    /// The node in the group's `starts_on` has joined.
+    FirstOwner,
+    /// The owner cannot run the group, and another node now can (KB 313882).
+    CannotRunHere,
+}
+
 /// The reason that a failed resource is not restarted (SDK: RestartAction, RestartThreshold,
 /// FailoverThreshold).
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -594,6 +635,9 @@ pub enum GiveUpReason {
 pub enum Inaction {
     /// The node is not a possible owner of this resource, so it starts none of the group.
     NotPossibleOwner(ResourceId),
+    /// The node's replica of this availability group may not become the primary, so the node starts none
+    /// of the group.
+    Replica(ResourceId, ReplicaRefusal),
     /// The persistent state of this resource, or of its group, is offline.
     SetOffline(ResourceId),
     /// This preferred owner is available, but the group does not allow failback.
@@ -669,6 +713,13 @@ pub enum ClusterObservation {
         /// The reason, or `None` if the votes are left from earlier members.
         rule: Option<VoteRule>,
     },
+    /// The node has reviewed the votes, as after a change of the members, and they stay `weights`.
+    VotesKept {
+        /// The parties with a vote.
+        weights: Weights,
+        /// The reason.
+        rule: VoteRule,
+    },
     /// The node's view has quorum.
     QuorumAchieved {
         /// The epoch that the view has begun.
@@ -691,6 +742,8 @@ pub enum ClusterObservation {
     Quarantined(NodeId),
     /// The node has begun to form a failover cluster under forced quorum.
     QuorumForced,
+    /// The service was started with `preventquorum`, so it only joins.
+    QuorumPrevented,
     /// The group stays on this drained node, because no other node can take it.
     NotDrained(GroupId),
     /// The next owner of a group was chosen at random.
@@ -720,6 +773,34 @@ pub enum ClusterObservation {
     GroupTaken(GroupId),
     /// This node no longer owns a group.
     GroupGiven(GroupId),
+    /// This node is about to take a group that no member owns. Any other `GroupTaken` is a handover.
+    GroupClaimed(GroupId),
+    /// This node has begun to take a group offline, in order to hand it over.
+    GroupLeaving {
+        group: GroupId,
+        /// The destination.
+        to: NodeId,
+        /// The reason for the move.
+        why: MoveReason,
+    },
+    /// This node has refused an administrator's request to move a group that it owns.
+    MoveRefused { group: GroupId, error: ClusterError },
+    /// This node has accepted an administrator's request to take a resource or a whole group offline.
+    TakenOffline {
+        group: GroupId,
+        /// The resource that goes offline, or `None` for all of the group.
+        resource: Option<ResourceId>,
+        /// The resource that the request names. Any other one depends on it.
+        named: Option<ResourceId>,
+    },
+    /// A resource has failed on this node. Its change of state follows.
+    ResourceFailed {
+        resource: ResourceId,
+        /// The reason that the resource counts as failed.
+        why: FailureReason,
+        /// Whether the resource was going online.
+        was_starting: bool,
+    },
     /// A resource changed its state on this node.
     Resource {
         resource: ResourceId,
@@ -804,6 +885,8 @@ pub enum ClusterObservation {
     ReplicasRead(NodeSet),
     /// The share of the given node has stored all files of the quorum.
     ReplicaInstalled(NodeId),
+    /// The service has begun to stop gracefully, so its groups move away or go offline.
+    StopBegan,
     /// The time for a system shutdown has run out, and the remaining resources are terminated (Q252974).
     ShutdownTimedOut,
     /// An arbitration for the quorum has begun.

@@ -3,45 +3,69 @@
 //! The cluster explains the service's own outage. What remains is the time for which the program had an
 //! old address, did not notice that its connection was dead, or tried the wrong address.
 
-use crate::history::metrics::{FAILED_CONNECTS, OUTAGE, OUTAGE_SHARE, TOTAL_OUTAGE};
+use crate::history::metrics::{
+    FAILED_CONNECTS, OUTAGE, OUTAGE_SHARE, TOTAL_OUTAGE, client_kind, parts_of, service_outages,
+};
 use crate::history::recorder::{ConnectionsHistory, Wait, describe_failure};
 use crate::keys::keywords::{CONNECTIONS, ConnectionsKeys};
 use crate::keys::plan::{ConnectionsPlan, Server, workloads};
 use crate::machines::behavior::AddressOrder;
 use crate::machines::client::PORT;
 use std::any::Any;
-use winstorm_base::{ActorId, SimDuration};
+use std::ops::Range;
+use winstorm_base::{ActorId, SimDuration, SimTime, sort_by_key};
 use winstorm_language::document::quoted_key;
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_netbios::history::nbt::questions::CachedVirtualAddress;
-use winstorm_scenario::metrics::CauseKind;
+use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::lookups::NOTICEABLE;
+use winstorm_scenario::metrics::{
+    CauseKind, CauseRole, CriticalPath, OutagePhase, Wait as PathWait,
+};
 use winstorm_scenario::{
-    FailedMetric, HostUnavailable, Inquiry, Port, ServiceSelector, UnavailableService, Unreachable,
-    amounts,
+    FailedMetric, HostStopped, Inquiry, Port, ServiceSelector, Suspect, UnavailableService,
+    Unreachable, amounts,
 };
 
 /// The request timeout that is suggested for a driver that is slow to notice a dead connection.
 const SUGGESTED_TIMEOUT: SimDuration = SimDuration::from_secs(10);
 
-/// Explains the longest outage of a workload, if `question` is about one of its metrics.
+/// The share of an outage, in percent, from which a phase of the client's own is a cause.
+const SIGNIFICANT_PERCENT: u64 = 20;
+
+/// Explains the longest outage of a workload or the sum of its outages, if `question` is about such a metric.
 pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
     let Some(history) = inquiry.view.history::<ConnectionsHistory>() else { return };
     let Some(FailedMetric(metric)) = question.downcast_ref() else { return };
     for (workload, plan) in history.workloads.iter().zip(workloads(inquiry.view.plan)) {
-        let part = plan.metric_part();
-        if [&OUTAGE, &TOTAL_OUTAGE, &OUTAGE_SHARE, &FAILED_CONNECTS]
-            .iter()
-            .all(|own| own.named(&[&part]) != *metric)
-        {
+        let is = |own: &MetricDefinition| own.named(&[&plan.metric_part()]) == *metric;
+        let is_total = is(&TOTAL_OUTAGE) || is(&OUTAGE_SHARE);
+        if !is_total && !is(&OUTAGE) && !is(&FAILED_CONNECTS) {
             continue;
         }
-        let outages = workload.outages_so_far(plan, inquiry.at, &inquiry.view);
-        let longest = outages.iter().max_by_key(|wait| wait.period.end.since(wait.period.start));
-        if let Some(wait) = longest {
-            inquiry.concerns(wait.host);
-            Case { plan, wait }.explain(inquiry);
+        let services = inquiry.clustered_services();
+        let waits = workload.outages_so_far(plan, inquiry.at, &inquiry.view);
+        let kind = client_kind(workload, &waits, plan, &services, inquiry.view.plan);
+        let outages = if is_total {
+            kind.of_worst_host()
+        } else {
+            Vec::from_iter(kind.longest_outage(SimTime::ZERO))
+        };
+        let Some(last) = outages.last() else { continue };
+        inquiry.concerns(last.host);
+
+        let noun = if is_total { "total outage" } else { "outage" };
+        let subject = format!("the {noun} of \"{}\" on {}", plan.name, inquiry.name(last.host));
+        let mut path = CriticalPath::new(subject, last.is_open);
+        for outage in outages {
+            let end = outage.from + outage.length();
+            let is_same = |wait: &&Wait| wait.host == outage.host && wait.period.end == end;
+            let wait = waits.iter().find(is_same).expect("each outage comes from a wait");
+            let (_, parts) = parts_of(wait, service_outages(plan, wait.host, &services));
+            let known = Case { plan, wait }.explain(&parts, inquiry);
+            path.add_period(outage.from..end, known);
         }
+        inquiry.set_critical_path(path);
     }
 }
 
@@ -51,49 +75,184 @@ struct Case<'a> {
     wait: &'a Wait,
 }
 
+/// The time that a client adds to the outage of its service, by reason.
+#[derive(Default)]
+struct OwnWaits {
+    noticing: SimDuration,
+    resolving: SimDuration,
+    connecting: SimDuration,
+}
+
 impl Case<'_> {
-    fn explain(&self, inquiry: &mut Inquiry<'_>) {
+    /// Reports the causes of the outage, which consists of `parts`. Returns the waits with a reason, in order.
+    fn explain(
+        &self,
+        parts: &[(Range<SimTime>, OutagePhase)],
+        inquiry: &mut Inquiry<'_>,
+    ) -> Vec<PathWait> {
         let period = self.wait.period.clone();
-        let is_service_out = match self.plan.server {
+        let first = inquiry.causes_mut().len();
+        let mut waits = self.service_waits(inquiry);
+        let is_service_out = inquiry.causes_mut().len() > first;
+        let served_from = waits.last().map_or(SimTime::ZERO, |wait| wait.period().end);
+
+        inquiry.role = Some(CauseRole::Trigger);
+        let mut is_blocked = false;
+        // If the server runs nowhere, no client could have done better.
+        if let Some(to) = self.wait.new_address {
+            let (since, until) = (period.start, period.end);
+            let path =
+                Unreachable { from: self.wait.host, to, port: Port::Tcp(PORT), since, until };
+            let is_misled = inquiry
+                .view
+                .world
+                .net
+                .outdated_arp_entry(ActorId(path.from.0), to, since)
+                .is_some();
+            // The failure that stopped the service would otherwise be reported a second time.
+            is_blocked = (!is_service_out || is_misled) && inquiry.ask(&path).is_some();
+        }
+
+        let mut own = OwnWaits::default();
+        // The outages of a plain host are no phase, so they lie within those of the client.
+        let is_plain = matches!(self.plan.server, Server::Host(_));
+        for (part, phase) in parts {
+            let start =
+                if is_plain { part.start.max(served_from).min(part.end) } else { part.start };
+            waits.extend(self.own_waits(start..part.end, *phase, &mut own, inquiry));
+        }
+        sort_by_key(&mut waits, |wait| wait.from);
+        if is_blocked {
+            // The client's attempts fail because of the network, for as long as they take.
+            if let Some(cause) = inquiry.causes_mut().last_mut() {
+                cause.role = Some(CauseRole::Delay(own.noticing + own.connecting));
+            }
+        }
+        if self.wait.new_address.is_some() {
+            self.own_causes(&own, inquiry);
+        }
+        waits
+    }
+
+    /// Has the server's outages explained, and returns their waits.
+    fn service_waits(&self, inquiry: &mut Inquiry<'_>) -> Vec<PathWait> {
+        let period = self.wait.period.clone();
+        match self.plan.server {
             Server::Clustered(server) => {
                 let service = ServiceSelector::Behind(server);
-                inquiry.ask(&UnavailableService { service, period: period.clone() }).is_some()
+                inquiry.ask(&UnavailableService { service, period, client: Some(self.wait.host) });
+                inquiry.take_critical_path().map_or(Vec::new(), |path| path.waits().to_vec())
             }
-            Server::Host(host) => inquiry.ask(&HostUnavailable(host)).is_some(),
-        };
-        // If the server runs nowhere, no client could have done better.
-        let Some(to) = self.wait.new_address else { return };
-        let (since, until) = (period.start, period.end);
-        let path = Unreachable { from: self.wait.host, to, port: Port::Tcp(PORT), since, until };
-        let net = &inquiry.view.world.net;
-        // The failure that stopped the service would otherwise be reported a second time.
-        if !is_service_out || net.outdated_arp_entry(ActorId(path.from.0), to, since).is_some() {
-            inquiry.ask(&path);
+            Server::Host(host) => {
+                let outage = inquiry.view.hosts.latest_outage(host).filter(|outage| {
+                    outage.from < period.end
+                        && outage.until.is_none_or(|until| period.start < until)
+                });
+                let Some(outage) = outage else { return Vec::new() };
+                let down = outage.from..outage.until.unwrap_or(inquiry.at);
+                inquiry.role = Some(CauseRole::Delay(down.end.since(down.start)));
+                inquiry.ask(&HostStopped(host, outage));
+                let description = format!("{} is not running", inquiry.name(host));
+                vec![inquiry.wait(down, "connections.server-down", description, [])]
+            }
         }
-        self.slow_noticing(inquiry);
-        self.old_address(inquiry);
-        self.wrong_choice(inquiry);
+    }
+
+    /// Returns the client's own waits during `period`, a part of `phase`, and adds them to `totals`.
+    fn own_waits(
+        &self,
+        period: Range<SimTime>,
+        phase: OutagePhase,
+        totals: &mut OwnWaits,
+        inquiry: &Inquiry<'_>,
+    ) -> Vec<PathWait> {
+        let host = inquiry.name(self.wait.host);
+        let length = |period: &Range<SimTime>| period.end.since(period.start);
+        if phase == OutagePhase::NameResolution {
+            totals.resolving += length(&period);
+            let description =
+                format!("{host} finds no working address for {}", self.plan.server_name.text());
+            return vec![inquiry.wait(period, "connections.old-address", description, [])];
+        }
+        if phase != OutagePhase::Reconnection {
+            return Vec::new();
+        }
+        let noticed =
+            self.noticed_at().map_or(period.start, |at| at.clamp(period.start, period.end));
+        let (noticing, connecting) = (period.start..noticed, noticed..period.end);
+        totals.noticing += length(&noticing);
+        totals.connecting += length(&connecting);
+
+        let behavior = &self.plan.behavior;
+        let setting = |key, value: Option<SimDuration>| {
+            value.map(|value| Suspect::new(self.key(key), value.to_exact_string(), ""))
+        };
+        let request = setting(ConnectionsKeys::REQUEST_TIMEOUT, behavior.request_timeout);
+        let connect = setting(ConnectionsKeys::CONNECT_TIMEOUT, behavior.connect_timeout);
+        let pause = setting(ConnectionsKeys::RETRY_AFTER, Some(self.plan.usage.retry_after));
+        let waits_for_answer = format!("{host} waits for an answer on its old connection");
+        let connects = format!("{host} tries to connect, or pauses between attempts");
+        vec![
+            inquiry.wait(noticing, "connections.slow-noticing", waits_for_answer, request),
+            inquiry.wait(
+                connecting,
+                "connections.reconnecting",
+                connects,
+                connect.into_iter().chain(pause),
+            ),
+        ]
+    }
+
+    /// Reports the causes of those of the client's `own` waits that matter.
+    fn own_causes(&self, own: &OwnWaits, inquiry: &mut Inquiry<'_>) {
+        let period = &self.wait.period;
+        let least = period.end.since(period.start) / 100 * SIGNIFICANT_PERCENT;
+        if own.noticing > least {
+            inquiry.role = Some(CauseRole::Delay(own.noticing));
+            self.slow_noticing(inquiry);
+        }
+        inquiry.role = Some(CauseRole::Delay(own.resolving));
+        self.old_address(own.resolving, inquiry);
+
+        inquiry.role = Some(CauseRole::Delay(own.connecting));
+        let known = inquiry.causes_mut().len();
+        if own.connecting >= NOTICEABLE {
+            self.wrong_choice(inquiry);
+        }
+        if own.connecting > least && inquiry.causes_mut().len() == known {
+            let summary = format!(
+                "{} takes {} to connect while its server is running, because of its timeouts and pauses.",
+                self.subject(inquiry),
+                rounded(own.connecting)
+            );
+            inquiry.stopped(self.wait.host, CauseKind::Timer, "connections.reconnecting", summary);
+        }
+    }
+
+    /// Returns the time until which the program relied on its old connection, if it had one.
+    fn noticed_at(&self) -> Option<SimTime> {
+        let wait = self.wait;
+        // A program that has not looked the name up has not tried to connect.
+        wait.lost.map(|(at, _)| at).or(wait.answers.is_empty().then_some(wait.period.end))
     }
 
     /// Reports a connection that was dead for long before the driver gave it up.
     fn slow_noticing(&self, inquiry: &mut Inquiry<'_>) {
         let wait = self.wait;
-        let is_still_connected = wait.is_open && wait.answers.is_empty();
-        let noticed = wait.lost.map(|(at, _)| at).or(is_still_connected.then_some(wait.period.end));
-        let took = noticed.map_or(SimDuration::ZERO, |at| at.since(wait.period.start));
-        if took < SUGGESTED_TIMEOUT + self.plan.usage.request_takes {
-            return;
-        }
+        let Some(noticed) = self.noticed_at() else { return };
+        let took = rounded(noticed.since(wait.period.start));
         let limit = match self.plan.behavior.request_timeout {
             Some(timeout) => format!("Its request timeout is {}", amounts::time(timeout)),
             None => "It has no request timeout".into(),
         };
-        let bound = if wait.lost.is_some() { "" } else { "more than " };
+        let effect = match (wait.lost, wait.is_open) {
+            (Some(_), _) => format!("needs {took} to notice that its connection is dead"),
+            (None, true) => format!("needs more than {took} to notice that its connection is dead"),
+            (None, false) => format!("waits {took} for an answer on its connection"),
+        };
         let summary = format!(
-            "{} needs {bound}{} to notice that its connection is dead. {limit}, and TCP doubles its \
-             pauses between retransmissions.",
-            self.subject(inquiry),
-            rounded(took),
+            "{} {effect}. {limit}, and TCP doubles its pauses between retransmissions.",
+            self.subject(inquiry)
         );
         let key = self.key(ConnectionsKeys::REQUEST_TIMEOUT);
         let timeout = SUGGESTED_TIMEOUT + self.plan.usage.request_takes;
@@ -103,9 +262,10 @@ impl Case<'_> {
     }
 
     /// Reports that the driver was given no address, or one that the server had left.
-    fn old_address(&self, inquiry: &mut Inquiry<'_>) {
+    /// That has cost the time `cost` while the server was running.
+    fn old_address(&self, cost: SimDuration, inquiry: &mut Inquiry<'_>) {
         let Some(last) = self.wait.without_address().pop() else { return };
-        if last.end.since(last.start) < NOTICEABLE {
+        if cost < NOTICEABLE {
             return;
         }
         let answer = self.wait.answers.iter().rfind(|answer| answer.since == last.start);
@@ -178,5 +338,5 @@ impl Case<'_> {
 }
 
 fn rounded(duration: SimDuration) -> String {
-    amounts::time(SimDuration::from_secs(duration.secs()))
+    winstorm_base::figures::duration(duration.as_secs_f64())
 }

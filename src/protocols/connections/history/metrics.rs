@@ -3,7 +3,7 @@
 use super::recorder::{ConnectionsHistory, Wait, WorkloadHistory};
 use crate::keys::plan::{ConnectionsPlan, Server, workloads};
 use std::ops::Range;
-use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::definition::{metrics, slug};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{
@@ -11,6 +11,7 @@ use winstorm_scenario::metrics::{
     ServiceOutage, Subject,
 };
 use winstorm_scenario::{FaultPlan, Plan, View};
+use winstorm_sim::HostId;
 
 metrics! {
     OUTAGE = each incident "connections.WORKLOAD.outage", "Outage of clients \"{WORKLOAD}\"",
@@ -49,7 +50,7 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
     let rank = |outage: &ClientOutage| (!outage.is_apart, outage.length());
     let mut longest: Option<(ClientOutage, String)> = None;
     for (workload, plan) in history.workloads.iter().zip(workloads(view.plan)) {
-        let kind = client_kind(workload, plan, &out.services, view.plan);
+        let kind = client_kind(workload, &workload.outages, plan, &out.services, view.plan);
         add_metrics(workload, plan, &kind, end, out);
         if !workload.has_started {
             let server = plan.server_name.text();
@@ -72,8 +73,10 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
     }
 }
 
-fn client_kind(
+/// Returns the programs of a workload, whose `waits` were outages.
+pub(crate) fn client_kind(
     workload: &WorkloadHistory,
+    waits: &[Wait],
     plan: &ConnectionsPlan,
     services: &[ClusteredService],
     whole: &Plan,
@@ -82,11 +85,7 @@ fn client_kind(
         Server::Clustered(server) => Some(server),
         Server::Host(_) => None,
     };
-    let service = virtual_server
-        .and_then(|server| services.iter().find(|own| own.virtual_servers.contains(&server)));
-    let outages = workload.outages.iter().map(|wait| {
-        split(wait, service.map_or(&[], |service| &service.outages_by_host[&wait.host]))
-    });
+    let outages = waits.iter().map(|wait| split(wait, service_outages(plan, wait.host, services)));
     let outages = winstorm_base::sorted_by_key(outages, |outage| outage.from);
     let apart = outages.iter().filter(|outage| outage.is_apart);
     let hosts_apart = SortedSet::from_iter(apart.map(|outage| outage.host));
@@ -116,9 +115,7 @@ fn add_metrics(
 ) {
     let part = &plan.metric_part();
     let mut lengths = Distribution::default();
-    let mut totals = SortedMap::<_, SimDuration>::new();
     for outage in kind.counted() {
-        *totals.entry(outage.host).or_default() += outage.length();
         if outage.is_open {
             lengths.record_open(outage.length());
         } else {
@@ -127,7 +124,8 @@ fn add_metrics(
     }
     let mut metrics = Vec::from_iter(OUTAGE.summarize(&[part], &lengths));
     if workload.answers > 0 || !kind.outages.is_empty() {
-        let largest = totals.into_values().max().unwrap_or_default();
+        let largest =
+            SimDuration(kind.of_worst_host().iter().map(|own| own.length().nanos()).sum());
         let is_open = kind.counted().any(|outage| outage.is_open);
         metrics.push(TOTAL_OUTAGE.time(&[part], largest, is_open));
         metrics
@@ -160,46 +158,72 @@ fn add_metrics(
     out.under(Heading::FAILOVER).extend(metrics);
 }
 
-/// Splits `wait` into phases. While the service is out, the time counts for the phase of its recovery.
-pub(super) fn split(wait: &Wait, service_outages: &[ServiceOutage]) -> ClientOutage {
+/// Splits `wait` into phases.
+fn split(wait: &Wait, service_outages: &[ServiceOutage]) -> ClientOutage {
+    let (from, parts) = parts_of(wait, service_outages);
+    let mut phases = [SimDuration::ZERO; OutagePhase::ALL.len()];
+    for (period, phase) in parts {
+        phases[phase as usize] += period.end.since(period.start);
+    }
+    let is_apart = overlapping(wait, service_outages).any(|outage| outage.is_apart);
+    ClientOutage { host: wait.host, from, is_open: wait.is_open, is_apart, phases }
+}
+
+/// Returns the start of the outage that `wait` reveals, and its consecutive parts. While the service is out,
+/// the time counts for the phase of its recovery.
+pub(crate) fn parts_of(
+    wait: &Wait,
+    service_outages: &[ServiceOutage],
+) -> (SimTime, Vec<(Range<SimTime>, OutagePhase)>) {
     let Range { start: first_request, end } = wait.period;
-    let is_relevant = |outage: &&ServiceOutage| {
-        outage.from < end && outage.until.is_none_or(|until| first_request < until)
-    };
-    let service_outages = Vec::from_iter(service_outages.iter().filter(is_relevant));
     // The service was gone before the program's next request found that out.
-    let failure = service_outages.first().map_or(first_request, |outage| outage.from);
+    let failure =
+        overlapping(wait, service_outages).next().map_or(first_request, |outage| outage.from);
     let from = failure.clamp(wait.served_at, first_request);
 
-    let is_apart = service_outages.iter().any(|outage| outage.is_apart);
-
-    let mut phases = [SimDuration::ZERO; OutagePhase::ALL.len()];
-    let mut add = |phase: OutagePhase, length| phases[phase as usize] += length;
-    let mut service_up = Vec::new();
-    let mut up_since = from;
-    for outage in service_outages {
-        let within = |time: Option<SimTime>| time.unwrap_or(end).clamp(up_since, end);
-        let began = within(Some(outage.from));
-        let [detected, placed, online, until] =
-            [outage.detected, outage.placed, outage.online, outage.until].map(within);
-        add(OutagePhase::Detection, detected.since(began));
-        add(OutagePhase::Quorum, placed.since(detected));
-        add(OutagePhase::Start, online.since(placed));
-        add(OutagePhase::Network, until.since(online));
-        service_up.push(up_since..began);
-        up_since = until;
-    }
-    service_up.push(up_since..end);
-
-    let without_address = wait.without_address();
-    for period in service_up {
-        let mut unresolved = SimDuration::ZERO;
-        for other in &without_address {
-            let start = period.start.max(other.start);
-            unresolved += period.end.min(other.end).max(start).since(start);
+    let mut parts = Vec::new();
+    let mut covered_until = from;
+    // Gives the time up to `until` that has no phase yet to `phase`.
+    let mut fill = |until: SimTime, phase| {
+        let until = until.min(end);
+        if covered_until < until {
+            parts.push((covered_until..until, phase));
+            covered_until = until;
         }
-        add(OutagePhase::NameResolution, unresolved);
-        add(OutagePhase::Reconnection, period.end.since(period.start) - unresolved);
+    };
+    let without_address = wait.without_address();
+    let recoveries =
+        overlapping(wait, service_outages).map(|outage| (outage.from, &outage.phases[..]));
+    for (up_until, phases) in recoveries.chain([(end, &[][..])]) {
+        for period in &without_address {
+            fill(period.start.min(up_until), OutagePhase::Reconnection);
+            fill(period.end.min(up_until), OutagePhase::NameResolution);
+        }
+        fill(up_until, OutagePhase::Reconnection);
+        for (period, phase) in phases {
+            fill(period.end, *phase);
+        }
     }
-    ClientOutage { host: wait.host, from, is_open: wait.is_open, is_apart, phases }
+    (from, parts)
+}
+
+fn overlapping<'o>(
+    wait: &Wait,
+    outages: &'o [ServiceOutage],
+) -> impl Iterator<Item = &'o ServiceOutage> {
+    let Range { start, end } = wait.period;
+    outages
+        .iter()
+        .filter(move |outage| outage.from < end && outage.until.is_none_or(|until| start < until))
+}
+
+/// Returns the outages that the service of `plan` has had for `host`, if it is one of `services`.
+pub(crate) fn service_outages<'s>(
+    plan: &ConnectionsPlan,
+    host: HostId,
+    services: &'s [ClusteredService],
+) -> &'s [ServiceOutage] {
+    let Server::Clustered(server) = plan.server else { return &[] };
+    let service = services.iter().find(|own| own.virtual_servers.contains(&server));
+    service.map_or(&[], |service| &service.outages_by_host[&host])
 }

@@ -24,6 +24,7 @@ pub(crate) fn describe(out: &mut Document, why: &Explanation, is_detailed: bool)
         match cause.role {
             Some(CauseRole::Trigger) => out.labelled("began it", summary),
             Some(CauseRole::Delay(_)) => out.labelled("made it last", summary),
+            Some(CauseRole::Blocker) => out.labelled("keeps it down", summary),
             None => out.paragraph(summary),
         }
     }
@@ -37,7 +38,8 @@ pub(crate) fn describe(out: &mut Document, why: &Explanation, is_detailed: bool)
 /// Appends the waits that make up the duration that failed, if the failure is explained as one.
 pub(crate) fn waits(out: &mut Document, why: &Explanation, full: bool) {
     if let Some(path) = &why.findings.critical_path {
-        super::waits::section(out, path, full);
+        let listed = why.findings.causes.iter().flat_map(|cause| &cause.settings);
+        super::waits::section(out, path, listed.collect(), full);
     }
 }
 

@@ -6,14 +6,19 @@ use crate::style::Paint;
 use std::cmp::Reverse;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, sort_by_key, sorted_by_key};
-use winstorm_scenario::metrics::{CriticalPath, Wait};
+use winstorm_scenario::metrics::{BlamedSetting, CriticalPath, Wait};
 
 /// The most waits that are listed without `--verbose`.
 const WAITS_MAX: usize = 12;
 
 /// Appends the waits of `path` in the order of time. Unless `full` is set, the shortest of many are
-/// summed up in one line.
-pub(crate) fn section(out: &mut Document, path: &CriticalPath, full: bool) {
+/// summed up in one line. Each setting is shown once, and not at all if it is among those that are `listed`.
+pub(crate) fn section<'a>(
+    out: &mut Document,
+    path: &'a CriticalPath,
+    mut listed: Vec<&'a BlamedSetting>,
+    full: bool,
+) {
     let mut shown = sorted_by_key(path.waits(), |wait| Reverse(wait.length));
     let rest = if full { Vec::new() } else { shown.split_off(shown.len().min(WAITS_MAX)) };
     sort_by_key(&mut shown, |wait| wait.from);
@@ -27,8 +32,10 @@ pub(crate) fn section(out: &mut Document, path: &CriticalPath, full: bool) {
         let from = Text { kind, ..Paint::Dim.text(wait.from.to_string()) };
         let mut row = row![from, duration(wait.length.as_secs_f64()), describe(wait)];
         for setting in wait.reason.iter().flat_map(|reason| &reason.settings) {
-            row.notes
-                .extend(setting.value.iter().map(|value| format!("{} = {value}", setting.path)));
+            if let Some(value) = setting.value.as_ref().filter(|_| !listed.contains(&setting)) {
+                row.notes.push(format!("{} = {value}", setting.path));
+                listed.push(setting);
+            }
         }
         rows.push(row);
     }

@@ -6,7 +6,7 @@ use crate::run::results::investigation::{Investigation, LookupSelector};
 use crate::studies::runner::TrialError;
 use std::cmp::Reverse;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SortedSet, sort_by_key};
+use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::lookups::Harm;
 use winstorm_scenario::metrics::lookups::LookupResult::{
@@ -14,8 +14,8 @@ use winstorm_scenario::metrics::lookups::LookupResult::{
 };
 use winstorm_scenario::metrics::{Cause, CauseKind, ExpectationKind, Findings, Violation};
 use winstorm_scenario::{
-    CompletedLookup, ConditionEvaluation, ExpectPlan, FailedInvariant, FailedMetric,
-    HostUnavailable, Inquiry, MetricCondition, Plan, UnexpectedEvent,
+    CompletedLookup, ConditionEvaluation, CoversIncidents, ExpectKind, ExpectPlan, FailedInvariant,
+    FailedMetric, HostUnavailable, Inquiry, MetricCondition, Moment, Period, Plan, UnexpectedEvent,
 };
 use winstorm_sim::HostId;
 
@@ -60,7 +60,7 @@ impl Diagnosis<'_> {
         }));
 
         let value = replay(RunOptions {
-            until: Some(self.violation.at),
+            until: Some(self.time_of_inquiry()),
             investigation: Some(&mut investigation),
             ..RunOptions::default()
         })?;
@@ -80,6 +80,20 @@ impl Diagnosis<'_> {
             self.plan.code_page.decode_escapes(&mut hop.description);
         }
         Ok((value, findings))
+    }
+
+    /// Returns the time at which the failure is investigated; see [`CoversIncidents`].
+    fn time_of_inquiry(&self) -> SimTime {
+        let covering =
+            self.expectation().filter(|expect| expect.condition.facts.has::<CoversIncidents>());
+        let end_of_run = SimTime::ZERO + self.result.sim_time;
+        match covering.map(|expect| &expect.kind) {
+            Some(ExpectKind::Always(Period { until: Moment::At(until), .. })) => {
+                end_of_run.min(*until)
+            }
+            Some(ExpectKind::Always(_)) => end_of_run,
+            _ => self.violation.at,
+        }
     }
 
     /// Puts `causes` into the order that [`Findings::causes`] documents.

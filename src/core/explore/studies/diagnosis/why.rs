@@ -142,6 +142,17 @@ impl Diagnosis<'_> {
         {
             findings.causes.push(self.cause_from(&trace.actions[root.index]));
         }
+        // An outage may have needed further faults, whose part in it no investigator has seen.
+        if findings.critical_path.is_some() {
+            let faults = sufficient.iter().map(|&index| &trace.actions[index]);
+            for cause in
+                faults.filter(|action| is_fault(action)).map(|action| self.cause_from(action))
+            {
+                if findings.causes.iter().all(|known| known.fault != cause.fault) {
+                    findings.causes.push(cause);
+                }
+            }
+        }
         let hosts = self.hosts_involved(&findings, &focus, &trace);
         drop(trace);
         let is_involved = |name: &str| {
@@ -181,7 +192,8 @@ impl Diagnosis<'_> {
             self.describe_suspect(action, suspect)
         );
         let host = action.incident.about.first().cloned().unwrap_or_default();
-        Cause::new(code, CauseKind::Event, host, summary)
+        let fault = is_fault(action).then(|| label.clone());
+        Cause { fault, ..Cause::new(code, CauseKind::Event, host, summary) }
     }
 
     /// Returns the names of the hosts that the failure involves, and of their templates.

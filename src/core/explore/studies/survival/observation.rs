@@ -72,7 +72,8 @@ pub(super) fn observe(
     let ended = options.until.expect("a stage has an end");
     let mut investigation = Investigation::default();
     for service in &setting.services {
-        let question = UnavailableService { service: service.into(), period: since..ended };
+        let question =
+            UnavailableService { service: service.into(), period: since..ended, client: None };
         investigation.questions.push(Box::new(question));
     }
     let mut running = RunningClients::new();
@@ -185,7 +186,7 @@ fn add_violations(outcome: &mut Outcome, result: &RunResult, setting: &Setting) 
 fn cut_off_clients(services: &[&ClusteredService]) -> Vec<String> {
     let mut clauses = Vec::new();
     for service in services {
-        let is_running = service.outages.last().is_some_and(|last| last.online.is_some());
+        let is_running = service.outages.last().is_some_and(|last| last.is_out_of_reach);
         for clients in
             service.by_client.iter().filter(|own| own.is_lower_bound && own.longest_ns > 0)
         {
@@ -316,12 +317,14 @@ fn client_reason(
     Reason { code: code.into(), brief: brief.into(), details: Vec::new() }
 }
 
-/// Returns the one of `causes` that the plugins list first among their reasons, or else the first cause.
+/// Returns the reason for an outage: of the `causes` with the greatest role, the one that the plugins list
+/// first, or else the first.
 fn service_reason(causes: &[Cause], setting: &Setting, plan: &Plan) -> Option<Reason> {
     let mut details = unique_in_order(causes.iter().map(|cause| cause.summary.clone()));
     for text in &mut details {
         plan.code_page.decode_escapes(text);
     }
+    let causes = causes.chunk_by(|one, next| one.role == next.role).next()?;
     for &(code, brief) in &setting.reasons {
         if causes.iter().any(|cause| cause.code == code) {
             return Some(Reason { code: code.into(), brief: brief.into(), details });
@@ -330,7 +333,7 @@ fn service_reason(causes: &[Cause], setting: &Setting, plan: &Plan) -> Option<Re
     // That a host is off is the failure itself, and the reason only if there is no other.
     let Some(cause) = causes.iter().find(|cause| !cause.code.starts_with("host.")) else {
         let brief = "The nodes that could run the service are down.".into();
-        return (!causes.is_empty()).then_some(Reason { code: "host.down".into(), brief, details });
+        return Some(Reason { code: "host.down".into(), brief, details });
     };
     let mut brief = cause.summary.clone();
     plan.code_page.decode_escapes(&mut brief);

@@ -331,7 +331,11 @@ fn describe_missing(
     }
     let mut investigation = Investigation::default();
     for &service in &missing {
-        let question = UnavailableService { service: service.into(), period: SimTime::ZERO..end };
+        let question = UnavailableService {
+            service: service.into(),
+            period: SimTime::ZERO..end,
+            client: None,
+        };
         investigation.questions.push(Box::new(question));
     }
     let options = RunOptions { investigation: Some(&mut investigation), ..RunOptions::default() };

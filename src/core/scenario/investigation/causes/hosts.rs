@@ -2,7 +2,8 @@
 
 use super::{network, services};
 use crate::investigation::inquiry::{
-    CrashedService, HostUnavailable, Inquiry, MissingAddress, UnexpectedEvent, Unreachable,
+    CrashedService, HostStopped, HostUnavailable, Inquiry, MissingAddress, UnexpectedEvent,
+    Unreachable,
 };
 use crate::metrics::{CauseKind, Origin};
 use crate::observation::host_history::HostOutage;
@@ -28,6 +29,8 @@ pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
         if !was_down(host, now, inquiry) {
             lacks_address(host, inquiry);
         }
+    } else if let Some(&HostStopped(host, outage)) = question.downcast_ref() {
+        explain_outage(host, outage, inquiry);
     } else if let Some(question) = question.downcast_ref() {
         unreachable(question, inquiry);
     } else if let Some(question) = question.downcast_ref() {

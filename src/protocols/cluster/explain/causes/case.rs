@@ -1,6 +1,6 @@
 //! The context of one question about one cluster, with the names and settings that answers quote.
 
-use crate::history::{Downtime, NodeEvents, ObservedCluster, Outage};
+use crate::history::{Downtime, NodeEvents, ObservedCluster, Outage, Stage};
 use crate::host::admin::ClusterWorld;
 use crate::host::current::{name_of, resource, service, state_of};
 use crate::host::resources::program_of;
@@ -11,11 +11,11 @@ use crate::machines::config::{GroupConfig, ResourceConfig};
 use crate::machines::io::ResourceState;
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use std::fmt::Display;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_language::document::{quoted_key, quoted_list};
 use winstorm_scenario::metrics::{CauseKind, Origin};
 use winstorm_scenario::{Inquiry, Suspect, View};
-use winstorm_sim::{HostId, HostState, ProgramSpec, World, same_program};
+use winstorm_sim::{HostId, ProgramSpec, World, same_program};
 
 /// Marks that a cause has been added to the inquiry.
 pub(super) struct Reported;
@@ -31,8 +31,9 @@ pub(super) struct Case<'a, 'i> {
     pub site: &'a ClusterSite,
     pub world: &'a World,
     pub observed: &'i ObservedCluster,
-    /// The events of the nodes.
-    pub history: &'i NodeEvents,
+    /// The events of the nodes until `now`.
+    pub history: NodeEvents<'i>,
+    /// The time in question, which is that of the inquiry unless [`Case::at`] has set it back.
     pub now: SimTime,
     pub inquiry: &'i mut Inquiry<'a>,
 }
@@ -50,9 +51,30 @@ impl<'a, 'i> Case<'a, 'i> {
             site: &world.clusters()[cluster.index()],
             world,
             observed,
-            history: &observed.events,
+            history: observed.events(),
             now: inquiry.at,
             inquiry,
+        }
+    }
+
+    /// Calls `explain` as if the inquiry were made at the earlier time `at`. The events and the stages of the
+    /// nodes are those of that time, but the world and the configuration remain the present ones.
+    pub(super) fn at<T>(&mut self, at: SimTime, explain: impl FnOnce(&mut Self) -> T) -> T {
+        let present = (self.now, self.history);
+        (self.now, self.history) = (at, self.observed.events().until(at));
+        let result = explain(self);
+        (self.now, self.history) = present;
+        result
+    }
+
+    /// Removes each cause from the index `first` on that has the code, host and fault of an earlier one there.
+    pub(super) fn drop_repeated_causes(&mut self, first: usize) {
+        let causes = self.inquiry.causes_mut();
+        let mut seen = SortedSet::new();
+        for cause in causes.split_off(first) {
+            if seen.insert((cause.code, cause.host.clone(), cause.fault.clone())) {
+                causes.push(cause);
+            }
         }
     }
 
@@ -68,15 +90,6 @@ impl<'a, 'i> Case<'a, 'i> {
     /// Returns the outages of the clients of a group that the scenario declares.
     pub(super) fn downtime(&self, group: GroupId) -> Downtime<'i> {
         self.observed.downtime(group, self.now, self.site, &self.inquiry.view)
-    }
-
-    /// Returns the period by which `outage` is explained. If faults prevented the first start of a
-    /// group, that is the whole start.
-    pub(super) fn explicable(&self, outage: Outage) -> Outage {
-        match outage.served_before {
-            Some(_) => outage,
-            None => self.observed.history_of(&outage).first_start(),
-        }
     }
 
     /// Reports a cause for which settings may be to blame.
@@ -129,14 +142,22 @@ impl<'a, 'i> Case<'a, 'i> {
         !self.inquiry.view.plan.faults.is_empty() && self.inquiry.faults().next().is_none()
     }
 
+    pub(super) fn stage(&self, node: NodeId) -> Stage {
+        self.observed.stages.at(node, self.now).stage()
+    }
+
     /// Returns `true` if the node's host is running.
     pub(super) fn is_on(&self, node: NodeId) -> bool {
-        self.world.host(self.plan.host(node)).state() == HostState::On
+        self.stage(node) > Stage::Paused
     }
 
     pub(super) fn is_member(&self, node: NodeId) -> bool {
-        let service = service(self.plan.host(node), self.world);
-        self.is_on(node) && service.is_some_and(|service| service.is_member())
+        self.stage(node).sends_heartbeats()
+    }
+
+    /// Returns `true` if the cluster has a member.
+    pub(super) fn has_member(&self) -> bool {
+        self.plan.config.node_ids().any(|node| self.is_member(node))
     }
 
     pub(super) fn state(&self, id: ResourceId) -> ResourceState {

@@ -4,7 +4,7 @@
 //! resource is online, the node saves it, and the next owner restores it.
 //!
 //! [`Case::unreplicated`] examines these stages in that order, and reports the first that failed.
-//! [`Case::lost_change`] and [`Case::stale_checkpoint`] share its examination of the save. A method
+//! [`Case::lost_changes`] and [`Case::stale_checkpoint`] share its examination of the save. A method
 //! that returns [`Reported`] has added a cause to the inquiry.
 
 use super::case::{Case, Reported};
@@ -266,14 +266,19 @@ impl Case<'_, '_> {
         // The delay is the cause only if it accounts for at least half of the wait.
         if waited >= delay * 2 {
             let summary = format!("{changed}, but {outcome}: writing the checkpoint takes time.");
-            return self.event(node, "cluster.checkpoint-not-saved", summary);
+            self.event(node, "cluster.checkpoint-not-saved", summary);
+        } else {
+            let summary = format!(
+                "{changed}, but {outcome}: a change is saved {delay} after it is made \
+                 (`checkpoint_save_delay`)."
+            );
+            let suspect = self.timer(ClusterProfile::CHECKPOINT_SAVE_DELAY, delay, "0s");
+            self.report(node, Timer, "cluster.checkpoint-not-saved", summary, [suspect]);
         }
-        let summary = format!(
-            "{changed}, but {outcome}: a change is saved {delay} after it is made \
-             (`checkpoint_save_delay`)."
-        );
-        let suspect = self.timer(ClusterProfile::CHECKPOINT_SAVE_DELAY, delay, "0s");
-        self.report(node, Timer, "cluster.checkpoint-not-saved", summary, [suspect])
+        if let Some(end) = end {
+            self.failure(end).or_else(|| self.departure(end));
+        }
+        Some(Reported)
     }
 
     /// Follows a change until it is saved, the resource fails or the cluster service ends.
@@ -391,10 +396,16 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Explains the most recent loss of a change, in the keys of the resource `of` if one is given.
-    pub(super) fn lost_change(&mut self, of: Option<ResourceId>) -> Option<Reported> {
+    /// Explains the losses of changes since the time `since`, in the keys of the resource `of` if one is given.
+    /// Losses for the same reason on the same node get one cause.
+    pub(super) fn lost_changes(
+        &mut self,
+        of: Option<ResourceId>,
+        since: SimTime,
+    ) -> Option<Reported> {
         let observed = self.observed;
-        for loss in observed.keys.lost(of, (SimTime::ZERO, self.now)).rev() {
+        let first = self.inquiry.causes_mut().len();
+        for loss in observed.keys.lost(of, (since, self.now)) {
             let (_, last_changed) = loss.changed;
             let change = Change {
                 node: loss.node,
@@ -403,10 +414,10 @@ impl Case<'_, '_> {
                 resource: loss.resource,
                 key: &loss.key,
             };
-            if self.unsaved(&change).is_some() {
-                return Some(Reported);
-            }
-            if loss.saved.is_none() && self.plan.config.is_failover_cluster() {
+            if self.unsaved(&change).is_none()
+                && loss.saved.is_none()
+                && self.plan.config.is_failover_cluster()
+            {
                 let summary = format!(
                     "{} was changed at {last_changed} and saved, but {} restored it at {} from an older \
                      copy of the cluster database, as happens after forced quorum.",
@@ -414,8 +425,12 @@ impl Case<'_, '_> {
                     self.name(loss.successor),
                     loss.at
                 );
-                return self.event(loss.successor, "cluster.checkpoint-rolled-back", summary);
+                self.event(loss.successor, "cluster.checkpoint-rolled-back", summary);
             }
+        }
+        self.drop_repeated_causes(first);
+        if self.inquiry.causes_mut().len() > first {
+            return Some(Reported);
         }
         self.failed_restore(self.history.events().rfind(|event| event.is_failed_restore())?)
     }

@@ -1,20 +1,17 @@
 //! Explains why a resource failed, and why its node stopped restarting it.
 //!
-//! [`Case::failure`] reports the first of these causes that applies: a step that forced the
-//! failure, a crashed resource monitor, the state of the disk for a Physical Disk, the pending
-//! timeout, and the resource's type and error code. Any other failure is passed on as a question
-//! about the service that the resource runs.
+//! The failover manager says why it counts a resource as failed. If the resource has reported the failure
+//! itself, its type and error code tell more. Any other failure is passed on as a question about the service
+//! that the resource runs.
 
-use super::REQUEST_TIME;
 use super::case::{Case, Reported};
 use crate::history::{NodeEvent, NodeEventKind, describe_give_up};
 use crate::host::current::resource;
 use crate::host::events::ClusterProtocolEvent::{ResourceError, ResourceRuns};
 use crate::host::resources::codes;
-use crate::keys::facts::FailsResource;
-use crate::keys::grammar::{GroupKeys, PropertyKeys, ResourceKeys};
+use crate::keys::grammar::{GroupKeys, ResourceKeys};
 use crate::machines::config::ResourceKind;
-use crate::machines::io::{GiveUpReason, ResourceState};
+use crate::machines::io::{ClusterObservation, FailureReason, GiveUpReason, ResourceState};
 use crate::machines::profile::ClusterProfile;
 use crate::machines::wire::{NodeId, ResourceId};
 use winstorm_base::{SimDuration, SimTime};
@@ -22,13 +19,8 @@ use winstorm_language::tables::ServiceKeys;
 use winstorm_netbios::host::operations::NetbiosHostExt;
 use winstorm_netbios::nbt::NameState;
 use winstorm_scenario::actions::FailedService;
-use winstorm_scenario::metrics::CauseKind::Setting;
+use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
 use winstorm_scenario::{amounts, host_name_at};
-
-/// The event that reports the death of a resource monitor.
-const MONITOR_DIED: u16 = 1146;
-/// The event that reports a hung resource.
-const DEADLOCK: u16 = 1230;
 
 /// The meaning of a resource's error code.
 struct Diagnosis {
@@ -39,78 +31,83 @@ struct Diagnosis {
 }
 
 impl Case<'_, '_> {
-    /// Returns the time at which a resource began to start, if `failure` ended that start.
-    pub(super) fn started_at(&self, failure: NodeEvent) -> Option<SimTime> {
-        let id = failure.failed()?;
-        let earlier =
-            self.history.on(failure.node).rev().skip_while(|event| event.index >= failure.index);
-        for event in earlier {
-            if let Some((resource, state)) = event.state()
-                && resource == id
-            {
-                return (state == ResourceState::OnlinePending).then_some(event.at);
-            }
-        }
-        None
-    }
-
-    /// Explains the failure of a resource.
+    /// Explains the failure of a resource that `event` reports.
     pub(super) fn failure(&mut self, event: NodeEvent) -> Option<Reported> {
         let NodeEvent { node, at, .. } = event;
-        let id = event.failed()?;
-        let config = resource(id, self.site, self.world)?;
-        let started = self.started_at(event);
-        let error = self.error_of(id, node, at);
-        let failed = format!("{} failed on {} at {at}", config.name, self.name(node));
-        let timeout = config.pending_timeout.unwrap_or(self.plan.config.profile.pending_timeout);
+        let ClusterObservation::ResourceFailed { resource: id, why, was_starting } =
+            event.kind.observed()?
+        else {
+            return None;
+        };
+        let failed = format!("{} failed on {} at {at}", self.resource_name(id), self.name(node));
+        let (code, reason) = match why {
+            FailureReason::Requested => ("cluster.forced-failure", "a step forced it to fail"),
+            FailureReason::MonitorDied => ("cluster.monitor-died", "its resource monitor crashed"),
+            FailureReason::Deadlock => (
+                "cluster.resource-deadlock",
+                "its host process was ended, because a health check in it hung",
+            ),
+            FailureReason::TooManyResources => (
+                "cluster.too-many-resources",
+                "the node monitors more resources than it can (Q277550)",
+            ),
+            FailureReason::PendingTimeout(timeout) if was_starting => {
+                return self.start_timed_out(id, node, timeout, &failed);
+            }
+            FailureReason::PendingTimeout(_) => {
+                ("cluster.pending-timeout", "it did not go offline within its `pending_timeout`")
+            }
+            FailureReason::Disk => match event.defect {
+                Some(defect) => {
+                    let summary = format!("{failed}: the disk {}.", defect.description());
+                    return self.event(node, "cluster.disk-failed", summary);
+                }
+                None if was_starting => {
+                    ("cluster.disk-lost", "the node could not reserve or mount the disk")
+                }
+                None => ("cluster.disk-lost", "the node lost its reservation of the disk"),
+            },
+            FailureReason::Reported => {
+                return self.reported_failure(id, event, was_starting, &failed);
+            }
+        };
+        self.event(node, code, format!("{failed}: {reason}."))
+    }
 
-        if self.was_forced_to_fail(id, at) && started.is_none() {
-            let summary = format!("{failed}: a step forced it to fail.");
-            return self.event(node, "cluster.forced-failure", summary);
-        }
+    /// Explains the failure `event` that the resource `id` has reported, or that a poll has found. `failed` is a
+    /// sentence without a period.
+    fn reported_failure(
+        &mut self,
+        id: ResourceId,
+        event: NodeEvent,
+        was_starting: bool,
+        failed: &str,
+    ) -> Option<Reported> {
+        let NodeEvent { node, at, .. } = event;
+        let config = resource(id, self.site, self.world)?;
+        let error = self.error_of(id, node, at);
         if self.was_aborted(id, event) {
-            let effect = if started.is_some() { "keeps it from starting" } else { "crashed it" };
+            let effect = if was_starting { "keeps it from starting" } else { "crashed it" };
             return self.event(
                 node,
                 "cluster.application-failed",
                 format!("{failed}: a fault {effect}."),
             );
         }
-        if self.history.logged_with(event, &[DEADLOCK]) {
-            let summary =
-                format!("{failed}: its host process was ended, because a health check in it hung.");
-            return self.event(node, "cluster.resource-deadlock", summary);
-        }
-        if self.history.logged_with(event, &[MONITOR_DIED]) {
-            let summary = format!("{failed}: its resource monitor crashed.");
-            return self.event(node, "cluster.monitor-died", summary);
-        }
         if let ResourceKind::Witness(_) = config.kind {
-            return self.witness_unusable(event, started.unwrap_or(at), &format!("{failed}."));
+            let is_start =
+                |own: &NodeEvent| own.state() == Some((id, ResourceState::OnlinePending));
+            let start = self.history.up_to(event).on(node).rfind(is_start).filter(|_| was_starting);
+            return self.witness_unusable(
+                event,
+                start.map_or(at, |own| own.at),
+                &format!("{failed}."),
+            );
         }
         if let ResourceKind::IpAddress { network, .. } = config.kind
             && event.is_interface_failed
         {
-            return self.interface_failed(event, network, &failed);
-        }
-        if let ResourceKind::PhysicalDisk { conditional_mount, .. } = config.kind {
-            return match event.defect {
-                Some(defect) => {
-                    let summary = format!("{failed}: the disk {}.", defect.description());
-                    self.event(node, "cluster.disk-failed", summary)
-                }
-                None if conditional_mount && started.is_some() => {
-                    self.mount_refused(id, node, &failed)
-                }
-                None => {
-                    let summary =
-                        format!("{failed}: the node could not reserve or mount the disk.");
-                    self.event(node, "cluster.disk-lost", summary)
-                }
-            };
-        }
-        if error.is_none() && started.is_some_and(|started| at.since(started) >= timeout) {
-            return self.start_timed_out(id, node, timeout, &failed);
+            return self.at(at, |case| case.interface_failed(event, network, failed));
         }
         if error == Some(codes::ADDRESS_IN_USE)
             && let Some(owner) = self.former_owner(id, event)
@@ -121,12 +118,24 @@ impl Case<'_, '_> {
             return self.event(node, "cluster.address-not-released", summary);
         }
         if let Some(Diagnosis { code, reason }) = self.diagnose(id, node, &config.kind, error) {
-            return self.event(node, code, format!("{failed}: {reason}."));
+            self.event(node, code, format!("{failed}: {reason}."));
+            if let ResourceKind::IpAddress { network, .. } = config.kind {
+                let (host, subnet) =
+                    (self.plan.host(node), self.site.spec().subnets[usize::from(network.0)]);
+                let mut faults = self.inquiry.faults().filter(|fault| fault.overlaps(at, at));
+                let cut = faults.rfind(|fault| {
+                    fault.unplugs_from == Some(subnet) && fault.hosts.contains(&host)
+                });
+                if let Some(fault) = cut {
+                    self.inquiry.attribute_last_cause(fault);
+                }
+            }
+            return Some(Reported);
         }
         let question = FailedService {
             host: self.plan.host(node),
             service: self.program(id, node)?.name.clone(),
-            at_start: started.is_some(),
+            at_start: was_starting,
         };
         self.inquiry.ask(&question).map(|_| Reported)
     }
@@ -166,14 +175,6 @@ impl Case<'_, '_> {
             is_running && !is_paused
         };
         self.plan.config.node_ids().find(|&node| node != failure.node && still_runs(node))
-    }
-
-    /// Blames `conditional_mount` for the failed start of the Physical Disk resource `id`.
-    fn mount_refused(&mut self, id: ResourceId, node: NodeId, failed: &str) -> Option<Reported> {
-        let summary =
-            format!("{failed}: its volume is not clean, and `conditional_mount` is true.");
-        let suspect = self.resource_key(id, PropertyKeys::CONDITIONAL_MOUNT, true, false);
-        self.report(node, Setting, "cluster.mount-refused", summary, suspect)
     }
 
     /// Interprets the Windows error code with which the resource `id` failed. `error` is `None` if
@@ -270,14 +271,6 @@ impl Case<'_, '_> {
         None
     }
 
-    /// Returns `true` if a step forced a resource to fail at the time `at` or just before.
-    fn was_forced_to_fail(&self, id: ResourceId, at: SimTime) -> bool {
-        let fails = |&FailsResource(cluster, failed)| cluster == self.cluster && failed == id;
-        self.inquiry.view.plan.steps.iter().any(|step| {
-            step.at <= at && at.since(step.at) <= REQUEST_TIME && step.action.clues.of().any(fails)
-        })
-    }
-
     /// Reports that a resource did not come online within `timeout`. `failed` is a sentence without
     /// a period that states the failure.
     fn start_timed_out(
@@ -339,13 +332,44 @@ impl Case<'_, '_> {
         "it depends on no IP address that is online with NetBIOS".into()
     }
 
-    /// Explains why a node stopped restarting the resource `id`.
-    pub(super) fn gave_up(
+    /// Explains the `decision` to leave a resource failed, and the `failure` before it.
+    pub(super) fn left_failed(
         &mut self,
-        event: NodeEvent,
-        id: ResourceId,
-        why: GiveUpReason,
+        decision: NodeEvent,
+        failure: Option<NodeEvent>,
     ) -> Option<Reported> {
+        let ClusterObservation::GaveUp { resource: id, why } = decision.kind.observed()? else {
+            return None;
+        };
+        let is_failed_start = |event: &NodeEvent| {
+            matches!(
+                event.kind.observed(),
+                Some(ClusterObservation::ResourceFailed { was_starting: true, .. })
+            )
+        };
+        let Some(failed_start) = failure.filter(is_failed_start) else {
+            self.at(decision.at, |case| case.gave_up(decision, id, why));
+            return failure.and_then(|failure| self.failure(failure)).or(Some(Reported));
+        };
+        // For a resource that cannot start, the policy is to blame only if another node might have fared better.
+        self.failure(failed_start);
+        if matches!(why, GiveUpReason::NeverRestarted | GiveUpReason::Restarts { .. }) {
+            return self.gave_up(decision, id, why);
+        }
+        let summary = self.describe_left_failed(decision, id, why) + ".";
+        let period = self.plan.config.profile.retry_period;
+        let retry = self.timer(ClusterProfile::RETRY_PERIOD, period, "1min");
+        self.report(
+            decision.node,
+            Timer,
+            "cluster.left-failed",
+            summary,
+            (!period.is_zero()).then_some(retry),
+        )
+    }
+
+    /// Explains why a node stopped restarting the resource `id`.
+    fn gave_up(&mut self, event: NodeEvent, id: ResourceId, why: GiveUpReason) -> Option<Reported> {
         let node = event.node;
         let group = event.group?;
         let restart = |value| self.resource_key(id, ResourceKeys::RESTART, value, "affect-group");
@@ -371,26 +395,19 @@ impl Case<'_, '_> {
                     Some(self.parameter(ClusterProfile::RESOURCES_MAX, most, "65535")),
                 )
             }
-            GiveUpReason::NoOtherNode => {
-                // If something keeps another node from taking the group, report that instead.
-                let mut others = self.plan.config.node_ids().filter(|&other| other != node);
-                if others.any(|other| self.cannot_take(group, other).is_some()) {
-                    return Some(Reported);
-                }
-                ("cluster.no-other-node", "", None)
-            }
+            GiveUpReason::NoOtherNode => ("cluster.no-other-node", "", None),
         };
         let summary = format!("{}{detail}.", self.describe_left_failed(event, id, why));
-        self.report(node, Setting, code, summary, suspect)
+        self.report(node, Setting, code, summary, suspect);
+        if why == GiveUpReason::NoOtherNode {
+            let mut others = self.plan.config.node_ids().filter(|&other| other != node);
+            others.find_map(|other| self.cannot_take(group, other));
+        }
+        Some(Reported)
     }
 
     /// Returns a sentence without a period that says why the cluster no longer restarts a resource.
-    pub(super) fn describe_left_failed(
-        &self,
-        event: NodeEvent,
-        id: ResourceId,
-        why: GiveUpReason,
-    ) -> String {
+    fn describe_left_failed(&self, event: NodeEvent, id: ResourceId, why: GiveUpReason) -> String {
         let name = self.name(event.node);
         let resource = self.resource_name(id);
         format!("{name} left {resource} failed at {}: {}", event.at, describe_give_up(why))

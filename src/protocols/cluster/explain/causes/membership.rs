@@ -1,19 +1,17 @@
 //! Explains why a node of a failover cluster has left or cannot join. The votes are in [`super::quorum`].
 
 use super::case::{Case, Reported};
-use crate::history::{NodeEvent, NodeEventKind, Outage, describe_halt};
-use crate::host::admin::ClusteredHost;
-use crate::host::current::{member_service, service};
-use crate::host::events::ClusterProtocolEvent::{HangTimedOut, Up};
+use crate::history::{NodeEvent, NodeEventKind, describe_halt};
+use crate::host::events::ClusterProtocolEvent::Up;
 use crate::keys::grammar::ClusterKeys;
 use crate::machines::events::ClusterEvent;
 use crate::machines::io::{ClusterObservation, HaltReason};
-use crate::machines::membership::{HeartbeatTiming, RouteScope};
+use crate::machines::membership::HeartbeatTiming;
 use crate::machines::node::PORT;
 use crate::machines::profile::ClusterProfile;
 use crate::machines::wire::{NetworkId, NodeId, NodeSet};
 use winstorm_base::SimTime;
-use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
+use winstorm_scenario::metrics::CauseKind::{Event, Setting};
 use winstorm_scenario::{Port, Unreachable};
 
 impl Case<'_, '_> {
@@ -58,9 +56,14 @@ impl Case<'_, '_> {
     pub(super) fn kept_out(&mut self, node: NodeId) -> Option<Reported> {
         let history = self.history;
         let name = self.name(node);
-        let own = service(self.plan.host(node), self.world)?;
-        let member = member_service(self.site, self.world);
-        if own.switches().prevent_quorum && member.is_none() {
+        let start = history.on(node).rfind(|event| event.kind == NodeEventKind::Service(Up))?;
+        let mut since_start = history.on(node).rev().take_while(|event| event.index >= start.index);
+        if since_start.clone().any(|event| event.ends_service()) {
+            return None;
+        }
+        let is_prevented =
+            since_start.clone().any(|own| own.is(ClusterObservation::QuorumPrevented));
+        if is_prevented && !self.has_member() {
             let summary = format!(
                 "{name} was started with `preventquorum`, so it may only join a cluster, and none is running."
             );
@@ -68,12 +71,10 @@ impl Case<'_, '_> {
             let suspect = self.plan.switches.prevent_quorum.then_some(suspect);
             return self.report(node, Setting, "cluster.quorum-prevented", summary, suspect);
         }
-        let start = history.on(node).rfind(|event| event.kind == NodeEventKind::Service(Up))?;
         // Whatever kept such a node from joining earlier, it now lacks a cluster to join.
-        if member.is_none() && self.starts_without_database(start) {
+        if !self.has_member() && self.starts_without_database(start) {
             return self.not_formed(start);
         }
-        let mut since_start = history.on(node).rev().take_while(|event| event.index >= start.index);
         since_start.find_map(|event| self.obstacle(event))
     }
 
@@ -140,29 +141,6 @@ impl Case<'_, '_> {
         Some(Reported)
     }
 
-    /// Blames the timers of the slowest route of `node`. `effect` is a sentence without a period that states
-    /// the delay.
-    pub(super) fn slow_route(&mut self, node: NodeId, effect: &str) -> Option<Reported> {
-        use ClusterProfile as P;
-        let HeartbeatTiming { delay, threshold, scope } =
-            HeartbeatTiming::slowest(&self.plan.config, node)?;
-        let (delay_key, threshold_key) = match scope {
-            RouteScope::SameSubnet => (P::SAME_SUBNET_DELAY, P::SAME_SUBNET_THRESHOLD),
-            RouteScope::CrossSubnet => (P::CROSS_SUBNET_DELAY, P::CROSS_SUBNET_THRESHOLD),
-            RouteScope::CrossSite => (P::CROSS_SITE_DELAY, P::CROSS_SITE_THRESHOLD),
-        };
-        let summary = format!(
-            "{effect}: a node counts as down only after {threshold} missed heartbeats (`{threshold_key}`), \
-             which are sent every {delay} (`{delay_key}`)."
-        );
-        let fewer = if threshold > 5 { "5" } else { "3" };
-        let suspects = [
-            self.parameter(threshold_key, threshold, fewer),
-            self.timer(delay_key, delay, "500ms"),
-        ];
-        self.report(node, Timer, "cluster.slow-detection", summary, suspects)
-    }
-
     /// Returns the last event until the time `at` by which `node` began or ceased to work for the cluster.
     pub(super) fn last_start_or_stop(&self, node: NodeId, at: SimTime) -> Option<NodeEvent> {
         let mut earlier = self.history.on(node).filter(|event| event.at <= at);
@@ -172,7 +150,17 @@ impl Case<'_, '_> {
         })
     }
 
-    /// Explains the latest quarantine of `node`.
+    /// Returns `true` if `node` has not been a member since a quarantine that has yet to expire.
+    pub(super) fn is_quarantined(&self, node: NodeId) -> bool {
+        let duration = self.plan.config.profile.quarantine_duration;
+        let recent = self.history.since(SimTime(self.now.0.saturating_sub(duration.0))).rev();
+        let has_joined =
+            |event: &NodeEvent| event.node == node && event.is(ClusterObservation::Joined);
+        let mut since_join = recent.take_while(|event| !has_joined(event));
+        since_join.any(|event| event.is(ClusterObservation::Quarantined(node)))
+    }
+
+    /// Explains the latest quarantine of `node`, and the exits that led to it.
     pub(super) fn quarantined(&mut self, node: NodeId) -> Option<Reported> {
         let event =
             self.history.events().rfind(|event| event.is(ClusterObservation::Quarantined(node)))?;
@@ -189,13 +177,31 @@ impl Case<'_, '_> {
             self.parameter(ClusterProfile::QUARANTINE_THRESHOLD, threshold, "0"),
             self.timer(ClusterProfile::QUARANTINE_DURATION, duration, "1min"),
         ];
-        self.report(node, Setting, "cluster.quarantined", summary, suspects)
+        self.report(node, Event, "cluster.quarantined", summary, suspects);
+
+        let first = self.inquiry.causes_mut().len();
+        let exits = self.history.on(node).filter(|event| event.ends_service());
+        for exit in exits.rev().take(threshold as usize) {
+            self.departure(exit);
+        }
+        self.drop_repeated_causes(first);
+        Some(Reported)
     }
 
     /// Returns a question about the heartbeats from `node` to each address of `peer` just before `until`.
     fn heartbeats_to(&self, node: NodeId, peer: NodeId, until: SimTime) -> Vec<Unreachable> {
         let config = &self.plan.config;
-        let since = SimTime(until.0.saturating_sub(HeartbeatTiming::removal_time(config, node).0));
+        let before = |at: SimTime| {
+            SimTime(at.0.saturating_sub(HeartbeatTiming::removal_time(config, node).0))
+        };
+        // A cut may have ended before the node drew the consequences.
+        let cut = self
+            .observed
+            .stages
+            .last_unheard(node, peer, until)
+            .filter(|&cut| before(before(until)) <= cut);
+        let until = cut.unwrap_or(until);
+        let since = before(until);
         let address = |network: NetworkId| config.node(peer)?.addresses[usize::from(network.0)];
         let question = |to| Unreachable {
             from: self.plan.host(node),
@@ -205,28 +211,5 @@ impl Case<'_, '_> {
             until,
         };
         config.internal_networks().filter_map(address).map(question).collect()
-    }
-
-    /// Explains an outage that lasted because the cluster service of the group's owner hung.
-    pub(super) fn hung_owner(&mut self, outage: Outage) -> Option<Reported> {
-        let node = outage.node;
-        let is_hung =
-            outage.until.is_none() && self.world.host(self.plan.host(node)).cluster()?.hung;
-        let during =
-            self.history.on(node).filter(|own| own.at > outage.from && outage.contains(own.at));
-        let mut as_owner =
-            during.take_while(|own| !own.is(ClusterObservation::GroupGiven(outage.group)));
-        let was_ended =
-            as_owner.any(|own| matches!(own.kind, NodeEventKind::Service(HangTimedOut)));
-        if !self.plan.config.is_failover_cluster() || !is_hung && !was_ended {
-            return None;
-        }
-        let timeout = self.plan.config.profile.clus_svc_hang_timeout;
-        let summary = format!(
-            "The cluster service on {} hung, and keeps its groups until it is ended after {timeout}.",
-            self.name(node)
-        );
-        let suspect = self.timer(ClusterProfile::CLUS_SVC_HANG_TIMEOUT, timeout, "30s");
-        self.report(node, Timer, "cluster.hung-service", summary, [suspect])
     }
 }

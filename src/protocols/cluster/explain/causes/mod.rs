@@ -1,11 +1,10 @@
 //! Explains why a cluster lacks a member, why a group is not online where it should be, and why a
 //! registry change did not follow its resource.
 //!
-//! The path of a group leads through membership ([`nodes`]), the choice of an owner ([`owners`])
-//! and the start of each resource ([`groups`], [`failures`]). The path of a registry change is in
-//! [`checkpoints`]. A group may be online again by the time that an expectation fails, so most
-//! answers come from the recorded [`history`](crate::history). What only failover clusters have is in
-//! [`membership`] and [`quorum`].
+//! The state machines report the reason for each decision, and the explanations follow those reasons in the
+//! recorded [`history`](crate::history). An outage ([`groups`]) is divided into [`waits`], for the nodes
+//! ([`nodes`]), the choice of an owner ([`owners`]) and the resources ([`resources`], [`failures`]). The path of
+//! a registry change is in [`checkpoints`]. What only failover clusters have is in [`membership`] and [`quorum`].
 
 mod case;
 mod checkpoints;
@@ -17,20 +16,23 @@ mod nodes;
 mod owners;
 mod quorum;
 mod replicas;
+mod resources;
+mod waits;
 
 use crate::history::questions::{ClusterCheck, Subject};
 use crate::history::recorder::ClusterHistory;
-use crate::history::{NodeEventKind, Outage, catalogue};
+use crate::history::{NodeEvent, NodeEventKind, Outage, catalogue};
 use crate::host::current::{at_owner, name_of, resource};
 use crate::host::resources::program_of;
 use crate::keys::facts::OwnerlessGroup;
 use crate::keys::invariant;
 use crate::keys::plan::{ClusterPlanExt, ClusterRef, group_key};
-use crate::machines::io::ResourceState;
+use crate::machines::io::{ClusterObservation, ResourceState};
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use case::{Case, Reported};
+use groups::Asked;
 use std::any::Any;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::history::nbt::questions::AddressWithoutNetbios;
 use winstorm_scenario::actions::{UnreplicatedValue, UnstartedService};
 use winstorm_scenario::metrics::definition::{MetricDefinition, slug};
@@ -42,9 +44,6 @@ use winstorm_sim::same_program;
 
 /// The node to which a cause is attributed if it concerns no node in particular.
 const WHOLE_CLUSTER: NodeId = NodeId(1);
-
-/// The longest time from an administrator's request to its first effect on the group's owner.
-const REQUEST_TIME: SimDuration = SimDuration::from_secs(1);
 
 /// Answers `question` for each cluster that it concerns.
 pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
@@ -88,7 +87,7 @@ impl Case<'_, '_> {
             let is_split = splits.iter().any(|split| split.name == *name);
             if is_own && *name == invariant::NEWEST_IS_RESTORED.name && config.is_failover_cluster()
             {
-                return self.lost_change(None);
+                return self.lost_changes(None, self.now);
             }
             let excuse = self.inquiry.violation.as_ref().and_then(|failed| failed.excuse.as_ref());
             if is_own && excuse == Some(&invariant::FORCED_QUORUM) {
@@ -135,10 +134,16 @@ impl Case<'_, '_> {
             (Subject::OneOwner, true) => self.quorum_forced().or_else(|| self.split_brain()),
             (&Subject::Checkpoint(id), true) => self.stale_checkpoint(id),
             (&Subject::LostChanges(id, range), is_wanted) => {
-                if range.at_most.is_some() == is_wanted { self.lost_change(id) } else { None }
+                let since =
+                    self.inquiry.violation.as_ref().map_or(SimTime::ZERO, |failed| failed.since);
+                if range.at_most.is_some() == is_wanted {
+                    self.lost_changes(id, since)
+                } else {
+                    None
+                }
             }
             (&Subject::Downtime(group, range), _) => {
-                self.outage(self.failed_outage(group, range)?, None)
+                self.worst_and_others(self.too_long(group, range)?)
             }
             (Subject::Online(_, None) | Subject::Members(..) | Subject::Resources(..), false)
             | (Subject::OneOwner | Subject::Checkpoint(_), false) => None,
@@ -146,16 +151,21 @@ impl Case<'_, '_> {
     }
 
     fn service_outage(&mut self, question: &UnavailableService) -> Option<Reported> {
-        let UnavailableService { service, period } = question;
+        let UnavailableService { service, period, client } = question;
         let group = self.selected_group(service)?;
         let downtime = self.downtime(group);
-        if period.end >= self.now && downtime.server().is_none() {
-            return self.group_online(group, None);
+        if let Some(client) = *client {
+            let mut outages = downtime.of_program_on(client)?.to_vec();
+            outages.retain(|outage| !outage.within((period.start, period.end)).is_zero());
+            return self.explain(&outages, Asked::Length);
         }
-        let open = downtime.open_outage().filter(|_| period.end >= self.now);
-        let outage =
-            self.explicable(open.or_else(|| downtime.longest((period.start, period.end)))?);
-        self.outage(outage, None).or_else(|| self.trigger(outage))
+        match downtime.open_outage().filter(|_| period.end >= self.now) {
+            Some(outage) => self.explain(&[outage], Asked::State(None)),
+            None if period.end >= self.now && downtime.server().is_none() => {
+                self.group_online(group, None)
+            }
+            None => self.explain(&[downtime.longest((period.start, period.end))?], Asked::Length),
+        }
     }
 
     /// Returns the group that `service` names, if it belongs to this cluster.
@@ -175,18 +185,17 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Returns the outage that made a `downtime` condition fail.
-    fn failed_outage(&self, group: GroupId, range: Bounds<SimDuration>) -> Option<Outage> {
-        let mut outages = self.downtime(group).outages().into_iter();
-        let outage = if self.inquiry.is_wanted {
-            let since = self.inquiry.violation.as_ref()?.since;
-            outages.rfind(|outage| range.at_most.is_some() && outage.from == since)?
+    /// Returns the outages that make a `downtime` condition fail.
+    fn too_long(&self, group: GroupId, range: Bounds<SimDuration>) -> Option<Vec<Outage>> {
+        let mut outages = self.downtime(group).outages();
+        if self.inquiry.is_wanted {
+            let (most, since) = (range.at_most?, self.inquiry.violation.as_ref()?.since);
+            outages.retain(|outage| since <= outage.from && outage.length(self.now) > most);
         } else {
-            // The failure is dated at the moment at which an outage reaches the forbidden length.
             let least = range.at_least?;
-            outages.rfind(|outage| outage.length(self.now) >= least)?
-        };
-        Some(self.explicable(outage))
+            outages.retain(|outage| outage.length(self.now) >= least);
+        }
+        Some(outages)
     }
 
     /// Explains the event `id` by the failure that accompanies it, if `node` has just logged it.
@@ -249,37 +258,56 @@ impl Case<'_, '_> {
         let own = if self.inquiry.view.plan.clusters().len() > 1 { &self.plan.name } else { "" };
         let is = |metric: &MetricDefinition| metric.named(&[own]) == name;
         if is(&catalogue::LOST_CHANGES) || is(&catalogue::RECOVERY_POINT) {
-            self.lost_change(None)
+            self.lost_changes(None, SimTime::ZERO)
         } else if is(&catalogue::CHECKPOINT_FAILURES) {
             self.failed_restore(self.history.events().rfind(|event| event.is_failed_restore())?)
         } else if is(&catalogue::RESOURCE_FAILURES) {
             self.failure(self.history.events().rfind(|event| event.failed().is_some())?)
         } else if is(&catalogue::DETECT) {
-            self.slow_detection(WHOLE_CLUSTER, "The cluster is slow to detect a node failure")
+            let is_silent = |event: NodeEvent| match event.kind.observed()? {
+                ClusterObservation::Silent(lost) => Some((event.node, lost.lowest()?)),
+                _ => None,
+            };
+            let (by, of) = self.history.events().rev().find_map(is_silent)?;
+            self.report_wait(self.detection(by, of)?, "each failure of a node")
         } else if is(&catalogue::ARBITRATE) {
-            self.slow_arbitration(WHOLE_CLUSTER, "The quorum arbitration is slow")
+            let won = ClusterObservation::ArbitrationEnded { won: true };
+            let NodeEvent { node, at, .. } = self.history.events().rfind(|event| event.is(won))?;
+            self.report_wait(self.arbitration(node, &(at..at)), "each arbitration")
+        } else if is(&catalogue::ONLINE) {
+            self.slowest_start()
         } else if let Some(failover) = self.failover_that_exceeds(name) {
-            self.outage(failover, None)
+            self.explain(&[failover], Asked::Length)
         } else {
-            let groups = (0..).map(GroupId).zip(&self.plan.config.groups).filter(|(_, group)| {
-                is(&catalogue::DOWNTIME)
-                    || is(&catalogue::ONLINE)
-                    || catalogue::OF_GROUP_DOWNTIME
-                        .iter()
-                        .any(|metric| metric.named(&[own, &slug(&group.name)]) == name)
-            });
-            let mut outages: Vec<Outage> = Vec::new();
-            for (group, _) in groups {
-                let history = self.observed.group(group);
-                if is(&catalogue::ONLINE) {
-                    outages.extend(&history.outages);
-                    outages.push(history.first_start());
-                } else {
+            let mut outages = Vec::new();
+            for (group, config) in (0..).map(GroupId).zip(&self.plan.config.groups) {
+                let is_of_group =
+                    |metric: &MetricDefinition| metric.named(&[own, &slug(&config.name)]) == name;
+                if is_of_group(&catalogue::TOTAL_DOWNTIME)
+                    || is_of_group(&catalogue::DOWNTIME_SHARE)
+                {
+                    return self.explain(&self.downtime(group).of_worst_client(), Asked::Length);
+                }
+                if is(&catalogue::DOWNTIME) || is_of_group(&catalogue::GROUP_DOWNTIME) {
                     outages.extend(self.downtime(group).outages());
                 }
             }
-            let longest = outages.into_iter().max_by_key(|outage| outage.length(self.now))?;
-            self.outage(self.explicable(longest), None)
+            self.worst_and_others(outages)
         }
+    }
+
+    /// Explains the longest time from when a node took a group until the group served.
+    fn slowest_start(&mut self) -> Option<Reported> {
+        let mut starts = Vec::new();
+        for group in &self.observed.groups {
+            let first = group.first_start();
+            starts.extend(group.starts.iter().map(|&(from, until)| Outage {
+                from,
+                until,
+                ..first
+            }));
+        }
+        let slowest = starts.into_iter().max_by_key(|start| start.length(self.now))?;
+        self.explain(&[slowest], Asked::Length)
     }
 }

@@ -1,4 +1,4 @@
-//! Explains why a node is not a member, and why the members were slow to notice it.
+//! Explains why a node is not a member.
 //!
 //! [`Case::unavailable`] starts from a node's current state, and [`Case::departure`] from the event
 //! by which the node left. Both try explanations in turn, and several may fit the same node. An
@@ -6,11 +6,10 @@
 //! search, so a new explanation must go before any more general one.
 
 use super::case::{Case, Reported};
-use crate::history::{NodeEvent, NodeEventKind, describe_halt};
-use crate::host::admin::ClusteredHost;
+use crate::history::{NodeEvent, NodeEventKind, Stage, describe_halt};
 use crate::host::current;
-use crate::host::events::ClusterProtocolEvent::{Down, HangTimedOut, Up};
-use crate::host::events::ENDED_WITH_ERROR;
+use crate::host::events::ClusterProtocolEvent::Up;
+use crate::host::events::{ENDED_WITH_ERROR, ExitReason};
 use crate::host::service::SERVICE;
 use crate::keys::grammar::ClusterKeys;
 use crate::machines::config::NetworkRole;
@@ -23,7 +22,7 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::quoted_key;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::{
-    CrashedService, HostUnavailable, Port, Suspect, Unreachable, amounts, unavailable_reason,
+    CrashedService, HostOutage, HostStopped, HostUnavailable, Port, Suspect, Unreachable, amounts,
 };
 use winstorm_sim::StopKind;
 
@@ -37,6 +36,9 @@ const JOIN_DENIED: u16 = 1079;
 /// How long before a halt the network is examined. This covers the failure detection, the regroup
 /// and the arbitration with the default timers.
 const BEFORE_HALT: SimDuration = SimDuration::from_secs(30);
+
+/// The most absent voters whose departures are listed as causes.
+const DEPARTURES_MAX: usize = 4;
 
 /// A network that could have kept the nodes in contact if its role allowed heartbeats.
 struct SpareNetwork {
@@ -71,7 +73,7 @@ impl Case<'_, '_> {
 
     /// Returns a node that has lost its database, if the others may be waiting for its vote.
     fn voter_without_database(&self) -> Option<NodeId> {
-        if current::member(self.site, self.world).is_some() {
+        if self.has_member() {
             return None;
         }
         self.plan.config.node_ids().find(|&node| {
@@ -87,42 +89,41 @@ impl Case<'_, '_> {
         since_boot.any(NodeEvent::is_halt)
     }
 
-    /// Explains why a node is not working for the cluster now.
+    /// Explains why a node is not working for the cluster.
     pub(super) fn unavailable(&mut self, node: NodeId) -> Option<Reported> {
-        let host = self.plan.host(node);
         let name = self.name(node);
-        let history = self.history;
-        let member = current::member_service(self.site, self.world);
+        let member =
+            current::member_service(self.site, self.world).filter(|_| self.now == self.inquiry.at);
         if member.is_some_and(|service| service.evicted().contains(node)) {
             let summary = format!("A step evicted {name}, so it can no longer join the cluster.");
             return self.event(node, "cluster.node-evicted", summary);
         }
-        if let Some(reason) = unavailable_reason(host, self.world) {
-            return match history.on(node).rfind(|event| event.is_departure()) {
-                Some(event) => self.departure(event),
-                None if self.inquiry.ask(&HostUnavailable(host)).is_some() => Some(Reported),
-                None => self.event(node, "cluster.node-not-started", format!("{name} {reason}.")),
-            };
+        match self.stage(node) {
+            Stage::Down | Stage::Paused => {
+                match self.history.on(node).rfind(|own| own.is_departure()) {
+                    Some(event) => self.departure(event),
+                    None => {
+                        self.inquiry.ask(&HostUnavailable(self.plan.host(node))).map(|_| Reported)
+                    }
+                }
+            }
+            Stage::Exited | Stage::Booted | Stage::Joining => {
+                self.kept_from_joining(node).or_else(|| self.late_start(node))
+            }
+            Stage::Hung => {
+                let hang = self.hang(node);
+                let summary = format!("Because of a step, {}.", hang.clause);
+                self.report(node, Event, hang.code, summary, hang.suspects)
+            }
+            Stage::Regrouping | Stage::Arbitrating(_) | Stage::Member => None,
         }
-        if self.world.host(host).cluster()?.hung {
-            let summary = format!(
-                "A step made the cluster service on {name} hang. Its driver still sends \
-                 heartbeats, so no other node takes over (Q257901)."
-            );
-            return self.event(node, "cluster.service-hung", summary);
-        }
-        if self.is_member(node) {
-            return None;
-        }
-        self.not_joined(node)
     }
 
-    /// Explains why a node whose host is running is not a member.
-    fn not_joined(&mut self, node: NodeId) -> Option<Reported> {
+    /// Explains why a node whose host is running is not a member, unless it is merely still starting.
+    pub(super) fn kept_from_joining(&mut self, node: NodeId) -> Option<Reported> {
         let name = self.name(node);
         let history = self.history;
-        // The last of the exits that led to a quarantine is not why the node stays out.
-        if current::is_quarantined(node, self.now, self.site, self.world) {
+        if self.is_quarantined(node) {
             return self.quarantined(node);
         }
         if self.arbitration_too_short(node).is_some() {
@@ -135,28 +136,32 @@ impl Case<'_, '_> {
             let reported = self.departure(event);
             return self.not_restarted(event).or_else(|| self.kept_out(node)).or(reported);
         }
-        let started = since_boot.clone().rfind(|event| event.kind == NodeEventKind::Service(Up));
-        if started.is_none()
-            && let Some(event) = since_boot
-                .clone()
-                .rfind(|event| event.kind == NodeEventKind::Logged(ENDED_WITH_ERROR.id))
-        {
+        let Some(started) =
+            since_boot.clone().rfind(|event| event.kind == NodeEventKind::Service(Up))
+        else {
+            let refusal = NodeEventKind::Logged(ENDED_WITH_ERROR.id);
+            let at = since_boot.clone().rfind(|event| event.kind == refusal)?.at;
             let summary = format!(
-                "The cluster service on {name} could not start at {}, because all of the node's \
-                 adapters were disconnected (Q171450).",
-                event.at
+                "The cluster service on {name} could not start at {at}, because all of the node's \
+                 adapters were disconnected (Q171450)."
             );
             return self.event(node, "cluster.no-adapter", summary);
-        }
+        };
         let obstacle = if self.plan.config.is_failover_cluster() {
             self.kept_out(node)
         } else {
             self.no_majority(node, &format!("{name} cannot form the cluster"))
         };
-        if obstacle.is_some() {
-            return Some(Reported);
+        obstacle
+            .or_else(|| self.isolation(node, started.at, self.now, "has not joined the cluster"))
+    }
+
+    /// Returns the time after which Windows restarts the service of `node`, which has ended by the time `at`.
+    pub(super) fn restart_delay_after(&self, node: NodeId, at: SimTime) -> Option<SimDuration> {
+        match self.history.until(at).on(node).rev().find_map(NodeEvent::exit)? {
+            ExitReason::Stopped | ExitReason::HostStopped => None,
+            _ => self.site.spec().restarts_after,
         }
-        self.late_start(node, booted.at, started.map(|event| event.at))
     }
 
     /// Reports that `node` has challenged for the quorum disk under timers that never let a
@@ -182,8 +187,8 @@ impl Case<'_, '_> {
 
     /// Reports that Windows leaves a service stopped after the halt `end`, if that is so.
     fn not_restarted(&mut self, end: NodeEvent) -> Option<Reported> {
-        let runs = current::service(self.plan.host(end.node), self.world).is_some();
-        if !end.is_halt() || runs || self.site.spec().restarts_after.is_some() {
+        let is_stopped = self.stage(end.node) == Stage::Exited;
+        if !end.is_halt() || !is_stopped || self.site.spec().restarts_after.is_some() {
             return None;
         }
         let summary = format!(
@@ -194,22 +199,11 @@ impl Case<'_, '_> {
         self.event(end.node, "cluster.not-restarted", summary)
     }
 
-    /// Explains why a node that booted at `booted` was not a member sooner. `started` is the time
-    /// at which its cluster service started, if that start may still be waiting to join.
-    pub(super) fn late_start(
-        &mut self,
-        node: NodeId,
-        booted: SimTime,
-        started: Option<SimTime>,
-    ) -> Option<Reported> {
+    /// Explains why a node that has booted is not a member yet.
+    fn late_start(&mut self, node: NodeId) -> Option<Reported> {
         let delay = self.plan.starts_after;
         let wait = self.plan.config.profile.join_wait;
-        if let Some(started) = started
-            && !self.is_member(node)
-            && self.isolation(node, started, self.now, "has not joined the cluster").is_some()
-        {
-            return Some(Reported);
-        }
+        let booted = self.history.on(node).rfind(|event| event.kind == NodeEventKind::Booted)?.at;
         let summary = format!(
             "{} booted at {booted}. Its cluster service starts {} later (`starts_after`), and \
              searches for a cluster for {wait} (`join_wait`) before it forms one.",
@@ -228,36 +222,59 @@ impl Case<'_, '_> {
     /// Explains an event by which a node ceased to work for the cluster.
     pub(super) fn departure(&mut self, event: NodeEvent) -> Option<Reported> {
         let NodeEvent { node, at, .. } = event;
-        let host = self.plan.host(node);
         let name = self.name(node);
-        // A service reports its own end just before its host stops, at the same instant.
-        let host_stop = self.history.on(node).find_map(|other| match other.kind {
-            NodeEventKind::Stopped(how) if other.at == at => Some(how),
-            _ => None,
-        });
-        let has_timed_out = self.history.on(node).any(|other| {
-            other.at == at && matches!(other.kind, NodeEventKind::Service(HangTimedOut))
-        });
-        let predicate = match (event.kind, host_stop) {
-            (NodeEventKind::Service(Down(Some(why))), _) => return self.halt(event, why),
-            (NodeEventKind::Paused, _) => "is paused",
-            (_, Some(how)) => how.description(),
-            (_, None)
-                if self.inquiry.ask(&CrashedService::new(host, SERVICE, (at, at))).is_some() =>
-            {
-                return Some(Reported);
+        let by_step = |verb| format!("A step {verb} the cluster service on {name} at {at}.");
+        match event.exit() {
+            Some(ExitReason::Halted(why)) => self.at(at, |case| case.halt(event, why)),
+            Some(ExitReason::Stopped) => {
+                self.event(node, "cluster.service-stopped", by_step("stopped"))
             }
-            (_, None) if has_timed_out => "ends its hung cluster service",
-            (_, None) if self.is_on(node) => {
-                let summary = format!("A step stopped the cluster service on {name} at {at}.");
-                return self.event(node, "cluster.service-stopped", summary);
+            Some(ExitReason::Killed) => {
+                self.event(node, "cluster.service-stopped", by_step("killed"))
             }
-            (_, None) => "stops its cluster service",
-        };
-        if !self.is_on(node) && self.inquiry.ask(&HostUnavailable(host)).is_some() {
-            return Some(Reported);
+            Some(ExitReason::Crashed) => {
+                let question = CrashedService::new(self.plan.host(node), SERVICE, (at, at));
+                self.inquiry.ask(&question).map(|_| Reported)
+            }
+            Some(ExitReason::HangTimedOut) => {
+                let hang = self.hang(node);
+                let summary = format!("Until {at}, {}.", hang.clause);
+                self.report(node, Timer, hang.code, summary, hang.suspects)
+            }
+            Some(ExitReason::HostStopped) | None => self.host_outage(event),
         }
-        self.event(node, "cluster.node-down", format!("{name} {predicate} at {at}."))
+    }
+
+    /// Explains the graceful stop that `began`.
+    pub(super) fn graceful_stop(&mut self, began: NodeEvent) -> Option<Reported> {
+        let node = began.node;
+        let mut later = self.observed.events().on(node).filter(|event| event.index > began.index);
+        match later.find(|event| event.ends_service()) {
+            Some(end) => self.departure(end),
+            None => {
+                let summary = format!(
+                    "{} began to stop its cluster service at {}.",
+                    self.name(node),
+                    began.at
+                );
+                self.event(node, "cluster.service-stopped", summary)
+            }
+        }
+    }
+
+    /// Explains the stop or pause of a host that `event` reports or precedes.
+    fn host_outage(&mut self, event: NodeEvent) -> Option<Reported> {
+        let node = event.node;
+        let mut later = self.observed.events().on(node).skip_while(|own| own.index < event.index);
+        let Some(start) = later.find(|own| own.is_departure() && !own.ends_service()) else {
+            let summary = format!("{} is going down at {}.", self.name(node), event.at);
+            return self.event(node, "cluster.node-down", summary);
+        };
+        let stop = if let NodeEventKind::Stopped(how) = start.kind { Some(how) } else { None };
+        let end =
+            later.find(|own| matches!(own.kind, NodeEventKind::Booted | NodeEventKind::Resumed));
+        let outage = HostOutage { from: start.at, until: end.map(|end| end.at), stop };
+        self.inquiry.ask(&HostStopped(self.plan.host(node), outage)).map(|_| Reported)
     }
 
     /// Explains why the cluster service halted in `event`.
@@ -349,9 +366,8 @@ impl Case<'_, '_> {
         let votes = current::votes(self.site, self.world);
         // A service that has halted is restarted by Windows, but one that was stopped is not.
         let was_stopped = |voter| {
-            let mut events = self.history.on(voter).map(|event| event.kind);
-            let last = events.rfind(|kind| matches!(kind, NodeEventKind::Service(Up | Down(_))));
-            last == Some(NodeEventKind::Service(Down(None)))
+            let exit = self.history.on(voter).rev().find_map(NodeEvent::exit);
+            self.stage(voter) == Stage::Exited && !matches!(exit, Some(ExitReason::Halted(_)))
         };
         let running: NodeSet =
             votes.voters.iter().filter(|&voter| self.is_on(voter) && !was_stopped(voter)).collect();
@@ -367,7 +383,20 @@ impl Case<'_, '_> {
         );
         let force =
             self.key(ClusterKeys::FORCE_QUORUM, "[]", self.list(Vec::from_iter(running.iter())));
-        self.report(node, Setting, "cluster.no-majority", summary, [force])
+        self.report(node, Setting, "cluster.no-majority", summary, [force]);
+        self.departures(votes.voters.without(running));
+        Some(Reported)
+    }
+
+    /// Explains the departures of those of `nodes` that are down or have been stopped.
+    pub(super) fn departures(&mut self, nodes: NodeSet) {
+        for node in nodes.iter().take(DEPARTURES_MAX) {
+            // A node that has halted is a consequence of the same trouble.
+            let last = self.last_start_or_stop(node, self.now);
+            if let Some(event) = last.filter(|event| event.is_departure() && !event.is_halt()) {
+                self.departure(event);
+            }
+        }
     }
 
     /// Explains why the quorum owner `node` could not write to enough shares by the time `until`.
@@ -407,7 +436,10 @@ impl Case<'_, '_> {
     ) -> Option<Reported> {
         let config = &self.plan.config;
         let history = self.history;
-        let peer = config.node_ids().find(|&peer| peer != node && self.was_running(peer, until))?;
+        // A peer that halts at the same instant was still running.
+        let before = SimTime(until.0.saturating_sub(1));
+        let was_running = |peer| self.observed.stages.at(peer, before).stage() > Stage::Paused;
+        let peer = config.node_ids().find(|&peer| peer != node && was_running(peer))?;
         let name = self.name(node);
         let peer_name = self.name(peer);
 
@@ -473,54 +505,6 @@ impl Case<'_, '_> {
             });
         }
         None
-    }
-
-    /// Returns `true` if the host of `node` was running just before the time `at`.
-    fn was_running(&self, node: NodeId, at: SimTime) -> bool {
-        let mut earlier = self.history.on(node).filter(|event| event.at < at);
-        let last =
-            earlier.rfind(|event| event.is_departure() || event.kind == NodeEventKind::Booted);
-        last.is_some_and(|event| {
-            !matches!(event.kind, NodeEventKind::Stopped(_) | NodeEventKind::Paused)
-        })
-    }
-
-    /// Blames the heartbeat timers. `effect` is a sentence without a period that states the delay.
-    pub(super) fn slow_detection(&mut self, node: NodeId, effect: &str) -> Option<Reported> {
-        if self.plan.config.is_failover_cluster() {
-            return self.slow_route(node, effect);
-        }
-        let every = self.plan.config.profile.heartbeat;
-        let missed = self.plan.config.profile.node_lost_after;
-        let summary = format!(
-            "{effect}: a node counts as down only after {missed} missed heartbeats \
-             (`node_lost_after`), which are sent every {every} (`heartbeat`)."
-        );
-        let suspects = [
-            self.timer(ClusterProfile::HEARTBEAT, every, "500ms"),
-            self.parameter(ClusterProfile::NODE_LOST_AFTER, missed, "3"),
-        ];
-        self.report(node, Timer, "cluster.slow-detection", summary, suspects)
-    }
-
-    /// Blames the arbitration timers. `effect` is a sentence without a period that states the
-    /// delay.
-    pub(super) fn slow_arbitration(&mut self, node: NodeId, effect: &str) -> Option<Reported> {
-        if self.plan.config.is_failover_cluster() {
-            return self.slow_witness(node, effect);
-        }
-        let profile = &self.plan.config.profile;
-        let wait = profile.challenge_wait;
-        let least = profile.arbitration_min;
-        let summary = format!(
-            "{effect}. That includes {wait} in which the node waits for the owner to defend the quorum \
-             disk (`challenge_wait`). No arbitration is shorter than {least} (`arbitration_min`)."
-        );
-        let suspects = [
-            self.timer(ClusterProfile::CHALLENGE_WAIT, wait, "4s"),
-            self.timer(ClusterProfile::ARBITRATION_MIN, least, "4s"),
-        ];
-        self.report(node, Timer, "cluster.slow-arbitration", summary, suspects)
     }
 
     /// Reports a setting that lets two nodes believe that they have the quorum.

@@ -1,25 +1,22 @@
 //! Explains why a group is on one node rather than another.
 //!
-//! [`Case::wrong_owner`] reports the first of these causes that applies: the wanted node cannot
-//! take the group, the group is not online anywhere, a move was refused, a failure did not move the
-//! group, a failback was declined, and the preferred owners. The last of these fits any group, so
-//! it must stay last. A method that returns [`Reported`] has added a cause to the inquiry.
+//! [`Case::wrong_owner`] says why the group left the wanted node, if it has been there. It then reports the
+//! first of these causes that applies: the wanted node cannot take the group, the group is not online
+//! anywhere, a move was refused, a failure did not move the group, a failback was declined, and the preferred
+//! owners. The last of these fits any group, so it must stay last. A method that returns [`Reported`] has
+//! added a cause to the inquiry.
 
-use super::REQUEST_TIME;
 use super::case::{Case, Reported};
-use crate::history::{NodeEvent, NodeEventKind, Outage, describe_inaction};
+use crate::history::{NodeEvent, describe_inaction, describe_move};
 use crate::host::current::{GroupState, at_owner, group_online, group_state, resource, service};
-use crate::host::events::ClusterProtocolEvent::Answer;
-use crate::keys::facts::MovesGroup;
 use crate::keys::grammar::{GroupKeys, ResourceKeys};
 use crate::machines::config::{Failback, ResourceConfig, RestartAction};
-use crate::machines::io::{ClusterObservation, Inaction, ResourceState};
-use crate::machines::wire::{ClusterError, GroupId, NodeId, ResourceId};
-use winstorm_base::SimTime;
-use winstorm_scenario::StepPlan;
-use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
+use crate::machines::io::{ClusterObservation, Inaction, MoveReason};
+use crate::machines::membership::HeartbeatTiming;
+use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId};
+use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 
-impl<'a> Case<'a, '_> {
+impl Case<'_, '_> {
     /// Explains why a group is not online, on the node `on` if one is given.
     pub(super) fn group_online(&mut self, group: GroupId, on: Option<NodeId>) -> Option<Reported> {
         if let Some(node) = on
@@ -36,6 +33,14 @@ impl<'a> Case<'a, '_> {
 
     /// Explains why `wanted` does not own a group.
     pub(super) fn wrong_owner(&mut self, group: GroupId, wanted: NodeId) -> Option<Reported> {
+        let owners = &self.observed.group(group).owners;
+        if let Some(last) = owners.iter().rposition(|owner| owner.node == wanted)
+            && last + 1 < owners.len()
+            // A group starts on the node that forms the cluster, and has not left a node that never ran it.
+            && self.observed.group(group).has_served(owners[last + 1].since)
+        {
+            self.arrival_of(group, last + 1);
+        }
         if self.cannot_take(group, wanted).is_some() {
             return Some(Reported);
         }
@@ -54,18 +59,16 @@ impl<'a> Case<'a, '_> {
         let history = self.history;
         let taken =
             history.on(owner).rfind(|event| event.is(ClusterObservation::GroupTaken(group)))?;
-        if let Some(step) = self.last_move(group, self.now)
-            && step.at >= taken.at
-            && let Some(error) = self.refusal_of(step)
-        {
-            let summary =
-                format!("The request to move {group_name} at {} failed: {error}.", step.at);
-            return self.event(owner, "cluster.move-refused", summary);
-        }
-
         let mut since_taken = history
             .on(owner)
             .filter(|event| event.index > taken.index && event.group == Some(group));
+        for event in since_taken.clone().rev() {
+            if let Some(ClusterObservation::MoveRefused { error, .. }) = event.kind.observed() {
+                let summary =
+                    format!("The request to move {group_name} at {} failed: {error}.", event.at);
+                return self.event(owner, "cluster.move-refused", summary);
+            }
+        }
         let declined_failback = since_taken.rfind(|event| match event.declined() {
             Some(Inaction::FailbackPrevented(to) | Inaction::FailbackWaits(to, _)) => to == wanted,
             _ => false,
@@ -77,16 +80,6 @@ impl<'a> Case<'a, '_> {
         self.still_online(group)
             .or_else(|| self.inaction(declined_failback?))
             .or_else(|| self.not_preferred(group, taken, wanted))
-    }
-
-    /// Returns the error in the cluster's first answer since `step`, if there is one.
-    fn refusal_of(&self, step: &StepPlan) -> Option<ClusterError> {
-        for event in self.history.events().filter(|event| event.at >= step.at) {
-            if let NodeEventKind::Service(Answer { error, .. }) = event.kind {
-                return error.map(ClusterError);
-            }
-        }
-        None
     }
 
     /// Explains why a group stays online on its owner although one of its resources has failed.
@@ -128,42 +121,25 @@ impl<'a> Case<'a, '_> {
     fn unnoticed_crash(&mut self, group: GroupId) -> Option<Reported> {
         let owner = self.site.owner(group)?;
         let id = at_owner(group, self.site, self.world)?.crashed_in(group)?;
-        let resource = self.resource_name(id);
-        let name = self.name(owner);
-        let effect = format!("The service of {resource} has crashed, but {name} has not noticed");
-        self.slow_poll(id, owner, &effect)
-    }
-
-    /// Blames the polling interval of a resource. `effect` is a sentence without a period that says
-    /// what `owner` has missed.
-    pub(super) fn slow_poll(
-        &mut self,
-        id: ResourceId,
-        owner: NodeId,
-        effect: &str,
-    ) -> Option<Reported> {
-        let config = resource(id, self.site, self.world)?;
-        let profile = &self.plan.config.profile;
-        let (key, every) = std::cmp::min_by_key(
-            (ResourceKeys::LOOKS_ALIVE, config.looks_alive.unwrap_or(profile.looks_alive)),
-            (ResourceKeys::IS_ALIVE, config.is_alive.unwrap_or(profile.is_alive)),
-            |&(_, interval)| interval,
-        );
-        let summary = format!("{effect}: it polls the resource only every {every} (`{key}`).");
-        let poll = self.policy(id, key, every.to_exact_string(), "1s");
-        self.report(owner, Timer, "cluster.poll-not-due", summary, [poll])
+        let poll = self.poll(id, owner)?;
+        self.report(owner, Timer, poll.code, poll.clause + ".", poll.suspects)
     }
 
     /// Reports what prevents `node` from taking a group.
     pub(super) fn cannot_take(&mut self, group: GroupId, node: NodeId) -> Option<Reported> {
-        let mut resources = self.resources();
-        if let Some((id, _)) =
-            resources.find(|(_, config)| config.group == group && excludes(config, node))
+        let mut resources = self.resources().filter(|(_, config)| config.group == group);
+        if let Some((id, _)) = resources.find(|(_, config)| !config.listed_owners().contains(node))
         {
             return self.not_possible_owner(id, node);
         }
+        // The replica of a node that is no member falls behind, but that is only a consequence.
         if !self.is_member(node) {
             return self.unavailable(node);
+        }
+        for (id, config) in self.resources().filter(|(_, config)| config.group == group) {
+            if let Some(refusal) = config.replica_refusal(node) {
+                return self.refused_replica(group, id, node, refusal);
+            }
         }
         if !service(self.plan.host(node), self.world)?.is_paused(node) {
             return None;
@@ -191,14 +167,11 @@ impl<'a> Case<'a, '_> {
 
     /// Reports that `node` is not a possible owner of the resource `id`.
     fn not_possible_owner(&mut self, id: ResourceId, node: NodeId) -> Option<Reported> {
-        if self.ineligible_replica(id, node).is_some() {
-            return Some(Reported);
-        }
         let config = resource(id, self.site, self.world)?;
         // Every resource of the group must allow the node.
         let mut suspects = Vec::new();
         for (id, other) in self.resources() {
-            if other.group == config.group && excludes(other, node) {
+            if other.group == config.group && !other.listed_owners().contains(node) {
                 let owners = other.possible_owners.iter().copied();
                 let value = self.list(owners.clone());
                 let remedy = self.list(owners.chain([node]));
@@ -229,72 +202,176 @@ impl<'a> Case<'a, '_> {
         let declines = describe_inaction(why, &group_name, &|id| self.resource_name(id), &|node| {
             self.name(node).into()
         });
-        let failback =
-            |value: &str| [self.group_key(group, GroupKeys::FAILBACK, value, "immediate")];
-        match (why, self.group(group).failback) {
-            (Inaction::NotPossibleOwner(id), _) => {
+        let policy = describe_failback(self.group(group).failback);
+        let failback = [self.group_key(group, GroupKeys::FAILBACK, &policy, "immediate")];
+        let waits = format!("{name} {declines} (`failback` is {policy}).");
+        match why {
+            Inaction::NotPossibleOwner(id) => {
                 let reported = self.not_possible_owner(id, node);
                 self.paused_owner(group).or(reported)
             }
-            (Inaction::SetOffline(_), _) if !self.was_wanted(group) => {
-                let summary = format!(
-                    "{name} does not bring {group_name} online: `online_at_start` is false."
-                );
-                let suspect = self.group_key(group, GroupKeys::ONLINE_AT_START, false, true);
-                self.report(node, Setting, "cluster.offline-at-start", summary, [suspect])
+            Inaction::Replica(id, refusal) => {
+                let reported =
+                    self.at(event.at, |case| case.refused_replica(group, id, node, refusal));
+                self.paused_owner(group).or(reported)
             }
-            (Inaction::SetOffline(id), _) => {
-                let at = self.set_offline_since(id, event);
-                let summary = format!(
-                    "A step took {} of {group_name} offline at {at}, and the cluster keeps it \
-                     offline until an administrator brings it online.",
-                    self.resource_name(id)
-                );
-                self.event(node, "cluster.taken-offline", summary)
+            Inaction::SetOffline(id) => self.set_offline(group, id, event),
+            Inaction::FailbackWaits(..) => {
+                self.report(node, Timer, "cluster.failback-window", waits, failback)
             }
-            (Inaction::FailbackWaits(..), Failback::Window { start, end }) => {
-                let window = format!("{start:02}:00-{end:02}:00");
-                let summary = format!("{name} {declines} (`failback` is {window}).");
-                self.report(node, Timer, "cluster.failback-window", summary, failback(&window))
-            }
-            (Inaction::FailbackPrevented(_) | Inaction::FailbackWaits(..), _) => {
-                let summary = format!("{name} {declines} (`failback` is never).");
-                self.report(node, Setting, "cluster.no-failback", summary, failback("never"))
+            Inaction::FailbackPrevented(_) => {
+                self.report(node, Setting, "cluster.no-failback", waits, failback)
             }
         }
     }
 
-    /// Returns the time of the first decision to keep the resource `id` offline since it was last
-    /// online. The search goes back from `decision`, which is such a decision itself.
-    fn set_offline_since(&self, id: ResourceId, decision: NodeEvent) -> SimTime {
-        let mut since = decision.at;
-        for event in self.history.events().filter(|event| event.index <= decision.index).rev() {
-            if event.state() == Some((id, ResourceState::Online)) {
-                break;
-            }
-            if event.declined() == Some(Inaction::SetOffline(id)) {
-                since = event.at;
-            }
+    /// Explains the `decision` to keep the resource `id` of `group` offline.
+    fn set_offline(
+        &mut self,
+        group: GroupId,
+        id: ResourceId,
+        decision: NodeEvent,
+    ) -> Option<Reported> {
+        let node = decision.node;
+        let group_name = self.group_name(group);
+        for event in
+            self.history.up_to(decision).events().rev().filter(|own| own.group == Some(group))
+        {
+            let Some(ClusterObservation::TakenOffline { resource, named, .. }) =
+                event.kind.observed()
+            else {
+                continue;
+            };
+            let what = match (resource, named) {
+                (Some(resource), _) if resource != id => continue,
+                (_, None) => group_name,
+                (_, Some(named)) if named == id => {
+                    format!("{} of {group_name}", self.resource_name(id))
+                }
+                (_, Some(named)) => {
+                    format!(
+                        "{} and its dependent {}",
+                        self.resource_name(named),
+                        self.resource_name(id)
+                    )
+                }
+            };
+            let summary = format!(
+                "A step took {what} offline at {}, and the cluster keeps {} offline until an administrator \
+                 brings it online.",
+                event.at,
+                self.resource_name(id)
+            );
+            return self.event(node, "cluster.taken-offline", summary);
         }
-        since
-    }
-
-    /// Returns `true` if a group was configured to start online or has been online.
-    fn was_wanted(&self, group: GroupId) -> bool {
-        self.plan.config.groups[usize::from(group.0)].online_at_start
-            || self.observed.group(group).has_served(self.now)
+        if self.plan.config.groups[usize::from(group.0)].online_at_start {
+            return None;
+        }
+        let summary = format!(
+            "{} does not bring {group_name} online: `online_at_start` is false.",
+            self.name(node)
+        );
+        let suspect = self.group_key(group, GroupKeys::ONLINE_AT_START, false, true);
+        self.report(node, Setting, "cluster.offline-at-start", summary, [suspect])
     }
 
     /// Explains why a group came to `node`, which should not own it.
     pub(super) fn arrival(&mut self, group: GroupId, node: NodeId) -> Option<Reported> {
+        let history = self.observed.group(group);
+        let index = history.owners.iter().rposition(|owner| owner.node == node)?;
+        if history.has_served(history.owners[index].since)
+            && self.arrival_of(group, index).is_some()
+        {
+            return Some(Reported);
+        }
         let taken =
             self.history.on(node).rfind(|event| event.is(ClusterObservation::GroupTaken(group)))?;
-        let outage = self.outages(group).into_iter().rfind(|outage| outage.contains(taken.at));
-        if let Some(outage) = outage.filter(|outage| outage.served_before.is_some()) {
-            return self.trigger(outage);
-        }
         let other = self.plan.config.node_ids().find(|&other| other != node)?;
         self.not_preferred(group, taken, other)
+    }
+
+    /// Explains why `group` passed to the owner at `index` in its history from the one before.
+    pub(super) fn arrival_of(&mut self, group: GroupId, index: usize) -> Option<Reported> {
+        let owners = &self.observed.group(group).owners;
+        let (former, new) = (owners[index.checked_sub(1)?], owners[index]);
+        let mut tenure = self.observed.events().until(new.since).since(former.since);
+        if !new.is_claim {
+            let is_move = |event: &NodeEvent| {
+                matches!(event.kind.observed(), Some(ClusterObservation::GroupLeaving { .. }))
+            };
+            return self
+                .leaving(tenure.rfind(|event| event.group == Some(group) && is_move(event))?);
+        }
+
+        let name = self.name(former.node);
+        let took = format!(
+            "{} took {} over at {}",
+            self.name(new.node),
+            self.group_name(group),
+            new.since
+        );
+        let is_missed = |event: &NodeEvent| matches!(event.kind.observed(), Some(ClusterObservation::Silent(lost)) if lost.contains(former.node));
+        let missed = tenure.clone().rfind(is_missed).map(|event| event.at);
+        let departure = tenure.rfind(|event| event.node == former.node && event.is_departure());
+        let timing = HeartbeatTiming::slowest(&self.plan.config, former.node);
+        match timing.filter(|_| missed.is_some()) {
+            Some(HeartbeatTiming { delay, threshold, scope }) => {
+                let (_, key) = self.heartbeat_keys(scope);
+                let summary = format!(
+                    "{took}, because {name} had been silent for longer than {threshold} heartbeats of {delay} \
+                     (`{key}`)."
+                );
+                let patience = self.parameter(key, threshold, &(threshold * 3).to_string());
+                self.report(new.node, Event, "cluster.taken-over", summary, [patience])
+            }
+            None => self.event(
+                new.node,
+                "cluster.taken-over",
+                format!("{took}, because {name} had left the cluster."),
+            ),
+        };
+        // An earlier pause may have gone unnoticed.
+        let at = missed.unwrap_or(new.since);
+        let was_running = self.observed.stages.at(former.node, at).stage().sends_heartbeats();
+        match departure.filter(|_| !was_running) {
+            Some(event) => self.departure(event),
+            None => self.at(at, |case| case.lost_routes(new.node, NodeSet::only(former.node), at)),
+        };
+        Some(Reported)
+    }
+
+    /// Explains the decision to hand a group over that `event` reports.
+    pub(super) fn leaving(&mut self, event: NodeEvent) -> Option<Reported> {
+        let ClusterObservation::GroupLeaving { group, to, why } = event.kind.observed()? else {
+            return None;
+        };
+        let node = event.node;
+        let moves = format!(
+            "At {}, {} began to move {} to {}",
+            event.at,
+            self.name(node),
+            self.group_name(group),
+            self.name(to)
+        );
+        let summary = format!("{moves}: {}", describe_move(why, &|id| self.resource_name(id)));
+        if why == MoveReason::Failback {
+            let policy = describe_failback(self.group(group).failback);
+            let summary = format!("{summary} (`failback` is {policy}).");
+            let suspect = self.group_key(group, GroupKeys::FAILBACK, policy, "never");
+            return self.report(node, Setting, "cluster.failed-back", summary, [suspect]);
+        }
+        self.event(node, "cluster.moved", summary + ".");
+        let mut earlier = self.observed.events().up_to(event).on(node);
+        match why {
+            MoveReason::ResourceFailed(id) => {
+                self.failure(earlier.rfind(|own| own.failed() == Some(id))?)
+            }
+            MoveReason::NodeStopping => {
+                self.graceful_stop(earlier.rfind(|own| own.is(ClusterObservation::StopBegan))?)
+            }
+            _ => None,
+        };
+        Some(Reported)
     }
 
     /// Reports that nothing moves a group from the node that took it to `wanted`.
@@ -309,12 +386,6 @@ impl<'a> Case<'a, '_> {
         let name = self.name(node);
         let wanted_name = self.name(wanted);
         let group_name = self.group_name(group);
-        let outage = self.outages(group).into_iter().rfind(|outage| outage.contains(taken.at));
-        if let Some(step) = outage.and_then(|outage| self.move_that_began(outage)) {
-            let summary = format!("A step moved {group_name} to {name} at {}.", step.at);
-            return self.event(node, "cluster.moved", summary);
-        }
-
         let preferred = &config.preferred_owners;
         let first = preferred.iter().find(|&&owner| owner == node || owner == wanted);
         let list = self.list(preferred.clone());
@@ -337,19 +408,14 @@ impl<'a> Case<'a, '_> {
         }
         self.report(node, Setting, "cluster.not-preferred", summary, suspects)
     }
+}
 
-    /// Returns the last step up to the time `until` that moves a group.
-    fn last_move(&self, group: GroupId, until: SimTime) -> Option<&'a StepPlan> {
-        let moves = |&MovesGroup(cluster, moved)| cluster == self.cluster && moved == group;
-        let steps = self.inquiry.view.plan.steps.iter().filter(|step| step.at <= until);
-        steps.filter(|step| step.action.clues.of().any(moves)).max_by_key(|step| step.at)
-    }
-
-    /// Returns the step that began an outage by moving the group.
-    pub(super) fn move_that_began(&self, outage: Outage) -> Option<&'a StepPlan> {
-        outage.served_before?;
-        let step = self.last_move(outage.group, outage.from)?;
-        (outage.from.since(step.at) <= REQUEST_TIME).then_some(step)
+/// Formats a failback policy as a scenario value.
+fn describe_failback(policy: Failback) -> String {
+    match policy {
+        Failback::Prevent => "never".into(),
+        Failback::Immediate => "immediate".into(),
+        Failback::Window { start, end } => format!("{start:02}:00-{end:02}:00"),
     }
 }
 

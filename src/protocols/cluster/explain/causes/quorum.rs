@@ -3,26 +3,28 @@
 
 use super::WHOLE_CLUSTER;
 use super::case::{Case, Reported};
-use crate::history::{NodeEvent, NodeEventKind, describe_count};
+use crate::history::{NodeEvent, NodeEventKind, Stage, describe_count};
 use crate::host::current::member_service;
-use crate::host::events::ClusterProtocolEvent::{Down, Up};
+use crate::host::events::ClusterProtocolEvent::Up;
+use crate::host::events::ExitReason;
 use crate::host::storage::own_path;
 use crate::keys::describe::{describe_vote_rule, describe_votes};
 use crate::keys::grammar::VotingKeys;
 use crate::machines::events::ClusterEvent;
 use crate::machines::io::ClusterObservation::{
     ArbitrationBegan, ArbitrationEnded, FormingFailed, QuorumAchieved, QuorumForced, RegroupBegan,
-    VotesAssigned, VotesCounted,
+    VotesAssigned, VotesCounted, VotesKept,
 };
 use crate::machines::io::HaltReason;
 use crate::machines::profile::{ClusterProfile, ClusterVersion};
 use crate::machines::votes::{Electorate, Verdict, VoteRule};
 use crate::machines::wire::{NodeId, NodeSet, Weights};
 use crate::machines::witness::share_file;
+use std::ops::Range;
 use winstorm_base::SimTime;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_language::document::quoted;
-use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::metrics::CauseKind::{Event, Setting};
 use winstorm_scenario::{Port, Suspect, Unreachable};
 
 /// A count of the votes of one view.
@@ -64,7 +66,14 @@ impl Case<'_, '_> {
             let suspect = self.parameter(ClusterProfile::TRIES_FAILED_WITNESS, false, "true");
             self.report(end.node, Setting, "cluster.witness-not-tried", summary, [suspect]);
         }
-        self.lost_routes(end.node, count.absent(), count.event.at);
+        self.absent_voters(end.node, count)
+    }
+
+    /// Reports the faults and steps that have kept the absent voters of `count` from `node`.
+    #[expect(clippy::unnecessary_wraps, reason = "callers return the result as their own")]
+    fn absent_voters(&mut self, node: NodeId, count: Count) -> Option<Reported> {
+        self.lost_routes(node, count.absent(), count.event.at);
+        self.at(count.event.at, |case| case.departures(count.absent()));
         Some(Reported)
     }
 
@@ -79,43 +88,41 @@ impl Case<'_, '_> {
             );
             return self.event(node, "cluster.no-database", summary);
         }
-        let failure = match event.kind.observed() {
+        let why = match event.kind.observed() {
             Some(FormingFailed(
                 why @ (HaltReason::WitnessOutdated | HaltReason::WitnessUnavailable),
-            )) => Some(why),
-            _ if event.is_logged(&ClusterEvent::TooFewVotesToStart) => None,
+            )) => why,
+            _ if event.is_logged(&ClusterEvent::TooFewVotesToStart) => HaltReason::LostMajority,
             _ => return None,
         };
         let count = self.count_before(event)?;
         // A service that restarts into the situation in which it has halted adds nothing to that halt.
         let mut earlier = self.history.on(node).filter(|other| other.index < event.index);
         if let Some(end) = earlier.rfind(|other| other.is_departure())
-            && end.kind == NodeEventKind::Service(Down(failure.or(Some(HaltReason::LostMajority))))
+            && end.exit() == Some(ExitReason::Halted(why))
             && self.count_before(end).is_some_and(|old| old.nodes == count.nodes)
         {
             return self.departure(end);
         }
         let counted =
             format!("{} cannot form the cluster. {}", self.name(node), self.describe_view(count));
-        match failure {
-            Some(HaltReason::WitnessOutdated) => {
+        match why {
+            HaltReason::WitnessOutdated => {
                 let summary = format!(
                     "{counted} The witness refuses, because the cluster has run without this node, whose \
-                     database is out of date (event 1561). Start the node that ran last, or force quorum and \
-                     lose the newer changes."
+                     database is out of date (event 1561). Start the node that ran last. Forcing quorum \
+                     instead would lose the newer changes."
                 );
                 self.event(node, "cluster.behind-witness", summary)
             }
-            Some(why) => self.witness_not_won(event, why, count, &counted),
-            None => {
-                let summary = format!(
-                    "{counted} A start needs a majority of the last voters, or forced quorum (event 5398)."
-                );
+            HaltReason::WitnessUnavailable => self.witness_not_won(event, why, count, &counted),
+            _ => {
+                let summary =
+                    format!("{counted} A start needs a majority of the last voters (event 5398).");
                 self.event(node, "cluster.waiting-for-voters", summary)
             }
         };
-        self.lost_routes(node, count.absent(), count.event.at);
-        Some(Reported)
+        self.absent_voters(node, count)
     }
 
     /// Returns `true` if `event` is the start of a failover cluster's service that has found no database.
@@ -143,7 +150,7 @@ impl Case<'_, '_> {
             return self.missing_members(&[]);
         };
         let votes = member.database().quorum.votes;
-        let rule = self.rule_of(votes.current, self.now);
+        let rule = self.rule_of(votes.current, member.members(), self.now);
         let mut summary = format!(
             "The cluster has {}.",
             describe_votes(votes.current, rule, &|node| self.name(node))
@@ -186,7 +193,7 @@ impl Case<'_, '_> {
         let file = own_path(&share_file(&self.plan.config.name));
         let wiped = self.inquiry.view.hosts.latest_wipe(server.host).filter(|&at| at <= event.at);
         if let Some(wiped) = wiped
-            && self.world.host(server.host).disk()?.peek(&file).is_empty()
+            && self.world.host(server.host).disk().is_some_and(|disk| disk.peek(&file).is_empty())
         {
             let summary = format!(
                 "{witness} lost its file at {wiped}, and has no vote until a cluster with quorum \
@@ -205,39 +212,46 @@ impl Case<'_, '_> {
         self.event(node, "cluster.witness-failed", format!("{witness} fails its requests."))
     }
 
-    /// Explains the length of the latest arbitration for the witness. `effect` is a sentence without a
-    /// period that states the delay.
-    pub(super) fn slow_witness(&mut self, node: NodeId, effect: &str) -> Option<Reported> {
-        let history = self.history;
-        let profile = &self.plan.config.profile;
-        let began = history
-            .events()
-            .rfind(|event| matches!(event.kind.observed(), Some(ArbitrationBegan { .. })))?;
-        let count = self.count_before(began)?;
-        let counted = format!("{effect}. {}", self.describe_view(count));
-        let mut later = history.events().skip(count.event.index);
+    /// Returns the event with which `arbiter` began the arbitration that was under way in `period`.
+    pub(super) fn arbitration_start(
+        &self,
+        arbiter: NodeId,
+        period: &Range<SimTime>,
+    ) -> Option<NodeEvent> {
+        let mut earlier = self.history.until(period.start).on(arbiter);
+        earlier.rfind(|event| matches!(event.kind.observed(), Some(ArbitrationBegan { .. })))
+    }
+
+    /// Returns an event that shows that `arbiter` could not use the witness in its arbitration during `period`.
+    pub(super) fn witness_trouble(
+        &self,
+        arbiter: NodeId,
+        period: &Range<SimTime>,
+    ) -> Option<NodeEvent> {
+        let began = self.arbitration_start(arbiter, period)?;
         if began.defect.is_some() {
-            return self.witness_unusable(began, began.at, &counted);
+            return Some(began);
         }
-        if let Some(failure) =
-            later.find(|event| event.is_logged(&ClusterEvent::WitnessArbitrationFailed))
-        {
-            return self.witness_unusable(failure, count.event.at, &counted);
+        let mut during = self.history.until(period.end).since(began.at);
+        during.find(|event| event.is_logged(&ClusterEvent::WitnessArbitrationFailed))
+    }
+
+    /// Explains why `arbiter` could not use the witness in its arbitration during `period`, if it could not.
+    pub(super) fn failed_arbitration(
+        &mut self,
+        arbiter: NodeId,
+        period: &Range<SimTime>,
+    ) -> Option<Reported> {
+        let trouble = self
+            .witness_trouble(arbiter, period)
+            .filter(|_| self.plan.config.is_failover_cluster())?;
+        // The halt that ends a hopeless arbitration says the same, and more.
+        let mut ending = self.history.since(period.end).take_while(|event| event.at == period.end);
+        if let Some(halt) = ending.find(|event| event.is_halt()) {
+            return self.departure(halt);
         }
-        let (key, wait, remedy) = match self.plan.config.witness_disk() {
-            // The owner of a disk must have the time to renew its reservation.
-            Some(_) => (ClusterProfile::DATA_DISK_WAIT, profile.data_disk_wait, "4s"),
-            None => (ClusterProfile::ARBITRATION_DELAY, profile.arbitration_delay, "1s"),
-        };
-        let summary =
-            format!("{counted} The witness is first left to its owner for {wait} (`{key}`).");
-        self.report(
-            node,
-            Timer,
-            "cluster.slow-arbitration",
-            summary,
-            [self.timer(key, wait, remedy)],
-        )
+        let count = self.count_before(trouble)?;
+        self.witness_unusable(trouble, count.event.at, &self.describe_view(count))
     }
 
     /// Reports why the view of `count` has no majority. `summary` states the count.
@@ -250,7 +264,7 @@ impl Case<'_, '_> {
         let config = &self.plan.config;
         let is_one_short =
             count.absent().len() == count.nodes.intersection(count.weights.nodes).len() + 1;
-        match self.rule_of(count.weights, count.event.at) {
+        match self.rule_of(count.weights, count.nodes, count.event.at) {
             Some(
                 rule @ (VoteRule::OddVote(loser)
                 | VoteRule::LowerPriority(loser)
@@ -271,9 +285,10 @@ impl Case<'_, '_> {
                 let suspects = dynamic.into_iter().chain(self.missing_witness());
                 self.report(node, Setting, "cluster.fixed-votes", summary, suspects)
             }
-            _ => {
-                if count.absent().len() > 1 {
-                    summary += " They were lost before dynamic quorum could adjust the votes.";
+            rule => {
+                if count.absent().len() > 1 && rule != Some(VoteRule::AtLeastThree) {
+                    summary +=
+                        " These voters were lost before dynamic quorum could adjust the votes.";
                 }
                 self.report(node, Event, "cluster.too-few-votes", summary, [])
             }
@@ -304,14 +319,38 @@ impl Case<'_, '_> {
         }
         let summary = match win {
             Some(win) => {
-                format!("{counted} {} won the witness at {}.", self.name(win.node), win.at)
+                let name = self.name(win.node);
+                format!(
+                    "{counted} {name} won the witness at {}{}.",
+                    win.at,
+                    self.advantage(win, end.node)
+                )
             }
             None => format!("{counted} Another partition has won the witness."),
         };
         self.event(end.node, "cluster.witness-taken", summary)
     }
 
-    /// Returns the count by which the view of a node was judged at the time of `event`.
+    /// Returns a phrase that says why the node of `win` got to the witness before `loser`, or nothing.
+    fn advantage(&self, win: NodeEvent, loser: NodeId) -> &'static str {
+        const FIRST: &str = ", because it noticed the loss of contact first";
+        if self.observed.stages.at(loser, win.at).stage() == Stage::Member {
+            return FIRST;
+        }
+        let began = self.arbitration_start(win.node, &(win.at..win.at));
+        if began.is_some_and(|event| event.is(ArbitrationBegan { challenge: false })) {
+            return ", as its owner";
+        }
+        let regroup = self
+            .history
+            .up_to(win)
+            .events()
+            .rfind(|event| event.is(RegroupBegan) && [win.node, loser].contains(&event.node));
+        if regroup.is_some_and(|last| last.node == loser) { FIRST } else { "" }
+    }
+
+    /// Returns the count by which the view of a node was judged at the time of `event`. Returns `None` if the
+    /// node has regrouped since its view last had quorum, but no leader has counted the votes of the new one.
     fn count_before(&self, event: NodeEvent) -> Option<Count> {
         let mut has_regrouped = false;
         let mut had_quorum = NodeSet::EMPTY;
@@ -330,13 +369,19 @@ impl Case<'_, '_> {
         None
     }
 
-    /// Returns the rule by which the cluster had last chosen the votes `wanted` at the time `at`.
-    fn rule_of(&self, wanted: Weights, at: SimTime) -> Option<VoteRule> {
-        for event in self.history.events().rev().filter(|event| event.at <= at) {
-            if let Some(VotesAssigned { weights, rule: Some(rule) }) = event.kind.observed()
-                && weights == wanted
-            {
-                return Some(rule);
+    /// Returns the rule by which the votes were `wanted` at the time `at`, as far as `nodes` knew.
+    fn rule_of(&self, wanted: Weights, nodes: NodeSet, at: SimTime) -> Option<VoteRule> {
+        for event in self.history.until(at).events().rev() {
+            match event.kind.observed() {
+                Some(VotesAssigned { weights, rule: Some(rule) }) if weights == wanted => {
+                    return Some(rule);
+                }
+                Some(VotesKept { weights, rule })
+                    if weights == wanted && nodes.contains(event.node) =>
+                {
+                    return Some(rule);
+                }
+                _ => {}
             }
         }
         let initial = Electorate::initial(&self.plan.config);
@@ -363,7 +408,7 @@ impl Case<'_, '_> {
         };
         let mut text =
             format!("{subject} counts {}", describe_count(count.nodes, count.weights, &name));
-        let rule = self.rule_of(count.weights, count.event.at);
+        let rule = self.rule_of(count.weights, count.nodes, count.event.at);
         if let Some(reason) = rule.and_then(|rule| describe_vote_rule(rule, &name)) {
             text += &format!("; {reason}");
         }

@@ -1,17 +1,13 @@
 //! Explains why a replica of an availability group does not serve or take over.
 
 use super::case::{Case, Reported};
-use crate::history::{NodeEventKind, OutageCause};
-use crate::host::current::resource;
+use crate::history::{NodeEventKind, OutageCause, describe_refusal};
+use crate::host::current::group_online;
 use crate::host::events::ClusterProtocolEvent::Replica;
-use crate::machines::availability::ReplicaState;
+use crate::machines::availability::{ReplicaRefusal, ReplicaState};
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::keyword_of;
-use winstorm_scenario::metrics::CauseKind::Setting;
-
-const BY_HAND: &str = "An administrator can force it (`move_group` with `allow_data_loss`).";
-const WITHOUT_LOSS: &str =
-    "An administrator can move it there without losing data (`move_group` with `to`).";
+use winstorm_scenario::metrics::CauseKind::{Event, Setting};
 
 impl Case<'_, '_> {
     /// Explains the latest outage of `group`, if the end of a lease began it.
@@ -21,38 +17,51 @@ impl Case<'_, '_> {
         self.trigger(outage)
     }
 
-    /// Explains why `node` was no target for an automatic failover, if `id` has a replica there.
-    pub(super) fn ineligible_replica(&mut self, id: ResourceId, node: NodeId) -> Option<Reported> {
-        let config = resource(id, self.site, self.world)?;
-        let group =
-            config.availability_group().filter(|_| config.listed_owners().contains(node))?;
-        let refusal = format!("{} does not fail over to {}", config.name, self.name(node));
-        if group.record.synchronized.is_empty() {
-            let summary = format!(
-                "{} does not come online: after forced quorum, no replica is known to be up to date. {BY_HAND}",
-                config.name
-            );
-            return self.event(node, "cluster.replica-not-synchronized", summary);
-        }
-        let remedy = if group.record.synchronized.contains(node) { WITHOUT_LOSS } else { BY_HAND };
-        for replica in [node, group.record.primary.unwrap_or(node)] {
-            if !group.automatic.contains(replica) {
-                let mode = if group.synchronous.contains(replica) {
-                    "manual failover"
-                } else {
-                    "asynchronous commit"
-                };
-                let summary = format!(
-                    "{refusal}: the replica on {} has {mode}. {remedy}",
-                    self.name(replica)
-                );
-                return self.report(node, Setting, "cluster.manual-failover", summary, []);
+    /// Explains the `refusal` of an automatic failover of the availability group `id` to `node`.
+    pub(super) fn refused_replica(
+        &mut self,
+        group: GroupId,
+        id: ResourceId,
+        node: NodeId,
+        refusal: ReplicaRefusal,
+    ) -> Option<Reported> {
+        let (kind, code, may_lose_data) = match refusal {
+            ReplicaRefusal::Manual { may_lose_data, .. } => {
+                (Setting, "cluster.manual-failover", may_lose_data)
             }
-        }
+            _ => (Event, "cluster.replica-not-synchronized", true),
+        };
+        // Forcing a failover beside a working primary would only lose data.
+        let advice = if !may_lose_data {
+            " An administrator can move it there without losing data (`move_group` with `to`)."
+        } else if group_online(group, self.site, self.world) {
+            ""
+        } else {
+            " If no replica that is up to date can be brought back, an administrator can force the failover \
+             and lose data (`move_group` with `allow_data_loss`)."
+        };
+        let reason = describe_refusal(refusal, &|node| self.name(node).into());
         let summary = format!(
-            "{refusal}: that replica was not synchronized, so data could be lost. {BY_HAND}"
+            "{} does not fail over to {}: {reason}.{advice}",
+            self.resource_name(id),
+            self.name(node)
         );
-        self.event(node, "cluster.replica-not-synchronized", summary)
+        self.report(node, kind, code, summary, []);
+        if let ReplicaRefusal::NotSynchronized { .. } = refusal {
+            self.last_disconnection(id, node);
+        }
+        Some(Reported)
+    }
+
+    /// Explains the departure of `node` since which its replica of `id` has not been synchronized, if any.
+    fn last_disconnection(&mut self, id: ResourceId, node: NodeId) -> Option<Reported> {
+        let synchronized = Replica { resource: id, node, state: ReplicaState::Synchronized };
+        let since = self
+            .history
+            .events()
+            .rev()
+            .take_while(|own| own.kind != NodeEventKind::Service(synchronized));
+        self.departure(since.filter(|event| event.node == node && event.is_departure()).last()?)
     }
 
     /// Explains why the replica of `id` on `node` is neither the primary nor synchronized.

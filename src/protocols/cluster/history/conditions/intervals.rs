@@ -20,8 +20,8 @@ use winstorm_language::document::{Item, Span, Table};
 use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::metrics::{Excuse, Violation};
 use winstorm_scenario::{
-    Bounds, Condition, ConditionEvaluation, CountRange, IntervalCondition, InvariantLog,
-    PlanBuilder, View, amounts,
+    Bounds, Condition, ConditionEvaluation, CountRange, CoversIncidents, IntervalCondition,
+    InvariantLog, PlanBuilder, View, amounts,
 };
 
 /// The maximum number of lost registry changes that are described individually in the result of a
@@ -54,7 +54,11 @@ pub(crate) fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<C
     let description = format!("the longest downtime of {who} is {long}");
     let condition =
         condition(builder, cluster, description, DowntimeLimit { cluster, group, range });
-    Some(condition.with_fact(ClusterCheck(cluster, Subject::Downtime(group, range))))
+    Some(
+        condition
+            .with_fact(ClusterCheck(cluster, Subject::Downtime(group, range)))
+            .with_fact(CoversIncidents),
+    )
 }
 
 #[derive(Keys)]
@@ -96,7 +100,11 @@ pub(crate) fn lost_changes(
     let description = format!("the checkpointed keys of {of} lose {many}");
     let check = LostChanges { cluster, resource, range };
     let condition = condition(builder, cluster, description, check);
-    Some(condition.with_fact(ClusterCheck(cluster, Subject::LostChanges(resource, range))))
+    Some(
+        condition
+            .with_fact(ClusterCheck(cluster, Subject::LostChanges(resource, range)))
+            .with_fact(CoversIncidents),
+    )
 }
 
 /// Builds the condition that no invariant is violated, except by the documented defects in `except`.

@@ -216,7 +216,9 @@ impl History {
 
     /// Ends the cluster service on each of `nodes`.
     fn down(&mut self, nodes: &[NodeId]) {
-        nodes.iter().for_each(|&node| self.report(node, ClusterProtocolEvent::Down(None)));
+        nodes
+            .iter()
+            .for_each(|&node| self.report(node, ClusterProtocolEvent::Down(ExitReason::Stopped)));
     }
 
     fn holds_quorum(&mut self, node: NodeId, held: bool) {
@@ -469,7 +471,7 @@ fn updates_that_differ_come_late_or_are_left_out_break_their_order() {
     assert_eq!(history.violated().len(), 2, "backwards");
     history.seen(C, ClusterObservation::Applied { sequence: 4, digest: 40, is_routine: false });
     assert_eq!(history.violated().len(), 3, "one left out");
-    history.report(B, ClusterProtocolEvent::Down(Some(HaltReason::UpdateFailed)));
+    history.report(B, ClusterProtocolEvent::Down(ExitReason::Halted(HaltReason::UpdateFailed)));
     assert_eq!(history.violated(), ["update-order"; 4]);
 }
 

@@ -6,7 +6,7 @@ mod maintenance;
 pub(crate) mod repairs;
 
 use super::describe::{describe_group, describe_resource, node_names};
-use super::facts::{AddedKey, FailsResource, MovesGroup};
+use super::facts::AddedKey;
 use super::grammar::SelectorKeys;
 use super::keywords::ANY_CLUSTER;
 use super::lowering::features::require_server_cluster;
@@ -118,7 +118,7 @@ pub(crate) const STEPS: &[Keyword<Step>] = &[
             let (cluster, id) = resource_named(builder, &entry.node)?;
             let what = describe_resource(builder, cluster, id) + " is forced to fail";
             let step = Recipient::any(cluster).step(what, Control::FailResource(id), |_| None);
-            Some(stops(step.with_clue(FailsResource(cluster, id)), cluster, id))
+            Some(stops(step, cluster, id))
         },
     ),
     configuration::CREATE_RESOURCE,
@@ -389,20 +389,18 @@ fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         (is_there && !may_start)
             .then_some(format!("{} is already on that node", view.group(group)?))
     });
-    Some(step.with_clue(MovesGroup(cluster, group)).with_change_check(
-        move |world| -> EffectCheck {
-            let now = move |world: &World| {
-                let site = &world.clusters()[cluster.index()];
-                (site.owner(group), group_online(group, site, world))
-            };
-            // The group is gone once it has left its owner, or is no longer online although it was.
-            let (owner, online) = now(world);
-            Arc::new(move |world| {
-                let (here, is_online) = now(world);
-                here != owner || online && !is_online || has_replicas && !online
-            })
-        },
-    ))
+    Some(step.with_change_check(move |world| -> EffectCheck {
+        let now = move |world: &World| {
+            let site = &world.clusters()[cluster.index()];
+            (site.owner(group), group_online(group, site, world))
+        };
+        // The group is gone once it has left its owner, or is no longer online although it was.
+        let (owner, online) = now(world);
+        Arc::new(move |world| {
+            let (here, is_online) = now(world);
+            here != owner || online && !is_online || has_replicas && !online
+        })
+    }))
 }
 
 #[derive(Keys)]

@@ -4,6 +4,7 @@
 use super::checkpointed_key;
 use crate::host::admin::{ClusterWorld, at_service};
 use crate::host::current::service;
+use crate::host::events::ExitReason;
 use crate::host::service::ClusterHost;
 use crate::host::site::{ClusterSite, Clusters};
 use crate::host::storage::own_path;
@@ -70,7 +71,9 @@ pub(crate) const STEPS: &[Keyword<Step>] = &[
         |builder, entry| {
             let (_, nodes) = nodes_of(builder, &entry.node)?;
             Some(at_services(builder, nodes, "is killed", why_not_running, |host, context| {
-                at_service(context.world, host, context.sched, ClusterHost::kill);
+                at_service(context.world, host, context.sched, |service, cx| {
+                    service.kill(ExitReason::Killed, cx)
+                });
             }))
         },
     ),
@@ -245,7 +248,7 @@ fn start_service(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Step> {
         let must_restart = must_restart(host, context.world);
         at_service(context.world, host, context.sched, |service, cx| {
             if must_restart {
-                service.kill(cx);
+                service.kill(ExitReason::Killed, cx);
             }
             service.start_with(switches, cx)
         });

@@ -59,6 +59,23 @@ pub enum ReplicaState {
     Resolving,
 }
 
+/// The reason that the cluster may not make a replica the primary by itself.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum ReplicaRefusal {
+    /// Quorum was forced, so no replica is known to be up to date.
+    QuorumForced,
+    /// The replica may lack transactions of this primary.
+    NotSynchronized { primary: NodeId },
+    /// The replica on `node`, which is the candidate or the primary, is not set to fail over automatically.
+    Manual {
+        node: NodeId,
+        /// Whether that is because the replica has asynchronous commit.
+        is_asynchronous: bool,
+        /// Whether a manual failover to the candidate could lose data.
+        may_lose_data: bool,
+    },
+}
+
 impl AvailabilityGroup {
     /// Returns how long the primary serves after its lease was last renewed.
     pub(crate) fn lease(&self, profile: &ClusterProfile) -> SimDuration {
@@ -67,15 +84,29 @@ impl AvailabilityGroup {
 
     /// Returns those of the `replicas` on which the cluster may bring the group online.
     pub(crate) fn eligible(&self, replicas: NodeSet) -> NodeSet {
-        let Some(primary) = self.record.primary else { return replicas };
-        let mut eligible = NodeSet::only(primary).intersection(self.record.synchronized);
+        if self.record.primary.is_none() {
+            return replicas;
+        }
+        // `replicas` may be all 64 nodes, which are too many to ask at every reload.
+        let candidates = self.record.synchronized.iter().chain(self.record.failover_target);
+        candidates.filter(|&node| replicas.contains(node) && self.refusal(node).is_none()).collect()
+    }
+
+    /// Returns the reason that the cluster may not bring the group online on the replica `candidate`.
+    pub(crate) fn refusal(&self, candidate: NodeId) -> Option<ReplicaRefusal> {
+        let ReplicaRecord { primary, synchronized, failover_target } = self.record;
+        let primary = primary.filter(|_| failover_target != Some(candidate))?;
+        if synchronized.is_empty() {
+            return Some(ReplicaRefusal::QuorumForced);
+        }
+        let may_lose_data = !synchronized.contains(candidate);
         // Automatic failover needs that mode on both replicas.
-        if self.automatic.contains(primary) {
-            eligible = eligible.union(self.automatic.intersection(self.record.synchronized));
+        for node in [candidate, primary] {
+            if candidate != primary && !self.automatic.contains(node) {
+                let is_asynchronous = !self.synchronous.contains(node);
+                return Some(ReplicaRefusal::Manual { node, is_asynchronous, may_lose_data });
+            }
         }
-        if let Some(target) = self.record.failover_target {
-            eligible.insert(target);
-        }
-        eligible.intersection(replicas)
+        may_lose_data.then_some(ReplicaRefusal::NotSynchronized { primary })
     }
 }

@@ -8,10 +8,10 @@ use super::timers::Timer;
 use super::{Failover, Purpose, Requester};
 use crate::machines::context::{Context, Notice, Proposer};
 use crate::machines::database::set_value;
-use crate::machines::io::{Control, ResourceState};
+use crate::machines::io::{ClusterObservation, Control, FailureReason, MoveReason, ResourceState};
 use crate::machines::wire::{
-    ClusterError, DbChange, DbData, FailoverMessage, GroupId, NodeId, OwnerChange, OwnerRequest,
-    OwnerTask, ResourceId, RpcKind, Update, errors,
+    ClusterError, DbChange, DbData, FailoverMessage, GroupId, NodeId, OwnerRequest, OwnerTask,
+    ResourceId, RpcKind, Update, errors,
 };
 use winstorm_base::SortedSet;
 use winstorm_registry::KeyPath;
@@ -81,6 +81,12 @@ impl Failover {
                     Ok(changes) if !changes.is_empty() => {
                         self.propose(Update::Database(changes.into()), Purpose::Answer(origin), cx);
                     }
+                    Err(error)
+                        if matches!(what.task, OwnerTask::MoveGroup | OwnerTask::ForceFailover) =>
+                    {
+                        cx.observe(ClusterObservation::MoveRefused { group, error });
+                        origin.answer(Err(error), cx);
+                    }
                     outcome => origin.answer(outcome.map(drop), cx),
                 }
             }
@@ -146,20 +152,31 @@ impl Failover {
             }
             Control::OfflineResource(resource) => {
                 let dependents = self.closure(resource, |id| self.strict_dependents(id));
+                for &dependent in &dependents {
+                    let (resource, named) = (Some(dependent), Some(resource));
+                    cx.observe(ClusterObservation::TakenOffline { group: id, resource, named });
+                }
                 Ok(self.persistent_state_changes(&dependents, false))
             }
             Control::FailResource(resource) => {
                 if self.resources[&resource].state() != ResourceState::Online {
                     return Err(errors::NOT_ONLINE);
                 }
-                self.failed(resource, cx);
+                self.failed(resource, FailureReason::Requested, cx);
                 Ok(Vec::new())
             }
             Control::OnlineGroup(_) => self.online_group(id, cx),
             Control::OfflineGroup(_) if self.groups[&id].holds_quorum => {
                 Err(errors::INVALID_ON_QUORUM)
             }
-            Control::OfflineGroup(_) => Ok(self.group_state_changes(id, false)),
+            Control::OfflineGroup(_) => {
+                cx.observe(ClusterObservation::TakenOffline {
+                    group: id,
+                    resource: None,
+                    named: None,
+                });
+                Ok(self.group_state_changes(id, false))
+            }
             Control::MoveGroup { to, .. } => self.move_group(id, to, cx),
             Control::ForceFailover { to, .. } => self.move_group(id, Some(to), cx),
             _ => Err(errors::INVALID_FUNCTION),
@@ -223,7 +240,7 @@ impl Failover {
         if group.resources.iter().any(pending) {
             return Err(errors::INVALID_STATE);
         }
-        self.leave(id, to, OwnerChange::Moved);
+        self.leave(id, to, MoveReason::Requested, cx);
         Ok(Vec::new())
     }
 

@@ -5,26 +5,26 @@
 use super::Failover;
 use super::group::Activity;
 use crate::machines::context::Context;
-use crate::machines::io::ClusterObservation;
-use crate::machines::wire::{GroupId, NodeId, OwnerChange};
+use crate::machines::io::{ClusterObservation, MoveReason};
+use crate::machines::wire::{GroupId, NodeId};
 
 impl Failover {
     /// Moves the groups of this node to other nodes.
     pub(super) fn drain(&mut self, cx: &mut Context<'_>) {
         for id in self.steady_groups(cx.me) {
             match self.successor(&self.groups[&id], cx.me, cx.config) {
-                Some(to) => self.leave(id, to, OwnerChange::Drained),
+                Some(to) => self.leave(id, to, MoveReason::Drained, cx),
                 None => cx.observe(ClusterObservation::NotDrained(id)),
             }
         }
     }
 
     /// Hands back the groups that this node received from the drain of `node`.
-    pub(super) fn return_drained_groups(&mut self, node: NodeId, cx: &Context<'_>) {
+    pub(super) fn return_drained_groups(&mut self, node: NodeId, cx: &mut Context<'_>) {
         for id in self.steady_groups(cx.me) {
             let group = &self.groups[&id];
             if group.drained_from == Some(node) && self.can_take(group, node) {
-                self.leave(id, node, OwnerChange::Moved);
+                self.leave(id, node, MoveReason::DrainEnded, cx);
             }
         }
     }

@@ -10,8 +10,8 @@ use crate::machines::config::{ResourceKind, RestartAction};
 use crate::machines::context::Context;
 use crate::machines::database::set_value;
 use crate::machines::events::ClusterEvent;
-use crate::machines::io::{ClusterObservation, GiveUpReason};
-use crate::machines::wire::{DbData, GroupId, OwnerChange, ResourceId, Update};
+use crate::machines::io::{ClusterObservation, FailureReason, GiveUpReason, MoveReason};
+use crate::machines::wire::{DbData, GroupId, ResourceId, Update};
 use std::collections::VecDeque;
 use winstorm_base::{SimDuration, SimTime};
 
@@ -42,18 +42,17 @@ impl Failover {
         let resource = &self.resources[&id];
         let is_hung = self.timers.is_set(Timer::Deadlock(id));
         if resource.phase() == Phase::Online && !resource.is_alive && !is_hung {
-            self.failed(id, cx);
+            self.failed(id, FailureReason::Reported, cx);
         }
     }
 
     /// Handles a resource failure: terminates the resource and applies its restart policy.
-    pub(super) fn failed(&mut self, id: ResourceId, cx: &mut Context<'_>) {
-        let resource = self.resource_mut(id);
+    pub(super) fn failed(&mut self, id: ResourceId, why: FailureReason, cx: &mut Context<'_>) {
+        let resource = &self.resources[&id];
         let phase = resource.phase();
         if matches!(phase, Phase::Idle | Phase::Saving | Phase::ReleasingDisk) {
             return;
         }
-        resource.failed = true;
         if matches!(resource.config.kind, ResourceKind::GenericService { .. }) {
             cx.log(ClusterEvent::GenericServiceFailed { resource: id });
         }
@@ -65,16 +64,20 @@ impl Failover {
                 "a node runs resources only of the groups that it owns and is not handing over"
             );
         }
-        self.clean_up_failed(id, cx);
+        self.clean_up_failed(id, why, cx);
         // A resource that was going offline needs no restart.
         if phase != Phase::Stopping {
             self.follow_policy(id, cx);
         }
     }
 
-    /// Terminates whatever is left of a failed resource.
-    fn clean_up_failed(&mut self, id: ResourceId, cx: &mut Context<'_>) {
-        if self.resources[&id].phase() == Phase::Restoring {
+    /// Marks a resource as failed, and terminates whatever is left of it.
+    fn clean_up_failed(&mut self, id: ResourceId, why: FailureReason, cx: &mut Context<'_>) {
+        let phase = self.resources[&id].phase();
+        let was_starting = matches!(phase, Phase::Restoring | Phase::Starting);
+        cx.observe(ClusterObservation::ResourceFailed { resource: id, why, was_starting });
+        self.resource_mut(id).failed = true;
+        if phase == Phase::Restoring {
             // A restore in progress cannot be cancelled, so abort once it completes.
             self.resource_mut(id).abort = true;
             self.report_state(id, cx);
@@ -160,7 +163,7 @@ impl Failover {
         {
             // If the group stays after all, the resource is restarted here.
             self.restart_later(id, cx);
-            return self.leave(group_id, to, OwnerChange::FailedOver);
+            return self.leave(group_id, to, MoveReason::ResourceFailed(id), cx);
         }
         if steady {
             let failovers = |allowed| GiveUpReason::Failovers { allowed, within: period };
@@ -209,7 +212,7 @@ impl Failover {
     /// Ends the monitor of a hung resource, and gives the resource a monitor of its own.
     pub(super) fn deadlocked(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         cx.log(ClusterEvent::ResourceDeadlocked { resource: id });
-        self.monitor_died(id, cx);
+        self.monitor_died(id, FailureReason::Deadlock, cx);
         let key = format!("Resources\\{}", self.resources[&id].guid);
         let change = set_value(&key, "SeparateMonitor", DbData::Number(1));
         self.propose(Update::Database([change].into()), Purpose::SeparateMonitor, cx);
@@ -220,7 +223,12 @@ impl Failover {
     ///
     /// One monitor hosts all resources of the node except those with a separate monitor. Disks stay
     /// with the disk driver and are not affected.
-    pub(super) fn monitor_died(&mut self, id: ResourceId, cx: &mut Context<'_>) {
+    pub(super) fn monitor_died(
+        &mut self,
+        id: ResourceId,
+        why: FailureReason,
+        cx: &mut Context<'_>,
+    ) {
         let alone = self.resources[&id].config.separate_monitor;
         let hosted = self.resources.iter().filter(|(other, r)| {
             r.runs_in_monitor() && if alone { **other == id } else { !r.config.separate_monitor }
@@ -234,8 +242,7 @@ impl Failover {
         }
         for id in inside {
             let was_stopping = self.resources[&id].phase() == Phase::Stopping;
-            self.resource_mut(id).failed = true;
-            self.clean_up_failed(id, cx);
+            self.clean_up_failed(id, why, cx);
             match self.resources[&id].config.restart_action {
                 _ if was_stopping => {}
                 RestartAction::None => self.restart_later(id, cx),

@@ -4,8 +4,8 @@ use super::progress::GroupProgress;
 use super::resource::Resource;
 use crate::machines::config::{FIRST_OWNER_WAIT, GroupConfig};
 use crate::machines::context::Context;
-use crate::machines::io::Inaction;
-use crate::machines::wire::{NodeId, NodeSet, OwnerChange, ResourceId};
+use crate::machines::io::{Inaction, MoveReason};
+use crate::machines::wire::{NodeId, NodeSet, ResourceId};
 use std::collections::VecDeque;
 use winstorm_base::{SimTime, SortedSet};
 
@@ -17,7 +17,7 @@ pub(super) enum Activity {
     #[default]
     Steady,
     /// The group's resources are going offline so that it can move to another node.
-    Leaving { to: NodeId, reason: OwnerChange },
+    Leaving { to: NodeId, why: MoveReason },
     /// All resources are offline, and the handover proposal with this number is pending.
     HandingOver { number: u32 },
     /// The node is stopping and no other node can take the group, so its resources are going

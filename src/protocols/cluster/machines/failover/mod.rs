@@ -38,7 +38,7 @@ use super::config::ResourceConfig;
 use super::context::{Context, Notice};
 use super::database::Database;
 use super::events::ClusterEvent;
-use super::io::{ClusterObservation, Control, FailureCause, ResourceEvent};
+use super::io::{ClusterObservation, Control, FailureCause, FailureReason, ResourceEvent};
 use super::wire::{
     ClusterError, DiskId, FailoverMessage, GroupId, NodeId, NodeSet, OwnerRow, OwnerTable,
     ResourceId, Update, Wire, errors,
@@ -219,6 +219,7 @@ impl Failover {
             group.vacant = false;
             group.await_first_owner(cx);
             cx.notice(Notice::GroupMoved { group: id, to: cx.me });
+            cx.observe(ClusterObservation::GroupClaimed(id));
             cx.observe(ClusterObservation::GroupTaken(id));
             self.dirty.insert(id);
         }
@@ -410,7 +411,7 @@ impl Failover {
             Some(Purpose::Target { group, to, origin }) => {
                 origin.answer(result, cx);
                 if result.is_ok() {
-                    self.move_to_target(group, to, cx.me);
+                    self.move_to_target(group, to, cx);
                 }
             }
             Some(Purpose::SeparateMonitor) | None => {}
@@ -429,7 +430,7 @@ impl Failover {
                 if let ResourceEvent::FailedFor(cause) = event {
                     cx.log(failure_event(id, cause));
                 }
-                self.failed(id, cx);
+                self.failed(id, FailureReason::Reported, cx);
             }
             ResourceEvent::StillPending => self.still_pending(id, cx),
             ResourceEvent::Health { looks_alive, is_alive } => {
@@ -438,7 +439,7 @@ impl Failover {
                 self.plan_poll(id, cx);
             }
             ResourceEvent::HealthCheckHangs => self.health_check_hangs(id, cx),
-            ResourceEvent::MonitorDied => self.monitor_died(id, cx),
+            ResourceEvent::MonitorDied => self.monitor_died(id, FailureReason::MonitorDied, cx),
             ResourceEvent::DnsRegistrationFailed => {
                 cx.log(ClusterEvent::DnsRegistrationFailed { resource: id })
             }
@@ -470,7 +471,7 @@ impl Failover {
         } else if ok {
             self.went_online(id, cx);
         } else {
-            self.failed(id, cx);
+            self.failed(id, FailureReason::Disk, cx);
         }
         self.settle(cx);
     }
@@ -486,7 +487,7 @@ impl Failover {
     /// Fails the resource of a disk whose reservation was lost.
     pub(crate) fn disk_lost(&mut self, disk: DiskId, cx: &mut Context<'_>) {
         let Some(id) = self.with_disk(disk, Phase::Online) else { return };
-        self.failed(id, cx);
+        self.failed(id, FailureReason::Disk, cx);
         self.settle(cx);
     }
 
@@ -524,7 +525,10 @@ impl Failover {
         while let Some(timer) = self.timers.pop_due(cx.now.time) {
             match timer {
                 // Deleting a resource cancels its timers.
-                Timer::Pending(id) => self.failed(id, cx),
+                Timer::Pending(id) => {
+                    let timeout = self.resources[&id].pending_timeout(cx);
+                    self.failed(id, FailureReason::PendingTimeout(timeout), cx);
+                }
                 Timer::Poll(id) => self.polled(id, cx),
                 Timer::Deadlock(id) => self.deadlocked(id, cx),
                 Timer::Restart(id) => self.release(id),

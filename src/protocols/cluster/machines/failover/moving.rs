@@ -8,7 +8,7 @@ use super::{Failover, Purpose};
 use crate::machines::config::Failback;
 use crate::machines::context::{Context, Notice, Proposer};
 use crate::machines::events::ClusterEvent;
-use crate::machines::io::{ClusterObservation, Inaction};
+use crate::machines::io::{ClusterObservation, Inaction, MoveReason};
 use crate::machines::wire::{GroupId, NodeId, OwnerChange, Update};
 use winstorm_base::SimDuration;
 
@@ -120,6 +120,9 @@ impl Failover {
             self.group_mut(id).activity = Activity::Closing;
             return;
         }
+        if reason == OwnerChange::Claimed {
+            cx.observe(ClusterObservation::GroupClaimed(id));
+        }
         cx.observe(ClusterObservation::GroupTaken(id));
         let group = self.group_mut(id);
         group.activity = Activity::Steady;
@@ -132,9 +135,10 @@ impl Failover {
     }
 
     /// Starts to hand a group over to the node `to`.
-    pub(super) fn leave(&mut self, id: GroupId, to: NodeId, reason: OwnerChange) {
+    pub(super) fn leave(&mut self, id: GroupId, to: NodeId, why: MoveReason, cx: &mut Context<'_>) {
+        cx.observe(ClusterObservation::GroupLeaving { group: id, to, why });
         let group = self.group_mut(id);
-        group.activity = Activity::Leaving { to, reason };
+        group.activity = Activity::Leaving { to, why };
         group.failback_due = false;
         self.timers.clear(Timer::Failback(id));
         self.dirty.insert(id);
@@ -154,20 +158,22 @@ impl Failover {
                 // The group is here only because no node could host it (KB 313882). Check whether
                 // one can now.
                 if let Some(to) = self.next_owner(group, cx.me, cx.config) {
-                    self.leave(id, to, OwnerChange::Moved);
+                    self.leave(id, to, MoveReason::CannotRunHere, cx);
                 }
             }
             Activity::Steady if group.failback_due => self.fail_back(id, cx),
-            Activity::Leaving { to, reason } if !self.can_take(group, to) => {
+            Activity::Leaving { to, why } if !self.can_take(group, to) => {
                 match self.next_owner(group, cx.me, cx.config) {
-                    Some(other) if self.stop.is_some() || reason != OwnerChange::Moved => {
-                        self.leave(id, other, reason);
+                    Some(other)
+                        if self.stop.is_some() || owner_change(why) != OwnerChange::Moved =>
+                    {
+                        self.leave(id, other, why, cx);
                     }
                     _ => self.cancel_move(id),
                 }
             }
-            Activity::Leaving { to, reason } if idle && !self.awaits_first_save(id) => {
-                self.hand_over(id, to, reason, cx)
+            Activity::Leaving { to, why } if idle && !self.awaits_first_save(id) => {
+                self.hand_over(id, to, owner_change(why), cx)
             }
             Activity::Steady
             | Activity::Leaving { .. }
@@ -177,10 +183,10 @@ impl Failover {
     }
 
     /// Hands a waiting group to the node in its `starts_on`, or starts it here once the wait is over.
-    fn move_to_first_owner(&mut self, id: GroupId, cx: &Context<'_>) {
+    fn move_to_first_owner(&mut self, id: GroupId, cx: &mut Context<'_>) {
         let group = &self.groups[&id];
         if let Some(to) = group.config.starts_on.filter(|&node| self.can_take(group, node)) {
-            self.leave(id, to, OwnerChange::Moved);
+            self.leave(id, to, MoveReason::FirstOwner, cx);
         } else if let Some(until) = group.waits_until.filter(|&until| cx.now.time < until) {
             return self.timers.set(Timer::Failback(id), until);
         }
@@ -339,7 +345,16 @@ impl Failover {
             return;
         }
         if !group.resources.iter().any(|id| self.resources[id].is_pending()) {
-            self.leave(id, to, OwnerChange::Moved);
+            self.leave(id, to, MoveReason::Failback, cx);
         }
+    }
+}
+
+/// Returns what the other members are told about a move. They need to know only of failovers and drains.
+fn owner_change(why: MoveReason) -> OwnerChange {
+    match why {
+        MoveReason::ResourceFailed(_) => OwnerChange::FailedOver,
+        MoveReason::Drained => OwnerChange::Drained,
+        _ => OwnerChange::Moved,
     }
 }

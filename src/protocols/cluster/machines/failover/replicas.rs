@@ -7,8 +7,8 @@ use super::group::{Activity, Group};
 use super::{Failover, Purpose, Requester};
 use crate::machines::context::Context;
 use crate::machines::database::set_failover_target;
-use crate::machines::io::Control;
-use crate::machines::wire::{GroupId, NodeId, OwnerChange, Update};
+use crate::machines::io::{Control, MoveReason};
+use crate::machines::wire::{GroupId, NodeId, Update};
 
 impl Failover {
     /// Returns the latest primary of the availability group in `group`, if there is one.
@@ -53,10 +53,10 @@ impl Failover {
     }
 
     /// Moves a group to the target that the database now names. A group that was offline has already left.
-    pub(super) fn move_to_target(&mut self, id: GroupId, to: NodeId, me: NodeId) {
+    pub(super) fn move_to_target(&mut self, id: GroupId, to: NodeId, cx: &mut Context<'_>) {
         let Some(group) = self.groups.get(&id) else { return };
-        if to != me && group.is_owned_by(me) && group.activity == Activity::Steady {
-            self.leave(id, to, OwnerChange::Moved);
+        if to != cx.me && group.is_owned_by(cx.me) && group.activity == Activity::Steady {
+            self.leave(id, to, MoveReason::Requested, cx);
         }
     }
 }

@@ -2,10 +2,11 @@
 
 use super::progress::Progress;
 use crate::machines::config::{GroupConfig, ResourceConfig, ResourceKind};
+use crate::machines::context::Context;
 use crate::machines::io::ResourceState;
 use crate::machines::wire::{DiskId, NodeSet, ResourceId};
 use std::collections::VecDeque;
-use winstorm_base::{SimTime, TimerPhase};
+use winstorm_base::{SimDuration, SimTime, TimerPhase};
 
 /// The lifecycle phase of a resource on this node.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -104,6 +105,11 @@ impl Resource {
     /// Returns `true` if the database sets the resource online. `group` is the resource's group.
     pub(super) fn is_wanted(&self, group: &GroupConfig) -> bool {
         self.persistent_state.unwrap_or(group.online_at_start)
+    }
+
+    /// Returns the longest time for which the resource may be pending without a report.
+    pub(super) fn pending_timeout(&self, cx: &Context<'_>) -> SimDuration {
+        self.config.pending_timeout.unwrap_or(cx.config.profile.pending_timeout)
     }
 
     /// Returns the externally visible state.

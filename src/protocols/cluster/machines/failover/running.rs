@@ -11,7 +11,9 @@ use super::{Failover, Group};
 use crate::machines::config::ResourceKind;
 use crate::machines::context::{Context, Notice};
 use crate::machines::events::ClusterEvent;
-use crate::machines::io::{ClusterObservation, GiveUpReason, Inaction, ResourceCall};
+use crate::machines::io::{
+    ClusterObservation, FailureReason, GiveUpReason, Inaction, ResourceCall,
+};
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::{SimTime, TimerPhase};
 
@@ -84,6 +86,9 @@ impl Failover {
         let mut reason = None;
         for &id in &group.resources {
             let resource = &self.resources[&id];
+            if let Some(refusal) = resource.config.replica_refusal(node) {
+                return Some(Inaction::Replica(id, refusal));
+            }
             if !resource.possible_owners().contains(node) {
                 return Some(Inaction::NotPossibleOwner(id));
             }
@@ -127,7 +132,7 @@ impl Failover {
         }
         if full {
             // In versions that do not enforce the limit, resources beyond it flap (Q277550).
-            self.failed(id, cx);
+            self.failed(id, FailureReason::TooManyResources, cx);
         }
     }
 
@@ -158,7 +163,7 @@ impl Failover {
                     cx.notice(Notice::TakeDisk { disk, skip_chkdsk, conditional_mount });
                 } else {
                     cx.log(ClusterEvent::DiskMissing { disk });
-                    self.failed(id, cx);
+                    self.failed(id, FailureReason::Disk, cx);
                 }
             }
             _ => {
@@ -180,8 +185,7 @@ impl Failover {
     }
 
     fn await_report(&mut self, id: ResourceId, cx: &mut Context<'_>) {
-        let timeout = self.resources[&id].config.pending_timeout;
-        let timeout = timeout.unwrap_or(cx.config.profile.pending_timeout);
+        let timeout = self.resources[&id].pending_timeout(cx);
         self.timers.set(Timer::Pending(id), cx.now.time + timeout);
     }
 

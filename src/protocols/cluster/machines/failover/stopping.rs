@@ -5,9 +5,9 @@ use super::resource::Phase;
 use super::timers::Timer;
 use super::{Failover, Purpose, Requester, Stop};
 use crate::machines::context::{Context, Notice};
-use crate::machines::io::{ClusterObservation, ResourceCall, ResourceState};
+use crate::machines::io::{ClusterObservation, MoveReason, ResourceCall, ResourceState};
 use crate::machines::wire::{
-    FailoverMessage, GroupId, NodeId, NodeSet, OwnerChange, ResourceId, RpcKind, errors,
+    FailoverMessage, GroupId, NodeId, NodeSet, ResourceId, RpcKind, errors,
 };
 
 impl Failover {
@@ -20,6 +20,7 @@ impl Failover {
         match &mut self.stop {
             Some(stop) => stop.shutting_down |= shutting_down,
             None => {
+                cx.observe(ClusterObservation::StopBegan);
                 self.stop = Some(Stop { shutting_down, done: false, awaited: GroupId(0) });
                 self.stopping.insert(cx.me);
                 self.candidates_changed();
@@ -56,7 +57,7 @@ impl Failover {
         match self.successor(group, cx.me, cx.config) {
             // The Cluster Group moves in any case, because the other nodes may need its witness.
             Some(to) if !skips_drain || group.follows_quorum => {
-                self.leave(id, to, OwnerChange::Moved)
+                self.leave(id, to, MoveReason::NodeStopping, cx)
             }
             _ => {
                 self.group_mut(id).activity = Activity::Closing;

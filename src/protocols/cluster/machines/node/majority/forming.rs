@@ -36,6 +36,9 @@ impl Service {
         // Quorum is forced on each node separately.
         let forced = self.switches.force_quorum.filter(|nodes| nodes.contains(cx.me));
         self.switches.force_quorum = forced.map(|_| NodeSet::only(cx.me));
+        if self.switches.prevent_quorum {
+            cx.observe(ClusterObservation::QuorumPrevented);
+        }
         if !has_database {
             self.majority.lacks_database = true;
             cx.log(ClusterEvent::DatabaseNotOpened);

@@ -7,7 +7,7 @@ use crate::machines::context::{Context, Proposer};
 use crate::machines::io::ClusterObservation;
 use crate::machines::membership::Standing;
 use crate::machines::node::Service;
-use crate::machines::votes::Electorate;
+use crate::machines::votes::{Electorate, VoteRule};
 use crate::machines::wire::{DynamicVotes, Update, VoteChange};
 use winstorm_base::{SimDuration, SimTime, earliest};
 
@@ -90,6 +90,8 @@ impl Service {
                 .voting
                 .adjust_at
                 .get_or_insert(cx.now.time + cx.config.profile.vote_adjustment_delay);
+        } else if let Some(rule) = self.vote_rule(cx) {
+            cx.observe(ClusterObservation::VotesKept { weights: votes.current, rule });
         }
     }
 
@@ -149,10 +151,15 @@ impl Service {
     }
 
     pub(super) fn observe_votes(&self, cx: &mut Context<'_>) {
+        let weights = self.database.quorum.votes.current;
+        cx.observe(ClusterObservation::VotesAssigned { weights, rule: self.vote_rule(cx) });
+    }
+
+    /// Returns the rule that asks for the current votes, or `None` if they are left from earlier members.
+    fn vote_rule(&self, cx: &Context<'_>) -> Option<VoteRule> {
         let votes = self.database.quorum.votes;
         let assignment = self.electorate().assign(votes, cx.config);
-        let rule = (assignment.weights == votes.current).then_some(assignment.rule);
-        cx.observe(ClusterObservation::VotesAssigned { weights: votes.current, rule });
+        (assignment.weights == votes.current).then_some(assignment.rule)
     }
 
     pub(super) fn electorate(&self) -> Electorate {

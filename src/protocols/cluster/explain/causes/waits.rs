@@ -1,0 +1,490 @@
+//! Puts the waits of an outage into words, names the settings that govern them, and finds the causes behind
+//! them.
+
+use super::case::{Case, Reported};
+use super::resources::{Activity, Work};
+use crate::history::{Holdup, NodeEvent, Stage, describe_give_up, describe_inaction};
+use crate::host::current::resource;
+use crate::keys::grammar::{AvailabilityKeys, ClusterKeys, PropertyKeys, ResourceKeys};
+use crate::machines::config::ResourceKind;
+use crate::machines::io::{ClusterObservation, FailureReason};
+use crate::machines::membership::{HeartbeatTiming, RouteScope};
+use crate::machines::profile::ClusterProfile;
+use crate::machines::wire::{GroupId, NodeId, ResourceId};
+use std::ops::Range;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_language::tables::ServiceKeys;
+use winstorm_scenario::metrics::CauseKind;
+use winstorm_scenario::{Suspect, amounts};
+
+/// The time beyond which a regroup or a handover has been held up by more than its own timers, in stage
+/// timeouts of the regroup.
+const REGROUP_TIMEOUTS: u64 = 2;
+
+/// A part of an outage.
+#[derive(Clone, Debug)]
+pub(super) struct Part {
+    pub group: GroupId,
+    pub period: Range<SimTime>,
+    pub holdup: Holdup,
+    /// The resource that holds the group up, if the holdup is [`Holdup::Resources`].
+    pub work: Option<Work>,
+}
+
+/// The reason for a wait.
+pub(super) struct Reason {
+    pub node: NodeId,
+    pub code: &'static str,
+    /// A clause in the present tense that names no time.
+    pub clause: String,
+    /// The settings that govern the length, with values that would shorten it.
+    pub suspects: Vec<Suspect>,
+}
+
+impl Reason {
+    fn new(node: NodeId, code: &'static str, clause: String) -> Reason {
+        Reason { node, code, clause, suspects: Vec::new() }
+    }
+
+    fn governed_by(self, suspects: impl IntoIterator<Item = Suspect>) -> Reason {
+        Reason { suspects: suspects.into_iter().collect(), ..self }
+    }
+}
+
+impl Part {
+    /// Returns `true` if the part is no step of a recovery, but lasts until something else changes.
+    pub(super) fn is_standstill(&self) -> bool {
+        match (self.holdup, self.work) {
+            (_, Some(work)) => work.activity == Activity::Declined || work.gave_up.is_some(),
+            (Holdup::Node(_, stage), _) => !stage.is_active(),
+            (Holdup::Unreachable(_) | Holdup::Impaired(_) | Holdup::AddressTaken(_), _) => true,
+            _ => false,
+        }
+    }
+
+    /// Returns the failure that ended the part, if it is an attempt to start a resource.
+    pub(super) fn failed_start(&self) -> Option<NodeEvent> {
+        self.work.filter(|work| work.activity == Activity::Starting)?.failure
+    }
+}
+
+/// The reasons for waits.
+impl Case<'_, '_> {
+    /// Reports `reason` as the cause of waits that took `length` in all.
+    pub(super) fn report_wait(&mut self, reason: Reason, length: &str) -> Option<Reported> {
+        let Reason { node, code, clause, suspects } = reason;
+        self.report(node, CauseKind::Timer, code, format!("For {length}, {clause}."), suspects)
+    }
+
+    /// Returns the reason for `part`, if one is known.
+    pub(super) fn reason_for(&self, part: &Part) -> Option<Reason> {
+        let simple = |node, code, predicate| {
+            Some(Reason::new(node, code, format!("{} {predicate}", self.name(node))))
+        };
+        match part.holdup {
+            Holdup::Detection { by, of } => self.detection(by, of),
+            Holdup::Node(node, stage) => self.stage_reason(node, stage, &part.period),
+            Holdup::Handover(node) => simple(
+                node,
+                "cluster.slow-handover",
+                "waits for the members to record the new owner",
+            ),
+            Holdup::Resources(node) => self.work_reason(node, part.group, part.work?),
+            Holdup::Crashed(node) => self.crash_reason(node, part),
+            Holdup::Unreachable(node) => simple(
+                node,
+                "cluster.owner-unreachable",
+                "runs the group out of the clients' reach",
+            ),
+            Holdup::Impaired(node) => {
+                simple(node, "cluster.owner-unreachable", "serves, but packets are lost or late")
+            }
+            Holdup::AddressTaken(node) => simple(
+                node,
+                "cluster.address-taken",
+                "runs the group, but another node has its address",
+            ),
+            Holdup::Serving(node) => {
+                simple(node, "cluster.group-unusable", "serves too briefly to be of use")
+            }
+        }
+    }
+
+    /// Returns the reason that `by` is slow to notice the loss of the node `of`.
+    pub(super) fn detection(&self, by: NodeId, of: NodeId) -> Option<Reason> {
+        let HeartbeatTiming { delay, threshold, scope } =
+            HeartbeatTiming::slowest(&self.plan.config, of)?;
+        let (delay_key, threshold_key) = self.heartbeat_keys(scope);
+        let clause = format!(
+            "{} waits until {} has missed {threshold} heartbeats (`{threshold_key}`), which are sent \
+             every {delay} (`{delay_key}`)",
+            self.name(by),
+            self.name(of)
+        );
+        let fewer = if threshold > 6 { "5" } else { "3" };
+        let suspects = [
+            self.parameter(threshold_key, threshold, fewer),
+            self.timer(delay_key, delay, "500ms"),
+        ];
+        Some(Reason::new(of, "cluster.slow-detection", clause).governed_by(suspects))
+    }
+
+    /// Returns the keys of the interval and of the threshold of the heartbeats on routes of `scope`.
+    pub(super) fn heartbeat_keys(&self, scope: RouteScope) -> (&'static str, &'static str) {
+        use ClusterProfile as P;
+        match scope {
+            _ if !self.plan.config.is_failover_cluster() => (P::HEARTBEAT, P::NODE_LOST_AFTER),
+            RouteScope::SameSubnet => (P::SAME_SUBNET_DELAY, P::SAME_SUBNET_THRESHOLD),
+            RouteScope::CrossSubnet => (P::CROSS_SUBNET_DELAY, P::CROSS_SUBNET_THRESHOLD),
+            RouteScope::CrossSite => (P::CROSS_SITE_DELAY, P::CROSS_SITE_THRESHOLD),
+        }
+    }
+
+    fn stage_reason(&self, node: NodeId, stage: Stage, period: &Range<SimTime>) -> Option<Reason> {
+        use ClusterProfile as P;
+        let profile = &self.plan.config.profile;
+        let name = self.name(node);
+        let service = format!("the cluster service of {name}");
+        Some(match stage {
+            Stage::Down => {
+                let clause = format!("no node can take the group, and {name} is off or booting");
+                Reason::new(node, "cluster.node-down", clause)
+            }
+            Stage::Paused => Reason::new(node, "cluster.node-down", format!("{name} is paused")),
+            Stage::Exited => match self.restart_delay_after(node, period.start) {
+                Some(delay) => {
+                    let key = P::SERVICE_RESTART_DELAY;
+                    let clause = format!("Windows waits {delay} (`{key}`) to restart {service}");
+                    Reason::new(node, "cluster.service-restarting", clause)
+                        .governed_by([self.timer(key, delay, "5s")])
+                }
+                None => {
+                    Reason::new(node, "cluster.service-stopped", format!("{service} is stopped"))
+                }
+            },
+            Stage::Booted => {
+                let delay = amounts::drawn(self.plan.starts_after);
+                let clause =
+                    format!("{service} waits to start, {delay} after the boot (`starts_after`)");
+                let longest = self.plan.starts_after.high.to_exact_string();
+                Reason::new(node, "cluster.service-starting", clause).governed_by([self.key(
+                    ClusterKeys::STARTS_AFTER,
+                    longest,
+                    "1s",
+                )])
+            }
+            Stage::Joining => {
+                let wait = profile.join_wait;
+                let clause = format!(
+                    "{name} looks for a cluster to join, or after {wait} (`join_wait`) for the quorum to \
+                     form one"
+                );
+                Reason::new(node, "cluster.service-starting", clause).governed_by([self.timer(
+                    P::JOIN_WAIT,
+                    wait,
+                    "5s",
+                )])
+            }
+            Stage::Hung => self.hang(node),
+            Stage::Regrouping => {
+                let clause = "the remaining nodes agree on who is a member (the regroup)".into();
+                Reason::new(node, "cluster.slow-regroup", clause).governed_by([
+                    self.timer(P::REGROUP_TICK, profile.regroup_tick, "100ms"),
+                    self.timer(P::REGROUP_STAGE_TIMEOUT, profile.regroup_stage_timeout, "1s"),
+                ])
+            }
+            Stage::Arbitrating(arbiter) => self.arbitration(arbiter, period),
+            Stage::Member => return None,
+        })
+    }
+
+    /// Returns the reason that the hung cluster service of `node` holds the cluster up.
+    pub(super) fn hang(&self, node: NodeId) -> Reason {
+        let hangs = format!("the cluster service of {} hangs", self.name(node));
+        if !self.plan.config.is_failover_cluster() {
+            let clause = format!(
+                "{hangs}; its driver still sends heartbeats, so no node takes over (Q257901)"
+            );
+            return Reason::new(node, "cluster.service-hung", clause);
+        }
+        let key = ClusterProfile::CLUS_SVC_HANG_TIMEOUT;
+        let timeout = self.plan.config.profile.clus_svc_hang_timeout;
+        let clause = format!("{hangs}, and is ended only after {timeout} (`{key}`)");
+        Reason::new(node, "cluster.hung-service", clause)
+            .governed_by([self.timer(key, timeout, "30s")])
+    }
+
+    /// Returns the reason for the length of the arbitration that `arbiter` carried out during `period`.
+    pub(super) fn arbitration(&self, arbiter: NodeId, period: &Range<SimTime>) -> Reason {
+        use ClusterProfile as P;
+        let config = &self.plan.config;
+        let profile = &config.profile;
+        let name = self.name(arbiter);
+        let challenge = ClusterObservation::ArbitrationBegan { challenge: true };
+        let is_challenge =
+            self.arbitration_start(arbiter, period).is_some_and(|own| own.is(challenge));
+        let (clause, suspects) = if !config.is_failover_cluster() {
+            let least = profile.arbitration_min;
+            let mut suspects = vec![self.timer(P::ARBITRATION_MIN, least, "4s")];
+            let mut clause = format!(
+                "{name} arbitrates for the quorum, which takes at least {least} (`arbitration_min`)"
+            );
+            if is_challenge {
+                let wait = profile.challenge_wait;
+                clause += &format!(", and gives the owner {wait} to defend it (`challenge_wait`)");
+                suspects.insert(0, self.timer(P::CHALLENGE_WAIT, wait, "4s"));
+            }
+            (clause, suspects)
+        } else if self.witness_trouble(arbiter, period).is_some() {
+            let (key, limit) =
+                (P::QUORUM_ARBITRATION_TIME_MAX, profile.quorum_arbitration_time_max);
+            let clause = format!("{name} tries to use the witness, for up to {limit} (`{key}`)");
+            (clause, vec![self.timer(key, limit, "90s")])
+        } else if is_challenge {
+            let (key, wait, remedy) = match config.witness_disk() {
+                // The owner of a disk must have the time to renew its reservation.
+                Some(_) => (P::DATA_DISK_WAIT, profile.data_disk_wait, "4s"),
+                None => (P::ARBITRATION_DELAY, profile.arbitration_delay, "1s"),
+            };
+            let clause = format!(
+                "{name} needs the vote of the witness, and first leaves it to its owner for {wait} (`{key}`)"
+            );
+            (clause, vec![self.timer(key, wait, remedy)])
+        } else {
+            (format!("{name} claims the vote of the witness"), Vec::new())
+        };
+        Reason::new(arbiter, "cluster.slow-arbitration", clause).governed_by(suspects)
+    }
+
+    /// Returns the reason that `owner` has not noticed the exit of a service.
+    fn crash_reason(&self, owner: NodeId, part: &Part) -> Option<Reason> {
+        let histories =
+            self.observed.by_cohort(part.group).iter().chain([self.observed.group(part.group)]);
+        let exits = histories.flat_map(|history| &history.exits);
+        let &(_, id) = exits.filter(|&&(at, _)| at <= part.period.start).max()?;
+        self.poll(id, owner)
+    }
+
+    /// Returns the reason that `owner` is slow to notice that the service of the resource `id` has exited.
+    pub(super) fn poll(&self, id: ResourceId, owner: NodeId) -> Option<Reason> {
+        let config = resource(id, self.site, self.world)?;
+        let profile = &self.plan.config.profile;
+        let (key, every) = std::cmp::min_by_key(
+            (ResourceKeys::LOOKS_ALIVE, config.looks_alive.unwrap_or(profile.looks_alive)),
+            (ResourceKeys::IS_ALIVE, config.is_alive.unwrap_or(profile.is_alive)),
+            |&(_, interval)| interval,
+        );
+        let clause = format!(
+            "{} does not notice that the service of {} has exited: it polls the resource only every \
+             {every} (`{key}`)",
+            self.name(owner),
+            config.name
+        );
+        let poll = self.policy(id, key, every.to_exact_string(), "1s");
+        Some(Reason::new(owner, "cluster.poll-not-due", clause).governed_by([poll]))
+    }
+
+    fn work_reason(&self, node: NodeId, group: GroupId, work: Work) -> Option<Reason> {
+        let id = work.resource;
+        let name = self.name(node);
+        let resource_name = self.resource_name(id);
+        let profile = &self.plan.config.profile;
+        Some(match work.activity {
+            Activity::Restoring => {
+                let clause = format!(
+                    "{name} reads the registry checkpoint of {resource_name} from the quorum"
+                );
+                Reason::new(node, "cluster.slow-restore", clause)
+            }
+            Activity::Starting | Activity::Stopping => self.transition(node, work),
+            Activity::Declined => {
+                let decision = describe_inaction(
+                    work.start.declined()?,
+                    &self.group_name(group),
+                    &|id| self.resource_name(id),
+                    &|node| self.name(node).into(),
+                );
+                Reason::new(node, "cluster.kept-offline", format!("{name} {decision}"))
+            }
+            Activity::Failed => match work.gave_up.and_then(|event| event.kind.observed()) {
+                Some(ClusterObservation::GaveUp { why, .. }) => {
+                    let clause =
+                        format!("{name} leaves {resource_name} failed: {}", describe_give_up(why));
+                    let retry =
+                        self.timer(ClusterProfile::RETRY_PERIOD, profile.retry_period, "1min");
+                    Reason::new(node, "cluster.left-failed", clause)
+                        .governed_by((!profile.retry_period.is_zero()).then_some(retry))
+                }
+                _ => {
+                    let delay = profile.restart_delay;
+                    // A longer wait is for something else, such as the release of a disk.
+                    if work.until.min(self.now).since(work.start.at) > delay * 2 {
+                        return None;
+                    }
+                    let clause = format!(
+                        "{name} waits {delay} (`restart_delay`) to restart {resource_name}"
+                    );
+                    Reason::new(node, "cluster.restart-delay", clause).governed_by([self.timer(
+                        ClusterProfile::RESTART_DELAY,
+                        delay,
+                        "500ms",
+                    )])
+                }
+            },
+        })
+    }
+
+    /// Returns the reason for the time that a resource takes to go online or offline.
+    fn transition(&self, node: NodeId, work: Work) -> Reason {
+        let id = work.resource;
+        let is_start = work.activity == Activity::Starting;
+        let verb = match (is_start, work.failure) {
+            (true, None) => "comes online",
+            (true, Some(_)) => "tries in vain to come online",
+            (false, _) => "goes offline",
+        };
+        let clause = format!("{} {verb} on {}", self.resource_name(id), self.name(node));
+        let reason = |code, detail: String| Reason::new(node, code, format!("{clause}{detail}"));
+        let kind = resource(id, self.site, self.world).map(|config| &config.kind);
+        match (work.failure.and_then(|event| event.kind.observed()), self.program(id, node), kind) {
+            (
+                Some(ClusterObservation::ResourceFailed {
+                    why: FailureReason::PendingTimeout(limit),
+                    ..
+                }),
+                ..,
+            ) => {
+                let value = limit.to_exact_string();
+                reason(
+                    "cluster.pending-timeout",
+                    format!(", and is given {limit} (`pending_timeout`)"),
+                )
+                .governed_by([self.policy(
+                    id,
+                    ResourceKeys::PENDING_TIMEOUT,
+                    value,
+                    "30s",
+                )])
+            }
+            (_, Some(program), _) => {
+                let (code, key, takes) = if is_start {
+                    ("cluster.slow-start", ServiceKeys::STARTS_IN, program.starts_in)
+                } else {
+                    ("cluster.slow-stop", ServiceKeys::STOPS_IN, program.stops_in)
+                };
+                let (_, longest) = takes;
+                let detail = format!(
+                    ": `{key}` of the service {} is {}",
+                    program.name,
+                    amounts::between(takes)
+                );
+                let suspect = self.program_key(node, program, key, longest.to_exact_string(), "1s");
+                reason(code, detail).governed_by([suspect])
+            }
+            (.., Some(ResourceKind::AvailabilityGroup(group))) if is_start => {
+                let (key, takes) = (AvailabilityKeys::STARTS_IN, group.starts_in);
+                reason("cluster.slow-start", format!(": its `{key}` is {takes}"))
+                    .governed_by(self.resource_key(id, key, takes.to_exact_string(), "1s"))
+            }
+            (.., Some(ResourceKind::PhysicalDisk { .. })) if is_start && work.start.needs_check => {
+                reason("cluster.chkdsk", ": its volume is dirty, so chkdsk runs first".into())
+                    .governed_by(self.resource_key(id, PropertyKeys::SKIP_CHKDSK, false, true))
+            }
+            (.., Some(ResourceKind::PhysicalDisk { .. })) if is_start => {
+                let wait = self.plan.config.profile.data_disk_wait;
+                let detail =
+                    format!(", which reserves and mounts the disk (`data_disk_wait` is {wait})");
+                reason("cluster.slow-disk", detail).governed_by([self.timer(
+                    ClusterProfile::DATA_DISK_WAIT,
+                    wait,
+                    "1s",
+                )])
+            }
+            _ => reason("cluster.slow-resource", String::new()),
+        }
+    }
+}
+
+/// The causes behind waits.
+impl Case<'_, '_> {
+    /// Reports why `part` came about or lasted, if its reason does not say it all.
+    pub(super) fn cause_behind(&mut self, part: &Part) -> Option<Reported> {
+        let Range { start, end } = part.period;
+        // The events at the end of a part belong to the next one.
+        let last = if end == self.now { end } else { SimTime(end.0 - 1) };
+        let timers = self.plan.config.profile.regroup_stage_timeout * REGROUP_TIMEOUTS;
+        match (part.holdup, part.work) {
+            (_, Some(work)) => self.cause_behind_work(work, &part.period),
+            (Holdup::Node(_, Stage::Down), _) => self.at(last, |case| case.missing_members(&[])),
+            (Holdup::Node(node, Stage::Paused), _) => {
+                let reported = self.at(last, |case| case.unavailable(node));
+                self.failed_takeover(node, &part.period).or(reported)
+            }
+            (Holdup::Node(node, Stage::Exited | Stage::Booted | Stage::Joining), _) => {
+                self.at(last, |case| case.kept_from_joining(node))
+            }
+            (Holdup::Node(_, Stage::Arbitrating(arbiter)), _) => {
+                self.failed_arbitration(arbiter, &part.period)
+            }
+            (Holdup::Node(node, Stage::Regrouping) | Holdup::Handover(node), _)
+                if end.since(start) > timers =>
+            {
+                self.slow_disks(node, &part.period, "The members wait for their disks")
+            }
+            (Holdup::Unreachable(node), _) => {
+                // Faults may follow each other.
+                self.cut_off(node, start, "");
+                self.cut_off(node, last, "");
+                self.failed_takeover(node, &part.period).or(Some(Reported))
+            }
+            (Holdup::Impaired(node), _) => {
+                self.cut_off(node, start, "Too many packets are lost or late.")
+            }
+            _ => None,
+        }
+    }
+
+    fn cause_behind_work(&mut self, work: Work, period: &Range<SimTime>) -> Option<Reported> {
+        match (work.activity, work.failure, work.gave_up) {
+            (Activity::Declined, ..) => self.inaction(work.start),
+            (Activity::Failed, failure, Some(decision)) => self.left_failed(decision, failure),
+            (Activity::Starting, Some(failure), _) => self.failure(failure),
+            (Activity::Restoring | Activity::Stopping, ..)
+                if period.end.since(period.start) > SimDuration::from_secs(1)
+                    && !self.keys_of(work.resource).is_empty() =>
+            {
+                let effect = format!(
+                    "{} waits for its registry checkpoint",
+                    self.resource_name(work.resource)
+                );
+                self.slow_disks(work.start.node, period, &effect)
+            }
+            _ => None,
+        }
+    }
+
+    /// Reports why another node did not replace `owner` during `period`, if one tried and halted.
+    fn failed_takeover(&mut self, owner: NodeId, period: &Range<SimTime>) -> Option<Reported> {
+        let mut during = self.history.until(period.end).since(period.start);
+        self.departure(during.find(|event| event.is_halt() && event.node != owner)?)
+    }
+
+    /// Reports a fault that slowed a disk of the cluster in the middle of `period`. `effect` is a sentence
+    /// without a period.
+    fn slow_disks(
+        &mut self,
+        node: NodeId,
+        period: &Range<SimTime>,
+        effect: &str,
+    ) -> Option<Reported> {
+        let middle = period.start + period.end.since(period.start) / 2;
+        let fault = self.inquiry.faults().rfind(|fault| {
+            let hits_cluster = fault.hosts.is_empty()
+                || fault.hosts.iter().any(|host| self.plan.hosts.contains(host));
+            fault.overlaps(middle, middle) && hits_cluster && fault.has_impaired_disk()
+        })?;
+        self.event(node, "cluster.slow-storage", format!("{effect}."));
+        self.inquiry.attribute_last_cause(fault);
+        Some(Reported)
+    }
+}
