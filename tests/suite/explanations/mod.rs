@@ -7,6 +7,7 @@ mod failure_data;
 mod kb_causes;
 mod measured_models;
 mod name_causes;
+mod outages;
 mod plain_statements;
 mod role_causes;
 mod same_cause;

@@ -79,13 +79,17 @@ impl Sites {
         scenario.subnets.extend((1..=scenario.node_subnets()).map(|n| format!("room{n}")));
         scenario.subnets.extend((1..=random.between(1, 2)).map(|n| format!("office{n}")));
         for _ in 0..random.between(1, 2) {
-            let at = random.between(SETTLED_S, 800);
-            let lasts =
-                pick(&["lasts = '15s', ", "lasts = '90s', ", "lasts = '5min', ", ""], random);
-            let action = scenario.draw_action(random);
-            scenario.faults.push(format!("{{ at = '{at}s', {lasts}{action} }}"));
+            scenario.add_fault(random);
         }
         scenario
+    }
+
+    /// Adds a random fault.
+    pub(crate) fn add_fault(&mut self, random: &mut RngStream) {
+        let at = random.between(SETTLED_S, 800);
+        let lasts = pick(&["lasts = '15s', ", "lasts = '90s', ", "lasts = '5min', ", ""], random);
+        let action = self.draw_action(random);
+        self.faults.push(format!("{{ at = '{at}s', {lasts}{action} }}"));
     }
 
     /// Returns the text of the scenario. It has only dotted keys, so lines can be added anywhere.

@@ -6,7 +6,7 @@
 
 use super::case::{Case, Reported};
 use super::waits::Part;
-use crate::history::{Holdup, NodeEvent, Outage, OutageCause, describe_outage_cause};
+use crate::history::{Holdup, NodeEvent, Outage, OutageCause, Stage, describe_outage_cause};
 use crate::host::current::service;
 use crate::machines::io::{ClusterObservation, Inaction};
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
@@ -179,6 +179,18 @@ impl Case<'_, '_> {
             };
             for (period, work) in self.critical_work(node, group, period, &matters) {
                 parts.push(Part { group, period, holdup, work: Some(work) });
+            }
+        }
+
+        // A pause or a hang delays nothing if the owner leaves a resource alone both before and after it.
+        for index in 2..parts.len() {
+            let [before, during, after] = &mut parts[index - 2..=index] else { unreachable!() };
+            let decision = |part: &Part| part.work.map(|work| (work.resource, work.start.at));
+            if matches!(during.holdup, Holdup::Node(_, Stage::Paused | Stage::Hung))
+                && before.is_standstill()
+                && decision(before).is_some_and(|own| decision(after) == Some(own))
+            {
+                (during.holdup, during.work) = (before.holdup, before.work);
             }
         }
         parts

@@ -1,0 +1,221 @@
+//! Tests that `why` explains the whole of an outage: what began it, and the waits that made it last.
+
+use crate::support::assert_contains;
+use crate::support::program::{expect_code, output_of};
+use serde_json::{Value, json};
+
+/// The JSON output of `why`.
+struct Why(Value);
+
+fn file(name: &str) -> String {
+    format!("{}/tests/suite/data/outages/{name}.toml", winstorm_test_support::root().display())
+}
+
+fn why(name: &str, options: &[&str]) -> Why {
+    let output = expect_code(0, &[&["why", &file(name), "--format", "json"], options].concat());
+    Why(serde_json::from_str(&output.stdout).unwrap())
+}
+
+impl Why {
+    fn causes(&self) -> &[Value] {
+        self.0["causes"].as_array().unwrap()
+    }
+
+    fn codes(&self) -> Vec<&str> {
+        self.causes().iter().map(|cause| cause["code"].as_str().unwrap()).collect()
+    }
+
+    #[track_caller]
+    fn summary(&self, code: &str) -> &str {
+        let cause = self.causes().iter().find(|cause| cause["code"] == code);
+        cause.unwrap_or_else(|| panic!("{code} is not in {:?}", self.codes()))["summary"]
+            .as_str()
+            .unwrap()
+    }
+
+    /// Returns the labels of the faults that the causes name, in order and once each.
+    fn faults(&self) -> Vec<&str> {
+        let mut labels = Vec::new();
+        for label in self.causes().iter().filter_map(|cause| cause["fault"].as_str()) {
+            if !labels.contains(&label) {
+                labels.push(label);
+            }
+        }
+        labels
+    }
+
+    /// Returns the label of the fault that began the outage.
+    fn trigger(&self) -> &str {
+        let mut triggers = self.causes().iter().filter(|cause| cause["role"] == "trigger");
+        triggers.find_map(|cause| cause["fault"].as_str()).expect("a fault began the outage")
+    }
+
+    fn waits(&self) -> &[Value] {
+        self.0["critical_path"]["waits"].as_array().unwrap()
+    }
+
+    /// Returns the length of the waits with `code`, in seconds.
+    fn waited_for(&self, code: &str) -> f64 {
+        self.waits().iter().filter(|wait| wait["reason"]["code"] == code).map(seconds).sum()
+    }
+
+    /// Asserts that the waits follow each other, have reasons, and add up to the figure `name`.
+    #[track_caller]
+    fn assert_covers(&self, name: &str) {
+        for pair in self.waits().windows(2) {
+            let [from, length] = ["from_ns", "length_ns"].map(|key| pair[0][key].as_u64().unwrap());
+            assert_eq!(pair[1]["from_ns"], from + length);
+        }
+        assert!(self.waits().iter().all(|wait| !wait["reason"].is_null()));
+        let sum: f64 = self.waits().iter().map(seconds).sum();
+        let figure = self.0["metrics"][name]["max"].as_f64().unwrap();
+        assert!((sum - figure).abs() < 2e-6, "the waits take {sum} s, and {name} is {figure} s");
+    }
+}
+
+fn seconds(wait: &Value) -> f64 {
+    wait["length_ns"].as_f64().unwrap() / 1e9
+}
+
+#[test]
+fn a_lost_network_costs_heartbeats_and_arbitration_rather_than_the_start_of_a_resource() {
+    let why = why("four-network", &["--metric", "cluster.app.downtime"]);
+    why.assert_covers("cluster.app.downtime");
+    assert_eq!(why.codes()[..2], ["cluster.slow-detection", "cluster.slow-arbitration"]);
+    assert_eq!(why.trigger(), "lan");
+    // By the profile: 20 heartbeats of 1 s, a delay of 6 s, and 2 s + 1.5 s for the address and the name.
+    assert!((20.0..21.0).contains(&why.waited_for("cluster.slow-detection")));
+    assert!((6.0..7.0).contains(&why.waited_for("cluster.slow-arbitration")));
+    assert!((why.waited_for("cluster.slow-resource") - 3.5).abs() < 1e-6);
+    let threshold = &why.waits()[0]["reason"]["settings"][0];
+    assert_eq!([&threshold["path"], &threshold["value"]], ["cluster.c.cross_site_threshold", "20"]);
+}
+
+#[test]
+fn a_cut_is_named_for_the_downtime_and_for_the_outage_of_a_client() {
+    for figure in ["cluster.sales.downtime", "connections.office.outage"] {
+        let why = why("rooms-cut", &["--metric", figure]);
+        why.assert_covers(figure);
+        assert_eq!(why.codes()[..2], ["cluster.slow-detection", "cluster.slow-arbitration"]);
+        assert_eq!(why.trigger(), "cut");
+    }
+}
+
+#[test]
+fn the_phases_of_a_clients_outage_are_sums_of_its_waits() {
+    let why = why("rooms-cut", &["--metric", "connections.office.outage"]);
+    let run = expect_code(0, &["run", &file("rooms-cut"), "--format", "json"]);
+    let run: Value = serde_json::from_str(&run.stdout).unwrap();
+    for (phase, codes) in [
+        ("detection", &["cluster.slow-detection"][..]),
+        ("quorum", &["cluster.slow-regroup", "cluster.slow-arbitration", "cluster.slow-handover"]),
+        ("start", &["cluster.slow-resource", "cluster.slow-start"]),
+        ("reconnection", &["connections.reconnecting"]),
+    ] {
+        let figure = &run["metrics"][format!("connections.office.phase.{phase}")]["max"];
+        let waits: f64 = codes.iter().map(|code| why.waited_for(code)).sum();
+        assert!((figure.as_f64().unwrap() - waits).abs() < 2e-6, "{phase}: {figure}, {waits}");
+    }
+}
+
+#[test]
+fn two_losses_have_two_causes_in_both_commands() {
+    for options in [&[][..], &["--metric", "lost"]] {
+        let why = why("labels", options);
+        assert_contains(why.summary("cluster.edit-while-offline"), "Port");
+        assert_contains(why.summary("cluster.checkpoint-not-saved"), "Serial");
+        assert_eq!(why.faults(), ["owner-dies"]);
+    }
+}
+
+#[test]
+fn an_outage_that_has_not_ended_is_explained_by_what_keeps_it_going() {
+    let why = why("why-cable", &[]);
+    assert_eq!(why.0["critical_path"]["is_lower_bound"], true);
+    assert_eq!(why.codes()[0], "cluster.left-failed");
+    assert!(why.waited_for("cluster.left-failed") > 34.0 * 60.0);
+    assert_eq!(why.trigger(), "cut_network lan b");
+}
+
+#[test]
+fn a_pause_that_delays_nothing_is_neither_a_cause_nor_a_wait() {
+    let why = why("why-pause", &[]);
+    assert_eq!(why.codes()[0], "cluster.replica-not-synchronized");
+    assert_eq!(why.faults(), ["power_cut a"]);
+    assert_eq!(why.waited_for("cluster.node-down"), 0.0);
+}
+
+#[test]
+fn a_healthy_node_is_quarantined_because_the_other_won_the_witness() {
+    let why = why("why-healthy-node", &[]);
+    assert_eq!(why.codes()[0], "cluster.quarantined");
+    assert_contains(why.summary("cluster.witness-taken"), "noticed the loss of contact first");
+    assert_eq!(why.faults(), ["cut_network lan b"]);
+}
+
+#[test]
+fn a_node_that_lost_the_witness_is_not_advised_to_force_a_failover() {
+    let why = why("lost-the-witness", &[]);
+    assert_eq!(why.codes()[0], "cluster.witness-taken");
+    let text = why.0["causes"].to_string();
+    assert!(!text.contains("synchronized") && !text.contains("force"), "{text}");
+}
+
+#[test]
+fn the_reason_for_a_move_comes_before_the_reason_for_not_moving_back() {
+    let why = why("frozen-primary", &[]);
+    assert_eq!(why.codes(), ["cluster.taken-over", "host.paused", "cluster.not-preferred"]);
+    assert_contains(why.summary("cluster.taken-over"), "20 heartbeats");
+}
+
+#[test]
+fn a_dependent_is_offline_because_of_the_step_that_took_its_provider_offline() {
+    let why = why("listener-restart", &[]);
+    assert_contains(
+        why.summary("cluster.taken-offline"),
+        "took listener and its dependent ag offline at 00:06:00",
+    );
+}
+
+#[test]
+fn votes_stay_after_clean_shutdowns_because_of_the_witness() {
+    let why = why("drill", &[]);
+    assert_contains(why.summary("cluster.too-few-votes"), "with a witness keeps at least three");
+    assert!(!why.0["causes"].to_string().contains("before dynamic quorum"));
+}
+
+#[test]
+fn of_two_faults_that_overlap_one_begins_the_outage_and_the_other_makes_it_last() {
+    let faults = "fault=[\
+        { label = 'first', at = '10min', power_cut = 'db-1' }, \
+        { label = 'second', at = '10min 5s', lasts = '5min', power_cut = 'db-2' }, \
+        { label = 'bystander', at = '10min 7s', lasts = '5s', pause = 'dc' }]";
+    let why = why("rooms", &["--set", faults, "--metric", "cluster.sales.downtime"]);
+    why.assert_covers("cluster.sales.downtime");
+    assert_eq!(why.trigger(), "first");
+    assert_eq!(why.faults(), ["second", "first"]);
+}
+
+#[test]
+fn two_outages_with_two_reasons_have_two_causes() {
+    let faults = "fault=[\
+        { label = 'short', at = '5min', lasts = '3s', partition = ['pc', 'db-*'] }, \
+        { label = 'long', at = '10min', power_cut = 'db-1' }]";
+    for figure in ["cluster.sales.downtime", "cluster.sales.total_downtime"] {
+        let why = why("rooms", &["--set", faults, "--metric", figure]);
+        let mut labels = why.faults();
+        labels.sort_unstable();
+        assert_eq!(labels, ["long", "short"], "{figure}");
+    }
+}
+
+#[test]
+fn a_figure_of_zero_and_a_run_that_passes_get_no_cause() {
+    let zero = why("rooms", &["--metric", "cluster.sales.total_downtime"]);
+    assert_eq!(zero.0["metrics"]["cluster.sales.total_downtime"]["max"], json!(0.0));
+    assert!(zero.0["causes"].is_null() && zero.0["critical_path"].is_null(), "{}", zero.0);
+
+    let passes = "expect=[{ always = 'up', downtime = { group = 'sales', at_most = '1min' } }]";
+    let text = output_of(2, &["why", &file("rooms-cut"), "--set", passes]);
+    assert_contains(&text, "passes");
+}

@@ -1,0 +1,182 @@
+//! The waits that `why` lists add up to the figure, nearly all have a reason, and the faults that it names
+//! matter.
+
+use super::sites::{Sites, pick};
+use crate::harsh::network::Family;
+use crate::harsh::scenario::{FILES, Scenario};
+use crate::lab::{plan, run_default, run_plan};
+use crate::support::campaign::for_each_scenario;
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use winstorm_base::{RngFactory, RngStream, SimDuration};
+use winstorm_explore::{Diagnosis, RunOptions, TrialRunner};
+use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::{CriticalPath, Findings, RunResult};
+
+const SCENARIOS: u64 = 40;
+/// The greatest share of the time that may lack a reason, in percent.
+const UNEXPLAINED_PERCENT_MAX: u64 = 5;
+/// The most steps that a scenario keeps beside its faults.
+const STEPS_MAX: usize = 2;
+/// The endings of the names of the figures that have a critical path.
+const DURATIONS: [&str; 7] = [
+    ".downtime",
+    ".total_downtime",
+    ".outage",
+    ".total_outage",
+    "failover.time",
+    ".failover_time",
+    ".convergence_time",
+];
+/// The kinds of scenario, which take turns. `None` stands for a cluster in several sites.
+const KINDS: [Option<Family>; 8] = [
+    Some(Family::Disk),
+    Some(Family::Failover),
+    None,
+    Some(Family::Names),
+    Some(Family::Majority),
+    Some(Family::Failover),
+    None,
+    Some(Family::Names),
+];
+
+/// The explanation of one figure of one scenario.
+struct Explained {
+    figure: String,
+    length: SimDuration,
+    unexplained: SimDuration,
+}
+
+#[test]
+fn waits_add_up_and_the_named_faults_lengthen_the_outage() {
+    let mut problems = Vec::new();
+    let mut by_kind: BTreeMap<&str, (u64, SimDuration, SimDuration)> = BTreeMap::new();
+    for (number, result) in for_each_scenario(SCENARIOS, check, &mut problems) {
+        match result {
+            Ok(None) => {}
+            Ok(Some(Explained { figure, length, unexplained })) => {
+                if unexplained * 100 > length * UNEXPLAINED_PERCENT_MAX {
+                    println!("scenario {number}: {unexplained} of {length} lack a reason in {figure}");
+                }
+                let (count, all, unknown) = by_kind.entry(ending_of(&figure).unwrap()).or_default();
+                *count += 1;
+                *all += length;
+                *unknown += unexplained;
+            }
+            Err(problem) => problems.push((number, problem)),
+        }
+    }
+    for (number, problem) in &problems {
+        println!("scenario {number}: {problem}");
+    }
+    let (mut length, mut unexplained) = (SimDuration::ZERO, SimDuration::ZERO);
+    for (kind, (count, all, unknown)) in by_kind {
+        println!("{kind}: {count} figures, {unknown} of {all} without a reason");
+        length += all;
+        unexplained += unknown;
+    }
+    assert!(problems.is_empty(), "{} problems", problems.len());
+    assert!(unexplained * 100 <= length * UNEXPLAINED_PERCENT_MAX, "{unexplained} of {length}");
+}
+
+fn ending_of(figure: &str) -> Option<&'static str> {
+    DURATIONS.into_iter().find(|ending| figure.ends_with(ending))
+}
+
+/// Explains one figure of scenario `number`. Returns `None` if its faults disturb nothing.
+fn check(number: u64) -> Result<Option<Explained>, String> {
+    let random = &mut RngFactory::new(number).stream("critical path");
+    let (text, plan) = generate(number, random);
+    let result = run_default(&plan);
+    let durations = result.metrics.iter().filter(|own| ending_of(&own.name).is_some());
+    let durations = Vec::from_iter(durations.filter(|metric| metric.max > 0.0));
+    if durations.is_empty() {
+        return Ok(None);
+    }
+    let metric = pick(&durations, random);
+    let figure = metric.name.clone();
+    save_on_request(number, &figure, &text);
+
+    let limit = format!("metric = {{ name = '{figure}', at_most = '0s' }}");
+    let plan = plan.with_overrides(&[format!("expect=[{{ always = 'none', {limit} }}]")]);
+    let plan = Arc::new(plan.expect("the figure can be limited"));
+    let findings = findings_of(&plan, &run_default(&plan)).ok_or("the limit holds")?;
+    let path = findings.critical_path.as_ref().ok_or(format!("{figure} has no critical path"))?;
+    // A histogram keeps its greatest value to the microsecond.
+    if (path.length().as_secs_f64() - metric.max).abs() > 2e-6 {
+        return Err(format!("{figure} is {} s, but the waits take {}", metric.max, path.length()));
+    }
+
+    // If no fault is named, none may matter.
+    let named = Vec::from_iter(findings.causes.iter().filter_map(|cause| cause.fault.as_ref()));
+    let is_skipped = |&index: &usize| named.is_empty() || named.contains(&&result.faults[index].name);
+    let skipped = Vec::from_iter((0..result.faults.len()).filter(is_skipped));
+    let other = run_plan(&plan, RunOptions { skipped, ..RunOptions::default() });
+    let remaining = remainder(path, &figure, &other);
+    if !named.is_empty() && remaining >= path.length() {
+        return Err(format!("{figure} is as long without {named:?}"));
+    }
+    if named.is_empty() && remaining.is_zero() {
+        return Err(format!("no fault is named for {figure}, which is gone without faults"));
+    }
+    Ok(Some(Explained { figure, length: path.length(), unexplained: path.unexplained() }))
+}
+
+fn findings_of(plan: &Arc<Plan>, result: &RunResult) -> Option<Findings> {
+    let runner = TrialRunner::default();
+    let diagnosis = Diagnosis::new(plan, result, result.first_failure()?, &runner)?;
+    Some(diagnosis.causes().expect("the run can be replayed"))
+}
+
+/// Returns how much of `path`, which explains `figure`, remains at most in the run `other`.
+fn remainder(path: &CriticalPath, figure: &str, other: &RunResult) -> SimDuration {
+    let Some(metric) = other.metric(figure) else { return SimDuration::ZERO };
+    let greatest = SimDuration((metric.max * 1e9) as u64) + SimDuration::from_micros(2);
+    if !figure.ends_with(".downtime") {
+        return greatest;
+    }
+    // Other faults may cause a longer outage at another time.
+    let waits = path.waits();
+    let (from, until) = (waits[0].from, waits[waits.len() - 1].period().end);
+    let mut overlap = SimDuration::ZERO;
+    for service in &other.services {
+        if service.downtime_metric == figure || figure == "cluster.downtime" {
+            for outage in service.outages.iter().chain(service.outages_by_host.values().flatten()) {
+                let (start, end) = (outage.from.max(from), outage.until.unwrap_or(until).min(until));
+                overlap = overlap.max(end.max(start).since(start));
+            }
+        }
+    }
+    overlap.min(greatest)
+}
+
+/// Returns the text and the plan of a scenario with three to six faults.
+fn generate(number: u64, random: &mut RngStream) -> (String, Arc<Plan>) {
+    let faults = random.between(3, 6) as usize;
+    let Some(family) = KINDS[number as usize % KINDS.len()] else {
+        let mut scenario = Sites::generate(number);
+        while scenario.faults.len() < faults {
+            scenario.add_fault(random);
+        }
+        return (scenario.text(), plan(&scenario.text()));
+    };
+    let mut scenario = Scenario::draw(family, number);
+    scenario.network.is_repaired = random.below(2) == 0;
+    scenario.load();
+    let (all_faults, steps): (Vec<_>, Vec<_>) =
+        scenario.entries.drain(..).partition(|entry| entry.is_fault);
+    scenario.entries.extend(all_faults.into_iter().take(faults));
+    scenario.entries.extend(steps.into_iter().take(STEPS_MAX));
+    let plan = scenario.load();
+    (scenario.text(), plan)
+}
+
+/// Writes the scenario to the folder `WINSTORM_SAVE_SCENARIOS`, if that is set, as a blind trial needs.
+#[allow(clippy::disallowed_methods, reason = "the environment asks for the files")]
+fn save_on_request(number: u64, figure: &str, text: &str) {
+    let Some(folder) = std::env::var_os("WINSTORM_SAVE_SCENARIOS") else { return };
+    let (name, text) = (format!("{number}.toml"), format!("# figure: {figure}\n{text}"));
+    for (name, text) in FILES.into_iter().chain([(name.as_str(), text.as_str())]) {
+        std::fs::write(std::path::Path::new(&folder).join(name), text).expect("it is writable");
+    }
+}
