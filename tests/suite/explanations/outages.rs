@@ -109,7 +109,7 @@ fn the_phases_of_a_clients_outage_are_sums_of_its_waits() {
     for (phase, codes) in [
         ("detection", &["cluster.slow-detection"][..]),
         ("quorum", &["cluster.slow-regroup", "cluster.slow-arbitration", "cluster.slow-handover"]),
-        ("start", &["cluster.slow-resource", "cluster.slow-start"]),
+        ("start-of-resources", &["cluster.slow-resource", "cluster.slow-start"]),
         ("reconnection", &["connections.reconnecting"]),
     ] {
         let figure = &run["metrics"][format!("connections.office.phase.{phase}")]["max"];
@@ -122,8 +122,8 @@ fn the_phases_of_a_clients_outage_are_sums_of_its_waits() {
 fn two_losses_have_two_causes_in_both_commands() {
     for options in [&[][..], &["--metric", "lost"]] {
         let why = why("labels", options);
-        assert_contains(why.summary("cluster.edit-while-offline"), "Port");
-        assert_contains(why.summary("cluster.checkpoint-not-saved"), "Serial");
+        assert_contains(why.summary("cluster.edit-while-offline"), &["Port"]);
+        assert_contains(why.summary("cluster.checkpoint-not-saved"), &["Serial"]);
         assert_eq!(why.faults(), ["owner-dies"]);
     }
 }
@@ -149,7 +149,7 @@ fn a_pause_that_delays_nothing_is_neither_a_cause_nor_a_wait() {
 fn a_healthy_node_is_quarantined_because_the_other_won_the_witness() {
     let why = why("why-healthy-node", &[]);
     assert_eq!(why.codes()[0], "cluster.quarantined");
-    assert_contains(why.summary("cluster.witness-taken"), "noticed the loss of contact first");
+    assert_contains(why.summary("cluster.witness-taken"), &["noticed the loss of contact first"]);
     assert_eq!(why.faults(), ["cut_network lan b"]);
 }
 
@@ -165,7 +165,7 @@ fn a_node_that_lost_the_witness_is_not_advised_to_force_a_failover() {
 fn the_reason_for_a_move_comes_before_the_reason_for_not_moving_back() {
     let why = why("frozen-primary", &[]);
     assert_eq!(why.codes(), ["cluster.taken-over", "host.paused", "cluster.not-preferred"]);
-    assert_contains(why.summary("cluster.taken-over"), "20 heartbeats");
+    assert_contains(why.summary("cluster.taken-over"), &["20 heartbeats"]);
 }
 
 #[test]
@@ -173,14 +173,14 @@ fn a_dependent_is_offline_because_of_the_step_that_took_its_provider_offline() {
     let why = why("listener-restart", &[]);
     assert_contains(
         why.summary("cluster.taken-offline"),
-        "took listener and its dependent ag offline at 00:06:00",
+        &["took listener and its dependent ag offline at 00:06:00"],
     );
 }
 
 #[test]
 fn votes_stay_after_clean_shutdowns_because_of_the_witness() {
     let why = why("drill", &[]);
-    assert_contains(why.summary("cluster.too-few-votes"), "with a witness keeps at least three");
+    assert_contains(why.summary("cluster.too-few-votes"), &["with a witness keeps at least three"]);
     assert!(!why.0["causes"].to_string().contains("before dynamic quorum"));
 }
 
@@ -216,6 +216,6 @@ fn a_figure_of_zero_and_a_run_that_passes_get_no_cause() {
     assert!(zero.0["causes"].is_null() && zero.0["critical_path"].is_null(), "{}", zero.0);
 
     let passes = "expect=[{ always = 'up', downtime = { group = 'sales', at_most = '1min' } }]";
-    let text = output_of(2, &["why", &file("rooms-cut"), "--set", passes]);
-    assert_contains(&text, "passes");
+    let text = output_of(1, &["why", &file("rooms-cut"), "--set", passes]);
+    assert_contains(&text, &["seed 1 does not fail"]);
 }
