@@ -11,7 +11,7 @@ use std::sync::Arc;
 use winstorm_base::{RngFactory, RngStream, SimDuration};
 use winstorm_explore::{Diagnosis, RunOptions, TrialRunner};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::{CriticalPath, Findings, RunResult};
+use winstorm_scenario::metrics::{CriticalPath, Findings, RunResult, Wait};
 
 const SCENARIOS: u64 = 40;
 /// The greatest share of the time that may lack a reason, in percent.
@@ -132,22 +132,25 @@ fn findings_of(plan: &Arc<Plan>, result: &RunResult) -> Option<Findings> {
 fn remainder(path: &CriticalPath, figure: &str, other: &RunResult) -> SimDuration {
     let Some(metric) = other.metric(figure) else { return SimDuration::ZERO };
     let greatest = SimDuration((metric.max * 1e9) as u64) + SimDuration::from_micros(2);
-    if !figure.ends_with(".downtime") {
+    if other.services.is_empty() || figure.starts_with("connections.") {
         return greatest;
     }
     // Other faults may cause a longer outage at another time.
-    let waits = path.waits();
-    let (from, until) = (waits[0].from, waits[waits.len() - 1].period().end);
-    let mut overlap = SimDuration::ZERO;
+    let mut most = SimDuration::ZERO;
     for service in &other.services {
-        if service.downtime_metric == figure || figure == "cluster.downtime" {
-            for outage in service.outages.iter().chain(service.outages_by_host.values().flatten()) {
-                let (start, end) = (outage.from.max(from), outage.until.unwrap_or(until).min(until));
-                overlap = overlap.max(end.max(start).since(start));
+        for outages in service.outages_by_host.values().chain([&service.outages]) {
+            let mut overlap = SimDuration::ZERO;
+            for wait in path.waits().iter().map(Wait::period) {
+                for outage in outages {
+                    let start = outage.from.max(wait.start);
+                    let end = outage.until.unwrap_or(wait.end).min(wait.end);
+                    overlap += end.max(start).since(start);
+                }
             }
+            most = most.max(overlap);
         }
     }
-    overlap.min(greatest)
+    most.min(greatest)
 }
 
 /// Returns the text and the plan of a scenario with three to six faults.

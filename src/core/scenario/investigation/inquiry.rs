@@ -223,16 +223,27 @@ impl<'a> Inquiry<'a> {
         self.findings.causes.last_mut().expect("a cause was just added")
     }
 
-    /// Records that `fault` is behind the cause that was recorded last, and says so in its summary.
+    /// Records that `faults` are behind the cause that was recorded last, and says so in its summary. A
+    /// cause names one fault, so each further one becomes a cause with the same code.
     ///
     /// # Panics
     ///
     /// Panics if no cause has been recorded.
-    pub fn attribute_last_cause(&mut self, fault: &Occurrence) {
-        let text = self.describe_fault(fault);
-        let cause = self.findings.causes.last_mut().expect("a cause has been recorded");
-        cause.summary += &format!(" That follows from {text}.");
-        cause.fault = Some(fault.label.clone());
+    pub fn attribute_last_cause<'f>(&mut self, faults: impl IntoIterator<Item = &'f Occurrence>) {
+        for fault in faults {
+            let text = self.describe_fault(fault);
+            let label = Some(fault.label.clone());
+            let last = self.findings.causes.last_mut().expect("a cause has been recorded");
+            if last.fault.is_none() {
+                last.summary += &format!(" That follows from {text}.");
+                last.fault = label;
+            } else {
+                let summary = format!("At the same time, there is also {text}.");
+                let further = Cause::new(last.code, CauseKind::Event, last.host.clone(), summary);
+                let further = Cause { role: last.role, fault: label, ..further };
+                self.findings.causes.push(further);
+            }
+        }
     }
 
     /// Returns the causes so far, so that an investigator can drop or reword those of the questions that it has

@@ -164,6 +164,11 @@ impl Occurrence {
         self.sent.map(|sent| sent.increase(total))
     }
 
+    /// Returns the label by which results and causes name the occurrence. It is empty until that begins.
+    pub fn label(&self) -> &str {
+        &self.label
+    }
+
     /// Returns `true` if the occurrence has begun and had an effect.
     pub fn took_effect(&self) -> bool {
         self.sent.is_some() && self.no_effect_reason.is_none()

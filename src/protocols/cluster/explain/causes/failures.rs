@@ -9,6 +9,7 @@ use crate::history::{NodeEvent, NodeEventKind, describe_give_up};
 use crate::host::current::resource;
 use crate::host::events::ClusterProtocolEvent::{ResourceError, ResourceRuns};
 use crate::host::resources::codes;
+use crate::keys::faults::Effect;
 use crate::keys::grammar::{GroupKeys, ResourceKeys};
 use crate::machines::config::ResourceKind;
 use crate::machines::io::{ClusterObservation, FailureReason, GiveUpReason, ResourceState};
@@ -60,7 +61,8 @@ impl Case<'_, '_> {
             FailureReason::Disk => match event.defect {
                 Some(defect) => {
                     let summary = format!("{failed}: the disk {}.", defect.description());
-                    return self.event(node, "cluster.disk-failed", summary);
+                    let effect = Some(Effect::Disk(defect));
+                    return self.effect_of_faults(event, effect, "cluster.disk-failed", summary);
                 }
                 None if was_starting => {
                     ("cluster.disk-lost", "the node could not reserve or mount the disk")
@@ -71,7 +73,12 @@ impl Case<'_, '_> {
                 return self.reported_failure(id, event, was_starting, &failed);
             }
         };
-        self.event(node, code, format!("{failed}: {reason}."))
+        let effect = match why {
+            FailureReason::MonitorDied => Some(Effect::MonitorDies),
+            FailureReason::Deadlock => Some(Effect::HealthCheckHangs),
+            _ => None,
+        };
+        self.effect_of_faults(event, effect, code, format!("{failed}: {reason}."))
     }
 
     /// Explains the failure `event` that the resource `id` has reported, or that a poll has found. `failed` is a
@@ -87,12 +94,10 @@ impl Case<'_, '_> {
         let config = resource(id, self.site, self.world)?;
         let error = self.error_of(id, node, at);
         if self.was_aborted(id, event) {
-            let effect = if was_starting { "keeps it from starting" } else { "crashed it" };
-            return self.event(
-                node,
-                "cluster.application-failed",
-                format!("{failed}: a fault {effect}."),
-            );
+            let problem = if was_starting { "cannot start" } else { "has crashed" };
+            let summary = format!("{failed}: its application {problem}.");
+            let effect = Some(Effect::Application(id));
+            return self.effect_of_faults(event, effect, "cluster.application-failed", summary);
         }
         if let ResourceKind::Witness(_) = config.kind {
             let is_start =
@@ -122,13 +127,10 @@ impl Case<'_, '_> {
             if let ResourceKind::IpAddress { network, .. } = config.kind {
                 let (host, subnet) =
                     (self.plan.host(node), self.site.spec().subnets[usize::from(network.0)]);
-                let mut faults = self.inquiry.faults().filter(|fault| fault.overlaps(at, at));
-                let cut = faults.rfind(|fault| {
+                let active = self.inquiry.faults().filter(|fault| fault.overlaps(at, at));
+                self.inquiry.attribute_last_cause(active.filter(|fault| {
                     fault.unplugs_from == Some(subnet) && fault.hosts.contains(&host)
-                });
-                if let Some(fault) = cut {
-                    self.inquiry.attribute_last_cause(fault);
-                }
+                }));
             }
             return Some(Reported);
         }

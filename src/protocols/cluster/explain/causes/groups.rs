@@ -8,6 +8,7 @@ use super::case::{Case, Reported};
 use super::waits::Part;
 use crate::history::{Holdup, NodeEvent, Outage, OutageCause, Stage, describe_outage_cause};
 use crate::host::current::service;
+use crate::keys::faults::Effect;
 use crate::machines::io::{ClusterObservation, Inaction};
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use std::cmp::Reverse;
@@ -212,7 +213,15 @@ impl Case<'_, '_> {
                 }
                 causes.remove(first + index);
             }
-            causes.push(cause);
+            // One fault may defeat many attempts, of which the first stands for all.
+            let is_repeated = causes[first..].iter().any(|old| {
+                old.fault.is_some()
+                    && (old.code, &old.fault) == (cause.code, &cause.fault)
+                    && old.role != Some(CauseRole::Trigger)
+            });
+            if !is_repeated {
+                causes.push(cause);
+            }
             has_own_cause = true;
         }
         if !has_own_cause {
@@ -220,6 +229,9 @@ impl Case<'_, '_> {
             let length = format!("{bound}{}", duration(delay.total.as_secs_f64()));
             let reason = self.reason_for(delay.part).expect("a delay has a reason");
             self.report_wait(reason, &length);
+            if let Some(work) = delay.part.work.filter(|work| self.runs_chkdsk(work)) {
+                self.name_faults(work.start, Effect::DirtyVolume);
+            }
         }
     }
 
@@ -230,13 +242,14 @@ impl Case<'_, '_> {
 
         // A fault that struck the node at that very instant is no coincidence.
         let host = self.plan.host(outage.node);
-        let mut faults = self.inquiry.faults().filter(|fault| {
-            fault.from == outage.from && (fault.hosts.is_empty() || fault.hosts.contains(&host))
-        });
+        let mut faults = Vec::from_iter(self.inquiry.faults().filter(|fault| {
+            let hits_node = fault.hosts.contains(&host) || fault.cut_off.contains(&host);
+            fault.from == outage.from && (hits_node || fault.hosts.is_empty())
+        }));
         let causes = &self.inquiry.causes_mut()[first..];
-        let lacks_fault = !causes.is_empty() && causes.iter().all(|cause| cause.fault.is_none());
-        if let (Some(fault), None, true) = (faults.next(), faults.next(), lacks_fault) {
-            self.inquiry.attribute_last_cause(fault);
+        faults.retain(|fault| causes.iter().all(|cause| cause.fault.as_deref() != Some(fault.label())));
+        if !causes.is_empty() {
+            self.inquiry.attribute_last_cause(faults);
         }
         reported
     }

@@ -11,6 +11,7 @@ use crate::host::current;
 use crate::host::events::ClusterProtocolEvent::Up;
 use crate::host::events::{ENDED_WITH_ERROR, ExitReason};
 use crate::host::service::SERVICE;
+use crate::keys::faults::Effect;
 use crate::keys::grammar::ClusterKeys;
 use crate::machines::config::NetworkRole;
 use crate::machines::io::{ClusterObservation, HaltReason};
@@ -288,7 +289,8 @@ impl Case<'_, '_> {
             && why != HaltReason::Evicted
         {
             let summary = format!("{halted}, because the quorum disk {}.", defect.description());
-            return self.event(node, "cluster.quorum-disk", summary);
+            let effect = Some(Effect::Disk(defect));
+            return self.effect_of_faults(event, effect, "cluster.quorum-disk", summary);
         }
         if self.logged_halt(event, &halted).is_some() {
             return Some(Reported);

@@ -9,6 +9,7 @@ use crate::host::events::ClusterProtocolEvent::Up;
 use crate::host::events::ExitReason;
 use crate::host::storage::own_path;
 use crate::keys::describe::{describe_vote_rule, describe_votes};
+use crate::keys::faults::Effect;
 use crate::keys::grammar::VotingKeys;
 use crate::machines::events::ClusterEvent;
 use crate::machines::io::ClusterObservation::{
@@ -176,11 +177,9 @@ impl Case<'_, '_> {
         let Some(server) = &self.site.spec().witness else {
             let problem =
                 event.defect.map_or("cannot be reserved or mounted", |defect| defect.description());
-            return self.event(
-                node,
-                "cluster.witness-failed",
-                format!("{effect} The witness disk {problem}."),
-            );
+            let summary = format!("{effect} The witness disk {problem}.");
+            let defect = event.defect.map(Effect::Disk);
+            return self.effect_of_faults(event, defect, "cluster.witness-failed", summary);
         };
         let question = Unreachable {
             from: self.plan.host(node),

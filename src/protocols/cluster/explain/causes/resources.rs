@@ -5,7 +5,8 @@
 //! that began, and so on.
 
 use super::case::Case;
-use crate::history::NodeEvent;
+use crate::history::{NodeEvent, NodeEventKind};
+use crate::host::events::ClusterProtocolEvent::ResourceRuns;
 use crate::machines::io::{ClusterObservation, Inaction, ResourceState};
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use std::cmp::Reverse;
@@ -23,6 +24,8 @@ pub(super) enum Activity {
     /// The resource has failed, and has not been started again.
     Failed,
     Stopping,
+    /// The resource has stopped, and is offline once its registry keys are saved.
+    Saving,
 }
 
 /// One activity on one resource.
@@ -81,6 +84,11 @@ impl Case<'_, '_> {
         let since = taken.map_or(SimTime::ZERO, |owner| owner.since);
         let mut log = WorkLog::default();
         for event in self.history.until(period.end).since(since).filter(|own| own.node == node) {
+            if let NodeEventKind::Service(ResourceRuns { resource, runs: false }) = event.kind
+                && !self.keys_of(resource).is_empty()
+            {
+                log.stopped(resource, event);
+            }
             match event.kind.observed() {
                 Some(
                     ClusterObservation::CheckpointRestored { resource, .. }
@@ -160,6 +168,14 @@ impl WorkLog {
             work.activity = Activity::Restoring;
             self.end(resource, event.at);
             self.open.insert(resource, Work::new(resource, Activity::Starting, event));
+        }
+    }
+
+    /// Records that `resource` now waits only for its registry keys before it is offline.
+    fn stopped(&mut self, resource: ResourceId, event: NodeEvent) {
+        if self.open.get(&resource).is_some_and(|work| work.activity == Activity::Stopping) {
+            self.end(resource, event.at);
+            self.open.insert(resource, Work::new(resource, Activity::Saving, event));
         }
     }
 

@@ -296,6 +296,12 @@ impl Case<'_, '_> {
                 );
                 Reason::new(node, "cluster.slow-restore", clause)
             }
+            Activity::Saving => {
+                let clause = format!(
+                    "{name} saves the registry checkpoint of {resource_name} to the quorum"
+                );
+                Reason::new(node, "cluster.slow-save", clause)
+            }
             Activity::Starting | Activity::Stopping => self.transition(node, work),
             Activity::Declined => {
                 let decision = describe_inaction(
@@ -332,6 +338,13 @@ impl Case<'_, '_> {
                 }
             },
         })
+    }
+
+    /// Returns `true` if `work` is the start of a disk whose volume is dirty.
+    pub(super) fn runs_chkdsk(&self, work: &Work) -> bool {
+        let kind = resource(work.resource, self.site, self.world).map(|config| &config.kind);
+        let is_disk = matches!(kind, Some(ResourceKind::PhysicalDisk { .. }));
+        is_disk && work.activity == Activity::Starting && work.start.needs_check
     }
 
     /// Returns the reason for the time that a resource takes to go online or offline.
@@ -386,7 +399,7 @@ impl Case<'_, '_> {
                 reason("cluster.slow-start", format!(": its `{key}` is {takes}"))
                     .governed_by(self.resource_key(id, key, takes.to_exact_string(), "1s"))
             }
-            (.., Some(ResourceKind::PhysicalDisk { .. })) if is_start && work.start.needs_check => {
+            _ if self.runs_chkdsk(&work) => {
                 reason("cluster.chkdsk", ": its volume is dirty, so chkdsk runs first".into())
                     .governed_by(self.resource_key(id, PropertyKeys::SKIP_CHKDSK, false, true))
             }
@@ -429,7 +442,7 @@ impl Case<'_, '_> {
             (Holdup::Node(node, Stage::Regrouping) | Holdup::Handover(node), _)
                 if end.since(start) > timers =>
             {
-                self.slow_disks(node, &part.period, "The members wait for their disks")
+                self.slow_disks(node, &part.period, true, "The members wait for their disks")
             }
             (Holdup::Unreachable(node), _) => {
                 // Faults may follow each other.
@@ -449,15 +462,15 @@ impl Case<'_, '_> {
             (Activity::Declined, ..) => self.inaction(work.start),
             (Activity::Failed, failure, Some(decision)) => self.left_failed(decision, failure),
             (Activity::Starting, Some(failure), _) => self.failure(failure),
-            (Activity::Restoring | Activity::Stopping, ..)
-                if period.end.since(period.start) > SimDuration::from_secs(1)
-                    && !self.keys_of(work.resource).is_empty() =>
+            (Activity::Restoring | Activity::Saving, ..)
+                if period.end.since(period.start) > SimDuration::from_secs(1) =>
             {
                 let effect = format!(
                     "{} waits for its registry checkpoint",
                     self.resource_name(work.resource)
                 );
-                self.slow_disks(work.start.node, period, &effect)
+                let has_local_quorum = self.plan.config.quorum_disk().is_none();
+                self.slow_disks(work.start.node, period, has_local_quorum, &effect)
             }
             _ => None,
         }
@@ -469,22 +482,27 @@ impl Case<'_, '_> {
         self.departure(during.find(|event| event.is_halt() && event.node != owner)?)
     }
 
-    /// Reports a fault that slowed a disk of the cluster in the middle of `period`. `effect` is a sentence
-    /// without a period.
+    /// Reports the faults that slowed the quorum or witness disk in the middle of `period`, and with `or_local`
+    /// those on the nodes' own disks. `effect` is a sentence without a period.
     fn slow_disks(
         &mut self,
         node: NodeId,
         period: &Range<SimTime>,
+        or_local: bool,
         effect: &str,
     ) -> Option<Reported> {
         let middle = period.start + period.end.since(period.start) / 2;
-        let fault = self.inquiry.faults().rfind(|fault| {
-            let hits_cluster = fault.hosts.is_empty()
-                || fault.hosts.iter().any(|host| self.plan.hosts.contains(host));
-            fault.overlaps(middle, middle) && hits_cluster && fault.has_impaired_disk()
-        })?;
+        let shared = self.plan.config.quorum_disk().or(self.plan.config.witness_disk());
+        let faults = Vec::from_iter(self.inquiry.faults().filter(|fault| {
+            let is_local = fault.hosts.iter().any(|host| self.plan.hosts.contains(host));
+            let matters = self.is_on_disk(fault, shared) || or_local && is_local;
+            matters && fault.overlaps(middle, middle) && fault.has_impaired_disk()
+        }));
+        if faults.is_empty() {
+            return None;
+        }
         self.event(node, "cluster.slow-storage", format!("{effect}."));
-        self.inquiry.attribute_last_cause(fault);
+        self.inquiry.attribute_last_cause(faults);
         Some(Reported)
     }
 }
