@@ -1,5 +1,5 @@
 //! Tests that `why` names the cause of failures that concern clusters, registry values, services,
-//! browsers and datagrams. The scenarios are in `data/role_causes.toml`.
+//! browsers and datagrams. The scenarios are in the files of `data` that are included below.
 
 use crate::lab::{run_default, try_load};
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
@@ -9,73 +9,114 @@ use std::collections::BTreeMap;
 use winstorm_explore::{Diagnosis, TrialRunner};
 use winstorm_scenario::metrics::{Findings, Origin};
 
-#[derive(Deserialize)]
+const CLUSTER_CASES: &str = include_str!("../data/cluster_causes.toml");
+const ROLE_CASES: &str = include_str!("../data/role_causes.toml");
+
+#[derive(Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Table {
+    #[serde(default)]
     base: BTreeMap<String, String>,
     case: Vec<Case>,
 }
 
+/// A scenario that fails, and the cause that `why` must name.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Case {
-    base: String,
+    /// The name of the text with which the scenario starts. Any of the files may define it.
+    /// Without a base, `more` is the whole scenario.
+    base: Option<String>,
     /// The code, the host and a part of the summary. An empty code stands for any code and host,
     /// where another investigator may complete the answer.
     cause: [String; 3],
+    /// Whether the cause must be the first one. Default: true.
+    first: Option<bool>,
+    /// Overrides, as for `--set`.
     #[serde(default)]
     set: Vec<String>,
+    /// Whether `why` must also find a change with which the run passes.
     #[serde(default)]
     fixed: bool,
+    /// The rest of the scenario.
+    #[serde(default)]
     more: String,
 }
 
+/// Returns the bases and the cases of all files.
 fn table() -> Table {
-    toml::from_str(include_str!("../data/role_causes.toml")).expect("a table of cases")
+    let mut all = Table::default();
+    for file in [CLUSTER_CASES, ROLE_CASES] {
+        let Table { base, case } = toml::from_str(file).expect("a table of cases");
+        for (name, text) in base {
+            assert!(all.base.insert(name, text).is_none(), "two bases have the same name");
+        }
+        all.case.extend(case);
+    }
+    all
+}
+
+fn diagnose(text: &str, overrides: &[&str], with_trials: bool) -> Result<Findings, String> {
+    let plan = try_load(text, overrides).map_err(|errors| errors.to_string())?;
+    let result = run_default(&plan);
+    let failure = result.first_failure().ok_or("the run passes")?;
+    let runner = TrialRunner::default();
+    let diagnosis = Diagnosis::new(&plan, &result, failure, &runner).expect("it has failed");
+    let found = if with_trials {
+        diagnosis.why().map(|explanation| explanation.findings)
+    } else {
+        diagnosis.causes()
+    };
+    Ok(found.expect("a replay"))
 }
 
 fn findings(text: &str, overrides: &[&str]) -> Findings {
-    let plan = try_load(text, overrides).expect("a valid scenario");
-    let result = run_default(&plan);
-    let failure = result.first_failure().unwrap_or_else(|| panic!("passes:\n{text}"));
-    let runner = TrialRunner::default();
-    let diagnosis = Diagnosis::new(&plan, &result, failure, &runner).expect("it has failed");
-    diagnosis.why().expect("a replay").findings
+    diagnose(text, overrides, true).unwrap_or_else(|problem| panic!("{problem}:\n{text}"))
 }
 
-fn assert_causes(base: &str) {
-    let table = table();
-    let wrong = table.case.iter().filter(|case| case.base == base).filter_map(|case| {
-        let overrides = Vec::from_iter(case.set.iter().map(String::as_str));
-        let found = findings(&(table.base[base].clone() + &case.more), &overrides);
-        let [code, host, words] = &case.cause;
-        let is_named = found.causes.first().is_some_and(|cause| {
+impl Case {
+    /// Returns an error that describes the answer of `why`, unless it is the expected one.
+    fn check(&self, bases: &BTreeMap<String, String>) -> Result<(), String> {
+        let [code, host, words] = &self.cause;
+        let base = self.base.as_ref().map_or("", |name| &bases[name]);
+        let overrides = Vec::from_iter(self.set.iter().map(String::as_str));
+        // Trials cost many runs, so only the cases that are about their results make them.
+        let with_trials = self.fixed || code.is_empty() || code.starts_with("trial.");
+        let found = diagnose(&format!("{base}{}", self.more), &overrides, with_trials)?;
+
+        let candidates = if self.first.unwrap_or(true) { 1 } else { found.causes.len() };
+        let is_named = found.causes.iter().take(candidates).any(|cause| {
             let is_there = code.is_empty() || cause.code == code && cause.host == *host;
             is_there && cause.summary.contains(words)
         });
-        (!is_named || case.fixed && found.fix.is_empty())
-            .then(|| format!("expected {:?}, found {found:#?}", case.cause))
-    });
-    let wrong = Vec::from_iter(wrong);
+        let lacks_fix = self.fixed && found.fix.is_empty();
+        if is_named && !lacks_fix { Ok(()) } else { Err(format!("found {found:#?}")) }
+    }
+}
+
+/// Checks the cases of one file, and reports all that are wrong.
+fn assert_causes(file: &str) {
+    let bases = table().base;
+    let Table { case: cases, .. } = toml::from_str(file).expect("a table of cases");
+    let mut wrong = Vec::new();
+    for case in cases {
+        if let Err(problem) = case.check(&bases) {
+            wrong.push(format!("expected {:?}, but {problem}", case.cause));
+        }
+    }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
 #[test]
 #[ignore = "needs many runs"]
 fn the_causes_of_cluster_failures_are_named() {
-    assert_causes("cluster");
+    assert_causes(CLUSTER_CASES);
 }
 
 #[test]
 #[ignore = "slow"]
-fn the_causes_of_wrong_registry_values_are_named() {
-    assert_causes("host");
-}
-
-#[test]
-#[ignore = "slow"]
-fn the_causes_of_browser_and_datagram_failures_are_named() {
-    assert_causes("browser");
+fn the_causes_of_host_and_browser_failures_are_named() {
+    assert_causes(ROLE_CASES);
 }
 
 #[test]
