@@ -2,6 +2,7 @@
 
 use crate::support::assert_contains;
 use crate::support::workspace::Workspace;
+use serde_json::Value;
 
 const LISTING: &str = "Time until every browse list has a new server";
 
@@ -62,8 +63,8 @@ fn the_history_of_a_name_includes_the_browse_lists() {
 #[ignore = "slow"]
 fn why_explains_the_server_that_gave_the_figure() {
     for (metric, words) in [
-        ("listing_time", "adds NEW-FILES"),
-        ("stale_time", "removes OLD-FILES"),
+        ("listing_time", "every browse list had NEW-FILES"),
+        ("stale_time", "OLD-FILES stayed in a browse list"),
         (
             "listing_time --set host.shop-*.browser.backup_periodicity=5h",
             "has no entry for NEW-FILES",
@@ -71,5 +72,29 @@ fn why_explains_the_server_that_gave_the_figure() {
     ] {
         let text = output(0, &format!("why browse-lists.toml --metric browser.{metric}"));
         assert_contains(&text, &[words]);
+    }
+}
+
+#[test]
+#[ignore = "slow"]
+fn why_lists_the_waits_of_a_delay_that_has_ended() {
+    let master_dies =
+        "--set fault.outage={at='2h',power_cut='depot-*'} --set host.old-files.boot=off";
+    for (metric, options, first_wait) in [
+        ("listing_time", "", "browser.announcement-not-due"),
+        ("stale_time", "", "browser.entry-not-expired"),
+        ("stale_time", master_dies, "browser.copy-not-expired"),
+    ] {
+        let line =
+            format!("why browse-lists.toml --format json --metric browser.{metric} {options}");
+        let why: Value = serde_json::from_str(&output(0, line.trim_end())).expect("JSON");
+        let waits = why["critical_path"]["waits"].as_array().expect("a critical path");
+        let codes = Vec::from_iter(waits.iter().map(|wait| wait["reason"]["code"].as_str()));
+        assert_eq!(codes[0], Some(first_wait), "{why:#}");
+        assert_eq!(codes.last(), Some(&Some("browser.fetch-not-due")), "{why:#}");
+        assert!(!codes.contains(&None), "{why:#}");
+
+        let longest = waits.iter().max_by_key(|wait| wait["length_ns"].as_u64()).expect("a wait");
+        assert_eq!(why["causes"][0]["code"], longest["reason"]["code"], "{why:#}");
     }
 }

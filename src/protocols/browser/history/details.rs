@@ -1,12 +1,12 @@
-//! The latest events of each browser host, which only explanations need.
+//! The events of each browser host, which only explanations need.
 
-use crate::host::events::EventKind;
+use crate::host::events::{BrowserStatus, EventKind};
 use crate::machines::io::{ElectionStep, ListKind};
 use crate::machines::wire::browse::FrameKind;
-use winstorm_base::{SimTime, SortedMap, SortedSet};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_wire::NetbiosName;
 
-/// The latest event of each kind on one host.
+/// The changes of one host's server list, and its latest event of each other kind.
 #[derive(Clone, Default)]
 pub(crate) struct HostDetails {
     /// The time at which the browser started, or `None` if it is not running.
@@ -21,6 +21,42 @@ pub(crate) struct HostDetails {
     pub contact: Option<Contact>,
     /// The domain of the last browse request, unless it was the host's own.
     pub foreign_domain: Option<NetbiosName>,
+    /// The changes of the server list, in order of time.
+    pub list_changes: Vec<ListChange>,
+    is_master: bool,
+    is_domain_master: bool,
+    /// The listed servers whose announcements the host has accepted as master.
+    heard: SortedSet<NetbiosName>,
+    /// The latest event that can change the list, and its time. The change is reported after it.
+    means: Option<(SimTime, Means)>,
+}
+
+/// The servers that one event added to a list or removed from it.
+#[derive(Clone)]
+pub(crate) struct ListChange {
+    pub at: SimTime,
+    pub means: Means,
+    /// The servers, each with `true` if it was added.
+    pub names: Vec<(NetbiosName, bool)>,
+    /// The removed servers that the browser knew from their announcements, and not from a fetch.
+    pub heard: Vec<NetbiosName>,
+    /// The time since which the browser has had its role.
+    pub role_since: SimTime,
+    pub is_master: bool,
+    pub is_domain_master: bool,
+}
+
+/// How a [`ListChange`] came about.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(crate) enum Means {
+    /// A fetch of the list of this browser.
+    Fetch(NetbiosName),
+    /// A server has announced that it is leaving.
+    Departure,
+    RoleChange,
+    /// An announcement has added an entry, or entries have expired. nmbd reports all changes as such,
+    /// because it reports them only when it writes its file.
+    Own,
 }
 
 /// The step that decided an election for a host.
@@ -50,13 +86,42 @@ impl HostDetails {
             EventKind::Status(ref status) => {
                 self.role_since = at;
                 self.started = status.as_ref().map(|_| self.started.unwrap_or(at));
+                self.is_master = status.as_ref().is_some_and(BrowserStatus::is_master);
+                self.is_domain_master =
+                    status.as_ref().is_some_and(|status| status.is_domain_master);
+                if !self.is_master {
+                    self.heard.clear();
+                }
+                self.means = Some((at, Means::RoleChange));
+                // A browser that is reset clears its list first.
+                if let Some(last) = self.list_changes.last_mut().filter(|last| last.at == at) {
+                    last.means = Means::RoleChange;
+                }
+            }
+            EventKind::Fetched(source, Ok(())) => self.means = Some((at, Means::Fetch(source))),
+            EventKind::Announced(_, SimDuration::ZERO) => self.means = Some((at, Means::Departure)),
+            EventKind::Announced(name, _) => {
+                self.heard.insert(name);
             }
             EventKind::Listed(ListKind::Servers, ref changes) => {
+                let mut heard = Vec::new();
                 for &(name, is_new) in changes {
                     if is_new && looked_for.contains(&name) {
                         self.gained.insert(name, at);
+                    } else if !is_new && self.heard.remove(&name) {
+                        heard.push(name);
                     }
                 }
+                let means = self.means.filter(|&(time, _)| time == at);
+                self.list_changes.push(ListChange {
+                    at,
+                    means: means.map_or(Means::Own, |(_, means)| means),
+                    names: changes.clone(),
+                    heard,
+                    role_since: self.role_since,
+                    is_master: self.is_master,
+                    is_domain_master: self.is_domain_master,
+                });
             }
             // Outranking one rival does not decide an election.
             EventKind::Contest(_, ElectionStep::Outranks(..)) => {}

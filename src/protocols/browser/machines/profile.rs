@@ -13,6 +13,9 @@ use winstorm_registry::services::browser::{
 use winstorm_registry::services::{Bounded, Milliseconds, Plain, Seconds};
 use winstorm_wire::NetbiosName;
 
+/// The number of periods after which an entry that is not refreshed expires (Q102878).
+pub(crate) const PERIODS_KEPT: u64 = 3;
+
 /// A browser implementation. The Windows versions are ordered by family, then by release.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 #[allow(missing_docs, reason = "names of products")]

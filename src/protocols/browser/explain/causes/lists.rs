@@ -15,9 +15,9 @@ use crate::host::service::machine_of;
 use crate::keys::plan::{BrowserPlanExt, ElectorateFilter};
 use crate::machines::io::ListKind;
 use crate::machines::list::{BrowseEntry, EntrySource};
-use crate::machines::profile::{BrowserProfile, MaintainServerList};
+use crate::machines::profile::BrowserProfile;
 use crate::machines::wire::datagram::PORT;
-use winstorm_base::SimTime;
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::quoted;
 use winstorm_netbios::history::nbt::questions::UnresolvedName;
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
@@ -374,7 +374,7 @@ impl<'a> Case<'a, '_> {
             Some(server.host) == host
                 && server.status.electorate.group == group
                 && unavailable_reason(server.host, self.world).is_none()
-                && (server.status.is_visible || server.status.is_master())
+                && server.status.is_visible
         };
         if let Some(server) = self.browsers().find(is_announced) {
             return self.still_announced(server);
@@ -397,20 +397,10 @@ impl<'a> Case<'a, '_> {
     fn still_announced(&mut self, server: Browser<'_>) -> Option<Reported> {
         let host = server.host;
         let name = self.inquiry.name(host);
-        if server.status.is_visible {
-            let summary = format!(
-                "{name} is running and announces itself: `hidden` was false when it started."
-            );
-            let suspect = self.key(host, BrowserProfile::HIDDEN, false, true);
-            self.report(host, Setting, "browser.not-hidden", summary, [suspect])
-        } else {
-            let summary = format!(
-                "{name} is hidden, but it is a master browser, and a master announces itself \
-                 anyway."
-            );
-            let suspect = self.maintain_server_list(host, MaintainServerList::No);
-            self.report(host, Setting, "browser.hidden-master", summary, [suspect])
-        }
+        let summary =
+            format!("{name} is running and announces itself: `hidden` was false when it started.");
+        let suspect = self.key(host, BrowserProfile::HIDDEN, false, true);
+        self.report(host, Setting, "browser.not-hidden", summary, [suspect])
     }
 
     /// Reports that `master` keeps an announced entry until it `expires`. `server` is the host that
@@ -469,10 +459,7 @@ impl<'a> Case<'a, '_> {
             return self.exchange(source, hub, keeper.host, &name);
         }
 
-        let (key, lifetime) = match profile.max_ttl {
-            Some(ttl) => (BrowserProfile::MAX_TTL, ttl),
-            None => (BrowserProfile::BACKUP_PERIODICITY, profile.backup_periodicity),
-        };
+        let (key, lifetime) = copy_lifetime(profile);
         let summary = format!(
             "{} keeps {name} until {}: no later fetch removes the entry, so it expires only after \
              three times {lifetime} (`{key}`).",
@@ -481,5 +468,13 @@ impl<'a> Case<'a, '_> {
         );
         let suspect = self.key(keeper.host, key, lifetime.to_exact_string(), "5min");
         self.report(keeper.host, Timer, "browser.copy-not-expired", summary, [suspect])
+    }
+}
+
+/// Returns the key and the value of the period, three of which a browser keeps a fetched entry.
+pub(super) fn copy_lifetime(profile: &BrowserProfile) -> (&'static str, SimDuration) {
+    match profile.max_ttl {
+        Some(ttl) => (BrowserProfile::MAX_TTL, ttl),
+        None => (BrowserProfile::BACKUP_PERIODICITY, profile.backup_periodicity),
     }
 }

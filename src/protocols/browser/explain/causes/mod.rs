@@ -6,6 +6,7 @@
 
 mod case;
 mod clients;
+mod delays;
 mod lists;
 pub(crate) mod mailslots;
 mod roles;
@@ -155,27 +156,6 @@ impl Case<'_, '_> {
         None
     }
 
-    /// Explains why the slowest start or stop of a server has not yet reached every list.
-    fn longest_delay(&mut self, kind: ChangeKind) -> Option<Reported> {
-        let census = &self.history.census;
-        let delay = census.delays(self.now)[kind as usize].longest.take()?;
-        let name = census.names[delay.server];
-        self.inquiry.concerns_object(name.text());
-        // The present state of the lists says nothing about a delay that has ended.
-        let (_, None) = delay.period else { return None };
-        let &(index, _) = delay.electorates.last()?;
-        let state = &census.electorates[index];
-        let Some(id) = state.lists.browser_where(delay.server, kind == ChangeKind::Stop) else {
-            return self.no_master(&state.electorate);
-        };
-        let browser = self.browsers().find(|browser| (browser.host, browser.adapter) == id)?;
-        let entry = Entry { kind: ListKind::Servers, name };
-        match kind {
-            ChangeKind::Start => self.missing(browser, entry),
-            ChangeKind::Stop => self.stale(browser, entry),
-        }
-    }
-
     /// Explains a metric by the state at the end of the run, or by the latest failure.
     fn metric(&mut self, name: &str) -> Option<Reported> {
         // If `name` is an instance of `metric`, `on` and `all` return the electorates it covers.
@@ -203,7 +183,7 @@ impl Case<'_, '_> {
                 .filter(|&host| browser_statuses(host, self.world).next().is_none());
             let gone =
                 Vec::from_iter(gone.map(|host| (ListKind::Servers, self.plan.listed_as(host))));
-            self.listed(&gone, None, false)
+            self.listed(&gone, None, false).or_else(|| self.longest_delay(ChangeKind::Stop))
         } else if all(&catalogue::FAILED_FETCHES).is_some() {
             let mut fetches = self.history.fetches.pairs();
             fetches.find_map(|(host, from)| self.failed_fetch(host, from))

@@ -6,13 +6,12 @@
 
 use super::announce::ANNOUNCEMENT_REQUEST_DELAY;
 use super::context::BrowserContext;
-use super::master::PERIODS_KEPT;
 use super::state::{Fetch, FetchPurpose, Pending, ScheduledFetch, Timer};
 use crate::machines::datagram::DatagramRoute;
 use crate::machines::fetch::{FetchRequest, FetchResult, FetchedList, ListQuestion};
 use crate::machines::io::{BrowserEvent, BrowserObservation, BrowserRole, ElectionCause, ListKind};
 use crate::machines::list::{EntrySource, Unlisted};
-use crate::machines::profile::MaintainServerList;
+use crate::machines::profile::{MaintainServerList, PERIODS_KEPT};
 use crate::machines::wire::browse::{BrowseFrame, PaddedName, ServerType};
 use crate::machines::wire::datagram::PORT;
 use crate::machines::wire::smb::rap::ServerEntry;

@@ -7,6 +7,7 @@ use crate::machines::datagram::{DatagramRoute, MailslotMessage};
 use crate::machines::injected_bugs::InjectedBug;
 use crate::machines::io::{BrowserObservation, ListKind};
 use crate::machines::list::{BrowseEntry, EntrySource};
+use crate::machines::profile::PERIODS_KEPT;
 use crate::machines::wire::browse::{
     BackupNames, BrowseFrame, RESET_CLEAR_ALL, ServerAnnouncement, ServerType,
 };
@@ -14,8 +15,6 @@ use crate::machines::wire::smb::rap::ServerEntry;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The number of announcement periods after which an entry that is not refreshed expires (Q102878).
-pub(crate) const PERIODS_KEPT: u64 = 3;
 /// How long the master waits for a response to a BecomeBackup frame (from captures).
 const PROMOTION_WAIT: SimDuration = SimDuration::from_millis(43_300);
 /// If this many backup browsers are configured to always maintain a list, the master promotes no
