@@ -29,6 +29,11 @@ fn cases() -> Cases {
     toml::from_str(include_str!("../data/dns_dhcp_causes.toml")).expect("the cases are valid")
 }
 
+/// Returns the codes that the cases assert.
+pub(super) fn asserted_codes() -> Vec<String> {
+    cases().case.into_iter().filter_map(|case| case.code).collect()
+}
+
 pub(crate) fn findings(scenario: &str, overrides: &[&str]) -> Findings {
     let plan = try_load(scenario, overrides).unwrap_or_else(|errors| panic!("{errors}"));
     let result = run_default(&plan);

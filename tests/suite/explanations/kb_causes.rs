@@ -24,6 +24,11 @@ const CASES: [(&str, &str, &str); 14] = [
     ("Q316772", "cluster.key-held-open", "Inventory"),
 ];
 
+/// Returns the codes that the cases assert.
+pub(super) fn asserted_codes() -> Vec<String> {
+    CASES.iter().map(|(_, code, _)| code.to_string()).collect()
+}
+
 /// Returns the causes that the investigators find for the scenario `name`.
 fn causes(name: &str) -> Vec<Cause> {
     let file = format!("{}/scenarios/kb/{name}.toml", env!("CARGO_MANIFEST_DIR"));

@@ -1,6 +1,7 @@
 //! Tests of `why`, `diff` and `when`, and of the causes that they report.
 
 mod causes;
+mod coverage;
 mod diagnosis;
 mod dns_dhcp_causes;
 mod failure_data;

@@ -14,6 +14,12 @@ subnet = { a = "10.1.0.0/24", b = "10.2.0.0/24" }
 router.r.on = ["a", "b"]
 "#;
 
+/// Returns the codes that the cases assert.
+pub(super) fn asserted_codes() -> Vec<String> {
+    let headings = CASES.split("\n=== ").skip(1);
+    headings.filter_map(|heading| heading.split(" | ").next()).map(String::from).collect()
+}
+
 /// Returns the first value with the key `key` anywhere in `json`.
 fn find<'a>(json: &'a Value, key: &str) -> Option<&'a Value> {
     json.get(key).or_else(|| json.as_object()?.values().find_map(|inner| find(inner, key)))

@@ -1,15 +1,17 @@
-//! Tests that `why` names the cause of failures that concern clusters, registry values, services,
-//! browsers and datagrams. The scenarios are in the files of `data` that are included below.
+//! Tests that `why` names the cause of each failure in the tables of scenarios that are included below.
 
-use crate::lab::{run_default, try_load};
+use crate::lab::run_default;
 use crate::support::files::{arg, read_file, temp_dir, temp_file};
 use crate::support::program::expect_code;
 use serde::Deserialize;
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use winstorm_explore::{Diagnosis, TrialRunner};
 use winstorm_scenario::metrics::{Findings, Origin};
 
 const CLUSTER_CASES: &str = include_str!("../data/cluster_causes.toml");
+const NETWORK_CASES: &str = include_str!("../data/network_causes.toml");
+const PROGRAM_CASES: &str = include_str!("../data/program_causes.toml");
 const ROLE_CASES: &str = include_str!("../data/role_causes.toml");
 
 #[derive(Default, Deserialize)]
@@ -46,7 +48,7 @@ struct Case {
 /// Returns the bases and the cases of all files.
 fn table() -> Table {
     let mut all = Table::default();
-    for file in [CLUSTER_CASES, ROLE_CASES] {
+    for file in [CLUSTER_CASES, NETWORK_CASES, PROGRAM_CASES, ROLE_CASES] {
         let Table { base, case } = toml::from_str(file).expect("a table of cases");
         for (name, text) in base {
             assert!(all.base.insert(name, text).is_none(), "two bases have the same name");
@@ -56,8 +58,17 @@ fn table() -> Table {
     all
 }
 
+/// Returns the codes that the cases assert.
+pub(super) fn asserted_codes() -> Vec<String> {
+    table().case.iter().map(|case| case.cause[0].clone()).collect()
+}
+
 fn diagnose(text: &str, overrides: &[&str], with_trials: bool) -> Result<Findings, String> {
-    let plan = try_load(text, overrides).map_err(|errors| errors.to_string())?;
+    let plugins = winstorm::plugins().allowing_programs();
+    let overrides = Vec::from_iter(overrides.iter().map(ToString::to_string));
+    let read = |name: &str| Ok(read_file(format!("tests/suite/data/{name}")));
+    let plan = winstorm_scenario::load(&plugins, "case.toml", text, &overrides, &read);
+    let plan = Arc::new(plan.map_err(|errors| errors.to_string())?);
     let result = run_default(&plan);
     let failure = result.first_failure().ok_or("the run passes")?;
     let runner = TrialRunner::default();
@@ -117,6 +128,18 @@ fn the_causes_of_cluster_failures_are_named() {
 #[ignore = "slow"]
 fn the_causes_of_host_and_browser_failures_are_named() {
     assert_causes(ROLE_CASES);
+}
+
+#[test]
+fn the_causes_of_network_and_name_failures_are_named() {
+    assert_causes(NETWORK_CASES);
+}
+
+#[test]
+#[ignore = "needs nmbd"]
+#[cfg(all(target_os = "linux", target_arch = "x86_64", target_env = "gnu"))]
+fn the_causes_of_failures_with_programs_are_named() {
+    assert_causes(PROGRAM_CASES);
 }
 
 #[test]

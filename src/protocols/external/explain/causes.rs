@@ -150,12 +150,7 @@ impl Evidence {
             summary += &format!("; then {stop}");
             inquiry.passed(*server, "program.restarted", stop);
         }
-        inquiry.stopped(
-            *server,
-            CauseKind::Event,
-            decision.map_or("program.name-unregistered", |decision| decision.code),
-            summary + ".",
-        );
+        inquiry.stopped(*server, CauseKind::Event, "program.wins-answer", summary + ".");
         if let Some(other) = decision
             && pull_partners(plan, *server).iter().any(|&(partner, _)| partner == other.server)
         {

@@ -41,7 +41,6 @@ pub(crate) struct Answer {
 pub(crate) struct Decision {
     pub server: HostId,
     pub at: SimTime,
-    pub code: &'static str,
     pub description: String,
 }
 
@@ -70,22 +69,20 @@ impl Evidence {
         else {
             return;
         };
-        let (code, verb) = match (opcode, result == Rcode::Ok) {
+        let verb = match (opcode, result == Rcode::Ok) {
             (Opcode::Query, _) => {
                 if let Some(client) = host_at(*to.ip(), run.world) {
                     self.answers.insert((client, key.name), Answer { server: host, at, addresses });
                 }
                 return;
             }
-            (Opcode::Registration, true) => ("program.name-granted", "granted the name to"),
-            (Opcode::Registration, false) => ("program.name-refused", "refused the name to"),
-            (Opcode::Release, true) => {
-                ("program.name-released", "confirmed the release of the name by")
-            }
+            (Opcode::Registration, true) => "granted the name to",
+            (Opcode::Registration, false) => "refused the name to",
+            (Opcode::Release, true) => "confirmed the release of the name by",
             _ => return,
         };
         let description = format!("At {at}, {} {verb} {}", run.name_of(host), to.ip());
-        self.decisions.insert(key.name, Decision { server: host, at, code, description });
+        self.decisions.insert(key.name, Decision { server: host, at, description });
     }
 
     /// Returns the time and the description of the latest stop of `host` or its program.

@@ -299,10 +299,18 @@ impl<'a> Route<'a> {
                 let actor = |end: End| end.host.map(|host| ActorId(host.0));
                 let selects =
                     |from, to| actor(from).is_some_and(|from| rule.ends.matches(from, actor(to)));
-                let is_lost = has_acted
-                    && rule.effect == MessageEffect::Drop
-                    && (selects(self.from, self.to) || selects(self.to, self.from));
-                is_lost.then(|| Fate::new("network.loss-fault", "or their replies are dropped"))
+                if !has_acted || !(selects(self.from, self.to) || selects(self.to, self.from)) {
+                    return None;
+                }
+                match rule.effect {
+                    MessageEffect::Drop => {
+                        Some(Fate::new("network.loss-fault", "or their replies are dropped"))
+                    }
+                    MessageEffect::FlipBit => {
+                        Some(Fate::new("network.loss-fault", "or their replies are corrupted"))
+                    }
+                    MessageEffect::Delay(..) | MessageEffect::Duplicate => None,
+                }
             }
             RuleEffect::Impair { .. } => None,
         }

@@ -161,6 +161,8 @@ impl<'a> Case<'_, 'a> {
                     clock(at)
                 ),
             ),
+            // An attempt that has gone on for longer is held up by something else.
+            None if self.inquiry.at.since(wait.since) > ATTEMPT * 2 => return,
             None => (
                 "dhcp.not-finished",
                 format!(
@@ -692,7 +694,7 @@ impl<'a> Case<'_, 'a> {
             .into_iter()
             .find(|scope| scope.server != server && scope.config.range.contains(address));
         // The arms that can blame a setting must precede the general ones, which report an event.
-        let (code, why) = match (reason, scope, rival) {
+        let why = match (reason, scope, rival) {
             (Refusal::NotGivenOut, Some(scope), _) if !scope.config.is_active => {
                 let summary = format!("{refusal}, because its scope is not active.");
                 return self.blame_inactive(scope, summary);
@@ -702,8 +704,8 @@ impl<'a> Case<'_, 'a> {
             }
             (Refusal::NotGivenOut, Some(scope), Some(rival)) => {
                 let summary = format!(
-                    "{refusal}, because the address is outside its range; it belongs to {}, \
-                     which serves the same subnet.",
+                    "{refusal}, because it does not lease that address, which belongs to {}, \
+                     another server of the same subnet.",
                     self.inquiry.name(rival.server)
                 );
                 return self.inquiry.blame(
@@ -714,21 +716,19 @@ impl<'a> Case<'_, 'a> {
                     None,
                 );
             }
-            (Refusal::WrongSubnet, ..) => {
-                ("dhcp.refused-after-move", "the client has moved to another subnet".into())
-            }
-            (Refusal::NotGivenOut, ..) => {
-                ("dhcp.refused-outside-range", "the server does not lease that address".into())
-            }
+            (Refusal::WrongSubnet, ..) => "the client has moved to another subnet".into(),
+            (Refusal::NotGivenOut, ..) => "the server does not lease that address".into(),
             (Refusal::Taken, ..) => {
                 let user = host_at(address, self.world)
                     .map_or("another client", |host| self.inquiry.name(host));
-                (
-                    "dhcp.refused-address-taken",
-                    format!("the address is leased to or reserved for {user}"),
-                )
+                format!("the address is leased to or reserved for {user}")
             }
         };
-        self.inquiry.stopped(server, CauseKind::Event, code, format!("{refusal}, because {why}."));
+        self.inquiry.stopped(
+            server,
+            CauseKind::Event,
+            "dhcp.refused",
+            format!("{refusal}, because {why}."),
+        );
     }
 }

@@ -10,7 +10,7 @@ use crate::machines::options::Options;
 use dhcproto::v4::OptionCode;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, keyword_of};
-use winstorm_language::tables::HostKeys;
+
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::{CauseKind, Origin};
 use winstorm_scenario::{LeaseOption, MissingAddress, Port, Unreachable, host_at, host_name_at};
@@ -27,7 +27,7 @@ const OPTIONS: [(u8, &str, &str); 6] = [
     (47, OptionKeys::NETBIOS_SCOPE, "NetBIOS scope"),
 ];
 
-impl Case<'_, '_> {
+impl<'a> Case<'_, 'a> {
     pub(super) fn explain_option(
         &mut self,
         &LeaseOption { host, option, ref wanted }: &LeaseOption,
@@ -74,9 +74,14 @@ impl Case<'_, '_> {
         let who = self.inquiry.name(host);
         let whom = self.inquiry.name(scope.server);
         let held = self.leased_value(lease, option);
-        let offered = self.offered_value(scope, option);
         let describe = |value: &Option<String>| value.clone().unwrap_or("empty".into());
-        if let Some(changed) = self.changed_at(scope, option) {
+        if let Some((changed, step)) = self.latest_change(scope, option) {
+            // Of a server that is not running, only the options of the scenario can be seen.
+            let offered = if self.is_running(server) {
+                self.offered_value(scope, option)
+            } else {
+                self.describe_option(&step.options, option)
+            };
             if held != offered {
                 let summary = format!(
                     "{whom} changed {what} to {} at {}, but the lease of {who} still has {}",
@@ -101,19 +106,6 @@ impl Case<'_, '_> {
             );
             self.inquiry.stopped(server, CauseKind::Event, "dhcp.option-changed", summary);
             return;
-        }
-        if held.is_none() && offered.is_some() {
-            let summary = format!(
-                "{whom} has {what}, but {who} ({}) does not request it.",
-                self.plan.group_of(host).profile
-            );
-            return self.inquiry.blame(
-                host,
-                "dhcp.option-not-requested",
-                summary,
-                self.path(host, HostKeys::PROFILE),
-                None,
-            );
         }
         let [in_scope, in_server] =
             [scope.key(key), server_key(key)].map(|key| self.path(server, &key));
@@ -221,15 +213,15 @@ impl Case<'_, '_> {
             .suggest([fix]);
     }
 
-    /// Returns the time of the latest step so far that changed `option` for `scope`.
-    fn changed_at(&self, scope: Scope<'_>, option: u8) -> Option<SimTime> {
+    /// Returns the latest step so far that changed `option` for `scope`, and its time.
+    fn latest_change(&self, scope: Scope<'_>, option: u8) -> Option<(SimTime, &'a OptionChange)> {
         let steps = self.plan.facts::<OptionChange>().filter(|(at, step)| {
             *at <= self.inquiry.at
                 && step.servers.contains(&scope.server)
                 && step.scope.is_none_or(|subnet| subnet == scope.config.subnet)
                 && step.options.get(option.into()).is_some()
         });
-        steps.map(|(at, _)| at).max()
+        steps.max_by_key(|&(at, _)| at)
     }
 
     fn describe_servers(&self, addresses: impl Iterator<Item = Ipv4Addr>) -> String {
@@ -257,9 +249,13 @@ impl Case<'_, '_> {
 
     /// Describes the value of `option` that `scope` gives to new leases, if it has one.
     fn offered_value(&self, scope: Scope<'_>, option: u8) -> Option<String> {
-        let code = option.into();
         let levels = [&scope.config.options, &self.config(scope.server).options];
-        let options: &Options = levels.into_iter().find(|level| level.get(code).is_some())?;
+        let options = levels.into_iter().find(|level| level.get(option.into()).is_some())?;
+        self.describe_option(options, option)
+    }
+
+    fn describe_option(&self, options: &Options, option: u8) -> Option<String> {
+        let code = option.into();
         Some(match code {
             OptionCode::DomainNameServer | OptionCode::NetBiosNameServers => {
                 self.describe_servers(options.addresses(code))

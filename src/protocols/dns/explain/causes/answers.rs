@@ -27,7 +27,7 @@ use winstorm_netbios::history::nbt::questions::{
 use winstorm_scenario::HostProfile;
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::CauseKind;
-use winstorm_scenario::metrics::lookups::LookupResult;
+
 use winstorm_sim::HostId;
 use winstorm_wire::name_calls::LookupOutcome;
 
@@ -171,7 +171,14 @@ impl Case<'_, '_> {
         if first_address == responder || !self.world.host(first).is_up() {
             return false;
         }
-        let end = self.follow(first, &query.name, query.started).end;
+        let mut end = self.follow(first, &query.name, query.started).end;
+        // The first server did not get the query, so its forwarder has had nothing to respond to.
+        if let End::Silent(forwarder) = end
+            && let Some(next) = self.server_at(forwarder)
+            && self.world.host(next).is_up()
+        {
+            end = self.follow(next, &query.name, query.started).end;
+        }
         let has_better_answer = end != trail.end && matches!(end, End::Record(_) | End::Wins);
         if life.is_zero() || !has_better_answer {
             return false;
@@ -231,7 +238,8 @@ impl Case<'_, '_> {
             (LookupOutcome::Cache, Some(query)) if is_from_dns_cache(query) => {
                 self.wrong_query(lookup, query)
             }
-            (LookupOutcome::Llmnr | LookupOutcome::Mdns, _) => self.duplicate_name(lookup),
+            // Only the owner of a name answers these queries.
+            (LookupOutcome::Llmnr | LookupOutcome::Mdns, _) => {}
             // On a Samba host, NetBT keeps no trace of the answer.
             (LookupOutcome::Broadcast, _) if is_samba => {
                 self.wrong_in_netbios(lookup, LookupOutcome::Broadcast);
@@ -277,22 +285,6 @@ impl Case<'_, '_> {
         );
         let blame = Blame::resolver(ResolverKeys::HOSTS_FILE).wanted(lines);
         self.blame(client, "dns.hosts-file", summary, blame);
-    }
-
-    /// Reports that another host with the same name answered by LLMNR or mDNS, if that is so.
-    fn duplicate_name(&mut self, lookup: &Lookup<'_>) {
-        let failed = lookup.failed;
-        if let Some(host) = self.host_at(failed.found[0])
-            && failed.result == LookupResult::Wrong
-        {
-            let summary = format!(
-                "{} has the computer name {} too, and answered the link-local query of {}.",
-                self.names_at(&failed.found),
-                failed.name.text(),
-                self.inquiry.name(lookup.client)
-            );
-            self.blame(host, "dns.duplicate-name", summary, Blame::key(HostKeys::COMPUTER));
-        }
     }
 
     /// Explains why `query` returned a wrong address.

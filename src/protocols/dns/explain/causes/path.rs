@@ -7,7 +7,7 @@
 //! `follow` reports nothing, so callers can use it to compare queries.
 
 use super::case::{Blame, Case, zone_key};
-use crate::host::server::{DnsService, SERVICE};
+use crate::host::server::SERVICE;
 use crate::keys::keywords::{resolver_key, server_key};
 use crate::keys::resolver_config::ResolverKeys;
 use crate::keys::zones::{ContentKeys, ServerKeys, ZoneKeys};
@@ -22,7 +22,7 @@ use winstorm_netbios::history::nbt::questions::MissingRecord;
 use winstorm_netbios::host::operations::NetbiosHostExt;
 use winstorm_netbios::keys::wins::plan::WinsPlanExt;
 use winstorm_scenario::{CrashedService, Port, Unreachable};
-use winstorm_sim::{HostId, Service};
+use winstorm_sim::HostId;
 use winstorm_wire::{ScopeId, name_service};
 
 /// The number of aliases and forwarders after which a path counts as a loop.
@@ -215,22 +215,8 @@ impl Case<'_, '_> {
             return true;
         };
         let context = format!("{who} got no response from its DNS server {server}.");
-        if self.ask_after(&context, &Unreachable { from, to, port: Port::Udp(PORT), since, until })
+        self.ask_after(&context, &Unreachable { from, to, port: Port::Udp(PORT), since, until })
             || self.ask_after(&context, &CrashedService::new(host, SERVICE, (since, until)))
-        {
-            return true;
-        }
-        let machine = self.world.host(host);
-        let is_running = machine.is_up()
-            && machine.service::<DnsService>().is_some_and(|service| service.listens_on(PORT));
-        if !is_running {
-            self.event(
-                host,
-                "dns.service-stopped",
-                format!("{context} The DNS service there is not running."),
-            );
-        }
-        !is_running
     }
 
     /// Explains why `client` got no usable response for `name` from the server at `to`.
@@ -460,10 +446,6 @@ impl Case<'_, '_> {
                     format!("{whom} returned {answer}"),
                     Blame::key(zone_key(index, ContentKeys::WINS)),
                 )
-            }
-            _ if running.is_none() => {
-                let why = format!("The WINS service on {whom} is not running");
-                ("dns.wins-stopped", why, Blame::key(zone_key(index, ContentKeys::WINS)))
             }
             _ => {
                 let why = format!("{whom} did not respond within {}", lookup.timeout);

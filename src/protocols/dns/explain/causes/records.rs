@@ -255,8 +255,7 @@ impl<'a> Case<'_, 'a> {
         };
         if addresses.contains(&owner.address) {
             let summary = format!(
-                "{symptom}, one address for each adapter, and the client cannot reach the one that \
-                 it chose."
+                "{symptom}, but the client can reach that host only at an address that the record lacks."
             );
             return self.event(server, "dns.unreachable-address", summary);
         }
@@ -480,7 +479,7 @@ impl<'a> Case<'_, 'a> {
         );
         let (code, blame) = match why {
             UpdateRefusal::Disabled => return self.updates_disabled(server, name, summary),
-            UpdateRefusal::Full => return self.event(server, "dns.zone-full", summary),
+            UpdateRefusal::Full => return self.event(server, "dns.update-refused", summary),
             UpdateRefusal::GlobalName => (
                 "dns.update-blocked",
                 Blame::server(ServerKeys::BLOCK_UPDATES).wanted("false".to_string()),
@@ -491,7 +490,7 @@ impl<'a> Case<'_, 'a> {
             ),
             UpdateRefusal::Alias => {
                 let key = self.record_key(server, name).expect("the alias is in a zone");
-                ("dns.update-of-alias", Blame::key(key))
+                ("dns.update-refused", Blame::key(key))
             }
             UpdateRefusal::NoZone => {
                 let wanted = self.server_for(name);

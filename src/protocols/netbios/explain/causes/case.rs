@@ -6,7 +6,7 @@ use crate::history::nbt::recorder::NbtHistory;
 use crate::history::wins::details::{ServerDetails, WinsDetails};
 use crate::history::wins::recorder::WinsHistory;
 use crate::host::NetbiosNameService;
-use crate::host::operations::connects;
+
 use crate::keys::wins::current::{current_host, wins_at};
 use crate::keys::wins::keywords::ServerKeys;
 use crate::keys::wins::plan::WinsPlanExt;
@@ -295,18 +295,13 @@ impl<'a, 'i> Case<'a, 'i> {
     /// is a sentence.
     pub(super) fn host_down(&mut self, host: HostId, consequence: &str) -> bool {
         let state = self.world.host(host);
-        let is = match state.state() {
+        match state.state() {
             HostState::On if self.world.unrouted_network(host).is_some() => {
-                return self.ask(&MissingAddress(host), consequence);
+                self.ask(&MissingAddress(host), consequence)
             }
-            HostState::On if !state.address().is_unspecified() => return false,
-            HostState::On => "has no IP address",
-            HostState::Paused => "is paused",
-            _ => "is not running",
-        };
-        let summary = format!("{} {is}. {consequence}", self.inquiry.name(host)).trim_end().into();
-        self.ask(&HostUnavailable(host), consequence)
-            || self.report(reason(host, Event, "nbt.host-down", summary))
+            HostState::On if !state.address().is_unspecified() => false,
+            _ => self.ask(&HostUnavailable(host), consequence),
+        }
     }
 
     /// Reports why `server` is not running, if that is so. `consequence` is a sentence. An outage
@@ -408,9 +403,6 @@ impl<'a, 'i> Case<'a, 'i> {
             )
         {
             return true;
-        } else if !connects(host, address, self.at, self.world) {
-            let summary = format!("{who} cannot reach {own}. {consequence}").trim_end().into();
-            return self.report(reason(host, Event, "nbt.server-unreachable", summary));
         }
         match self.past(server) {
             Some(past) if past.queue_full.is_some_and(|at| at >= since) => self.overloaded(server),

@@ -74,12 +74,7 @@ impl Case<'_, '_> {
             false
         } else if switch.by_lease {
             let question = LeaseOption { host, option: OPTION_VENDOR, wanted: Vec::new() };
-            self.blame_lease(
-                question,
-                "nbt.disabled-by-lease",
-                summary(" by its lease"),
-                setting(self),
-            )
+            self.blame_lease(question, "nbt.disabled", summary(" by its lease"), setting(self))
         } else {
             let cause = reason(host, Event, "nbt.disabled-by-step", summary(" by a step"));
             switch.manually && self.report(cause)

@@ -415,7 +415,7 @@ impl Case<'_, '_> {
         let at = clock(removal.at);
         if removal.is_requested {
             let text = format!(
-                "{server_name} released {name} at {at} on a request that {who} did not send"
+                "{server_name} released {name} at {at} on a request that NetBT on {who} did not send"
             );
             return self.report(cause(Event, "wins.released-by-other", text));
         } else if removal.state != Some(RecordState::Released) {

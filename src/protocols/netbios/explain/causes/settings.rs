@@ -246,16 +246,13 @@ impl Case<'_, '_> {
         let is_b_node = nbt.node_type() == NodeType::B;
         let is_explicit = config.keeps_node_type && self.plan.wins_servers().next().is_some();
         if is_b_node && (has_servers || is_explicit) {
-            let (code, by) = if self.has_leased_node_type(host) {
-                ("nbt.b-node-by-lease", " by option 46 of its lease")
-            } else {
-                ("nbt.b-node", "")
-            };
+            let by =
+                if self.has_leased_node_type(host) { " by option 46 of its lease" } else { "" };
             let summary = format!("{who} is a B-node{by}, so {consequence}.");
             let list = if has_servers { None } else { self.server_list(wanted) };
             let servers =
                 list.map(|list| format!("{}={list}", self.nbt_path(host, ClientKeys::SERVERS)));
-            self.wrong_node_type(host, NodeType::B, code, summary, servers)
+            self.wrong_node_type(host, NodeType::B, "nbt.b-node", summary, servers)
         } else if !has_servers {
             let summary = format!("{who} has no WINS server, so {consequence}.");
             self.wrong_servers(host, "nbt.no-wins-server", summary, wanted)
