@@ -66,7 +66,10 @@ pub(super) fn asserted_codes() -> Vec<String> {
 fn diagnose(text: &str, overrides: &[&str], with_trials: bool) -> Result<Findings, String> {
     let plugins = winstorm::plugins().allowing_programs();
     let overrides = Vec::from_iter(overrides.iter().map(ToString::to_string));
-    let read = |name: &str| Ok(read_file(format!("tests/suite/data/{name}")));
+    let read = |name: &str| {
+        std::fs::read_to_string(format!("tests/suite/data/{name}"))
+            .map_err(|error| error.to_string())
+    };
     let plan = winstorm_scenario::load(&plugins, "case.toml", text, &overrides, &read);
     let plan = Arc::new(plan.map_err(|errors| errors.to_string())?);
     let result = run_default(&plan);
