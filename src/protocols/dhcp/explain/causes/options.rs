@@ -10,7 +10,6 @@ use crate::machines::options::Options;
 use dhcproto::v4::OptionCode;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, keyword_of};
-
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::{CauseKind, Origin};
 use winstorm_scenario::{LeaseOption, MissingAddress, Port, Unreachable, host_at, host_name_at};

@@ -27,7 +27,6 @@ use winstorm_netbios::history::nbt::questions::{
 use winstorm_scenario::HostProfile;
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::CauseKind;
-
 use winstorm_sim::HostId;
 use winstorm_wire::name_calls::LookupOutcome;
 

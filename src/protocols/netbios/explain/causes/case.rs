@@ -6,7 +6,6 @@ use crate::history::nbt::recorder::NbtHistory;
 use crate::history::wins::details::{ServerDetails, WinsDetails};
 use crate::history::wins::recorder::WinsHistory;
 use crate::host::NetbiosNameService;
-
 use crate::keys::wins::current::{current_host, wins_at};
 use crate::keys::wins::keywords::ServerKeys;
 use crate::keys::wins::plan::WinsPlanExt;
