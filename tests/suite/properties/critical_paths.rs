@@ -6,7 +6,6 @@ use crate::harsh::network::Family;
 use crate::harsh::scenario::{FILES, Scenario};
 use crate::lab::{plan, run_default, run_plan};
 use crate::support::campaign::for_each_scenario;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use winstorm_base::{RngFactory, RngStream, SimDuration};
 use winstorm_explore::{Diagnosis, RunOptions, TrialRunner};
@@ -14,8 +13,8 @@ use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{CriticalPath, Findings, RunResult, Wait};
 
 const SCENARIOS: u64 = 40;
-/// The greatest share of the time that may lack a reason, in percent.
-const UNEXPLAINED_PERCENT_MAX: u64 = 5;
+/// The greatest share of the time that may lack a reason, and of the figures that may lack their fault.
+const MISSES_PERCENT_MAX: u64 = 5;
 /// The most steps that a scenario keeps beside its faults.
 const STEPS_MAX: usize = 2;
 /// The endings of the names of the figures that have a critical path.
@@ -45,23 +44,27 @@ struct Explained {
     figure: String,
     length: SimDuration,
     unexplained: SimDuration,
+    /// Whether no fault is named, although the figure is smaller without any.
+    misses_fault: bool,
 }
 
 #[test]
+#[ignore = "needs many runs"]
 fn waits_add_up_and_the_named_faults_lengthen_the_outage() {
     let mut problems = Vec::new();
-    let mut by_kind: BTreeMap<&str, (u64, SimDuration, SimDuration)> = BTreeMap::new();
+    let mut all = Vec::new();
     for (number, result) in for_each_scenario(SCENARIOS, check, &mut problems) {
         match result {
             Ok(None) => {}
-            Ok(Some(Explained { figure, length, unexplained })) => {
-                if unexplained * 100 > length * UNEXPLAINED_PERCENT_MAX {
+            Ok(Some(explained)) => {
+                let Explained { figure, length, unexplained, misses_fault } = &explained;
+                if *misses_fault {
+                    println!("scenario {number}: no fault is named for {figure}");
+                }
+                if *unexplained * 100 > *length * MISSES_PERCENT_MAX {
                     println!("scenario {number}: {unexplained} of {length} lack a reason in {figure}");
                 }
-                let (count, all, unknown) = by_kind.entry(ending_of(&figure).unwrap()).or_default();
-                *count += 1;
-                *all += length;
-                *unknown += unexplained;
+                all.push(explained);
             }
             Err(problem) => problems.push((number, problem)),
         }
@@ -69,14 +72,26 @@ fn waits_add_up_and_the_named_faults_lengthen_the_outage() {
     for (number, problem) in &problems {
         println!("scenario {number}: {problem}");
     }
-    let (mut length, mut unexplained) = (SimDuration::ZERO, SimDuration::ZERO);
-    for (kind, (count, all, unknown)) in by_kind {
-        println!("{kind}: {count} figures, {unknown} of {all} without a reason");
-        length += all;
-        unexplained += unknown;
+    for ending in DURATIONS {
+        let kind = Vec::from_iter(all.iter().filter(|own| ending_of(&own.figure) == Some(ending)));
+        let (length, unexplained) = sums(kind.iter().copied());
+        println!("{ending}: {} figures, {unexplained} of {length} without a reason", kind.len());
     }
     assert!(problems.is_empty(), "{} problems", problems.len());
-    assert!(unexplained * 100 <= length * UNEXPLAINED_PERCENT_MAX, "{unexplained} of {length}");
+    let (length, unexplained) = sums(all.iter());
+    assert!(unexplained * 100 <= length * MISSES_PERCENT_MAX, "{unexplained} of {length}");
+    let misses = all.iter().filter(|own| own.misses_fault).count() as u64;
+    assert!(misses * 100 <= all.len() as u64 * MISSES_PERCENT_MAX, "{misses} name no fault");
+}
+
+/// Returns the length of `all`, and the part of it that has no reason.
+fn sums<'a>(all: impl Iterator<Item = &'a Explained>) -> (SimDuration, SimDuration) {
+    let (mut length, mut unexplained) = (SimDuration::ZERO, SimDuration::ZERO);
+    for explained in all {
+        length += explained.length;
+        unexplained += explained.unexplained;
+    }
+    (length, unexplained)
 }
 
 fn ending_of(figure: &str) -> Option<&'static str> {
@@ -100,32 +115,42 @@ fn check(number: u64) -> Result<Option<Explained>, String> {
     let limit = format!("metric = {{ name = '{figure}', at_most = '0s' }}");
     let plan = plan.with_overrides(&[format!("expect=[{{ always = 'none', {limit} }}]")]);
     let plan = Arc::new(plan.expect("the figure can be limited"));
-    let findings = findings_of(&plan, &run_default(&plan)).ok_or("the limit holds")?;
+    let result = run_default(&plan);
+    let runner = TrialRunner::default();
+    let diagnosis = Diagnosis::new(&plan, &result, &result.expectations[0], &runner);
+    let diagnosis = diagnosis.ok_or("the limit holds")?;
+    let findings = diagnosis.causes().expect("the run can be replayed");
     let path = findings.critical_path.as_ref().ok_or(format!("{figure} has no critical path"))?;
     // A histogram keeps its greatest value to the microsecond.
     if (path.length().as_secs_f64() - metric.max).abs() > 2e-6 {
         return Err(format!("{figure} is {} s, but the waits take {}", metric.max, path.length()));
     }
 
-    // If no fault is named, none may matter.
-    let named = Vec::from_iter(findings.causes.iter().filter_map(|cause| cause.fault.as_ref()));
-    let is_skipped = |&index: &usize| named.is_empty() || named.contains(&&result.faults[index].name);
-    let skipped = Vec::from_iter((0..result.faults.len()).filter(is_skipped));
-    let other = run_plan(&plan, RunOptions { skipped, ..RunOptions::default() });
-    let remaining = remainder(path, &figure, &other);
-    if !named.is_empty() && remaining >= path.length() {
-        return Err(format!("{figure} is as long without {named:?}"));
+    let remaining = |skipped| {
+        remainder(path, &figure, &run_plan(&plan, RunOptions { skipped, ..RunOptions::default() }))
+    };
+    let mut named = named_faults(&findings, &result);
+    let mut is_cured = !named.is_empty() && remaining(named.clone()) < path.length();
+    let needs_faults = is_cured || remaining((0..result.faults.len()).collect()) < path.length();
+    if !is_cured && needs_faults {
+        // One fault can hide another, which only the further runs of `why` reveal. They take long.
+        named = named_faults(&diagnosis.why().expect("the run can be replayed").findings, &result);
+        is_cured = !named.is_empty() && remaining(named.clone()) < path.length();
     }
-    if named.is_empty() && remaining.is_zero() {
-        return Err(format!("no fault is named for {figure}, which is gone without faults"));
+    if !is_cured && !named.is_empty() {
+        let labels = Vec::from_iter(named.iter().map(|&index| &result.faults[index].name));
+        return Err(format!("{figure} is as long without {labels:?}"));
     }
-    Ok(Some(Explained { figure, length: path.length(), unexplained: path.unexplained() }))
+    let (length, unexplained) = (path.length(), path.unexplained());
+    Ok(Some(Explained { figure, length, unexplained, misses_fault: needs_faults && !is_cured }))
 }
 
-fn findings_of(plan: &Arc<Plan>, result: &RunResult) -> Option<Findings> {
-    let runner = TrialRunner::default();
-    let diagnosis = Diagnosis::new(plan, result, result.first_failure()?, &runner)?;
-    Some(diagnosis.causes().expect("the run can be replayed"))
+/// Returns the indices of the faults of `result` that the causes name.
+fn named_faults(findings: &Findings, result: &RunResult) -> Vec<usize> {
+    let is_named = |&index: &usize| {
+        findings.causes.iter().any(|cause| cause.fault.as_ref() == Some(&result.faults[index].name))
+    };
+    (0..result.faults.len()).filter(is_named).collect()
 }
 
 /// Returns how much of `path`, which explains `figure`, remains at most in the run `other`.

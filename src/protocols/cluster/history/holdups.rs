@@ -169,8 +169,12 @@ impl Recovery<'_> {
         }
 
         // A change of owner is a global update, which every member must acknowledge.
-        let is_silent =
-            |&peer: &NodeId| !stage_of(peer).sends_heartbeats() || state.unheard.contains(peer);
+        let is_silent = |&peer: &NodeId| {
+            // A peer that has restarted since the view was installed is not the member that the view means.
+            let is_being_admitted = stage_of(peer) == Stage::Joining
+                && self.stages.since(peer, at) <= self.stages.since(node, at);
+            !(stage_of(peer).sends_heartbeats() || is_being_admitted) || state.unheard.contains(peer)
+        };
         let silent = state.view.iter().filter(is_silent);
         if let Some(of) = silent.max_by_key(|&peer| former == Some(peer)) {
             return Holdup::Detection { by: node, of };

@@ -190,6 +190,14 @@ impl NodeEvent {
         }
     }
 
+    /// Returns `true` if a resource has failed to come online.
+    pub(crate) fn is_failed_start(self) -> bool {
+        matches!(
+            self.kind.observed(),
+            Some(ClusterObservation::ResourceFailed { was_starting: true, .. })
+        )
+    }
+
     /// Returns the decision not to act that this event reports.
     pub(crate) fn declined(self) -> Option<Inaction> {
         match self.kind.observed()? {

@@ -88,9 +88,19 @@ impl Stages {
 
     /// Returns the state of `node` after all events at the time `at`.
     pub(crate) fn at(&self, node: NodeId, at: SimTime) -> NodeState {
-        let states = &self.nodes[usize::from(node.0) - 1];
-        let (_, state) = states[states.partition_point(|&(since, _)| since <= at) - 1];
+        let (_, state) = self.entry_at(node, at);
         state
+    }
+
+    /// Returns the time since which `node` has been in the state that it has at `at`.
+    pub(super) fn since(&self, node: NodeId, at: SimTime) -> SimTime {
+        let (since, _) = self.entry_at(node, at);
+        since
+    }
+
+    fn entry_at(&self, node: NodeId, at: SimTime) -> (SimTime, NodeState) {
+        let states = &self.nodes[usize::from(node.0) - 1];
+        states[states.partition_point(|&(since, _)| since <= at) - 1]
     }
 
     /// Returns the last instant up to `until` at which faults kept `node` from hearing `peer`.

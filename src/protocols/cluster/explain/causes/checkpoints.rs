@@ -275,8 +275,14 @@ impl Case<'_, '_> {
             let suspect = self.timer(ClusterProfile::CHECKPOINT_SAVE_DELAY, delay, "0s");
             self.report(node, Timer, "cluster.checkpoint-not-saved", summary, [suspect]);
         }
-        if let Some(end) = end {
-            self.failure(end).or_else(|| self.departure(end));
+        // One loss has one cause, which also says what cut the save short.
+        let known = self.inquiry.causes_mut().len();
+        end.and_then(|end| self.failure(end).or_else(|| self.departure(end)));
+        let causes = self.inquiry.causes_mut();
+        for further in causes.split_off(known) {
+            let loss = &mut causes[known - 1];
+            loss.summary += &format!(" {}", further.summary);
+            loss.fault = loss.fault.take().or(further.fault);
         }
         Some(Reported)
     }

@@ -343,13 +343,7 @@ impl Case<'_, '_> {
         let ClusterObservation::GaveUp { resource: id, why } = decision.kind.observed()? else {
             return None;
         };
-        let is_failed_start = |event: &NodeEvent| {
-            matches!(
-                event.kind.observed(),
-                Some(ClusterObservation::ResourceFailed { was_starting: true, .. })
-            )
-        };
-        let Some(failed_start) = failure.filter(is_failed_start) else {
+        let Some(failed_start) = failure.filter(|failure| failure.is_failed_start()) else {
             self.at(decision.at, |case| case.gave_up(decision, id, why));
             return failure.and_then(|failure| self.failure(failure)).or(Some(Reported));
         };

@@ -15,7 +15,7 @@ use std::cmp::Reverse;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, sort_by_key};
 use winstorm_scenario::amounts::clock;
-use winstorm_scenario::metrics::{CauseKind, CauseRole, CriticalPath, Wait, WaitReason};
+use winstorm_scenario::metrics::{Cause, CauseKind, CauseRole, CriticalPath, Wait, WaitReason};
 
 /// The share of an outage, in percent, that its causes cover.
 const COVERED_PERCENT: u64 = 80;
@@ -52,6 +52,10 @@ impl Case<'_, '_> {
     ) -> Option<Reported> {
         let outage = self.outages(group).pop()?;
         let mut instant = self.history.since(self.now);
+        let has_just_failed = |event: &NodeEvent| focus.is_some() && event.failed() == focus;
+        if let Some(failure) = instant.clone().find(has_just_failed) {
+            return self.failure(failure);
+        }
         if outage.from == self.now
             || instant.any(|own| own.is(ClusterObservation::GroupGiven(group)))
         {
@@ -147,9 +151,12 @@ impl Case<'_, '_> {
             self.trigger(outage);
         }
         self.drop_repeated_causes(first);
+        let last_resource = explained.last().and_then(|(part, _)| Some(part.work?.resource));
         for delay in main_delays(&explained, &path, self.now) {
-            let is_blocker =
-                asked != Asked::Length && delay.is_ongoing && delay.part.is_standstill();
+            let is_stuck = delay.is_ongoing && delay.part.is_standstill();
+            let keeps_failing = delay.part.failed_start().is_some()
+                && delay.part.work.map(|work| work.resource) == last_resource;
+            let is_blocker = asked != Asked::Length && (is_stuck || keeps_failing);
             self.inquiry.role =
                 Some(if is_blocker { CauseRole::Blocker } else { CauseRole::Delay(delay.total) });
             self.explain_delay(&delay, first);
@@ -203,24 +210,30 @@ impl Case<'_, '_> {
         self.cause_behind(delay.part);
         let causes = self.inquiry.causes_mut();
         let mut has_own_cause = false;
-        for cause in causes.split_off(known) {
-            if let Some(index) = causes[first..].iter().position(|old| old.summary == cause.summary)
-            {
+        let found = causes.split_off(known);
+        let count = found.len();
+        for (index, cause) in found.into_iter().enumerate() {
+            // The first of several causes is an effect, and the others are the faults behind it.
+            let is_fault = cause.fault.is_some() && (index > 0 || count == 1);
+            let is_same = |old: &Cause| {
+                // One defect may defeat many attempts, of which the first stands for all.
+                let is_repeated = (old.code, &old.fault) == (cause.code, &cause.fault)
+                    && (old.fault.is_some() || old.host == cause.host)
+                    && old.role != Some(CauseRole::Trigger);
+                is_repeated || old.summary == cause.summary
+            };
+            match causes[first..].iter_mut().find(|old| is_same(old)) {
                 // A fault stays what began the outage. Its effect says more as the reason for the length.
-                let old = &causes[first + index];
-                if old.role != Some(CauseRole::Trigger) || old.fault.is_some() {
-                    continue;
+                Some(old) if old.role == Some(CauseRole::Trigger) && is_fault => continue,
+                Some(old) => {
+                    old.role = match (old.role, cause.role) {
+                        (Some(CauseRole::Delay(earlier)), Some(CauseRole::Delay(later))) => {
+                            Some(CauseRole::Delay(earlier + later))
+                        }
+                        (earlier, later) => earlier.max(later),
+                    };
                 }
-                causes.remove(first + index);
-            }
-            // One fault may defeat many attempts, of which the first stands for all.
-            let is_repeated = causes[first..].iter().any(|old| {
-                old.fault.is_some()
-                    && (old.code, &old.fault) == (cause.code, &cause.fault)
-                    && old.role != Some(CauseRole::Trigger)
-            });
-            if !is_repeated {
-                causes.push(cause);
+                None => causes.push(cause),
             }
             has_own_cause = true;
         }
@@ -244,7 +257,7 @@ impl Case<'_, '_> {
         let host = self.plan.host(outage.node);
         let mut faults = Vec::from_iter(self.inquiry.faults().filter(|fault| {
             let hits_node = fault.hosts.contains(&host) || fault.cut_off.contains(&host);
-            fault.from == outage.from && (hits_node || fault.hosts.is_empty())
+            fault.from == outage.from && (hits_node || fault.acts_on_network())
         }));
         let causes = &self.inquiry.causes_mut()[first..];
         faults.retain(|fault| causes.iter().all(|cause| cause.fault.as_deref() != Some(fault.label())));

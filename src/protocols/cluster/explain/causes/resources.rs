@@ -62,7 +62,10 @@ impl Case<'_, '_> {
             all.retain(|work| work.start.at < until);
             let under_way = all.iter().filter(|work| until <= work.until);
             let rank = |work: &&Work| {
-                (work.until == until, matters(work.resource), work.activity, Reverse(work.start.at))
+                // A failed resource that starts just as another is online has waited for that one.
+                let is_restart = work.until == until && work.activity == Activity::Failed;
+                let weight = (matters(work.resource), !is_restart, work.activity);
+                (work.until == until, weight, Reverse(work.start.at))
             };
             match under_way.max_by_key(rank) {
                 Some(&work) => {

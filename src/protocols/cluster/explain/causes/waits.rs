@@ -62,9 +62,9 @@ impl Part {
         }
     }
 
-    /// Returns the failure that ended the part, if it is an attempt to start a resource.
+    /// Returns the failure of an attempt to start a resource, if the part is that attempt or the pause after it.
     pub(super) fn failed_start(&self) -> Option<NodeEvent> {
-        self.work.filter(|work| work.activity == Activity::Starting)?.failure
+        self.work?.failure.filter(|failure| failure.is_failed_start())
     }
 }
 
@@ -428,6 +428,13 @@ impl Case<'_, '_> {
         let timers = self.plan.config.profile.regroup_stage_timeout * REGROUP_TIMEOUTS;
         match (part.holdup, part.work) {
             (_, Some(work)) => self.cause_behind_work(work, &part.period),
+            // After a halt, the reason for that says more than the delay of the restart.
+            (Holdup::Node(node, Stage::Exited), _)
+                if self.restart_delay_after(node, start).is_some()
+                    && self.last_start_or_stop(node, start).is_some_and(|end| !end.is_halt()) =>
+            {
+                None
+            }
             (Holdup::Node(_, Stage::Down), _) => self.at(last, |case| case.missing_members(&[])),
             (Holdup::Node(node, Stage::Paused), _) => {
                 let reported = self.at(last, |case| case.unavailable(node));
@@ -461,7 +468,8 @@ impl Case<'_, '_> {
         match (work.activity, work.failure, work.gave_up) {
             (Activity::Declined, ..) => self.inaction(work.start),
             (Activity::Failed, failure, Some(decision)) => self.left_failed(decision, failure),
-            (Activity::Starting, Some(failure), _) => self.failure(failure),
+            (Activity::Starting | Activity::Failed, Some(failure), _) if failure.is_failed_start() => {
+ self.failure(failure) }
             (Activity::Restoring | Activity::Saving, ..)
                 if period.end.since(period.start) > SimDuration::from_secs(1) =>
             {
