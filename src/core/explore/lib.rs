@@ -39,9 +39,10 @@ pub use studies::diagnosis::{
 pub use studies::fault_costs::confirm_fault_costs;
 pub use studies::fingerprint::{FaultPhase, Fingerprint};
 pub use studies::runner::{TrialCounts, TrialError, TrialRunner};
+pub use studies::scenario_text::flattened;
 pub use studies::search::{Search, SearchError, SearchOptions, is_documented};
 pub use studies::shrink::{
-    ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, flattened, shrink,
+    ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink,
 };
 pub use studies::survival::{FinishedCase, SurvivalError, SurvivalOptions, SurvivalStudy};
 pub use studies::sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep};

@@ -11,11 +11,12 @@
 //! | [`results`] | the results of sweeps, searches and survival tables, as data |
 //! | `ablation`, `fault_costs` | what changes without one entry or fault |
 //! | [`weighing`], `assumptions` | what depends on a guess |
+//! | `scenario_text` | a scenario as a tree that can be edited and written |
+//! | `survival` | which failures a network survives, and what helps |
 //! | `diagnosis` | why a run failed, since when, and what fixes it |
 //! | `sweep` | every combination of values with every seed |
 //! | `shrink` | a small scenario with the same failure |
 //! | `search` | added faults that reveal bugs |
-//! | `survival` | which failures a network survives, and what helps |
 
 pub(crate) mod ablation;
 pub(crate) mod assumptions;
@@ -27,6 +28,7 @@ pub(crate) mod parts;
 pub(crate) mod plan_digest;
 pub mod results;
 pub(crate) mod runner;
+pub(crate) mod scenario_text;
 pub(crate) mod search;
 pub(crate) mod servers;
 pub(crate) mod shrink;

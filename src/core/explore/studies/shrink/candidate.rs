@@ -1,7 +1,7 @@
 //! A scenario that is known to fail, and a candidate change to it.
 
-use super::node::ScenarioNode;
 use crate::studies::fingerprint::Fingerprint;
+use crate::studies::scenario_text::node::ScenarioNode;
 use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::lookups::LookupResult;

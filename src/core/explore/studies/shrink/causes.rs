@@ -1,7 +1,7 @@
 //! Decides whether a smaller scenario fails for the same cause as the original.
 
 use super::hosts::hosts_of;
-use super::node::ScenarioNode;
+use crate::studies::scenario_text::node::ScenarioNode;
 use winstorm_base::SortedSet;
 use winstorm_language::tables::{HostKeys, ScenarioKeys};
 use winstorm_scenario::metrics::signature::role_of;

@@ -5,9 +5,9 @@
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Candidate, Counterexample, PropertyKind};
 use super::hosts::{bare_name, can_name_hosts, hosts_of, remove_hosts, servers, without_hosts};
-use super::layout::inline;
-use super::node::{NodeForm, NodePath, ScenarioNode};
 use super::times::action_paths;
+use crate::studies::scenario_text::layout::inline;
+use crate::studies::scenario_text::node::{NodeForm, NodePath, ScenarioNode};
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_language::tables::{ExpectKeys, FaultKeys, HostKeys, ScenarioKeys};
 use winstorm_scenario::metrics::signature::role_of;

@@ -5,9 +5,9 @@
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Candidate, Counterexample, PropertyKind};
 use super::hosts::hosts_of;
-use super::layout::inline;
-use super::node::{NodeForm, NodePath, ScenarioNode};
 use super::times::{ends_of, exactly, grain_within, shift, time_at, time_form};
+use crate::studies::scenario_text::layout::inline;
+use crate::studies::scenario_text::node::{NodeForm, NodePath, ScenarioNode};
 use std::sync::Arc;
 use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime, sort_by_key};
 use winstorm_language::document::override_value;

@@ -5,8 +5,8 @@
 //! reference to a host that is not a server, affect only the removed host.
 
 use super::candidate::Candidate;
-use super::layout::inline;
-use super::node::{NodeForm, ScenarioNode};
+use crate::studies::scenario_text::layout::inline;
+use crate::studies::scenario_text::node::{NodeForm, ScenarioNode};
 use crate::studies::servers::serving_hosts;
 use std::cmp::Reverse;
 use std::net::Ipv4Addr;

@@ -6,7 +6,7 @@
 
 use super::candidate::{Candidate, Counterexample};
 use super::hosts::{bare_name, mapped_names, names_in, removed_names};
-use super::node::{NodeForm, ScenarioNode};
+use crate::studies::scenario_text::node::{NodeForm, ScenarioNode};
 use winstorm_base::SortedSet;
 use winstorm_language::grammar::Kind;
 use winstorm_language::tables::ScenarioKeys;

@@ -2,11 +2,10 @@
 //! that it passes.
 
 use super::candidate::{Counterexample, PropertyKind};
-use super::layout::pretty_toml_of;
-use super::node::ScenarioNode;
 use super::outcome::ShrinkError;
 use super::trial::{ControlRun, Rejection, Trial};
 use crate::studies::fingerprint::Fingerprint;
+use crate::studies::scenario_text::node::ScenarioNode;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::grammar::Kind;
@@ -15,7 +14,7 @@ use winstorm_language::tables::{
 };
 use winstorm_scenario::ConditionEvaluation::Metric;
 use winstorm_scenario::metrics::{CauseKind, ExpectationResult, RunResult};
-use winstorm_scenario::{DrawnActions, ExpectKind, Plan, SMALL, SweepPlan};
+use winstorm_scenario::{DrawnActions, ExpectKind, Plan, SMALL};
 
 /// The key under which every protocol lists the bugs that can be injected into it.
 const INJECTED_BUGS_KEY: &str = "injected_bugs";
@@ -39,15 +38,6 @@ impl From<Rejection> for ShrinkError {
             other => ShrinkError::NotRepeated(other.to_string()),
         }
     }
-}
-
-/// Returns the text of a scenario that has the same runs as `loaded`, but needs no overrides and has
-/// no variants or comments.
-pub fn flattened(loaded: &SweepPlan) -> String {
-    let vocabulary = loaded.plan.plugins.vocabulary();
-    let mut scenario = ScenarioNode::from_document(vocabulary, &loaded.document());
-    scenario.unset(&[ScenarioKeys::SMALL, ScenarioKeys::KB]);
-    pretty_toml_of(&scenario)
 }
 
 /// Loads the scenario of `plan` again with `overrides`. The scenario keys `seed`, `small`, `kb`

@@ -1,9 +1,10 @@
 //! The progress reports and the result of shrinking.
 
 use super::candidate::Counterexample;
-use super::layout::{COLUMNS_MAX, pretty_toml_of, toml_of};
-use super::node::ScenarioNode;
 use crate::studies::fingerprint::Fingerprint;
+use crate::studies::scenario_text::comment;
+use crate::studies::scenario_text::layout::{pretty_toml_of, toml_of};
+use crate::studies::scenario_text::node::ScenarioNode;
 use std::fmt;
 use std::path::{Path, PathBuf};
 use winstorm_base::{SimDuration, escape_controls};
@@ -165,12 +166,4 @@ impl ShrunkScenario {
             }
         }
     }
-}
-
-/// Wraps `text` into TOML comment lines.
-pub(crate) fn comment(text: &str) -> String {
-    text.split_whitespace().fold("#".to_string(), |comment, word| {
-        let is_full = comment.lines().last().map_or(0, str::len) + word.len() >= COLUMNS_MAX;
-        comment + if is_full { "\n# " } else { " " } + word
-    })
 }

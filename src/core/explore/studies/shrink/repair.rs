@@ -3,8 +3,8 @@
 //! The loader, which knows every protocol, finds the dangling references. Whatever it reports is
 //! removed too.
 
-use super::layout::toml_of;
-use super::node::{NodeForm, NodePath, ScenarioNode};
+use crate::studies::scenario_text::layout::toml_of;
+use crate::studies::scenario_text::node::{NodeForm, NodePath, ScenarioNode};
 use std::path::Path;
 use winstorm_language::document;
 use winstorm_language::document::{Item, Toml};

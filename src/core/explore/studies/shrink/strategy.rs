@@ -16,9 +16,7 @@ use super::derandomize::{
     boots_as_drawn, faults_as_drawn, fixed_ranges, losses_as_faults, random_values,
     workloads_as_drawn,
 };
-use super::layout::COLUMNS_MAX;
 use super::leftovers::{fewer_empty_subnets, fewer_mappings};
-use super::node::{NodeForm, ScenarioNode};
 use super::original::{controls_of, original};
 use super::outcome::{ScenarioSize, ShrinkError, ShrunkScenario, TriedChange};
 use super::search::{PANEL, Reduction, Shrinker};
@@ -26,6 +24,8 @@ use super::times::{earlier_ends, rounder_times, shorter_pauses};
 use super::trial::{Budget, ControlRun, OTHER_SEEDS, Trial};
 use crate::studies::diagnosis::Diagnosis;
 use crate::studies::runner::TrialRunner;
+use crate::studies::scenario_text::layout::COLUMNS_MAX;
+use crate::studies::scenario_text::node::{NodeForm, ScenarioNode};
 use std::cell::LazyCell;
 use std::sync::Arc;
 use winstorm_language::tables::ScenarioKeys;

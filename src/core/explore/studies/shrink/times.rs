@@ -1,7 +1,7 @@
 //! Reductions of time: an earlier end, shorter pauses, rounder numbers and small shifts.
 
 use super::candidate::{Candidate, Counterexample, PropertyKind};
-use super::node::{ACTION_LISTS, NodeForm, NodePath, ScenarioNode};
+use crate::studies::scenario_text::node::{ACTION_LISTS, NodeForm, NodePath, ScenarioNode};
 use winstorm_base::{RngStream, SimDuration, SimTime, sort_by_key};
 use winstorm_language::grammar::Kind;
 use winstorm_language::tables::{FaultKeys, ScenarioKeys};

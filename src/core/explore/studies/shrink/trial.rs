@@ -10,7 +10,6 @@
 
 use super::candidate::{BACKGROUND_LOSS_LABEL, Counterexample, PropertyKind};
 use super::causes::{has_same_configuration, is_same_cause};
-use super::node::ScenarioNode;
 use super::repair::load_repaired;
 use super::times::{time_at, time_form};
 use crate::run::RunOptions;
@@ -18,6 +17,7 @@ use crate::run::execution::early_end::EarlyEnd;
 use crate::studies::diagnosis::Diagnosis;
 use crate::studies::fingerprint::Fingerprint;
 use crate::studies::runner::{TrialError, TrialRunner};
+use crate::studies::scenario_text::node::ScenarioNode;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 use winstorm_base::{SimDuration, SimTime};

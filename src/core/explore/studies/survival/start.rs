@@ -1,7 +1,7 @@
 //! The state from which every case starts: the scenario without its own events, but with its defects.
 
 use crate::studies::ALL_INVARIANTS;
-use crate::studies::shrink::flattened;
+use crate::studies::scenario_text::flattened;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_language::tables::{HostKeys, ScenarioKeys};
