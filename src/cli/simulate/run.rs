@@ -17,9 +17,9 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex};
 use winstorm_base::SimTime;
 use winstorm_explore::{
-    Diagnosis, ExcerptRecorder, Investigation, RunOptions, Tracer, TrialError, TrialRunner,
-    confirm_fault_costs, explain_impact, exports, first_difference, read_tracked_values, run,
-    run_keeping_world, weigh_assumptions,
+    Diagnosis, ExcerptRecorder, Investigation, MetricDiagnosis, RunOptions, Tracer, TrialError,
+    TrialRunner, confirm_fault_costs, explain_impact, exports, first_difference,
+    read_tracked_values, run, run_keeping_world, weigh_assumptions,
 };
 use winstorm_report::{SummaryExtras, render_all};
 use winstorm_scenario::metrics::{ExpectationKind, ExpectationResult, RunResult, Verdict};
@@ -224,6 +224,17 @@ pub(crate) fn execute(
         };
         // If the user interrupts the diagnosis, the result is still printed.
         result.why = signals.interruptible_with(diagnose, || {
+            let _already_reported = write_and_show(&result);
+            true
+        });
+    }
+    if folder.is_some() && result.critical_path().is_none() && !stopped() {
+        let find_waits = || {
+            let diagnosis = MetricDiagnosis::of_headline(&plan, &result)?;
+            *world = None;
+            diagnosis.critical_path(&TrialRunner::new(1, &stopped)).ok()?
+        };
+        result.headline_path = signals.interruptible_with(find_waits, || {
             let _already_reported = write_and_show(&result);
             true
         });

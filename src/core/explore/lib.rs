@@ -34,7 +34,8 @@ pub use studies::assumptions::{
     weigh_assumptions, weigh_assumptions_with, weigh_assumptions_within,
 };
 pub use studies::diagnosis::{
-    Diagnosis, ExcerptRecorder, OnsetOptions, RowFilter, excerpt_around, explain_impact,
+    Diagnosis, ExcerptRecorder, MetricDiagnosis, OnsetOptions, RowFilter, excerpt_around,
+    explain_impact,
 };
 pub use studies::fault_costs::confirm_fault_costs;
 pub use studies::fingerprint::{FaultPhase, Fingerprint};

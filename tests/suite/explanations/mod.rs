@@ -11,4 +11,5 @@ mod name_causes;
 mod outages;
 mod plain_statements;
 mod role_causes;
+mod safe_fixes;
 mod same_cause;

@@ -145,6 +145,48 @@ fn a_shrunk_scenario_has_the_cause_of_the_original() {
     }
 }
 
+#[test]
+#[ignore = "shrinking needs hundreds of runs"]
+fn shrink_drops_a_fault_that_a_cause_names_but_the_failure_does_not_need() {
+    let hosts = r#"
+fault = [{ at = "110min", power_cut = "dns" }]
+host.dns = { on = "head", profile = "w2019", dns_server.zones = [{ name = "corp.example" }] }
+host.wins = { on = "head", wins = true }
+host.sql = { on = "head", nbt = { servers = ["wins"], scope = "LAB" } }
+host.client = { on = "branch", profile = "w10", nbt.servers = ["wins"], dns = { servers = ["dns"], domain = "corp.example" } }
+"#;
+    let (_folder, file) = temp_file("s.toml", &format!("{SITES}{LOOKUP}{hosts}"));
+    assert_eq!(first_cause(arg(&file))["fault"], "power_cut dns");
+    let small = output_of(0, &["shrink", arg(&file), "--budget", "1h"]);
+    assert!(small.contains("scope LAB") && !small.contains("power_cut"), "{small}");
+}
+
+#[test]
+#[ignore = "shrinking needs hundreds of runs"]
+fn shrink_drops_a_pause_during_a_longer_outage() {
+    let text = r#"
+title = "the primary fails before the secondary has caught up"
+duration = "30min"
+subnet.lan = "10.1.0.0/24"
+host."{a,b,files}" = { on = "lan", profile = "w2022" }
+step = [{ at = "2min", kill_cluster_service = "b" }]
+fault = [
+    { at = "3min 6s", power_cut = "a" },
+    { at = "5min", lasts = "20s", pause = "b" },
+]
+expect = [{ always = "short downtime", downtime = { group = "sales", at_most = "7min" } }]
+
+[cluster.prod]
+nodes = ["a", "b"]
+networks.lan = "all"
+file_share_witness = "files"
+group.sales.resource.ag.type = "availability-group"
+"#;
+    let (_folder, file) = temp_file("s.toml", text);
+    let small = output_of(0, &["shrink", arg(&file), "--budget", "1h"]);
+    assert!(small.contains("not synchronized") && !small.contains("pause ="), "{small}");
+}
+
 /// Returns scenarios, each with a hop on the path to its cause that a careless reduction loses.
 fn scenarios_with_hops() -> [(String, &'static str); 4] {
     let network = SITES.split("expect =").next().expect("a network");

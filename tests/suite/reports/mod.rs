@@ -9,3 +9,4 @@ mod misleading_results;
 mod run_reporting;
 mod summaries;
 pub(crate) mod tables;
+mod waits;

@@ -21,7 +21,7 @@ const PROGRAM_EVENT_COST: u64 = 100;
 pub struct TrialRunner<'a> {
     threads: usize,
     /// The machine's free memory in bytes, if that is known.
-    memory: Option<u64>,
+    pub(crate) memory: Option<u64>,
     stopped: &'a (dyn Fn() -> bool + Sync),
     progress: &'a (dyn Fn(TrialCounts) + Sync),
     counts: Mutex<TrialCounts>,

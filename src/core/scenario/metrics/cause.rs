@@ -194,7 +194,7 @@ pub struct Findings {
     pub fix: Vec<String>,
     /// The effect of `fix`, such as `the run passes`. Empty if there is no fix.
     pub fix_effect: String,
-    /// The [caveats](super::RunResult::caveats) of the run with `fix`.
+    /// What `fix` costs, followed by the [caveats](super::RunResult::caveats) of the run with it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fix_caveats: Vec<super::Caveat>,
 }

@@ -24,7 +24,8 @@ pub struct Caveat {
 pub enum CaveatKind {
     /// A verdict becomes worse.
     WorseVerdict,
-    /// A split brain or a violated invariant may damage data. Only a survival table has this kind.
+    /// A split brain, a violated invariant or a forced action may damage data. Only a survival table and
+    /// a tested fix have this kind.
     Integrity,
     /// A verdict becomes better.
     BetterVerdict,

@@ -119,9 +119,17 @@ pub struct RunResult {
     pub swarm: Option<SwarmResult>,
     /// The causes of the first failure, if requested.
     pub why: Option<Explanation>,
+    /// The waits that make up the first headline figure, if requested.
+    pub headline_path: Option<super::CriticalPath>,
 }
 
 impl RunResult {
+    /// Returns the waits that a report draws: those of the first failure, or else of the headline figure.
+    pub fn critical_path(&self) -> Option<&super::CriticalPath> {
+        let of_failure = self.why.as_ref().and_then(|why| why.findings.critical_path.as_ref());
+        of_failure.or(self.headline_path.as_ref())
+    }
+
     /// Converts the names in all texts to the characters of `page`.
     pub fn decode_names(&mut self, page: CodePage) {
         let verdicts = self.expectations.iter_mut().flat_map(|expectation| {

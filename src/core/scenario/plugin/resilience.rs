@@ -1,4 +1,5 @@
-//! What a plugin knows about keeping its services available. A survival table is built from this.
+//! What a plugin knows about keeping its services available. A survival table is built from this, and
+//! `why` judges by it whether a fix is safe.
 //!
 //! Steps are scenario text, so that a file can repeat every trial.
 
@@ -50,6 +51,13 @@ pub struct Resilience {
     pub recoveries: Option<FindRecoveries>,
     /// The usual changes to the configuration that may make failures less harmful.
     pub remedies: Vec<Remedy>,
+    /// The kind of each thing that protects a service, such as `checkpoint of resource shop`. A kind is
+    /// repeated for each thing of that kind, and `why` offers no fix that leaves fewer. What the plugin's
+    /// [`Topology`](crate::metrics::Topology) lists is counted anyway.
+    pub safeguards: Vec<String>,
+    /// For each setting that forces something, a clause that says what it can lose. `why` tries a
+    /// fix that adds one of them last.
+    pub risks: Vec<&'static str>,
     /// Codes of [causes](crate::metrics::Cause::code), each with one sentence that names no host or time.
     /// Of several causes of one outage, the one that is listed first is its reason.
     pub reasons: &'static [(&'static str, &'static str)],

@@ -354,6 +354,34 @@ pub(crate) fn start_switches(switches: &StartSwitches) -> String {
     words.join(", ")
 }
 
+/// Returns the [risks](winstorm_scenario::Resilience::risks) of starting the service with `switches`.
+pub(crate) fn risks_of(switches: &StartSwitches) -> Vec<&'static str> {
+    let mut risks = Vec::new();
+    if switches.force_quorum.is_some() {
+        risks.push(
+            "forcing quorum can lose the latest changes to the cluster's configuration, and lets two \
+             partitions run the same group",
+        );
+    }
+    if switches.fix_quorum {
+        risks.push(
+            "`fixquorum` starts a node without the quorum disk, which can lose changes to the cluster's \
+             configuration and split the cluster",
+        );
+    }
+    if switches.reset_quorum_log {
+        risks.push(
+            "`resetquorumlog` loses the changes to the cluster's configuration that the node's own copy lacks",
+        );
+    }
+    if switches.no_quorum_logging {
+        risks.push(
+            "`noquorumlogging` can lose the changes that are made while another node is down",
+        );
+    }
+    risks
+}
+
 /// Formats a version and its service pack, such as `NT 4.0 SP6`.
 pub(crate) fn describe_profile(profile: &ClusterProfile) -> String {
     let version = version_name(profile.version);

@@ -4,14 +4,21 @@ use crate::keys::plan::DnsPlanExt;
 use winstorm_language::document::quoted_list;
 use winstorm_scenario::{Plan, Resilience};
 
-/// Returns the step that empties the DNS caches of the users and of the servers, for a survival table.
+/// Returns the step that empties the DNS caches of the users and of the servers, for a survival table,
+/// and the replicas of the zones.
 pub(crate) fn resilience(plan: &Plan) -> Resilience {
+    let mut all = Resilience::default();
+    for zone in plan.dns_servers().flat_map(|(_, server)| server.zones.iter()) {
+        all.safeguards.extend(zone.replicas.iter().map(|_| "replica of a zone".to_string()));
+    }
+
     let mut hosts = plan.users();
     hosts.retain(|&host| plan.resolver_of(host).is_some());
     if hosts.is_empty() {
-        return Resilience::default();
+        return all;
     }
     hosts.extend(plan.dns_servers().map(|(host, _)| host));
     let names = quoted_list(hosts.iter().map(|&host| plan.name_of(host)));
-    Resilience { cache_flushes: vec![format!("flush_dns = {names}")], ..Resilience::default() }
+    all.cache_flushes.push(format!("flush_dns = {names}"));
+    all
 }

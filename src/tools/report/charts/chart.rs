@@ -66,6 +66,8 @@ pub struct Chart {
 pub(crate) enum Placement {
     /// At the top of the page.
     Lead,
+    /// Above the table of waits.
+    Waits,
     Network,
     #[default]
     Charts,

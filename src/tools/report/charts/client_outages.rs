@@ -1,11 +1,12 @@
 //! The stacked bars that split the longest outage of each kind of client into its phases.
 
-use super::canvas::{Anchor, Shape, text_width};
+use super::canvas::{Anchor, Colour, Shape, text_width};
 use super::chart::{Chart, Placement, WIDTH};
 use super::draw::{INK, MARGIN, PAPER, Plot, SOFT, TEXT, colour, grid, rect, shorten, text};
 use super::ticks;
 use crate::format::{duration, title_of};
 use crate::sections::clients::{LongestOutage, longest_outages, phases_of};
+use std::ops::Range;
 use winstorm_scenario::metrics::{OutagePhase, RunResult};
 
 /// The most kinds of client that the chart shows.
@@ -15,7 +16,7 @@ const LEGEND_Y: f64 = 88.0;
 const PLOT_TOP: f64 = 112.0;
 const BELOW_PLOT: f64 = 44.0;
 const ROW_HEIGHT: f64 = 52.0;
-const BAR_HEIGHT: f64 = 28.0;
+pub(super) const BAR_HEIGHT: f64 = 28.0;
 const NAMES_WIDTH: f64 = 310.0;
 const TOTALS_WIDTH: f64 = 170.0;
 const SMALL_TEXT: f64 = 12.0;
@@ -77,11 +78,24 @@ fn draw_bar(out: &mut Vec<Shape>, plot: &Plot, bar: &LongestOutage<'_>, y: f64) 
         let left = plot.x(elapsed);
         elapsed += length.as_secs_f64();
         let right = plot.x(elapsed);
-        rect(out, (left, y - BAR_HEIGHT / 2.0), (right, y + BAR_HEIGHT / 2.0), colour(index), 1.0);
-        let label = duration(length.as_secs_f64());
-        if text_width(&label, SMALL_TEXT) + SMALL_TEXT / 2.0 <= right - left {
-            text(out, ((left + right) / 2.0, y), &label, SMALL_TEXT, Anchor::Middle, PAPER);
-        }
+        segment(out, left..right, y, colour(index), &[duration(length.as_secs_f64())]);
     }
     text(out, (plot.x(elapsed) + 8.0, y), &bar.length(), TEXT, Anchor::Start, INK);
+}
+
+/// Draws the part of a bar between the positions `x`, centered on the height `y`, with the first of `labels`
+/// that fits.
+pub(super) fn segment(
+    out: &mut Vec<Shape>,
+    x: Range<f64>,
+    y: f64,
+    fill: Colour,
+    labels: &[String],
+) {
+    rect(out, (x.start, y - BAR_HEIGHT / 2.0), (x.end, y + BAR_HEIGHT / 2.0), fill, 1.0);
+    let fits =
+        |label: &&String| text_width(label, SMALL_TEXT) + SMALL_TEXT / 2.0 <= x.end - x.start;
+    if let Some(label) = labels.iter().find(fits) {
+        text(out, (x.start.midpoint(x.end), y), label, SMALL_TEXT, Anchor::Middle, PAPER);
+    }
 }

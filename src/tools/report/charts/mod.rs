@@ -12,3 +12,4 @@ mod paths;
 mod pixels;
 pub(crate) mod strips;
 pub(crate) mod ticks;
+pub(crate) mod waits;

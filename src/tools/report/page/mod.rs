@@ -47,8 +47,7 @@ pub(crate) fn page_with(
     plan: Option<&Plan>,
     charts: &[RenderedChart<'_>],
 ) -> String {
-    let lead = figures(charts, Placement::Lead);
-    let mut page = summary::document(result, &SummaryExtras::default(), &lead, PAGE);
+    let mut page = summary::document(result, &SummaryExtras::default(), charts, PAGE);
     if let Some(plan) = plan {
         about(&mut page, plan);
         page.section("network");

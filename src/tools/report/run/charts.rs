@@ -4,6 +4,7 @@ use crate::charts::browse_lists::browse_lists;
 use crate::charts::chart::{Chart, ChartKind, Placement, series_charts, with_unique_names};
 use crate::charts::client_outages::client_outages;
 use crate::charts::overview::overviews;
+use crate::charts::waits::waits;
 use crate::files::set::FileSet;
 use crate::format::title_of;
 use crate::map;
@@ -14,8 +15,8 @@ use winstorm_scenario::metrics::{RunResult, Subject};
 const MAIN_CHARTS_MAX: usize = 5;
 
 /// Returns the charts of a run: the outages of its clients, if they had any; the overviews, if the run
-/// has a fault or a step and recorded lanes; the delays of its browse lists; and
-/// the charts of its series and distributions.
+/// has a fault or a step and recorded lanes; the delays of its browse lists; the charts of its series and
+/// distributions; and the bar of its waits, if they are known.
 pub fn charts(result: &RunResult) -> Vec<Chart> {
     let others = series_charts(result);
     let leading = client_outages(result).into_iter().chain(overviews(result, &others));
@@ -25,6 +26,7 @@ pub fn charts(result: &RunResult) -> Vec<Chart> {
         charts.insert(place, chart);
     }
     charts.extend(others);
+    charts.extend(waits(result));
     with_unique_names(charts)
 }
 
@@ -51,8 +53,12 @@ pub(crate) fn charts_and_diagrams(
         });
         charts.sort_by_key(|chart| (chart.placement != Placement::Lead, !has_probe(chart)));
         diagrams.truncate(1);
+        // The bar belongs to the table of waits, and takes the place of no other chart.
+        let bar =
+            Vec::from_iter(charts.extract_if(.., |chart| chart.placement == Placement::Waits));
         let leading = charts.partition_point(|chart| chart.placement == Placement::Lead);
         charts.truncate(leading.max(MAIN_CHARTS_MAX - diagrams.len()));
+        charts.extend(bar);
     }
     with_unique_names([charts, diagrams].concat())
 }

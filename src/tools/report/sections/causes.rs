@@ -35,14 +35,6 @@ pub(crate) fn describe(out: &mut Document, why: &Explanation, is_detailed: bool)
     out.list(details.iter().map(|(label, text)| row![Paint::Dim.text(*label), text]).collect());
 }
 
-/// Appends the waits that make up the duration that failed, if the failure is explained as one.
-pub(crate) fn waits(out: &mut Document, why: &Explanation, full: bool) {
-    if let Some(path) = &why.findings.critical_path {
-        let listed = why.findings.causes.iter().flat_map(|cause| &cause.settings);
-        super::waits::section(out, path, listed.collect(), full);
-    }
-}
-
 /// Appends the most relevant events, unless [`describe`] has, and the limits of the analysis.
 pub(crate) fn relevant_events(out: &mut Document, why: &Explanation) {
     if !why.findings.causes.is_empty() && !why.brief.is_empty() {

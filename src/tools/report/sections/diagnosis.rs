@@ -4,8 +4,8 @@
 //! the `diff_*` functions serve `--diff`, and the `when_*` functions serve `--onset`. The parameter
 //! `full` stands for `--verbose`.
 
-use super::causes;
 use super::wording::brief;
+use super::{causes, waits};
 use crate::document::{Column, Document, Row, Text, row};
 use crate::format::{metric_label_in, title_of};
 use crate::style::{Paint, Style};
@@ -71,7 +71,7 @@ pub fn why_metric_text(
         } else {
             out.section("cause");
             causes::describe(&mut out, why, true);
-            causes::waits(&mut out, why, full);
+            waits::of_failure(&mut out, why, full);
         }
         out.section("improvement");
         causes::fix(&mut out, result, why, full);
@@ -102,7 +102,7 @@ pub(crate) fn further_commands(
 fn causes_and_events(out: &mut Document, why: &Explanation, full: bool) {
     out.section("cause");
     causes::describe(out, why, true);
-    causes::waits(out, why, full);
+    waits::of_failure(out, why, full);
     causes::relevant_events(out, why);
     let chain = if full {
         &why.all

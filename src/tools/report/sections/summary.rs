@@ -9,8 +9,9 @@
 use super::selection::{self, ShownFaults, ShownMetrics};
 use super::timeline::{self, describe_cost, fault_figures};
 use super::wording::{brief, count_verdicts, fault_time, mark, maximum, time};
-use super::{causes, caveats, clients, headline, impact};
-use crate::document::{Column, Document, Figure, Row, Text, TextKind, row};
+use super::{causes, caveats, clients, headline, impact, waits};
+use crate::charts::chart::{Placement, RenderedChart, figures};
+use crate::document::{Column, Document, Row, Text, TextKind, row};
 use crate::format::{clock, duration, grouped, metric_label_in, pluralize, title_of, value};
 use crate::limits::{Limits, fit, lines_shown};
 use crate::style::{Paint, Style};
@@ -69,12 +70,11 @@ pub fn impact_text(result: &RunResult, verbose: bool, style: Style) -> String {
     document.terminal_body(style)
 }
 
-/// Returns the sections that the summaries and the page of a run have in common. `lead` holds the charts
-/// with which a page opens.
+/// Returns the sections that the summaries and the page of a run have in common. Only a page has `charts`.
 pub(crate) fn document(
     result: &RunResult,
     extras: &SummaryExtras,
-    lead: &[Figure<'_>],
+    charts: &[RenderedChart<'_>],
     limits: Limits,
 ) -> Document {
     let facts = vec![
@@ -96,7 +96,7 @@ pub(crate) fn document(
     caveats::paragraphs(&mut out, &result.caveats, limits.verbose);
     impact::health(&mut out, &impacts);
     interruption_warning(&mut out, result);
-    out.figures(lead);
+    out.figures(&figures(charts, Placement::Lead));
     if let Some(swarm) = &result.swarm {
         out.paragraph(swarm.describe());
     }
@@ -109,6 +109,16 @@ pub(crate) fn document(
     clients::section(&mut out, result, limits);
     expectations(&mut out, result, limits);
     failure_causes(&mut out, result, limits);
+    if limits.is_page {
+        if let Some(path) = result.critical_path() {
+            let causes = result.why.as_ref().map_or(&[][..], |why| &why.findings.causes);
+            let bar = figures(charts, Placement::Waits);
+            waits::section(&mut out, path, causes, &bar, limits.verbose);
+        }
+        if let Some(why) = &result.why {
+            causes::relevant_events(&mut out, why);
+        }
+    }
     out.section("warnings");
     for warning in &result.warnings {
         out.paragraph(warning);
@@ -146,10 +156,6 @@ fn failure_causes(out: &mut Document, result: &RunResult, limits: Limits) {
     out.section_with("why", &why.failure.title());
     causes::describe(out, why, limits.is_page);
     causes::fix(out, result, why, limits.verbose);
-    if limits.is_page {
-        causes::waits(out, why, limits.verbose);
-        causes::relevant_events(out, why);
-    }
 }
 
 /// Appends the files that were written, and the commands with which to go on.

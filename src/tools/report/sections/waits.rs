@@ -1,31 +1,40 @@
 //! The table of the waits that make up a duration.
 
-use crate::document::{Column, Document, Text, TextKind, row};
+use crate::document::{Column, Document, Figure, Text, TextKind, row};
 use crate::format::duration;
 use crate::style::Paint;
 use std::cmp::Reverse;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, sort_by_key, sorted_by_key};
-use winstorm_scenario::metrics::{BlamedSetting, CriticalPath, Wait};
+use winstorm_scenario::metrics::{Cause, CriticalPath, Explanation, Wait};
 
 /// The most waits that are listed without `--verbose`.
 const WAITS_MAX: usize = 12;
 
-/// Appends the waits of `path` in the order of time. Unless `full` is set, the shortest of many are
-/// summed up in one line. Each setting is shown once, and not at all if it is among those that are `listed`.
-pub(crate) fn section<'a>(
+/// Appends the waits of the duration that failed, if `why` explains it as one.
+pub(crate) fn of_failure(out: &mut Document, why: &Explanation, full: bool) {
+    if let Some(path) = &why.findings.critical_path {
+        section(out, path, &why.findings.causes, &[], full);
+    }
+}
+
+/// Appends the waits of `path` in the order of time, below their `bar` if a page has one. Unless `full` is
+/// set, the shortest of many are summed up in one line. Each setting is shown once, and not at all if it
+/// has been shown with one of the `causes`.
+pub(crate) fn section(
     out: &mut Document,
-    path: &'a CriticalPath,
-    mut listed: Vec<&'a BlamedSetting>,
+    path: &CriticalPath,
+    causes: &[Cause],
+    bar: &[Figure<'_>],
     full: bool,
 ) {
+    let mut listed = Vec::from_iter(causes.iter().flat_map(|cause| &cause.settings));
     let mut shown = sorted_by_key(path.waits(), |wait| Reverse(wait.length));
     let rest = if full { Vec::new() } else { shown.split_off(shown.len().min(WAITS_MAX)) };
     sort_by_key(&mut shown, |wait| wait.from);
 
-    let bound = if path.is_lower_bound { "at least " } else { "" };
-    let total = duration(path.length().as_secs_f64());
-    out.section_with("waits", &format!("{} is {bound}{total}", path.subject));
+    out.section_with("waits", &total(path));
+    out.figures(bar);
     let mut rows = Vec::new();
     for wait in shown {
         let kind = TextKind::Time(wait.from.as_secs_f64());
@@ -48,6 +57,12 @@ pub(crate) fn section<'a>(
         let sum = duration(sum.as_secs_f64());
         out.paragraph(format!("and {count}, {sum} in all (use --verbose)"));
     }
+}
+
+/// Returns a clause such as `the downtime of group app is at least 20 min`.
+pub(crate) fn total(path: &CriticalPath) -> String {
+    let bound = if path.is_lower_bound { "at least " } else { "" };
+    format!("{} is {bound}{}", path.subject, duration(path.length().as_secs_f64()))
 }
 
 /// Returns the reason for `wait`, or says that none is known.

@@ -10,3 +10,5 @@ pub(crate) mod tallies;
 pub(crate) mod tracking;
 mod violation;
 mod wording;
+
+pub(crate) use violation::subjects_of;

@@ -104,7 +104,7 @@ impl Expectation {
 }
 
 /// Returns the hosts and objects in the name of a metric, such as the server of `server.hub.pulls`.
-fn subjects_of(metric: &MetricCondition, plan: &Plan) -> Offenders {
+pub(crate) fn subjects_of(metric: &MetricCondition, plan: &Plan) -> Offenders {
     let mut subjects = Offenders::default();
     let Some(definition) = metric.definition else { return subjects };
     let parts = definition.parts(&metric.name).unwrap_or_default();

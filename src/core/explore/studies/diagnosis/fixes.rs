@@ -8,8 +8,12 @@
 //! change counts as a fix only if [`Diagnosis::effect_of`] accepts it, because a run can also pass
 //! by testing less. A setting is named by a path such as `host.NAME.KEY`, whose first two keys
 //! select the host or object.
+//!
+//! [`Safety`] rules out the changes that take a safeguard away or make a single failure fatal. A change
+//! that forces something is put off until all others have failed.
 
 use super::failure::Diagnosis;
+use super::safety::{Cost, Safety};
 use crate::run::RunOptions;
 use crate::studies::runner::TrialError;
 use std::sync::Arc;
@@ -20,7 +24,8 @@ use winstorm_language::tables::{HostKeys, ScenarioKeys, ServiceKeys};
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
 use winstorm_scenario::metrics::lookups::{FAILED, SUCCESS};
 use winstorm_scenario::metrics::{
-    BlamedSetting, Cause, CauseKind, ExpectationResult, Findings, Origin, RunResult, Verdict,
+    BlamedSetting, Cause, CauseKind, Caveat, ExpectationResult, Findings, Origin, RunResult,
+    Verdict,
 };
 use winstorm_scenario::{Plan, is_replaced, keys_of, path_of};
 
@@ -84,6 +89,8 @@ struct Change {
 struct Fix {
     overrides: Vec<String>,
     effect: String,
+    /// What the change costs beyond the run of `attempt`.
+    costs: Vec<Caveat>,
     attempt: Attempt,
 }
 
@@ -126,12 +133,24 @@ pub(super) struct Trials<'a> {
     left: usize,
     /// The number of changes that were not tried for lack of budget.
     untried: usize,
+    safety: Safety<'a>,
+    /// The overrides that force something, each with its plan. The budget has paid for their runs.
+    forcing: Vec<(Vec<String>, Arc<Plan>)>,
+    /// A clause about each change that helps, but is not offered because of the harm that it does.
+    refusals: Vec<String>,
 }
 
 impl<'a> Trials<'a> {
     pub(super) fn new(diagnosis: &'a Diagnosis<'a>) -> Trials<'a> {
         let least = if diagnosis.is_quick { 0 } else { TRIALS_MIN };
-        Trials { diagnosis, left: diagnosis.trial_runs().clamp(least, TRIALS_MAX), untried: 0 }
+        Trials {
+            diagnosis,
+            left: diagnosis.trial_runs().clamp(least, TRIALS_MAX),
+            untried: 0,
+            safety: Safety::new(diagnosis),
+            forcing: Vec::new(),
+            refusals: Vec::new(),
+        }
     }
 
     /// Adds a fix and further causes to `findings`, and returns remarks on what was tried.
@@ -160,14 +179,21 @@ impl<'a> Trials<'a> {
                 fix = self.search(diagnosis.reversals(), causes, &mut Vec::new())?.or(fix);
             }
         }
-        if let Some(Fix { overrides, mut effect, attempt }) = fix {
+        if fix.is_none() {
+            fix = self.force()?;
+        }
+        if let Some(Fix { overrides, mut effect, costs, attempt }) = fix {
             if evades(&overrides, causes, diagnosis.plan) {
                 effect += " (a workaround, which does not correct the cause at its origin)";
             }
             findings.fix = overrides;
             findings.fix_effect = effect;
-            findings.fix_caveats = diagnosis.weighed(&attempt.plan, &attempt.result)?.caveats;
-        } else if self.untried > 0 {
+            findings.fix_caveats = costs;
+            findings.fix_caveats.extend(diagnosis.weighed(&attempt.plan, &attempt.result)?.caveats);
+            return Ok(remarks);
+        }
+        remarks.extend(self.refusals.into_iter().next());
+        if self.untried > 0 {
             let count = pluralize(self.untried as u64, "change");
             let more = if self.diagnosis.is_quick { "; `why` tries more" } else { "" };
             remarks.push(format!("{count} to the settings not tried, to save time{more}"));
@@ -195,7 +221,7 @@ impl<'a> Trials<'a> {
                 }
                 let Some(attempt) = self.attempt(&overrides)? else { continue };
                 if let Some(effect) = diagnosis.effect_of(&attempt.plan, &attempt.result) {
-                    best = Some(Fix { overrides, effect, attempt });
+                    best = self.offer(overrides, effect, attempt)?.or(best);
                 } else if depth < DEPTH_MAX && cause.candidates.contains(&candidate) {
                     // Removing a setting is a blind guess, which often creates a cause of its own.
                     insufficient.push(Insufficient { cause, candidate, overrides, attempt });
@@ -243,8 +269,8 @@ impl<'a> Trials<'a> {
                 later.retain(|change| !candidate.contains(change));
                 if let Some(alone) = self.attempt(&later)?
                     && let Some(effect) = diagnosis.effect_of(&alone.plan, &alone.result)
+                    && let Some(fix) = self.offer(later, effect, alone)?
                 {
-                    let fix = Fix { overrides: later, effect, attempt: alone };
                     return Ok(Repair { uncovered: Vec::new(), fix: Some(fix) });
                 }
                 return Ok(Repair { uncovered: revealed, fix: Some(fix) });
@@ -330,6 +356,9 @@ impl<'a> Trials<'a> {
             {
                 continue;
             }
+            let Some(fix) = self.offer(overrides, effect, Attempt { plan, result })? else {
+                continue;
+            };
             let mut blamed = causes.iter().flat_map(|cause| &cause.settings);
             if !blamed.any(|setting| paths.contains(&setting.path)) {
                 let cause = cause_found_by_trial(diagnosis.plan, paths, &description);
@@ -337,9 +366,9 @@ impl<'a> Trials<'a> {
                 let diagnosed = causes.iter().take_while(|cause| !cause.is_found_by_trial());
                 causes.insert(diagnosed.count(), cause);
             }
-            return Ok(Some(Fix { overrides, effect, attempt: Attempt { plan, result } }));
+            return Ok(Some(fix));
         }
-        if tried > 0 && causes.is_empty() {
+        if tried > 0 && causes.is_empty() && self.refusals.is_empty() {
             let count = pluralize(tried, "setting");
             remarks.push(format!("removed or inverted {count}, one at a time; none of them helps"));
         }
@@ -362,13 +391,61 @@ impl<'a> Trials<'a> {
         Ok(true)
     }
 
-    /// Runs the scenario with `overrides`, unless they are invalid or the budget is spent.
+    /// Returns the first of the changes that force something and that is a fix, once all others have failed.
+    fn force(&mut self) -> Result<Option<Fix>, TrialError> {
+        let diagnosis = self.diagnosis;
+        // One of the changes that the budget has left out might serve as well.
+        if self.untried > 0 {
+            self.untried += self.forcing.len();
+            return Ok(None);
+        }
+        for (overrides, plan) in std::mem::take(&mut self.forcing) {
+            let result = diagnosis.trial(&plan, RunOptions::default())?;
+            if let Some(effect) = diagnosis.effect_of(&plan, &result)
+                && let Some(fix) = self.offer(overrides, effect, Attempt { plan, result })?
+            {
+                return Ok(Some(fix));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Returns the change by `overrides`, which has had `effect` in `attempt`, as a fix with its costs.
+    /// Returns `None` if the change makes a single failure fatal.
+    fn offer(
+        &mut self,
+        overrides: Vec<String>,
+        effect: String,
+        attempt: Attempt,
+    ) -> Result<Option<Fix>, TrialError> {
+        match self.safety.cost_of(&overrides)? {
+            Cost::Bearable(caveats) => {
+                let costs = [self.safety.new_risks(&attempt.plan), caveats].concat();
+                Ok(Some(Fix { overrides, effect, costs, attempt }))
+            }
+            Cost::Fatal(harm) => {
+                let change = overrides.join(" and ");
+                self.refusals.push(format!("{change} helps, but is not offered, because {harm}"));
+                Ok(None)
+            }
+        }
+    }
+
+    /// Runs the scenario with `overrides`, unless they are invalid, they take a safeguard away, or the
+    /// budget is spent. Overrides that force something are left to [`Trials::force`].
     fn attempt(&mut self, overrides: &[String]) -> Result<Option<Attempt>, TrialError> {
         if !self.spend() {
             return Ok(None);
         }
         let Ok(plan) = self.diagnosis.plan.with_overrides(overrides) else { return Ok(None) };
         let plan = Arc::new(plan);
+        if !self.safety.is_kept_by(&plan) {
+            return Ok(None);
+        }
+        if !self.safety.new_risks(&plan).is_empty() {
+            self.forcing.push((overrides.to_vec(), plan));
+            return Ok(None);
+        }
         let result = self.diagnosis.trial(&plan, RunOptions::default())?;
         Ok(Some(Attempt { plan, result }))
     }

@@ -10,17 +10,34 @@ use winstorm_scenario::metrics::{Cause, Findings, Origin};
 /// Returns `true` if the investigation of a smaller scenario, `now`, agrees with the investigation
 /// `then` of the original scenario.
 ///
-/// Both must have the same causes: the same reasons at the same stage of the path, at hosts
+/// Both must have the same [`main_causes`]: the same reasons at the same stage of the path, at hosts
 /// with the same roles, and with the same values of the settings that the original gives and that
 /// are to blame. If the original has no known cause, the hosts that were examined must remain.
 pub(super) fn is_same_cause(now: &Findings, then: &Findings) -> bool {
     let roles = |findings: &Findings| {
         SortedSet::from_iter(findings.ruled_out.iter().map(|hop| role_of(&hop.host).to_string()))
     };
-    now.causes.len() >= then.causes.len()
-        && then.causes.iter().all(|old| now.causes.iter().any(|new| keeps(new, old)))
-        && now.causes.iter().all(|new| then.causes.iter().any(|old| keeps(new, old)))
-        && (!then.causes.is_empty() || roles(now) == roles(then))
+    let (new_causes, old_causes) = (main_causes(now), main_causes(then));
+    new_causes.len() >= old_causes.len()
+        && old_causes.iter().all(|old| new_causes.iter().any(|new| keeps(new, old)))
+        && new_causes.iter().all(|new| old_causes.iter().any(|old| keeps(new, old)))
+        && (!old_causes.is_empty() || roles(now) == roles(then))
+}
+
+/// Returns the causes that make a failure what it is.
+///
+/// Of the causes of an outage, only those with the greatest role count: a blocker, or else the longest
+/// delay. A cause that merely names a fault counts only if no other is left. Whether the failure needs
+/// a fault shows in the run without it.
+fn main_causes(findings: &Findings) -> Vec<&Cause> {
+    let main_role = findings.causes.iter().map(|cause| cause.role).max().flatten();
+    let mut causes = Vec::from_iter(&findings.causes);
+    causes.retain(|cause| cause.role.is_none() || cause.role == main_role);
+    let only_names_fault = |cause: &Cause| cause.fault.is_some() && cause.settings.is_empty();
+    if !causes.iter().all(|cause| only_names_fault(cause)) {
+        causes.retain(|cause| !only_names_fault(cause));
+    }
+    causes
 }
 
 /// Returns `true` if both causes have the same code, at hosts with the same role.
@@ -88,4 +105,66 @@ pub(super) fn has_same_configuration(
     };
     now.children_of(ScenarioKeys::HOST).iter().all(is_unchanged)
         && (!with_network || [ScenarioKeys::ROUTER, ScenarioKeys::LINK].into_iter().all(has_same))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use winstorm_base::SimDuration;
+    use winstorm_scenario::metrics::{CauseKind, CauseRole};
+
+    fn cause(code: &'static str) -> Cause {
+        Cause::new(code, CauseKind::Event, "node".into(), String::new())
+    }
+
+    fn fault(code: &'static str) -> Cause {
+        Cause { fault: Some(code.into()), ..cause(code) }
+    }
+
+    fn delay(seconds: u64, cause: Cause) -> Cause {
+        Cause { role: Some(CauseRole::Delay(SimDuration::from_secs(seconds))), ..cause }
+    }
+
+    fn trigger(cause: Cause) -> Cause {
+        Cause { role: Some(CauseRole::Trigger), ..cause }
+    }
+
+    fn is_same(now: &[Cause], then: &[Cause]) -> bool {
+        let findings = |causes: &[Cause]| Findings { causes: causes.into(), ..Findings::default() };
+        is_same_cause(&findings(now), &findings(then))
+    }
+
+    #[test]
+    fn only_the_longest_delay_of_an_outage_must_remain() {
+        let then = [
+            delay(900, cause("stale-replica")),
+            delay(20, fault("paused")),
+            delay(10, cause("detection")),
+            trigger(fault("power-cut")),
+        ];
+        assert!(is_same(&[delay(400, cause("stale-replica")), trigger(fault("crash"))], &then));
+        assert!(!is_same(&then[1..], &then));
+        assert!(!is_same(
+            &[delay(60, cause("detection")), delay(1, cause("stale-replica"))],
+            &then
+        ));
+    }
+
+    #[test]
+    fn a_fault_need_not_be_named_if_another_cause_explains_the_failure() {
+        assert!(is_same(&[cause("no-partner")], &[fault("paused"), cause("no-partner")]));
+        assert!(!is_same(&[fault("paused")], &[fault("paused"), cause("no-partner")]));
+
+        let effect_and_fault = [delay(30, cause("detection")), delay(30, fault("partition"))];
+        assert!(is_same(&effect_and_fault[..1], &effect_and_fault));
+    }
+
+    #[test]
+    fn faults_must_remain_if_they_are_the_explanation() {
+        assert!(!is_same(&[fault("paused")], &[fault("paused"), fault("power-cut")]));
+        assert!(!is_same(&[trigger(fault("crash"))], &[trigger(fault("power-cut"))]));
+
+        let long_pause = [delay(900, fault("paused")), delay(10, cause("detection"))];
+        assert!(!is_same(&long_pause[1..], &long_pause));
+    }
 }

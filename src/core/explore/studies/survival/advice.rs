@@ -4,12 +4,13 @@
 //! single failures are judged as thoroughly as those of the table.
 
 use super::bench::Bench;
-use super::judge::{Judge, Judged};
+use super::judge::{Context, Judge, Judged};
 use super::rows::Fold;
 use super::setting::Setting;
 use super::start::{Remarks, contributions, defects, overrides_in};
 use crate::studies::results::survival::{
-    Advice, Case, Change, Effect, Outcome, Section, Survival, SurvivalRow, SurvivalTable,
+    Advice, Case, Change, Column, Effect, Outcome, RowCaveat, Section, Survival, SurvivalRow,
+    SurvivalTable,
 };
 use crate::studies::runner::TrialError;
 use std::cmp::Reverse;
@@ -17,7 +18,7 @@ use std::sync::Arc;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, sort_by_key};
 use winstorm_scenario::metrics::CaveatKind;
-use winstorm_scenario::{AssumptionKind, Plan, Remedy, Variation};
+use winstorm_scenario::{Assumption, AssumptionKind, Edit, Plan, Remedy, Variation};
 
 /// The number of survived pairs after which the gain of a remedy is examined again.
 const BATCH_SIZE: usize = 32;
@@ -32,13 +33,20 @@ struct Candidate {
 
 /// A case of the scenario with a remedy.
 #[derive(Clone)]
-struct Comparison<'a> {
-    case: Case,
+pub(super) struct Comparison<'a> {
+    pub case: Case,
     title: String,
     /// The row and the result without the remedy, or `None` for a part that the remedy adds.
     before: Option<(usize, &'a Judged)>,
     /// Whether this is a pair that was survived, and not the worst of its row.
     is_further_pair: bool,
+}
+
+/// A caveat that holds only with a remedy.
+pub(crate) struct NewCaveat {
+    /// A list of the titles of the cases that have it.
+    pub cases: String,
+    pub caveat: RowCaveat,
 }
 
 /// Simulates the remedies, and enters them in `table`, whose rows are `folds`.
@@ -50,10 +58,7 @@ pub(super) fn try_remedies(
     table: &mut SurvivalTable,
 ) -> Result<(), TrialError> {
     let Judge { context, bench, .. } = judge;
-    // A run with pinned groups has no doubt about their owners, so this one supplies those assumptions.
-    let mut common = bench.try_case(Case::Alone { first: 0 }, context.runner)?.assumptions;
-    common.retain(|assumption| assumption.kind == AssumptionKind::Owner);
-    common.extend_from_slice(&judge.common);
+    let common = common_assumptions(judge)?;
 
     let mut offered = Vec::new();
     for Candidate { variation, drawback, is_repair } in candidates(context.quiet, bench) {
@@ -65,19 +70,11 @@ pub(super) fn try_remedies(
             caveats: Vec::new(),
             effects: Vec::new(),
         };
-        let edits = [&bench.healthy.pins[..], &variation.edits].concat();
-        let tried = Bench::new(context.quiet, &edits, bench.setting.clone(), context.runner)
-            .and_then(|changed| {
-                advice.caveats.extend(
-                    changed
-                        .slow_clients
-                        .iter()
-                        .filter(|text| !bench.slow_clients.contains(text))
-                        .cloned(),
-                );
-                let judge = Judge::new(context, Arc::new(changed), edits, common.clone());
-                try_remedy(&judge, bench, folds, kinds, table, &mut advice)
-            });
+        let tried = judge_of_change(context, bench, &variation.edits, &common).and_then(|judge| {
+            advice.caveats.clone_from(&judge.bench.slow_clients);
+            advice.caveats.retain(|text| !bench.slow_clients.contains(text));
+            try_remedy(&judge, bench, folds, kinds, table, &mut advice)
+        });
         match tried {
             Err(TrialError::Invalid(why)) => {
                 table
@@ -110,6 +107,28 @@ pub(super) fn try_remedies(
     Ok(())
 }
 
+/// Returns the assumptions of every case of a changed scenario. `judge` is that of the unchanged one.
+pub(super) fn common_assumptions(judge: &Judge<'_>) -> Result<Vec<Assumption>, TrialError> {
+    // A run with pinned groups has no doubt about their owners, so this one supplies those assumptions.
+    let unpinned = judge.bench.try_case(Case::Alone { first: 0 }, judge.context.runner)?;
+    let mut common = unpinned.assumptions;
+    common.retain(|assumption| assumption.kind == AssumptionKind::Owner);
+    common.extend_from_slice(&judge.common);
+    Ok(common)
+}
+
+/// Returns the judge of the scenario with `edits`, in which every group starts where it is on `bench`.
+pub(super) fn judge_of_change<'a>(
+    context: &'a Context<'a>,
+    bench: &Bench,
+    edits: &[Edit],
+    common: &[Assumption],
+) -> Result<Judge<'a>, TrialError> {
+    let edits = [&bench.healthy.pins[..], edits].concat();
+    let changed = Bench::new(context.quiet, &edits, bench.setting.clone(), context.runner)?;
+    Ok(Judge::new(context, Arc::new(changed), edits, common.to_vec()))
+}
+
 /// Returns the repairs of defects, the remedies of all plugins, and the combination of the partial ones.
 fn candidates(quiet: &Plan, bench: &Bench) -> Vec<Candidate> {
     let mut all = Vec::new();
@@ -139,12 +158,12 @@ fn candidates(quiet: &Plan, bench: &Bench) -> Vec<Candidate> {
 
 /// Returns the cases to try on the bench `changed`: every single failure, the worst pair of each row of
 /// pairs, the pairs that were survived, and the failure of each part that only that bench has.
-fn comparisons<'a>(
+pub(super) fn comparisons<'a>(
     bench: &Bench,
     changed: &Bench,
     folds: &'a [Fold],
-    table: &SurvivalTable,
 ) -> Vec<Comparison<'a>> {
+    let labels = Vec::from_iter(bench.failures.iter().map(|failure| failure.label.clone()));
     let mut all = Vec::new();
     for (row, fold) in folds.iter().enumerate() {
         for (index, judged) in fold.cases.iter().enumerate() {
@@ -157,7 +176,7 @@ fn comparisons<'a>(
             if let Some(case) = changed.counterpart(judged.case, bench) {
                 all.push(Comparison {
                     case,
-                    title: judged.case.title(&table.failures),
+                    title: judged.case.title(&labels),
                     before: Some((row, judged)),
                     is_further_pair,
                 });
@@ -197,18 +216,18 @@ fn try_remedy(
             judge.judge(comparison.case, given, &[])
         })
     };
-    let all = comparisons(original, &judge.bench, folds, table);
+    let all = comparisons(original, &judge.bench, folds);
     let (further, mut comparisons): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|one| one.is_further_pair);
     let mut results = try_briefly(&comparisons)?;
-    advice.effects = effects(&comparisons, &results, table);
+    advice.effects = effects(&comparisons, &results, &table.columns);
     // What cures one pair often breaks its mirror image, which may be any of those that were survived.
     if Merit::of(&advice.effects, &table.rows).is_some_and(|merit| merit.pairs_cured > 0) {
         // These pairs cannot be cured, so they cannot give back a net gain that they have taken.
         for batch in further.chunks(BATCH_SIZE) {
             results.extend(try_briefly(batch)?);
             comparisons.extend_from_slice(batch);
-            advice.effects = effects(&comparisons, &results, table);
+            advice.effects = effects(&comparisons, &results, &table.columns);
             if Merit::of(&advice.effects, &table.rows).is_none() {
                 break;
             }
@@ -222,29 +241,31 @@ fn try_remedy(
         Case::Alone { .. } if !kinds.is_empty() => judge.judge(brief.case, &[], kinds),
         _ => Ok(brief.clone()),
     })?;
-    advice.effects = effects(&comparisons, &results, table);
-    advice.caveats.splice(0..0, new_caveats(&comparisons, &results));
+    advice.effects = effects(&comparisons, &results, &table.columns);
+    let caveats = new_caveats(&comparisons, &results);
+    let texts =
+        caveats.iter().map(|NewCaveat { cases, caveat }| format!("{cases}: {}", caveat.text));
+    advice.caveats.splice(0..0, texts);
     Ok(())
 }
 
-/// Returns how the `results` of `comparisons` differ from those of `table`, the worst side effect first.
-fn effects(
+/// Returns how the `results` of `comparisons` differ from the earlier ones, the worst side effect first.
+pub(super) fn effects(
     comparisons: &[Comparison<'_>],
     results: &[Judged],
-    table: &SurvivalTable,
+    columns: &[Column],
 ) -> Vec<Effect> {
-    let harmless = Outcome::harmless(&table.columns);
+    let harmless = Outcome::harmless(columns);
     let mut all = Vec::new();
     for (Comparison { title, before, .. }, after) in comparisons.iter().zip(results) {
         let row = before.map(|(row, _)| row);
         let worst_before = before.map_or(&harmless, |(_, before)| &before.worst.outcome);
-        let mut effects =
-            after.worst.outcome.effects_since(worst_before, title, row, &table.columns);
+        let mut effects = after.worst.outcome.effects_since(worst_before, title, row, columns);
         // Harm to the cluster as it stands counts even if another owner was as badly off before.
         if let Some((_, before)) = before
             && after.plain.worst_if.is_empty()
         {
-            let mut harm = after.plain.effects_since(&before.plain, title, row, &table.columns);
+            let mut harm = after.plain.effects_since(&before.plain, title, row, columns);
             harm.retain(|new| {
                 new.change.is_harm() && effects.iter().all(|known| known.change > new.change)
             });
@@ -259,8 +280,8 @@ fn effects(
     all
 }
 
-/// Returns each caveat that `results` have only with a remedy, after the cases that have it.
-fn new_caveats(comparisons: &[Comparison<'_>], results: &[Judged]) -> Vec<String> {
+/// Returns each caveat that `results` have only with a remedy.
+pub(super) fn new_caveats(comparisons: &[Comparison<'_>], results: &[Judged]) -> Vec<NewCaveat> {
     let mut cases: SortedMap<_, Vec<&str>> = SortedMap::new();
     for (Comparison { title, before, .. }, after) in comparisons.iter().zip(results) {
         for caveat in &after.worst.outcome.caveats {
@@ -275,10 +296,11 @@ fn new_caveats(comparisons: &[Comparison<'_>], results: &[Judged]) -> Vec<String
             }
         }
     }
-    cases
-        .into_iter()
-        .map(|(caveat, cases)| format!("{}: {}", abbreviate_list(cases), caveat.text))
-        .collect()
+    let mut all = Vec::new();
+    for (caveat, cases) in cases {
+        all.push(NewCaveat { cases: abbreviate_list(cases), caveat: caveat.clone() });
+    }
+    all
 }
 
 /// The worth of a remedy. Each number counts gains less losses, and outweighs the fields after it. Single

@@ -8,6 +8,8 @@
 //! | repeat it with other owners, luck and guesses | [`judge`] |
 //! | do so for pairs, and fold like cases into rows | [`pairs`], [`rows`] |
 //! | try the remedies | [`advice`] |
+//!
+//! [`singles`] takes the same steps for the fix that `why` has found.
 
 mod advice;
 mod bench;
@@ -19,9 +21,12 @@ mod observation;
 mod pairs;
 mod rows;
 mod setting;
+mod singles;
 mod start;
 
 pub use judge::FinishedCase;
+pub(crate) use singles::{SideEffects, SingleFailures};
+pub(crate) use start::contributions;
 
 use super::parts::inventory;
 use super::plan_digest::plan_digest;

@@ -23,7 +23,7 @@ pub(super) struct Remarks {
 }
 
 /// Returns the contribution of each plugin to the survival table of `plan`.
-pub(super) fn contributions(plan: &Plan) -> Vec<Resilience> {
+pub(crate) fn contributions(plan: &Plan) -> Vec<Resilience> {
     plan.plugins.iter().map(|plugin| (plugin.reporting.resilience)(plan)).collect()
 }
 

@@ -6,6 +6,7 @@ mod recovery;
 mod remedies;
 
 use crate::host::resources::can_crash;
+use crate::keys::describe::risks_of;
 use crate::keys::grammar::ClusterKeys;
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
 use crate::machines::config::{FIRST_OWNER_WAIT, HostRecord, ResourceConfig, ResourceKind};
@@ -135,8 +136,31 @@ pub(crate) fn resilience(plan: &Plan) -> Resilience {
         all.client_delay = all.client_delay.max(longest_ttl(cluster));
         all.maintenance.extend(cluster.hosts.iter().map(|&host| maintenance(plan, cluster, host)));
         all.remedies.extend(remedies::remedies(plan, cluster));
+        all.safeguards.extend(safeguards(cluster));
+        all.risks.extend(risks_of(&cluster.switches));
         all.defects.extend(paused_nodes(plan, cluster));
         all.application_failures.extend(application_failures(plan, cluster));
+    }
+    all
+}
+
+/// Returns the [safeguards](Resilience::safeguards) of `cluster`.
+fn safeguards(cluster: &ClusterPlan) -> Vec<String> {
+    let ClusterPlan { name, config, .. } = cluster;
+    let mut all = Vec::new();
+    if config.witness_kind().is_some() || config.quorum_disk().is_some() {
+        all.push(format!("witness or quorum disk of {name}"));
+    }
+    for network in &config.networks {
+        if network.is_internal() {
+            all.push(format!("heartbeat network of {name}"));
+        }
+    }
+    for resource in &config.resources {
+        all.push(format!("resource of {name}"));
+        for _ in &resource.checkpoints {
+            all.push(format!("checkpoint of {name}/{}", resource.name));
+        }
     }
     all
 }
