@@ -63,6 +63,7 @@ impl<'a> TraceFiles<'a> {
         let [mut takes, mut sends, mut loses, mut incidents] = [const { Vec::new() }; 4];
         for mark in line.packet_events {
             match *mark {
+                PacketEvent::Queued { .. } => {}
                 PacketEvent::Taken { message, by } => {
                     self.perfetto.received(event.time, message, by)?;
                     takes.push(json!({ "message": message, "by": name(by) }));

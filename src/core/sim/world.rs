@@ -656,7 +656,10 @@ impl World {
     pub(super) fn receive(&mut self, h: usize, packet: PacketHandle, sched: &mut Kernel) {
         let host = &mut self.hosts[h];
         match host.state {
-            HostState::Paused if host.parked.len() < PARKED_MAX => return host.parked.push(packet),
+            HostState::Paused if host.parked.len() < PARKED_MAX => {
+                self.net.mark_queued(packet, ActorId(h as u32));
+                return host.parked.push(packet);
+            }
             HostState::Paused => return self.drop_packet(packet, DropCause::QueueFull),
             HostState::Off | HostState::Booting => {
                 return self.drop_packet(packet, DropCause::InterfaceDown);
@@ -835,6 +838,7 @@ impl World {
             // A host without a modelled processor responds immediately.
             return self.serve(h, queued, sched);
         };
+        self.net.mark_queued(queued.packet, ActorId(h as u32));
         if let Err(QueuedPacket { packet, .. }) = hardware.cpu.submit(work, bytes, queued) {
             self.drop_packet(packet, DropCause::QueueFull);
             return self.emit(h, HostEventKind::QueueFull, sched);

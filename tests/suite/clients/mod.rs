@@ -11,7 +11,7 @@ mod browse_lists;
 mod comparison;
 mod estimate;
 mod faults;
-mod generator;
+pub(crate) mod generator;
 mod group_figures;
 mod name_figures;
 mod observations;

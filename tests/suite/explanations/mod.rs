@@ -8,6 +8,7 @@ mod failure_data;
 mod kb_causes;
 mod measured_models;
 mod name_causes;
+mod name_waits;
 mod outages;
 mod plain_statements;
 mod role_causes;

@@ -39,7 +39,7 @@ fn traced(plan: Plan, until: Option<SimTime>) -> (RunResult, Vec<Sent>) {
                     });
                 }
                 PacketEvent::Taken { message, .. } => all[*message as usize - 1].taken.push(at),
-                PacketEvent::Lost { .. } => {}
+                PacketEvent::Queued { .. } | PacketEvent::Lost { .. } => {}
             }
         }
     };

@@ -345,6 +345,7 @@ fn evaluate(
         mut warnings,
         impact,
         failovers: _,
+        longest_failovers,
         name_servers_answered: _,
     } = readings;
 
@@ -396,6 +397,7 @@ fn evaluate(
         zeros: metrics.split_off(measured),
         metrics,
         headlines,
+        longest_failovers,
         list_updates,
         storms: plan.storms().filter(|storm| storm.from <= end).collect(),
         evaluated_lookups: EVALUATED_RESULTS

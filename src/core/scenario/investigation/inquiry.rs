@@ -1,19 +1,17 @@
 //! An inquiry into a failure, and the questions that any protocol can ask or answer.
 
-use crate::metrics::faults::{FAILOVER, FAILOVER_TIME};
 use crate::metrics::values::slug;
 use crate::metrics::{
-    Cause, CauseKind, CauseRole, ClusteredService, CriticalPath, Findings, Hop, Readings, Violation,
+    Cause, CauseKind, CauseRole, ClusteredService, CriticalPath, Findings, Hop, LongestFailover, Readings, Violation,
 };
-use crate::observation::condition::{ConditionEvaluation, View};
+use crate::observation::condition::View;
 use crate::observation::host_history::HostOutage;
 use crate::runtime::occurrence::Occurrence;
 use crate::wording::amounts::clock;
 use crate::world::types::Port;
 use std::any::Any;
 use std::net::Ipv4Addr;
-use winstorm_base::SimTime;
-use winstorm_language::limits::LimitValue;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
@@ -45,6 +43,8 @@ pub struct Inquiry<'a> {
     /// The role of the causes that are recorded from now on, also of those that other plugins find.
     /// [`Inquiry::ask`] restores it when the question has been answered.
     pub role: Option<CauseRole>,
+    /// The [longest failovers](crate::metrics::RunResult::longest_failovers) of the run that failed.
+    pub longest_failovers: SortedMap<String, LongestFailover>,
     occurrences: &'a [Occurrence],
     depth: u32,
     findings: Findings,
@@ -60,6 +60,7 @@ impl<'a> Inquiry<'a> {
             violation: None,
             is_wanted,
             role: None,
+            longest_failovers: SortedMap::new(),
             occurrences: &[],
             depth: 0,
             findings,
@@ -93,26 +94,13 @@ impl<'a> Inquiry<'a> {
         found
     }
 
-    /// Returns `true` if `metric` is a failover time that counts a failover from `from` to `until`,
-    /// and that failover exceeds a limit of the scenario. Several protocols contribute to such a
-    /// metric, so a protocol's longest failover need not be the one that failed.
+    /// Returns `true` if `metric` is a failover time whose worst value comes from a failover from `from`
+    /// to `until`. Several protocols contribute to such a metric, so a protocol's longest failover need
+    /// not be the one that failed.
     pub fn is_failover_too_long(&self, metric: &str, from: SimTime, until: SimTime) -> bool {
-        let is_too_long = self.view.plan.expects.iter().any(|expect| {
-            let ConditionEvaluation::Metric(condition) = &expect.condition.evaluation else {
-                return false;
-            };
-            let limit =
-                if self.is_wanted { condition.limit.at_most } else { condition.limit.at_least };
-            condition.name == metric
-                && matches!(limit, Some(LimitValue::Duration(limit)) if until.since(from) >= limit)
-        });
-        // A request that was on its way when the fault began is lost too.
-        let overlaps = |fault: &Occurrence| fault.overlaps(from, until);
-        is_too_long
-            && match FAILOVER_TIME.parts(metric) {
-                Some(parts) => self.occurrences_of(parts[0]).into_iter().any(overlaps),
-                None => metric == FAILOVER.name,
-            }
+        let Some(longest) = self.longest_failovers.get(metric) else { return false };
+        let (start, end) = longest.whole;
+        start == from && end.unwrap_or(self.at) == until
     }
 
     /// Records the cause `code`: that clients could not reach `server` at the time `at`. `consequence`

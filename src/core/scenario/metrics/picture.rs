@@ -347,6 +347,8 @@ pub struct MessageDelivery {
     pub transaction: Option<u64>,
     /// The destination host; `None` for a broadcast or an unassigned address.
     pub to: Option<ActorId>,
+    /// The hosts that put the message into a queue, each with the time.
+    pub queued: Vec<(ActorId, SimTime)>,
     /// The hosts that processed the message, each with the time.
     pub taken: Vec<(ActorId, SimTime)>,
     /// The reasons why the message was dropped. If a broadcast was lost only for some hosts, each

@@ -100,6 +100,16 @@ pub struct Failover {
     pub is_downtime: bool,
 }
 
+/// The failover that gives a failover time its worst value.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct LongestFailover {
+    /// The [period](Failover::period) of the failover.
+    pub whole: Period,
+    /// The part that the metric counts. A fault that only prolonged the failover, or that another one
+    /// took over from, is not charged with all of it.
+    pub counted: Period,
+}
+
 /// The metrics and chart data collected in a run.
 #[derive(Default, Debug)]
 pub struct Readings {
@@ -129,6 +139,8 @@ pub struct Readings {
     pub clients: Vec<super::ClientKind>,
     /// The failovers, from which the failover time of the run and of each fault is computed.
     pub failovers: Vec<Failover>,
+    /// See [`super::RunResult::longest_failovers`].
+    pub longest_failovers: SortedMap<String, LongestFailover>,
     /// Whether there are several name servers, and their clients registered names and always got an answer.
     pub name_servers_answered: bool,
     /// The lanes of roles that move between hosts.

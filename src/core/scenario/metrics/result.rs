@@ -60,6 +60,8 @@ pub struct RunResult {
     pub zeros: Vec<Metric>,
     /// The metrics with which a report can open, the most relevant first.
     pub headlines: Vec<super::Headline>,
+    /// The failover behind the worst value of each failover time, by the name of the metric.
+    pub longest_failovers: SortedMap<String, super::LongestFailover>,
     /// The slowest update of the browse lists after a server started, and after one stopped.
     pub list_updates: Vec<super::ListUpdate>,
     /// The boot storms that began during the run.

@@ -1178,6 +1178,12 @@ impl Network {
         &mut self.packet_events.list
     }
 
+    /// Records that host `by` put a delivered packet into a queue.
+    #[inline]
+    pub(crate) fn mark_queued(&mut self, packet: PacketHandle, by: ActorId) {
+        self.packet_events.mark(packet.0, |message| PacketEvent::Queued { message, by });
+    }
+
     /// Records that host `by` processed a delivered packet.
     #[inline]
     pub fn mark_taken(&mut self, packet: PacketHandle, by: ActorId) {

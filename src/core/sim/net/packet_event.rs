@@ -27,6 +27,13 @@ pub enum PacketEvent {
         /// The UDP or TCP payload.
         payload: Vec<u8>,
     },
+    /// The message reached a host, where it waits for the CPU or for the end of a pause.
+    Queued {
+        /// The number assigned when the message was sent.
+        message: u64,
+        /// The receiving host.
+        by: ActorId,
+    },
     /// A host processed the message, after any wait for its CPU. A broadcast yields one event for
     /// each interested host.
     Taken {

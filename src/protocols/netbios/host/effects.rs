@@ -107,10 +107,15 @@ impl Effects for SimulatedEffects<'_, '_> {
                 self.cx.emit_event(NbtProtocolEvent::ServerSwitched { from, to });
             }
             // The client of a cluster's address is not the host's own, and is not measured.
-            NbtOutput::ServerSilent { .. } | NbtOutput::ServerResponded(_)
+            NbtOutput::ServerSilent { .. }
+            | NbtOutput::Waiting { .. }
+            | NbtOutput::ServerResponded(_)
                 if self.extra_address.is_some() => {}
             NbtOutput::ServerSilent { server, request, is_repeated } => {
                 self.cx.emit_event(NbtProtocolEvent::ServerSilent { server, request, is_repeated });
+            }
+            NbtOutput::Waiting { wait, until } => {
+                self.cx.emit_event(NbtProtocolEvent::Waiting { wait, until });
             }
             NbtOutput::ServerResponded(server) => {
                 self.cx.emit_event(NbtProtocolEvent::ServerResponded(server));

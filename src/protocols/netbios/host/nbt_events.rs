@@ -1,6 +1,6 @@
 //! The events that the NetBT client of a simulated host emits to observers.
 
-use crate::machines::nbt::NameState;
+use crate::machines::nbt::{ClientWait, NameState};
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 use winstorm_scenario::VirtualServerRef;
@@ -47,6 +47,9 @@ pub enum NbtProtocolEvent {
     },
     /// See [`NbtOutput::ServerSilent`](crate::machines::nbt::NbtOutput::ServerSilent).
     ServerSilent { server: Ipv4Addr, request: crate::machines::nbt::RetryPolicy, is_repeated: bool },
+    /// See [`NbtOutput::Waiting`](crate::machines::nbt::NbtOutput::Waiting). `until` is a reading of the
+    /// host's monotonic clock.
+    Waiting { wait: ClientWait, until: SimTime },
     /// This server is the first to respond since a [`NbtProtocolEvent::ServerSilent`].
     ServerResponded(Ipv4Addr),
 }
@@ -59,6 +62,7 @@ impl ProtocolEvent for NbtProtocolEvent {
                 | Self::LookupMissed(..)
                 | Self::Resolved { .. }
                 | Self::ServerSilent { .. }
+                | Self::Waiting { .. }
                 | Self::ServerResponded(_)
         )
     }

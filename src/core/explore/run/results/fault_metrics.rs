@@ -10,7 +10,7 @@ use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::{Distribution, Period};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{
-    Failover, FaultSpan, Heading, Headline, Metric, Readings, Subject, faults,
+    Failover, FaultSpan, Heading, Headline, LongestFailover, Metric, Readings, Subject, faults,
 };
 use winstorm_scenario::observation::serving::{endpoint, is_server, is_serving};
 use winstorm_scenario::{ActionState, Occurrence, PerformsLookups, Plan, Step, View};
@@ -114,10 +114,12 @@ impl EndedRun<'_> {
             let lengths = Distribution::of_periods(&caused, self.end);
             let mut metrics = Vec::from_iter(faults::FAILOVER_TIME.summarize(&[label], &lengths));
             if let Some(metric) = metrics.first()
-                && !span.is_inferred
+                && let Some(longest) = failovers.longest_of(&caused, self.end)
             {
-                let longest = caused.iter().map(|period| length(period, self.end)).max();
-                out.headlines.extend(failovers.take_headline(metric, longest, self.end));
+                out.longest_failovers.insert(metric.name.clone(), longest);
+                if !span.is_inferred {
+                    out.headlines.extend(failovers.take_headline(metric, longest, self.end));
+                }
             }
             if fault.took_effect() && span.harmed_lookups == 0 {
                 if could_fail_over && (is_unharmed || spares_services) {
@@ -187,12 +189,14 @@ impl EndedRun<'_> {
         });
         let [charged] = charged;
 
-        let all = charged.periods.iter().map(|(period, _)| period);
-        let longest = all.clone().map(|period| length(period, self.end)).max();
+        let all = Vec::from_iter(charged.periods.iter().map(|&(period, _)| period));
         let failover_time =
-            faults::FAILOVER.summarize(&[], &Distribution::of_periods(all, self.end));
+            faults::FAILOVER.summarize(&[], &Distribution::of_periods(&all, self.end));
         let mut failovers = Failovers { charged, longest_wait };
-        if let Some(metric) = &failover_time {
+        if let Some(metric) = &failover_time
+            && let Some(longest) = failovers.longest_of(&all, self.end)
+        {
+            out.longest_failovers.insert(metric.name.clone(), longest);
             out.headlines.extend(failovers.take_headline(metric, longest, self.end));
         }
         out.under(Heading::NAMES).splice(..0, failover_time);
@@ -341,14 +345,26 @@ struct Failovers {
 }
 
 impl Failovers {
+    /// Returns the failover that has the longest of `parts`, or `None` if there are no parts.
+    fn longest_of(&self, parts: &[Period], end: SimTime) -> Option<LongestFailover> {
+        let counted = *parts.iter().max_by_key(|part| length(part, end))?;
+        let (from, until) = counted;
+        let has_part =
+            |&(start, stop): &Period| start <= from && until.unwrap_or(end) <= stop.unwrap_or(end);
+        let all = self.charged.periods.iter().map(|&(period, _)| period);
+        let whole = all.filter(has_part).min_by_key(|whole| length(whole, end));
+        Some(LongestFailover { whole: whole.unwrap_or(counted), counted })
+    }
+
     /// Returns a headline for the first `metric` whose `longest` value is the longest wait.
     fn take_headline(
         &mut self,
         metric: &Metric,
-        longest: Option<SimDuration>,
+        longest: LongestFailover,
         end: SimTime,
     ) -> Option<Headline> {
-        let wait = self.longest_wait.take_if(|wait| Some(length(wait, end)) == longest)?;
+        let longest = length(&longest.counted, end);
+        let wait = self.longest_wait.take_if(|wait| length(wait, end) == longest)?;
         Some(Headline {
             subject: Subject::Failover,
             metric: metric.name.clone(),

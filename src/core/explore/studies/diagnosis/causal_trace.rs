@@ -204,6 +204,7 @@ impl CausalTrace {
                         label,
                         transaction,
                         to,
+                        queued: Vec::new(),
                         taken: Vec::new(),
                         lost: Vec::new(),
                     });
@@ -216,6 +217,11 @@ impl CausalTrace {
                         suspect: None,
                         trigger: trigger_of(by),
                     });
+                }
+                PacketEvent::Queued { message, by } => {
+                    if let Some(delivery) = self.message_mut(message) {
+                        delivery.queued.push((by, at));
+                    }
                 }
                 PacketEvent::Taken { message, by } => {
                     if let Some(delivery) = self.message_mut(message) {

@@ -52,9 +52,11 @@ impl Diagnosis<'_> {
         let is_wanted = self.failure.kind != ExpectationKind::Never;
         let needs_lookup = violation.lookup.is_none() && violation.invariant.is_none();
         let select = if needs_lookup { expect.clone().map(representative_lookup) } else { None };
+        let longest_failovers = self.result.longest_failovers.clone();
         let mut investigation = Investigation::new(select);
         investigation.last_questions = Some(Box::new(move |inquiry| {
             inquiry.is_wanted = is_wanted;
+            inquiry.longest_failovers = longest_failovers;
             inquiry.violation = Some(violation.clone());
             ask_first_questions(&violation, expect.as_deref(), inquiry);
         }));

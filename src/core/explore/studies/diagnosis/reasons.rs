@@ -8,13 +8,13 @@
 use super::causal_trace::{ActionTrigger, CausalTrace, TracedAction};
 use super::focus::{Focus, Relevance};
 use winstorm_base::figures::abbreviate_list;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{ActorId, SimDuration, SimTime};
 use winstorm_scenario::metrics::signature::role_of;
 use winstorm_scenario::metrics::{IncidentKind, MessageDelivery, Reason, Topic};
 use winstorm_sim::net::DropCause;
 
-/// The transit time above which a message counts as late. This is the shortest response timeout of
-/// any protocol.
+/// The time from sending to processing above which a message counts as late. This is the shortest
+/// response timeout of any protocol.
 const LATE: SimDuration = SimDuration::from_millis(250);
 
 /// The number of recent clues to search for a duplicate before a new clue is added. A duplicate
@@ -229,11 +229,22 @@ pub(super) fn is_lost(action: &TracedAction) -> bool {
         && action.message.as_ref().is_some_and(|delivery| !delivery.lost.is_empty())
 }
 
-/// Returns the transit time of a message, if it exceeds [`LATE`].
-fn lateness(action: &TracedAction, delivery: &MessageDelivery) -> Option<SimDuration> {
-    let (_, received_at) = delivery.taken.first()?;
-    let transit = received_at.since(action.incident.at);
-    (transit > LATE).then_some(transit)
+/// Where a late message spent the time from its sending to its processing.
+struct Lateness {
+    receiver: ActorId,
+    in_transit: SimDuration,
+    in_queue: SimDuration,
+}
+
+/// Returns where a message spent its time, if that exceeds [`LATE`].
+fn lateness(action: &TracedAction, delivery: &MessageDelivery) -> Option<Lateness> {
+    let &(receiver, taken_at) = delivery.taken.first()?;
+    let sent_at = action.incident.at;
+    let queued = delivery.queued.iter().find(|&&(by, _)| by == receiver);
+    let arrived_at = queued.map_or(taken_at, |&(_, at)| at.min(taken_at));
+    let in_transit = arrived_at.since(sent_at);
+    let in_queue = taken_at.since(arrived_at);
+    (in_transit + in_queue > LATE).then_some(Lateness { receiver, in_transit, in_queue })
 }
 
 fn weight_of(action: &TracedAction) -> usize {
@@ -286,7 +297,12 @@ fn fate(action: &TracedAction, delivery: &MessageDelivery, trace: &CausalTrace) 
         }
         Some((DropCause::Loss | DropCause::RuleLoss, _)) => "is lost in transit".into(),
         Some((cause, _)) => format!("is dropped {}", because(*cause)),
-        None => format!("takes {} to arrive", lateness(action, delivery)?),
+        None => match lateness(action, delivery)? {
+            Lateness { receiver, in_transit, in_queue } if in_queue > in_transit => {
+                format!("waits {in_queue} in the queue of {}", trace.name(receiver))
+            }
+            Lateness { in_transit, .. } => format!("takes {in_transit} to arrive"),
+        },
     })
 }
 

@@ -60,7 +60,8 @@ pub(super) fn crashed(
         clock(fault.from),
         fault.label
     );
-    inquiry.stopped(host, CauseKind::Event, "service.crashed", summary);
+    inquiry.stopped(host, CauseKind::Event, "service.crashed", summary).fault =
+        Some(fault.label.clone());
 }
 
 /// Answers [`FailedService`].

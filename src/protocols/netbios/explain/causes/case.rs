@@ -18,7 +18,7 @@ use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_registry::services::wins::SERVICE;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind};
+use winstorm_scenario::metrics::{BlamedSetting, Cause, CauseKind, WaitReason};
 use winstorm_scenario::{
     CrashedService, HostUnavailable, Inquiry, MissingAddress, MissingName, Plan, Port, StepPlan,
     Unreachable, amounts, host_at,
@@ -73,6 +73,19 @@ pub(super) fn clock(at: SimTime) -> String {
 }
 
 impl Reason {
+    pub(super) fn summary(&self) -> &str {
+        &self.summary
+    }
+
+    pub(super) fn into_settings(self) -> Vec<BlamedSetting> {
+        self.settings
+    }
+
+    /// Returns the reason for a wait that has this cause; see [`WaitReason::description`].
+    pub(super) fn into_wait(self, description: String) -> WaitReason {
+        WaitReason { code: self.code, description, settings: self.settings }
+    }
+
     /// Blames `setting`.
     pub(super) fn blame(mut self, setting: BlamedSetting) -> Reason {
         self.settings.push(setting);

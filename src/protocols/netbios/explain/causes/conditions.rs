@@ -9,6 +9,7 @@
 //! record is explained in that case.
 
 use super::case::{Case, Holder, clock, reason};
+use super::divergence::NO_AGREEMENT;
 use crate::history::nbt::catalogue::{NAMES_IN_CONFLICT, TIME_UNTIL_FOUND};
 use crate::history::nbt::findable::is_registered;
 use crate::history::nbt::questions::{NameCondition, RecordFilter};
@@ -21,7 +22,7 @@ use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::nbt::{NameState, NameUse, Registrar, ReturnRule};
 use crate::machines::wins::{NameKind, NameRecord, Owner, RecordState};
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, SortedMap, SortedSet, keyword_of};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, keyword_of};
 use winstorm_scenario::CountRange;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::metrics::faults::{
@@ -36,6 +37,8 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 pub(super) struct Difference {
     pub record: NameRecord,
     pub to: HostId,
+    /// Since when the other server has had the record.
+    pub since: Option<SimTime>,
     rank: Rank,
 }
 
@@ -91,7 +94,14 @@ impl<'a> Case<'a, '_> {
                 .any(|&server| self.unexpected_record(server, *name, scope, fits, addresses)),
             // The arms below explain only why a condition does not hold.
             _ if !self.inquiry.is_wanted => false,
-            NameCondition::DatabasesAgree(servers) => self.databases_differ(servers),
+            NameCondition::DatabasesAgree(servers) => {
+                let is_explained = self.databases_differ(servers);
+                // The history has the agreements of all servers only.
+                if is_explained && servers.len() == self.plan.wins_servers().count() {
+                    self.current_divergence();
+                }
+                is_explained
+            }
             NameCondition::RecordCount { servers, owner, state, within } => {
                 servers.iter().any(|&server| self.wrong_count(server, *owner, *state, within))
             }
@@ -128,7 +138,7 @@ impl<'a> Case<'a, '_> {
         } else if metric == DIVERGENCE_TIME.name {
             self.long_divergence()
         } else if metric == LAG.name {
-            self.longest_wait((SimTime::ZERO, None))
+            self.longest_wait()
         } else if metric == LOST_REGISTRATIONS.name {
             self.registrations_lost()
         } else if metric == NAMES_IN_CONFLICT.name {
@@ -145,7 +155,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Reports why the databases of `servers` do not agree.
-    fn databases_differ(&mut self, servers: &[HostId]) -> bool {
+    pub(super) fn databases_differ(&mut self, servers: &[HostId]) -> bool {
         for &server in servers {
             if self.server_down(server, "Its database cannot agree with the others.") {
                 return true;
@@ -156,8 +166,9 @@ impl<'a> Case<'a, '_> {
                 return true;
             }
         }
+        let now = self.at..self.at + SimDuration(1);
         servers.iter().any(|&server| self.lost_by_registrar(server))
-            || servers.iter().any(|&server| self.mostly_cut_off(server, self.at, self.at))
+            || servers.iter().any(|&server| self.was_out(server, now.clone(), NO_AGREEMENT))
     }
 
     /// Reports why two hosts hold the same unique name, if any do. Each subnet may have its own
@@ -338,7 +349,7 @@ impl<'a> Case<'a, '_> {
             let is_minor = record.name.suffix() != Suffix::SERVER;
             let rank = Rank { is_seen, is_merged, since, is_minor, name: record.name };
             if first.as_ref().is_none_or(|first| rank < first.rank) {
-                first = Some(Difference { record: record.into_owned(), to, rank });
+                first = Some(Difference { record: record.into_owned(), to, since, rank });
             }
         }
         first

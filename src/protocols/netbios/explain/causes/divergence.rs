@@ -1,138 +1,440 @@
-//! Explains a period in which the WINS servers did not agree, by what took most of that period.
+//! Explains the periods in which the WINS servers did not agree.
+//!
+//! Each period is followed backward from its end: along the route of the record that arrived last, and
+//! from there through whatever else kept the servers apart just before.
 
-use super::case::{Case, clock, reason};
+use super::case::{Case, Reason, clock, reason};
 use super::conditions::Difference;
-use crate::history::wins::details::Wait;
+use super::critical_path::MainWait;
+use super::replication::BarredReplica;
+use crate::history::phases::Phases;
+use crate::history::wins::details::{Availability, PullState, Wait};
 use crate::keys::wins::plan::WinsPlanExt;
-use winstorm_base::SimTime;
-use winstorm_scenario::metrics::CauseKind::Event;
+use std::ops::Range;
+use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_language::tables::HostKeys;
+use winstorm_registry::services::wins::SERVICE;
+use winstorm_scenario::metrics::CauseKind::{Event, Timer};
 use winstorm_scenario::metrics::distribution::Period;
+use winstorm_scenario::metrics::{CauseRole, WaitReason};
+use winstorm_scenario::{CrashedService, Occurrence, Unreachable, amounts};
 use winstorm_sim::HostId;
 
-impl Case<'_, '_> {
+/// The consequence of an outage.
+pub(super) const NO_AGREEMENT: &str = "A server that gives no answers agrees with no other.";
+
+/// What keeps the servers from agreeing.
+#[derive(Clone, PartialEq)]
+enum Delay {
+    /// A server gives no answers.
+    Outage(HostId, Availability),
+    /// A server starts after the fault that stopped it has ended.
+    Start(HostId),
+    /// A record waits to be pulled.
+    Pull(Wait, PullState),
+    /// No pull brings a record. The cause has been reported.
+    Barrier(WaitReason),
+    /// The servers agree, but not for long enough.
+    BriefAgreement,
+}
+
+type Delays = Phases<Option<Delay>>;
+
+impl<'i> Case<'_, 'i> {
     /// Reports why the servers took so long to agree after the fault with the metric label `label`.
     pub(super) fn slow_convergence(&mut self, label: &str) -> bool {
         let Some(history) = self.wins_history else { return false };
         let mut recoveries = Vec::new();
         for fault in self.inquiry.occurrences_of(label) {
             let until = fault.until.filter(|&until| until <= self.at);
-            recoveries.extend(history.convergence.recovery_from((fault.from, until)));
+            let recovery = history.convergence.recovery_from((fault.from, until));
+            recoveries.extend(recovery.map(|period| (period, fault)));
         }
-        self.longest_divergence(&recoveries)
+        let longest = recoveries.into_iter().max_by_key(|&(period, _)| self.length_of(period));
+        let Some((period, fault)) = longest else { return false };
+        self.divergence("the convergence time", &[period], Some(fault))
     }
 
-    /// Reports the cause of the longest part of the total divergence time.
+    /// Reports why the servers disagreed for so long in all.
     pub(super) fn long_divergence(&mut self) -> bool {
-        let all = self.wins_history.and_then(|history| history.convergence.divergences());
-        self.longest_divergence(&all.unwrap_or_default())
-    }
-
-    /// Reports that `server` was cut off for at least half of a period, if it was.
-    pub(super) fn mostly_cut_off(&mut self, server: HostId, from: SimTime, until: SimTime) -> bool {
-        let node = self.node(server);
-        let mut periods = self.inquiry.view.hosts.unreachable_periods(node).iter();
-        let was_cut_off = periods.any(|&period| covers_half(period, from, until));
-        if was_cut_off {
-            let middle = SimTime(from.0.midpoint(until.0));
-            let consequence = "A server that gives no answers agrees with no other.";
-            self.inquiry.cut_off(node, middle, "wins.server-cut-off", consequence);
-        }
-        was_cut_off
-    }
-
-    /// Reports the longest wait of a record for a pull within a period, whether or not the wait has
-    /// ended.
-    pub(super) fn longest_wait(&mut self, (from, until): Period) -> bool {
-        let now = self.at;
-        let end = until.unwrap_or(self.at);
-        let length = |wait: &Wait| wait.length_between(from, now);
-        let all = self.wins_details().into_iter().flat_map(|details| &details.deliveries);
-        let within = all.filter(|wait| wait.until.is_some_and(|at| (from..=end).contains(&at)));
-        let longest = within.copied().max_by_key(length);
-
-        // The present state of the servers says nothing about a period that is over.
-        if until.is_none() {
-            let servers = Vec::from_iter(self.plan.wins_servers());
-            if let Some(Difference { record, to, .. }) = self.differences(&servers).first() {
-                let owner = self.server_at(record.owner.0);
-                let since = owner.and_then(|owner| self.had_since(owner, record));
-                let waited = now.since(since.unwrap_or(from).max(from));
-                if longest.is_none_or(|wait| waited > length(&wait)) {
-                    return self.not_replicated(record, *to);
-                }
-            }
-            if servers.iter().any(|&server| self.server_down(server, "It receives no records.")) {
-                return true;
-            }
-        }
-        longest.is_some_and(|wait| self.not_pulled(wait, "a record"))
-    }
-
-    fn longest_divergence(&mut self, periods: &[Period]) -> bool {
-        let longest =
-            periods.iter().max_by_key(|(from, until)| until.unwrap_or(self.at).since(*from));
-        let Some(&(from, until)) = longest else { return false };
-        let end = until.unwrap_or(self.at);
-        for server in self.plan.wins_servers() {
-            if self.mostly_cut_off(server, from, end) || self.mostly_stopped(server, from, end) {
-                return true;
-            }
-        }
-        // Another record may have waited longer for one pull, and still have reached every server sooner.
-        let route = until.map_or(Vec::new(), |until| self.last_route(from, until));
-        match route.into_iter().max_by_key(|wait| wait.length_between(from, end)) {
-            Some(wait) => self.not_pulled(wait, "the last missing record"),
-            None => self.longest_wait((from, until)),
-        }
-    }
-
-    /// Returns the waits of the record that arrived last between `from` and `until`, from its last hop
-    /// backward.
-    fn last_route(&self, from: SimTime, until: SimTime) -> Vec<Wait> {
-        let mut route: Vec<Wait> = Vec::new();
-        let deliveries = self.wins_details().map_or(&[][..], |details| &details.deliveries);
-        for &wait in deliveries.iter().rev() {
-            let is_within = wait.until.is_some_and(|at| (from..=until).contains(&at));
-            let leads_to = |next: &Wait| wait.to == next.from && wait.until == Some(next.since);
-            match route.last_mut() {
-                _ if !is_within => {}
-                // One pull delivers the records of several owners. The oldest has waited longest.
-                Some(hop)
-                    if (hop.to, hop.until) == (wait.to, wait.until) && wait.since < hop.since =>
-                {
-                    *hop = wait
-                }
-                Some(next) if !leads_to(next) => {}
-                _ => route.push(wait),
-            }
-        }
-        route
-    }
-
-    /// Reports that `server` was stopped for at least half of a period before it started, if it was.
-    fn mostly_stopped(&mut self, server: HostId, from: SimTime, until: SimTime) -> bool {
-        let Some(stopped) = self.past(server).and_then(|past| past.last_stop()) else {
+        let all = self.divergences();
+        let Some(&(start, _)) = all.iter().max_by_key(|&&period| self.length_of(period)) else {
             return false;
         };
-        let started = self.started(server);
-        if !covers_half((stopped, Some(started)), from, until) {
-            return false;
-        }
-        let summary = format!(
-            "WINS stopped on {} at {}, and started again only at {}. Until then, the servers could \
-             not agree.",
-            self.plan.server_name(server),
-            clock(stopped),
-            clock(started)
-        );
-        let faster_boot = format!("{}=1s", self.host_path(server, "boot_takes"));
-        self.report(reason(server, Event, "wins.started-late", summary).suggest([faster_boot]))
+        let mut starting = self.inquiry.faults().filter(|fault| fault.from == start);
+        let trigger = starting.next().filter(|_| starting.next().is_none());
+        self.divergence("the time in which the servers disagreed", &all, trigger)
     }
-}
 
-/// Returns `true` if `period` covers at least half of the time from `from` to `until`.
-fn covers_half((start, end): Period, from: SimTime, until: SimTime) -> bool {
-    let start = start.max(from);
-    let end = end.unwrap_or(until).min(until);
-    start <= end && end.since(start) * 2 >= until.since(from)
+    /// Records the waits since the servers last agreed, if they do not agree now.
+    pub(super) fn current_divergence(&mut self) {
+        if let Some(&period @ (_, None)) = self.divergences().last() {
+            self.divergence_path("the time since the servers last agreed", &[period], false);
+        }
+    }
+
+    /// Reports the longest wait of a record for a pull, whether or not the wait has ended.
+    pub(super) fn longest_wait(&mut self) -> bool {
+        let length = |wait: &Wait| self.length_of((wait.since, wait.until));
+        let all = self.wins_details().into_iter().flat_map(|details| &details.deliveries);
+        let longest = all.copied().max_by_key(length);
+
+        let servers = Vec::from_iter(self.plan.wins_servers());
+        if let Some(Difference { record, to, .. }) = self.differences(&servers).first() {
+            let owner = self.server_at(record.owner.0);
+            let since = owner.and_then(|owner| self.had_since(owner, record));
+            let waited = self.at.since(since.unwrap_or_default());
+            if longest.is_none_or(|wait| waited > length(&wait)) {
+                return self.not_replicated(record, *to);
+            }
+        }
+        servers.iter().any(|&server| self.server_down(server, "It receives no records."))
+            || longest.is_some_and(|wait| self.not_pulled(wait, "a record"))
+    }
+
+    /// Reports why `server` gave no answers at some time in `period`, if that is so. `consequence` is
+    /// empty or a sentence.
+    pub(super) fn was_out(
+        &mut self,
+        server: HostId,
+        period: Range<SimTime>,
+        consequence: &str,
+    ) -> bool {
+        let Some(past) = self.past(server) else { return self.server_down(server, consequence) };
+        let mut parts = past.availability.within(period);
+        parts.retain(|(_, availability)| **availability != Availability::Serving);
+        let Some((part, _)) = parts.pop() else { return false };
+        let (outage, availability) = past.availability.before(part.end);
+        let node = self.node(server);
+        let (code, state) = match availability {
+            Availability::CutOff => {
+                let middle = SimTime(part.start.0.midpoint(part.end.0));
+                self.inquiry.cut_off(node, middle, "wins.server-cut-off", consequence);
+                return true;
+            }
+            _ if outage.end == SimTime::MAX => return self.server_down(server, consequence),
+            Availability::Paused => ("host.paused", "was paused"),
+            _ => ("wins.service-stopped", "did not run"),
+        };
+        if self.ask(&CrashedService::new(node, SERVICE, (part.start, part.end)), consequence) {
+            return true;
+        }
+        let fault = self.fault_that_stopped(server, &part);
+        let by = fault.map(|fault| format!(", because of {}", self.inquiry.describe_fault(fault)));
+        let summary = format!(
+            "WINS {state} on {} from {} to {}{}. {consequence}",
+            self.plan.server_name(server),
+            clock(outage.start),
+            clock(outage.end),
+            by.unwrap_or_default()
+        );
+        self.inquiry.stopped(node, Event, code, summary.trim_end().into()).fault =
+            fault.map(|fault| self.label_of(fault));
+        true
+    }
+
+    fn divergences(&self) -> Vec<Period> {
+        self.wins_history.and_then(|history| history.convergence.divergences()).unwrap_or_default()
+    }
+
+    fn length_of(&self, (from, until): Period) -> SimDuration {
+        until.unwrap_or(self.at).since(from)
+    }
+
+    fn label_of(&self, fault: &Occurrence) -> String {
+        self.plan.faults[fault.fault.index()].label.clone()
+    }
+
+    /// Reports the waits and the causes of `subject`, which is the sum of `periods`.
+    fn divergence(
+        &mut self,
+        subject: &str,
+        periods: &[Period],
+        fault: Option<&Occurrence>,
+    ) -> bool {
+        let main = self.divergence_path(subject, periods, true);
+        if main.is_empty() {
+            // The fault alone is no mechanism.
+            let servers = Vec::from_iter(self.plan.wins_servers());
+            let is_open = periods.last().is_some_and(|(_, until)| until.is_none());
+            return is_open && self.databases_differ(&servers);
+        }
+        for MainWait { period, delay, role } in main {
+            self.inquiry.role = Some(role);
+            self.report_divergence(delay, period);
+        }
+        if let Some(fault) = fault {
+            let hit = fault.hosts.iter().chain(&fault.cut_off).copied();
+            let mut servers = hit.filter(|&host| self.plan.server_on(host).is_some());
+            let host = servers.next().or(self.plan.wins_servers().next());
+            let summary =
+                format!("Replication had to recover from {}.", self.inquiry.describe_fault(fault));
+            self.inquiry.role = Some(CauseRole::Trigger);
+            let host = host.expect("servers have disagreed");
+            self.inquiry.stopped(host, Event, "wins.replication-disturbed", summary).fault =
+                Some(self.label_of(fault));
+        }
+        true
+    }
+
+    /// Records the critical path of `subject`, and returns its main waits. The cause of a barrier is
+    /// reported here, with a role if `has_roles`.
+    fn divergence_path(
+        &mut self,
+        subject: &str,
+        periods: &[Period],
+        has_roles: bool,
+    ) -> Vec<MainWait<Delay>> {
+        let mut delays = Delays::default();
+        for &(from, until) in periods {
+            let mut end = until.unwrap_or(self.at);
+            let mut hops = self.deliveries_within(from..end);
+            if until.is_none() {
+                hops.extend(self.pending_hops());
+                if let Some((since, barrier)) = self.barrier(from, has_roles) {
+                    delays.set(since..end, Some(Delay::Barrier(barrier)));
+                    end = since;
+                }
+            }
+            self.follow_back(from..end, &hops, &mut delays);
+        }
+        self.record_path(subject.into(), periods, &delays, Self::divergence_wait)
+    }
+
+    /// Returns the hops that records completed after the start of `period`, up to and including its end.
+    fn deliveries_within(&self, period: Range<SimTime>) -> Vec<Wait> {
+        let all = self.wins_details().map_or(&[][..], |details| &details.deliveries);
+        let count_until = |time| all.partition_point(|hop| hop.until <= Some(time));
+        all[count_until(period.start)..count_until(period.end)].to_vec()
+    }
+
+    /// Returns the hops that records have yet to make.
+    fn pending_hops(&self) -> Vec<Wait> {
+        let mut hops = Vec::new();
+        for (&to, puller) in self.pasts() {
+            for (&from, source) in self.pasts() {
+                if from != to
+                    && self.can_flow(from, to)
+                    && let Some(since) = puller.lags_since(source, self.plan.server_address(to))
+                {
+                    hops.push(Wait { from, to, since, until: None, failure: None });
+                }
+            }
+        }
+        hops
+    }
+
+    /// Reports why no pull will remove a difference between the servers, if there is such a difference.
+    /// Returns since when, but not before `from`, it has kept them apart.
+    fn barrier(&mut self, from: SimTime, has_role: bool) -> Option<(SimTime, WaitReason)> {
+        let (disagreement, _) = self.wins_details()?.agreement.before(self.at);
+        let servers = Vec::from_iter(self.plan.wins_servers());
+        let mut names = SortedSet::new();
+        for Difference { record, to, since, .. } in self.differences(&servers) {
+            // Of the two records of a name, the first is the one that should replace the other.
+            if !names.insert(record.name) {
+                continue;
+            }
+            let since = since.unwrap_or(from).max(from).max(disagreement.start);
+            let role = has_role.then_some(CauseRole::Delay(self.at.since(since)));
+            let description =
+                format!("no pull brings {} to {}", record.name, self.plan.server_name(to));
+            if let Some(cause) = self.inquiry.ask(&BarredReplica { record, target: to }) {
+                cause.role = role;
+                let settings = cause.settings.clone();
+                return Some((since, WaitReason { code: cause.code, description, settings }));
+            }
+        }
+        None
+    }
+
+    /// Sets the `delays` of `period`, from its end backward. `hops` are those that may be on the path.
+    fn follow_back(&self, period: Range<SimTime>, hops: &[Wait], delays: &mut Delays) {
+        let Some(details) = self.wins_details() else { return };
+        let mut end = period.end;
+        // The hop that begins at `end`.
+        let mut next: Option<Wait> = None;
+        while end > period.start {
+            let (phase, &agree) = details.agreement.before(end);
+            let earliest = phase.start.max(period.start);
+            let pending =
+                hops.iter().filter(|hop| hop.since < end && hop.until.is_none_or(|at| end <= at));
+            let is_on_route =
+                |hop: &Wait| hop.until == Some(end) && next.is_none_or(|next| next.from == hop.to);
+            // One pull delivers the records of several owners. The oldest has waited longest.
+            let hop = pending.copied().min_by_key(|hop| (!is_on_route(hop), hop.since));
+            let outage = self.oldest_outage(end);
+            let hop = hop.filter(|hop| !agree && (is_on_route(hop) || outage.is_none()));
+
+            let start;
+            if agree {
+                start = earliest;
+                delays.set(start..end, Some(Delay::BriefAgreement));
+            } else if let Some(hop) = hop {
+                start = hop.since.max(earliest);
+                self.set_hop(hop, start..end, delays);
+            } else if let Some((since, server)) = outage {
+                start = since.max(earliest);
+                self.set_outages(server, start..end, delays);
+            } else {
+                // Nothing is known back to the previous pull, or the end of the previous outage.
+                let pulls = hops.iter().filter_map(|hop| hop.until).filter(|&at| at < end);
+                let returns = self.pasts().map(|(_, past)| past.availability.before(end).0.start);
+                start = pulls.chain(returns).fold(earliest, SimTime::max);
+            }
+            next = hop;
+            end = start;
+        }
+    }
+
+    /// Returns the start of the oldest outage just before `end`, and its server.
+    fn oldest_outage(&self, end: SimTime) -> Option<(SimTime, HostId)> {
+        let outage_of = |server| {
+            let Some(past) = self.past(server) else { return Some((SimTime::ZERO, server)) };
+            let (phase, &availability) = past.availability.before(end);
+            (availability != Availability::Serving).then_some((phase.start, server))
+        };
+        self.plan.wins_servers().filter_map(outage_of).min()
+    }
+
+    /// Sets the `delays` of `period`, in which a record waited to make `hop`.
+    fn set_hop(&self, hop: Wait, period: Range<SimTime>, delays: &mut Delays) {
+        delays.set(period.clone(), Some(Delay::Pull(hop, PullState::Idle)));
+        let address = self.plan.server_address(hop.from);
+        let pulls = self.past(hop.to).and_then(|past| past.pulls.get(&address));
+        for (part, &state) in pulls.map_or(Vec::new(), |pulls| pulls.within(period.clone())) {
+            let PullState::Failed(failure) = state else {
+                delays.set(part, Some(Delay::Pull(hop, state)));
+                continue;
+            };
+            if failure.delays_record_of(hop.since) {
+                delays.set(part, Some(Delay::Pull(hop, state)));
+            }
+            // An outage of the source matters only if it has made a pull fail.
+            if let Some(source) = self.past(hop.from) {
+                let (outage, _) = source.availability.before(failure.at);
+                let part = outage.start.max(period.start)..outage.end.min(period.end);
+                self.set_outages(hop.from, part, delays);
+            }
+        }
+        self.set_outages(hop.to, period, delays);
+    }
+
+    /// Sets the `delays` for the times in `period` at which `server` gave no answers.
+    fn set_outages(&self, server: HostId, period: Range<SimTime>, delays: &mut Delays) {
+        let never_started = Phases::default();
+        let phases = self.past(server).map_or(&never_started, |past| &past.availability);
+        for (part, &availability) in phases.within(period) {
+            if availability == Availability::Serving {
+                continue;
+            }
+            delays.set(part.clone(), Some(Delay::Outage(server, availability)));
+            let (outage, _) = phases.before(part.end);
+            if availability == Availability::Stopped
+                && self.plan.wins_cluster(server).is_none()
+                && let Some(up) = self.past(server).and_then(|past| past.boot_within(&outage))
+                && let Some(fault) = self.fault_that_stopped(server, &(outage.start..up))
+                && let Some(repaired) = fault.until.filter(|&until| until <= up)
+            {
+                delays.set(repaired.max(part.start)..up.min(part.end), Some(Delay::Start(server)));
+            }
+        }
+    }
+
+    fn divergence_wait(&self, delay: &Delay, period: Range<SimTime>) -> WaitReason {
+        let name = |&server: &HostId| self.plan.server_name(server);
+        let plain = |code, description| WaitReason { code, description, settings: Vec::new() };
+        match delay {
+            Delay::Outage(server, Availability::CutOff) => {
+                plain("wins.server-cut-off", format!("no client can reach {}", name(server)))
+            }
+            Delay::Outage(server, Availability::Paused) => {
+                plain("host.paused", format!("{} is paused", name(server)))
+            }
+            Delay::Outage(server, _) => {
+                plain("wins.service-stopped", format!("WINS does not run on {}", name(server)))
+            }
+            Delay::Start(server) => {
+                self.start_reason(*server, period).into_wait(format!("{} starts", name(server)))
+            }
+            Delay::Pull(hop, state) => self.pull_wait(self.cut_at(*hop, period.end), *state),
+            Delay::Barrier(reason) => reason.clone(),
+            Delay::BriefAgreement => {
+                plain("wins.brief-agreement", "the servers agree, but not for long enough".into())
+            }
+        }
+    }
+
+    fn report_divergence(&mut self, delay: Delay, period: Range<SimTime>) -> bool {
+        match delay {
+            Delay::Outage(server, _) => self.was_out(server, period, NO_AGREEMENT),
+            Delay::Start(server) => self.report(self.start_reason(server, period)),
+            Delay::Pull(hop, state) => {
+                let wait = self.cut_at(hop, period.end);
+                match state {
+                    PullState::Idle => self.report(self.schedule_reason(wait, "a record")),
+                    PullState::Failed(failure) => {
+                        self.not_pulled(Wait { failure: Some(failure), ..wait }, "a record")
+                    }
+                    PullState::Running => {
+                        let summary = format!(
+                            "A pull by {} from {} took {}.",
+                            self.plan.server_name(hop.to),
+                            self.plan.server_name(hop.from),
+                            period.end.since(period.start)
+                        );
+                        let question = self.pull_question(hop, period.end);
+                        let cause = reason(hop.to, Timer, "wins.pull-in-progress", summary);
+                        self.ask_or_report(&Unreachable { since: period.start, ..question }, cause)
+                    }
+                }
+            }
+            Delay::Barrier(_) => true,
+            Delay::BriefAgreement => {
+                let summary = format!(
+                    "The servers agreed from {}, but a record changed at {}. So short an agreement \
+                     does not count.",
+                    clock(period.start),
+                    clock(period.end)
+                );
+                let server = self.plan.wins_servers().next().expect("servers have agreed");
+                self.report(reason(server, Event, "wins.brief-agreement", summary))
+            }
+        }
+    }
+
+    /// Returns the part of `hop` up to `end`.
+    fn cut_at(&self, hop: Wait, end: SimTime) -> Wait {
+        let continues = hop.until.is_none() && end == self.at;
+        Wait { until: (!continues).then_some(end), failure: None, ..hop }
+    }
+
+    /// Returns the cause that `server` took `period` to start.
+    fn start_reason(&self, server: HostId, period: Range<SimTime>) -> Reason {
+        let summary = format!(
+            "{} was still starting until {}. Until then, the servers could not agree.",
+            self.plan.server_name(server),
+            clock(period.end)
+        );
+        let takes = amounts::drawn(self.plan.group_of(server).boot_takes);
+        let setting =
+            self.setting(self.host_path(server, HostKeys::BOOT_TAKES), Some(&takes), None);
+        reason(server, Event, "wins.started-late", summary).fix(setting, ["1s"])
+    }
+
+    /// Returns the fault that stopped or paused a host of `server` in `period`, and ended last.
+    fn fault_that_stopped(
+        &self,
+        server: HostId,
+        period: &Range<SimTime>,
+    ) -> Option<&'i Occurrence> {
+        let hosts = self.plan.server_hosts(&server);
+        let stopping = self.inquiry.faults().filter(|fault| {
+            fault.stops_hosts
+                && fault.from < period.end
+                && fault.until.is_none_or(|until| period.start <= until)
+                && fault.hosts.iter().any(|host| hosts.contains(host))
+        });
+        stopping.max_by_key(|fault| fault.until.unwrap_or(SimTime::MAX))
+    }
 }

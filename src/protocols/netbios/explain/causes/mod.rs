@@ -10,11 +10,13 @@
 //! | `divergence` | a period in which the servers did not agree |
 //! | `queues` | the wait for a server's processor |
 //! | `switches` | the client's change to another server |
-//! | `waits` | the slowest failover, and the slowest host to be found |
+//! | `failover` | the slowest failover of a client |
+//! | `waits` | the slowest host to be found |
 //! | `lookup` | the client's choice of source |
 //! | `answer` | an answer that is wrong or slow |
 //! | `conditions` | the conditions and metrics, each reduced to one name on that path |
 //!
+//! `critical_path` turns the delays that `divergence` and `failover` find into waits.
 //! `client_details` and `server_details` are the parts of the NetBT and WINS histories that exist
 //! only for explanations. `case` and `settings` have the helpers that all parts share. Unless stated
 //! otherwise, a method that returns `bool` returns whether it has reported a cause.
@@ -27,7 +29,9 @@
 pub(crate) mod answer;
 pub(crate) mod case;
 mod conditions;
+mod critical_path;
 mod divergence;
+mod failover;
 mod holder;
 mod lookup;
 mod lost_replicas;
@@ -44,6 +48,7 @@ use crate::history::nbt::questions::{
 };
 use crate::history::nbt::recorder::NbtHistory;
 use case::Case;
+use replication::BarredReplica;
 use std::any::Any;
 use winstorm_scenario::{FailedLookup, FailedMetric, Inquiry, MissingName, UnexpectedEvent};
 
@@ -63,6 +68,8 @@ pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
         case.refused(host, name);
     } else if let Some(&MissingRecord { server, name }) = question.downcast_ref() {
         case.missing_record(server, name, &Default::default());
+    } else if let Some(BarredReplica { record, target }) = question.downcast_ref() {
+        case.barred(record, *target);
     } else if let Some(ReusedAddress(lookup)) = question.downcast_ref() {
         case.reused_address(lookup);
     } else if let Some(&MissingName(name)) = question.downcast_ref() {

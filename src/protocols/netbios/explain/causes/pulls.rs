@@ -13,7 +13,7 @@
 //! about it, so that status must be read only through `pull_progress`.
 
 use super::case::{Case, Reason, clock, reason};
-use crate::history::wins::details::{PullFailure, Wait};
+use crate::history::wins::details::{PullFailure, PullState, Wait};
 use crate::keys::wins::keywords::{PartnerDefaultKeys, PullKeys, PushKeys, ServerKeys};
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::wins::replication::REQUEST_TIMEOUT;
@@ -21,8 +21,8 @@ use crate::machines::wins::{UPDATE_COUNT, WinsProfile};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::quoted;
-use winstorm_scenario::metrics::BlamedSetting;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
+use winstorm_scenario::metrics::{BlamedSetting, WaitReason};
 use winstorm_scenario::{Port, Unreachable};
 use winstorm_sim::HostId;
 
@@ -87,30 +87,74 @@ impl Case<'_, '_> {
 
     /// Reports why no pull delivered `subject` during `wait`. Always reports a cause.
     pub(super) fn not_pulled(&mut self, wait: Wait, subject: &str) -> bool {
-        let Wait { from, to, since, .. } = wait;
-        let PullProgress { next_pull, last_success, is_pulling } = self.pull_progress(wait);
+        let PullProgress { next_pull, last_success, .. } = self.pull_progress(wait);
         if let Some(failure) = wait.failure
             && last_success.is_none_or(|at| at < failure.at)
             && self.failed_pull(wait, failure, next_pull, subject)
         {
             return true;
         }
+        self.puller_started_late(wait, subject) || self.report(self.schedule_reason(wait, subject))
+    }
 
+    /// Returns the reason for a part of `wait` in which the pulls were in `state`.
+    pub(super) fn pull_wait(&self, wait: Wait, state: PullState) -> WaitReason {
+        let Wait { from, to, .. } = wait;
         let source = self.plan.server_name(from);
         let puller = self.plan.server_name(to);
-        let arrival = format!("{source} got {subject} at {}", clock(since));
+        let mut settings = vec![self.interval_setting(from, to)];
+        let (code, description) = match state {
+            PullState::Idle => {
+                let description = format!("{puller} waits for its next pull from {source}");
+                return self.schedule_reason(wait, "a record").into_wait(description);
+            }
+            PullState::Running => {
+                settings.clear();
+                (
+                    "wins.pull-in-progress",
+                    format!("a pull by {puller} from {source} is in progress"),
+                )
+            }
+            PullState::Failed(PullFailure { retries, suspended_until: Some(_), .. }) => {
+                settings.push(self.wins_setting(to, WinsProfile::PULL_RETRIES, Some(&retries)));
+                ("wins.pulls-suspended", format!("{puller} has suspended its pulls from {source}"))
+            }
+            PullState::Failed(_) => {
+                if let Some(step) = self.profile(to).pull_retry_step {
+                    settings =
+                        vec![self.wins_setting(to, WinsProfile::PULL_RETRY_STEP, Some(&step))];
+                }
+                (
+                    "wins.retry-not-due",
+                    format!("{puller} waits to retry a failed pull from {source}"),
+                )
+            }
+        };
+        WaitReason { code, description, settings }
+    }
+
+    /// Returns why the schedule of the puller had no pull that delivered `subject` during `wait`.
+    pub(super) fn schedule_reason(&self, wait: Wait, subject: &str) -> Reason {
+        let Wait { from, to, .. } = wait;
+        let PullProgress { next_pull, is_pulling, .. } = self.pull_progress(wait);
+        let arrival = self.arrival_clause(wait, subject);
         let Some(every) = self.pull_interval(from, to) else {
-            return self.report(self.no_periodic_pull(wait, &arrival));
+            return self.no_periodic_pull(wait, &arrival);
         };
         if is_pulling {
             let summary = format!(
-                "{puller} is still busy with a pull that has not yet delivered {subject}; \
-                 {arrival}."
+                "{} is still busy with a pull that has not yet delivered {subject}; {arrival}.",
+                self.plan.server_name(to)
             );
-            return self.report(reason(to, Timer, "wins.pull-in-progress", summary));
+            return reason(to, Timer, "wins.pull-in-progress", summary);
         }
         self.first_pull_late(wait, every, next_pull, &arrival)
-            || self.report(self.pull_not_due(wait, every, next_pull, &arrival))
+            .unwrap_or_else(|| self.pull_not_due(wait, every, next_pull, &arrival))
+    }
+
+    /// Returns a clause that states when the source of `wait` got `subject`.
+    fn arrival_clause(&self, wait: Wait, subject: &str) -> String {
+        format!("{} got {subject} at {}", self.plan.server_name(wait.from), clock(wait.since))
     }
 
     fn pull_progress(&self, Wait { from, to, until, .. }: Wait) -> PullProgress {
@@ -152,10 +196,10 @@ impl Case<'_, '_> {
             );
             return self.report(reason(from, Setting, "wins.pull-from-other-address", summary));
         }
-        // A suspension can reach into the wait even if the failure came before it.
-        if let Some(end) = suspended_until
-            && end > since
-        {
+        if !failure.delays_record_of(since) {
+            return false;
+        }
+        if let Some(end) = suspended_until {
             let summary = format!(
                 "{puller} suspended its pulls from {source} at {} after {retries} failed {}, until \
                  {}, so {subject} had to wait.",
@@ -166,9 +210,6 @@ impl Case<'_, '_> {
             let cause = reason(to, Timer, "wins.pulls-suspended", summary);
             let setting = self.wins_setting(to, WinsProfile::PULL_RETRIES, Some(&retries));
             return self.report(self.shorten(cause.fix(setting, [1000]), wait));
-        }
-        if at < since {
-            return false;
         }
 
         let backs_off = self.profile(to).pull_retry_step.is_some();
@@ -237,34 +278,40 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Reports that `wait` is due to the start of the puller or of its schedule, if that is so.
-    /// `every` is the pull interval, and `arrival` is as in [`Self::no_periodic_pull`].
+    /// Reports that `wait` ended with the first pull after the start of the puller, if it did.
+    fn puller_started_late(&mut self, wait: Wait, subject: &str) -> bool {
+        let Wait { from, to, since, until, .. } = wait;
+        let Some((end, every)) = until.zip(self.pull_interval(from, to)) else { return false };
+        let started = self.started(to);
+        if started <= since || started > end || end.since(started) >= every {
+            return false;
+        }
+        let summary = format!(
+            "WINS was not running on {} until {}; {}.",
+            self.plan.server_name(to),
+            clock(started),
+            self.arrival_clause(wait, subject)
+        );
+        let question = Unreachable { since, until: started, ..self.pull_question(wait, started) };
+        self.ask_or_report(&question, reason(to, Event, "wins.started-late", summary))
+    }
+
+    /// Returns the cause if `wait` is due to the beginning of the puller's schedule. `every` is the pull
+    /// interval, and `arrival` is as in [`Self::no_periodic_pull`].
     fn first_pull_late(
-        &mut self,
+        &self,
         wait: Wait,
         every: SimDuration,
         next_pull: Option<SimTime>,
         arrival: &str,
-    ) -> bool {
+    ) -> Option<Reason> {
         let Wait { from, to, since, until, .. } = wait;
         let source = self.plan.server_name(from);
         let puller = self.plan.server_name(to);
         let started = self.started(to);
-        let ended_soon_after_start =
-            until.is_some_and(|end| started <= end && end.since(started) < every);
-        if started > since && ended_soon_after_start {
-            let summary =
-                format!("WINS was not running on {puller} until {}; {arrival}.", clock(started));
-            let question =
-                Unreachable { since, until: started, ..self.pull_question(wait, started) };
-            return self.ask_or_report(&question, reason(to, Event, "wins.started-late", summary));
-        }
-
-        let Some(pull) = self.partner(to, from).and_then(|partner| partner.pull) else {
-            return false;
-        };
+        let pull = self.partner(to, from)?.pull?;
         let due = until_clause(next_pull);
-        if started > since && !pull.at_start {
+        if started > since && until.is_none_or(|end| started < end) && !pull.at_start {
             let summary = format!(
                 "{puller} started at {} without pulling from {source}, because `on_start` is off, \
                  and no pull is due{due}; {arrival}.",
@@ -277,7 +324,7 @@ impl Case<'_, '_> {
                 PullKeys::ON_START,
                 "InitTimeReplication",
             );
-            return self.report(
+            return Some(
                 reason(to, Setting, "wins.no-pull-at-start", summary).fix(setting, [true]),
             );
         }
@@ -290,9 +337,9 @@ impl Case<'_, '_> {
             let setting =
                 self.entry_setting(to, ServerKeys::PULL_FROM, from, PullKeys::AT, "SpTime");
             let cause = reason(to, Timer, "wins.pull-start-time", summary);
-            return self.report(cause.fix(setting, [quoted("00:00")]));
+            return Some(cause.fix(setting, [quoted("00:00")]));
         }
-        false
+        None
     }
 
     /// Returns the cause that the pull interval `every` had not elapsed. `arrival` is as in

@@ -44,6 +44,9 @@ impl Case<'_, '_> {
         let setting =
             self.setting(self.host_path(self.node(server), key), Some(&backlog.each), None);
         let faster = [backlog.each / 10, backlog.each / 100].map(SimDuration::to_exact_string);
-        Some(reason(server, Setting, "wins.queue-delay", summary).fix(setting, faster))
+        Some(
+            reason(server, Setting, "wins.queue-delay", summary.trim_end().into())
+                .fix(setting, faster),
+        )
     }
 }

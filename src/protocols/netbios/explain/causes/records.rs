@@ -229,8 +229,9 @@ impl Case<'_, '_> {
                 self.static_mapping(registrar, &record, &effect)
                     || self.list_full(registrar, &record)
                     || self.duplicate(name)
+                    || self.lost_record(holder, registrar, Some(&record))
             }
-            None => self.lost_record(holder, registrar),
+            None => self.lost_record(holder, registrar, None),
         }
     }
 
@@ -318,18 +319,43 @@ impl Case<'_, '_> {
         true
     }
 
-    /// Reports why `server` has no active record of a name that it granted to `holder`.
-    fn lost_record(&mut self, holder: Holder<'_>, server: HostId) -> bool {
+    /// Reports why `server` no longer has the record that it granted to `holder`. `instead` is the active
+    /// record of that name that it has now, if any.
+    fn lost_record(
+        &mut self,
+        holder: Holder<'_>,
+        server: HostId,
+        instead: Option<&NameRecord>,
+    ) -> bool {
         let Holder { host, nbt, name, .. } = holder;
         let (Some(past), Some(_)) = (self.past(server), self.wins(server)) else { return false };
         let who = self.inquiry.name(host);
         let (granted, next_refresh) = nbt.timers_of(&name);
         let granted = self.sim_time(host, granted);
         let next_refresh = self.sim_time(host, next_refresh);
-        let refresh = match next_refresh {
+        let mut refresh = match next_refresh {
             SimTime::MAX => format!("{who} will not refresh the name."),
             _ => format!("{who} does not refresh the name until {}.", clock(next_refresh)),
         };
+        let server_name = self.plan.server_name(server);
+        if let Some(record) = instead {
+            let other = self.describe_record(record);
+            if let Some(replaced) = past.replacements.get(&name).filter(|by| by.at >= granted) {
+                let summary = format!(
+                    "{server_name} had registered {name} for {who}, but replaced that record at {} \
+                     with a replica ({other}). {refresh}",
+                    clock(replaced.at)
+                );
+                return self.report(reason(server, Event, "wins.record-replaced", summary));
+            }
+            let is_replica = self.server_at(record.owner.0) != Some(server);
+            let has = if is_replica { "has pulled another one" } else { "has an older one" };
+            refresh = format!(
+                "In place of the record that {who} registered at {}, {server_name} {has} ({other}). \
+                 {refresh}",
+                clock(granted)
+            );
+        }
         let lost = LostRegistration { holder, server, granted, next_refresh, refresh: &refresh };
 
         // `granted` is when the response arrived. The server may have stopped while it was in
@@ -350,7 +376,6 @@ impl Case<'_, '_> {
         }
 
         // Nothing has removed the record, so it was either never stored or never committed.
-        let server_name = self.plan.server_name(server);
         if past.burst.contains(&name) {
             let summary = format!(
                 "{server_name} was overloaded and acknowledged {name} without storing it (burst \

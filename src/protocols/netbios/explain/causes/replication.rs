@@ -15,7 +15,7 @@ use crate::keys::wins::plan::{WinsPlanExt, partners_of};
 use crate::machines::wins::replication::apply::in_scope;
 use crate::machines::wins::{
     NameRecord, OperatorAction, Partner, RecordState, ReplicationScope, VersionId, WinsProfile,
-    owner_wanted,
+    admits_peer, owner_wanted,
 };
 use std::collections::VecDeque;
 use winstorm_base::figures::pluralize;
@@ -25,6 +25,13 @@ use winstorm_scenario::metrics::BlamedSetting;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
+
+/// The question why no pull will bring `record` to `target`. There is no cause if the record only has
+/// to wait, for a pull or for the end of an outage.
+pub(super) struct BarredReplica {
+    pub record: NameRecord,
+    pub target: HostId,
+}
 
 /// One step of a record's path between servers.
 struct Hop {
@@ -57,7 +64,7 @@ impl<'a> Case<'a, '_> {
 
     /// Returns whether `server` accepts replication requests from `other`.
     fn admits(&self, server: HostId, other: HostId) -> bool {
-        self.partner(server, other).is_some() || !self.profile(server).only_configured_partners
+        admits_peer(self.profile(server), self.partner(server, other).is_some())
     }
 
     /// Returns whether `to` lists `from` as a pull partner.
@@ -71,7 +78,7 @@ impl<'a> Case<'a, '_> {
     }
 
     /// Returns whether the partner lists let records flow from `from` to `to`.
-    fn can_flow(&self, from: HostId, to: HostId) -> bool {
+    pub(super) fn can_flow(&self, from: HostId, to: HostId) -> bool {
         (self.is_pulled(from, to) && self.admits(from, to))
             || (self.is_pushed(from, to) && self.admits(to, from))
     }
@@ -126,8 +133,46 @@ impl<'a> Case<'a, '_> {
 
     /// Reports why `target` has not received `record`, which another server has.
     pub(super) fn not_replicated(&mut self, record: &NameRecord, target: HostId) -> bool {
+        let Some((wait, record, subject)) = self.follow_to_next_hop(record, target) else {
+            return false;
+        };
+        let Wait { from, to, .. } = wait;
+        let source = self.plan.server_name(from);
+        let puller = self.plan.server_name(to);
+        let consequence = format!("{puller} cannot pull {subject} from {source}.");
+        self.not_partners(from, to, &subject)
+            || self.server_down(to, &consequence)
+            || self.excluded(from, to, &record, &subject)
+            || self.server_down(from, &consequence)
+            || self.ask(&self.pull_question(wait, self.at), &consequence)
+            || self.not_pulled(wait, &subject)
+    }
+
+    /// Answers [`BarredReplica`].
+    pub(super) fn barred(&mut self, record: &NameRecord, target: HostId) -> bool {
+        self.follow_to_next_hop(record, target).is_some_and(
+            |(Wait { from, to, .. }, record, subject)| {
+                self.not_partners(from, to, &subject) || self.excluded(from, to, &record, &subject)
+            },
+        )
+    }
+
+    /// Reports why the pulls of `to` from its partner `from` do not store `record`, if they do not.
+    fn excluded(&mut self, from: HostId, to: HostId, record: &NameRecord, subject: &str) -> bool {
+        self.filtered(from, to, record)
+            || self.rejected(from, to, record)
+            || self.blocked(from, to, subject)
+    }
+
+    /// Records how far `record` has come on its way to `target`. Returns its wait for the next hop, its
+    /// copy at the start of that hop, and a noun phrase for it.
+    fn follow_to_next_hop(
+        &mut self,
+        record: &NameRecord,
+        target: HostId,
+    ) -> Option<(Wait, NameRecord, String)> {
         let name = record.name;
-        let Some(Hop { from, to }) = self.next_hop(record, target) else { return false };
+        let Hop { from, to } = self.next_hop(record, target)?;
         let record =
             self.copy_on(from, record).expect("the hop starts at a server that has the record");
         let since = self.had_since(from, &record);
@@ -139,7 +184,6 @@ impl<'a> Case<'a, '_> {
             _ => name.to_string(),
         };
         let source = self.plan.server_name(from);
-        let puller = self.plan.server_name(to);
         let has = match since {
             Some(since) => format!("{source} has had {subject} since {}", clock(since)),
             None => format!("{source} has {subject}"),
@@ -147,18 +191,9 @@ impl<'a> Case<'a, '_> {
         self.passed(from, "wins.source-has-record", has);
 
         let since = since.unwrap_or(SimTime::ZERO);
-        let failure =
-            self.past(to).and_then(|past| past.failures.get(&self.plan.server_address(from)));
-        let wait = Wait { from, to, since, until: None, failure: failure.copied() };
-        let consequence = format!("{puller} cannot pull {subject} from {source}.");
-        self.not_partners(from, to, &subject)
-            || self.server_down(to, &consequence)
-            || self.filtered(from, to, &record)
-            || self.rejected(from, to, &record)
-            || self.blocked(from, to, &subject)
-            || self.server_down(from, &consequence)
-            || self.ask(&self.pull_question(wait, self.at), &consequence)
-            || self.not_pulled(wait, &subject)
+        let address = self.plan.server_address(from);
+        let failure = self.past(to).and_then(|past| past.latest_failure(address));
+        Some((Wait { from, to, since, until: None, failure }, record, subject))
     }
 
     /// Reports why `target` lacks `name`, which was registered with the stopped server `registrar`.
@@ -205,7 +240,7 @@ impl<'a> Case<'a, '_> {
             for (&peer, &at) in &past.refused {
                 let Some(to) = self.server_at(peer) else { continue };
                 let Some(puller) = self.past(to) else { continue };
-                let failure = puller.failures.get(&self.plan.server_address(from));
+                let failure = puller.latest_failure(self.plan.server_address(from));
                 let refuses = at == self.at && hosts.contains(&self.node(from));
                 let is_refused = failure.is_some_and(|failure| failure.at == self.at)
                     && hosts.contains(&self.node(to));
@@ -432,11 +467,11 @@ impl<'a> Case<'a, '_> {
 
     /// Returns the cause if the owner-version map of `to` has no room for the owner of `record`.
     fn too_many_owners(&self, to: HostId, record: &NameRecord) -> Option<Reason> {
-        let owners = Vec::from_iter(self.wins(to)?.core().owner_versions().map(|(owner, _)| owner));
-        let most = self.profile(to).owners_max;
-        if owners.contains(&record.owner) || owners.len() < most {
+        let core = self.wins(to)?.core();
+        if record.owner == core.own || core.has_room_for(record.owner, 0) {
             return None;
         }
+        let most = core.profile.owners_max;
         let puller = self.plan.server_name(to);
         let owner = self.server_label(record.owner.0);
         let summary = format!(

@@ -1,33 +1,18 @@
-//! Explains the longest waits of clients: for another server, and until they can be found.
+//! Explains the longest wait of a host until it can be found.
 
 use super::case::{Case, clock, reason};
-use crate::history::nbt::failovers::ClientFailover;
 use crate::history::nbt::findable::{computer_name, unfindable_name};
 use crate::history::nbt::waits::HostWait;
 use crate::history::wins::backlogs::Queue;
 use crate::host::operations::NetbiosHostExt;
 use crate::keys::wins::plan::WinsPlanExt;
-use crate::machines::nbt::{NameState, NbtProfile, Registrar, RetryPolicy};
+use crate::machines::nbt::{NameState, Registrar};
 use crate::machines::wins::WinsProfile;
-use winstorm_base::SimDuration;
 use winstorm_scenario::Unreachable;
-use winstorm_scenario::metrics::CauseKind::{Event, Timer};
+use winstorm_scenario::metrics::CauseKind::Event;
 use winstorm_sim::HostId;
 
 impl Case<'_, '_> {
-    /// Reports why the longest failover of a WINS client in the failover time `metric` took so long.
-    pub(super) fn slow_failover(&mut self, metric: &str) -> bool {
-        let mut all = self.history.failovers.so_far(self.at, self.world);
-        all.retain(|failover| {
-            self.inquiry.is_failover_too_long(metric, failover.from, failover.until)
-        });
-        let Some(failover) = all.into_iter().max_by_key(ClientFailover::length) else {
-            return false;
-        };
-        self.inquiry.concerns(failover.client);
-        if failover.is_open { self.no_failover(failover) } else { self.late_failover(failover) }
-    }
-
     /// Reports why the slowest host could not be found sooner after its start.
     pub(super) fn found_late(&mut self) -> bool {
         let Some(HostWait { host, since, until }) = self.history.found.longest(self.at, self.world)
@@ -94,68 +79,5 @@ impl Case<'_, '_> {
             }
         }
         false
-    }
-
-    /// Reports why no other server has answered the client of `failover`.
-    fn no_failover(&mut self, failover: ClientFailover) -> bool {
-        let ClientFailover { client, from, .. } = failover;
-        let Some(nbt) = self.world.host(client).nbt() else { return false };
-        let who = self.inquiry.name(client);
-        let consequence = format!("No WINS server has answered {who} since {}.", clock(from));
-        let mut is_explained = false;
-        for &address in nbt.server_list() {
-            is_explained |= self.server_silent(client, address, from, &consequence);
-        }
-        is_explained
-    }
-
-    /// Reports why the client of `failover` had to wait so long for another server.
-    fn late_failover(&mut self, failover: ClientFailover) -> bool {
-        let ClientFailover { client, server, request, from, until, .. } = failover;
-        let Some(nbt) = self.world.host(client).nbt() else { return false };
-        let profile = &nbt.config().profile;
-        let timeout = profile.server_timeout;
-        let patience = request.total_wait(profile);
-        let what = match request {
-            RetryPolicy::Refresh => "a name refresh, for which no user waits,",
-            RetryPolicy::Change | RetryPolicy::Fallback => "a registration or release",
-            _ => "a lookup",
-        };
-        let waited = format!(
-            "{} got no answer to {what} from {} at {}, and waited {} for another server.",
-            self.inquiry.name(client),
-            self.server_label(server),
-            clock(from),
-            failover.length()
-        );
-        // The answer of the next server takes less than one further timeout.
-        if failover.length() > patience + timeout {
-            for &other in nbt.server_list().iter().filter(|&&other| other != server) {
-                if self
-                    .ask(&Unreachable { until, ..self.unreachable(client, other, from) }, &waited)
-                {
-                    return true;
-                }
-            }
-            return false;
-        }
-        let tries = match request.tries(profile) {
-            1 => "once".into(),
-            tries => format!("{tries} times"),
-        };
-        let summary = format!(
-            "{waited} It sends such a request {tries}, and gives up after {patience} in all."
-        );
-        let cause = reason(client, Timer, "nbt.server-timeout", summary);
-        // Samba's programs have timeouts of their own, which no key changes.
-        if request == RetryPolicy::ProgramQuery && profile.daemon.is_some() {
-            return self.report(cause);
-        }
-        let setting = self.nbt_setting(client, NbtProfile::SERVER_TIMEOUT, Some(&timeout));
-        let shorter = [3, 10].map(|divisor| {
-            SimDuration::from_millis((timeout.nanos() / 1_000_000 / divisor).max(1))
-                .to_exact_string()
-        });
-        self.report(cause.fix(setting, shorter))
     }
 }

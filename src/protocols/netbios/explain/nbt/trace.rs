@@ -34,7 +34,9 @@ pub(crate) fn describe(event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotat
             (Decision, format!("switches from WINS server {} to {}", who(from), who(to)), None)
         }
         // The packets show these events.
-        NbtProtocolEvent::ServerSilent { .. } | NbtProtocolEvent::ServerResponded(_) => {
+        NbtProtocolEvent::ServerSilent { .. }
+        | NbtProtocolEvent::Waiting { .. }
+        | NbtProtocolEvent::ServerResponded(_) => {
             return None;
         }
         // These events are reported later, with the outcome of the lookup.
@@ -65,6 +67,7 @@ pub(crate) fn cause(event: &HostEvent<'_>, view: &View<'_>) -> Option<String> {
         NbtProtocolEvent::LookupStarted(..)
         | NbtProtocolEvent::LookupMissed(..)
         | NbtProtocolEvent::ServerSilent { .. }
+        | NbtProtocolEvent::Waiting { .. }
         | NbtProtocolEvent::ServerResponded(_)
         | NbtProtocolEvent::Resolved { .. } => return None,
     })

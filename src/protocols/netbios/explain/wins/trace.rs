@@ -262,6 +262,7 @@ impl TracedServer {
             | Observation::Overwritten { .. }
             | Observation::ReplicaApplied { .. }
             | Observation::Conflict { .. }
+            | Observation::PullBegan { .. }
             | Observation::PullFailed { .. }
             | Observation::CaughtUp { .. }
             | Observation::RangeScavenged { .. }

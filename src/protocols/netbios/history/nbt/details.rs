@@ -4,9 +4,10 @@ use crate::host::nbt_events::{EVENTS, NbtProtocolEvent};
 use crate::host::operations::NetbiosHostExt;
 use crate::keys::wins::current::wins_at;
 use crate::keys::wins::plan::WinsPlanExt;
-use crate::machines::nbt::{NameState, Registrar};
+use crate::machines::nbt::{ClientWait, NameState, Registrar};
 use crate::machines::wins::NameRecord;
 use std::net::Ipv4Addr;
+use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::{CompletedLookup, GroupRef, Plan, Recording};
@@ -29,6 +30,8 @@ pub(crate) struct ClientDetails {
     pub(crate) server_changes: SortedMap<HostId, SimTime>,
     /// The switches from one WINS server to another, in order.
     pub(crate) switches: Vec<Switch>,
+    /// The waits of each client while its servers were silent, in order of their start.
+    pub(crate) waits: SortedMap<HostId, Vec<(Range<SimTime>, ClientWait)>>,
     /// The latest success of each group of hosts with each name. The hosts of a group have the same
     /// settings, and a record for each host would be large.
     successes: SortedMap<(GroupRef, NetbiosName), Success>,
@@ -121,6 +124,19 @@ impl ClientDetails {
             NbtProtocolEvent::Name(name, state) => self.on_name_state(host, name, state, run),
             NbtProtocolEvent::HasServer(_) => {
                 self.server_changes.insert(host, run.now);
+            }
+            NbtProtocolEvent::Waiting { wait, until } => {
+                let until = run.world.host(host).clock().sim_time(until);
+                let waits = self.waits.entry(host).or_default();
+                match waits.last_mut() {
+                    // The tries of a request are one wait, and so are the requests for several names.
+                    Some((period, last @ ClientWait::Response { .. }))
+                        if *last == wait && run.now <= period.end =>
+                    {
+                        period.end = period.end.max(until);
+                    }
+                    _ => waits.push((run.now..until, wait)),
+                }
             }
             NbtProtocolEvent::ServerSwitched { from, to } => {
                 self.server_changes.insert(host, run.now);

@@ -12,6 +12,7 @@ use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::nbt::RetryPolicy;
 use std::net::Ipv4Addr;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
+use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::{Failover, Readings};
 use winstorm_scenario::observation::serving::endpoint;
 use winstorm_scenario::{Plan, Recording, host_at};
@@ -44,9 +45,14 @@ pub(crate) struct ClientFailover {
     /// The first request that the server did not answer.
     pub request: RetryPolicy,
     pub from: SimTime,
-    /// The end of the failover. If it `is_open`, the time of its first timeout or the end of the run.
+    /// The time at which the client gave up that request.
+    pub timed_out: SimTime,
+    /// The end of the failover. While it has no `successor`, the time until which it has been followed.
     pub until: SimTime,
-    pub is_open: bool,
+    /// The server that took over, or `None` if none has.
+    pub successor: Option<Ipv4Addr>,
+    /// The latest period in which none of the client's other servers could answer.
+    pub without_alternative: Option<Period>,
     /// Whether the server could have answered each time that the client gave up a request.
     was_server_up: bool,
 }
@@ -83,19 +89,23 @@ impl ClientFailovers {
         let unavailable = unavailable_servers(client, run);
         if is_repeated && let Some(waiting) = self.waiting.get_mut(&client) {
             waiting.failover.was_server_up &= !unavailable.contains(&waiting.failover.server);
+            waiting.failover.examine_alternatives(&unavailable, run);
             // A server that had come back may have failed again.
             waiting.unavailable = unavailable;
         } else {
             let was_server_up = !unavailable.contains(&server);
-            let failover = ClientFailover {
+            let mut failover = ClientFailover {
                 client,
                 server,
                 request,
                 from,
+                timed_out: run.now,
                 until: run.now,
-                is_open: true,
+                successor: None,
+                without_alternative: None,
                 was_server_up,
             };
+            failover.examine_alternatives(&unavailable, run);
             let back_since = SortedMap::new();
             self.waiting.insert(client, WaitingClient { failover, unavailable, back_since });
         }
@@ -107,7 +117,7 @@ impl ClientFailovers {
             && failover.server != server
         {
             let until = back_since.get(&server).copied().unwrap_or(now);
-            self.keep(ClientFailover { until, is_open: false, ..failover });
+            self.keep(ClientFailover { until, successor: Some(server), ..failover });
         }
     }
 
@@ -124,6 +134,7 @@ impl ClientFailovers {
         let mut relieved = Vec::new();
         for (&client, WaitingClient { failover, unavailable, back_since }) in &mut self.waiting {
             let mut back = std::mem::replace(unavailable, unavailable_servers(client, run));
+            failover.examine_alternatives(unavailable, run);
             let servers = servers_of(client, run.world);
             back.retain(|server| servers.contains(server) && !unavailable.contains(server));
             if back.contains(&failover.server) {
@@ -185,11 +196,11 @@ impl ClientFailovers {
             let server = servers.get(&failover.server);
             let mut hosts = server.map_or(Vec::new(), |id| plan.server_hosts(id).to_vec());
             hosts.push(failover.client);
-            let until = (!failover.is_open).then_some(failover.until);
+            let until = failover.successor.map(|_| failover.until);
             out.failovers.push(Failover {
                 period: (failover.from, until),
                 hosts,
-                was_server_up: failover.was_server_up && !failover.is_open,
+                was_server_up: failover.was_server_up && until.is_some(),
                 is_downtime: false,
             });
         }
@@ -219,6 +230,18 @@ impl ClientFailovers {
 }
 
 impl ClientFailover {
+    /// Updates `without_alternative`, given the servers that are `unavailable` now.
+    fn examine_alternatives(&mut self, unavailable: &[Ipv4Addr], run: &Recording<'_>) {
+        let is_alternative = |server| server != &self.server && !unavailable.contains(server);
+        let has_alternative = servers_of(self.client, run.world).iter().any(is_alternative);
+        match &mut self.without_alternative {
+            Some((_, until @ None)) if has_alternative => *until = Some(run.now),
+            Some((_, None)) => {}
+            period if !has_alternative => *period = Some((run.now, None)),
+            _ => {}
+        }
+    }
+
     /// Returns `true` if the client of this open failover still has no server that could answer.
     fn continues(&self, now: SimTime, world: &World) -> bool {
         // If its server is back, the client is not waiting. It has merely not asked again.
@@ -270,8 +293,10 @@ mod tests {
                 server,
                 request: RetryPolicy::Change,
                 from,
+                timed_out: until,
                 until,
-                is_open: false,
+                successor: Some(server),
+                without_alternative: None,
                 was_server_up: false,
             });
         }

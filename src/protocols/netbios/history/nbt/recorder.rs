@@ -128,6 +128,7 @@ impl NbtHistory {
             NbtProtocolEvent::ServerSilent { server, request, is_repeated } => {
                 self.failovers.on_silence(host, server, request, is_repeated, run);
             }
+            NbtProtocolEvent::Waiting { .. } => {}
             NbtProtocolEvent::ServerResponded(server) => {
                 self.failovers.on_response(host, server, run.now);
             }

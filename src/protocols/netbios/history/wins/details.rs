@@ -1,11 +1,14 @@
 //! The part of the WINS history that only explanations need.
 
 use super::backlogs::{Backlogs, Queue};
+use crate::history::phases::Phases;
+use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::WinsProtocolEvent;
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::wins::{Observation, Owner, RecordState, RequestKind, VersionId, WinsEvent};
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
+use std::ops::Range;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Recording;
 use winstorm_sim::{HostEvent, HostEventKind, HostId};
 use winstorm_wire::NetbiosName;
@@ -16,6 +19,19 @@ pub(crate) struct WinsDetails {
     pub(crate) servers: SortedMap<HostId, ServerDetails>,
     /// The pulls that brought new records, in order.
     pub(crate) deliveries: Vec<Wait>,
+    /// Whether all servers agreed, lastingly or not.
+    pub(crate) agreement: Phases<bool>,
+}
+
+/// Whether a server answers clients, or why it does not.
+#[derive(Copy, Clone, PartialEq, Eq, Default)]
+pub(crate) enum Availability {
+    #[default]
+    Stopped,
+    Paused,
+    /// The server runs, but no client can reach it.
+    CutOff,
+    Serving,
 }
 
 /// A period in which a WINS service did not run.
@@ -31,6 +47,9 @@ struct Stop {
 pub(crate) struct ServerDetails {
     /// Every stop of the service, in order.
     stops: Vec<Stop>,
+    pub availability: Phases<Availability>,
+    /// The times at which the host of the server came up, in order.
+    boots: Vec<SimTime>,
     pub scavenged: Option<SimTime>,
     pub queue_full: Option<SimTime>,
     pub backlogs: Backlogs,
@@ -38,6 +57,11 @@ pub(crate) struct ServerDetails {
     pub logged: Option<(SimTime, &'static str)>,
     /// The changes to the highest known version ID of each owner.
     versions: SortedMap<Owner, Vec<Advance>>,
+    /// The highest version ID of each owner that the database has now. Unlike `versions`, it falls when
+    /// the server loses records.
+    stored: SortedMap<Owner, VersionId>,
+    /// The start at which the server turned out to have lost versions.
+    relapsed: SimTime,
     /// The records that have ceased to be active.
     pub removals: SortedMap<NetbiosName, Removal>,
     /// The latest removal of each record that has since become active again.
@@ -62,8 +86,10 @@ pub(crate) struct ServerDetails {
     pub unstored: SortedMap<NetbiosName, SimTime>,
     /// The addresses whose pull requests were refused.
     pub refused: SortedMap<Ipv4Addr, SimTime>,
-    /// The partners from which the latest pull failed.
-    pub failures: SortedMap<Ipv4Addr, PullFailure>,
+    /// The state of the pulls from each partner.
+    pub pulls: SortedMap<Ipv4Addr, Phases<PullState>>,
+    /// The start of the latest pull from each partner.
+    pull_starts: SortedMap<Ipv4Addr, SimTime>,
     /// The partners whose latest records ended at a static record, with its name and owner.
     pub blockers: SortedMap<Ipv4Addr, (NetbiosName, Owner)>,
 }
@@ -125,16 +151,34 @@ pub(crate) struct Removal {
     pub is_requested: bool,
 }
 
+/// The state of a server's pulls from one partner. A pull that finds no new records leaves no trace.
+#[derive(Copy, Clone, PartialEq, Default)]
+pub(crate) enum PullState {
+    #[default]
+    Idle,
+    Running,
+    /// The latest pull since the start of the service has failed.
+    Failed(PullFailure),
+}
+
 /// A failed pull. See [`Observation::PullFailed`].
-#[derive(Copy, Clone)]
+#[derive(Copy, Clone, PartialEq)]
 pub(crate) struct PullFailure {
     pub at: SimTime,
     pub retries: u32,
     pub suspended_until: Option<SimTime>,
 }
 
+impl PullFailure {
+    /// Returns whether the failure delays a record that the partner got at `arrived`.
+    pub(crate) fn delays_record_of(self, arrived: SimTime) -> bool {
+        // A suspension can outlast the arrival even if the failure came before it.
+        self.at >= arrived || self.suspended_until.is_some_and(|end| end > arrived)
+    }
+}
+
 /// A period in which the server `from` had a record that its partner `to` lacked.
-#[derive(Copy, Clone)]
+#[derive(Copy, Clone, PartialEq)]
 pub(crate) struct Wait {
     pub from: HostId,
     pub to: HostId,
@@ -143,13 +187,6 @@ pub(crate) struct Wait {
     pub until: Option<SimTime>,
     /// The latest pull from `from`, if it failed.
     pub failure: Option<PullFailure>,
-}
-
-impl Wait {
-    /// Returns the part of the wait after `from`. A wait that continues counts until `now`.
-    pub(crate) fn length_between(&self, from: SimTime, now: SimTime) -> SimDuration {
-        self.until.unwrap_or(now).since(self.since.max(from))
-    }
 }
 
 impl ServerDetails {
@@ -161,6 +198,42 @@ impl ServerDetails {
     /// change of that time for lack of a commit.
     pub(crate) fn first_stop_since(&self, changed: SimTime) -> Option<SimTime> {
         self.stops.iter().find(|stop| stop.until > changed).map(|stop| stop.at)
+    }
+
+    /// Returns the latest pull from `partner`, if it failed.
+    pub(crate) fn latest_failure(&self, partner: Ipv4Addr) -> Option<PullFailure> {
+        match self.pulls.get(&partner)?.latest() {
+            PullState::Failed(failure) => Some(*failure),
+            PullState::Idle | PullState::Running => None,
+        }
+    }
+
+    /// Returns the last time in `outage`, or at its end, at which the host of the server came up.
+    pub(crate) fn boot_within(&self, outage: &Range<SimTime>) -> Option<SimTime> {
+        self.boots.iter().copied().rfind(|&at| outage.start < at && at <= outage.end)
+    }
+
+    /// Returns since when `source` has had any version that this server, whose address is `own`, has yet
+    /// to pull.
+    pub(crate) fn lags_since(&self, source: &ServerDetails, own: Ipv4Addr) -> Option<SimTime> {
+        let newer = source.stored.iter().filter(|&(owner, version)| {
+            owner.0 != own && self.stored.get(owner).is_none_or(|stored| stored < version)
+        });
+        newer.filter_map(|(&owner, _)| self.behind_since(source, owner)).min()
+    }
+
+    /// Records that the pull from `partner` has come to `state` at the time `at`.
+    fn on_pull_result(&mut self, partner: Ipv4Addr, state: PullState, at: SimTime) {
+        let began = self.pull_starts.get(&partner).copied().unwrap_or(at);
+        let pulls = self.pulls.entry(partner).or_default();
+        pulls.set(began..at, PullState::Running);
+        pulls.set_from(at, state);
+    }
+
+    /// Returns since when `source` has had a version of `owner` that this server has yet to pull.
+    fn behind_since(&self, source: &ServerDetails, owner: Owner) -> Option<SimTime> {
+        let next = self.stored.get(&owner).map_or(VersionId::FIRST, |version| version.next());
+        Some(source.known_since(owner, next)?.max(self.relapsed))
     }
 
     /// Returns since when the server has known `version` of `owner`.
@@ -261,10 +334,23 @@ impl WinsDetails {
         let Some(server) = run.plan.server_on(host) else { return };
         let past = self.servers.entry(server).or_default();
         match (kind, own_event) {
+            (HostEventKind::Up, _) => past.boots.push(at),
             (HostEventKind::QueueFull, _) => past.queue_full = Some(at),
             (HostEventKind::Logged(entry), _) => past.logged = Some((at, entry.message)),
             (_, Some(WinsProtocolEvent::Up)) => {
-                past.failures.clear();
+                for pulls in past.pulls.values_mut() {
+                    pulls.set_from(at, PullState::Idle);
+                }
+                // The server may already have stopped again.
+                if let Some(wins) = run.world.host(host).wins() {
+                    for (&owner, version) in &mut past.stored {
+                        let stored = wins.core().names.maximum(owner);
+                        if stored < *version {
+                            *version = stored;
+                            past.relapsed = at;
+                        }
+                    }
+                }
                 for stop in past.stops.iter_mut().rev().take_while(|stop| stop.until > at) {
                     stop.until = at;
                 }
@@ -295,6 +381,7 @@ impl WinsDetails {
             }
             Observation::Answered { .. } => past.backlogs.sample(Queue::NameChanges, host, run),
             Observation::VersionAssigned { owner, version, .. } => {
+                past.stored.insert(owner, version);
                 past.versions.entry(owner).or_default().push(Advance {
                     version,
                     at,
@@ -302,6 +389,7 @@ impl WinsDetails {
                 });
             }
             Observation::CaughtUp { from, owner, version } => {
+                past.stored.insert(owner, version);
                 let advance = Advance { version, at, partner: Some(from) };
                 past.versions.entry(owner).or_default().push(advance);
             }
@@ -309,21 +397,24 @@ impl WinsDetails {
             Observation::Logged(WinsEvent::PullRefused, about) => {
                 past.refused.extend(about.peer.map(|peer| (peer, at)));
             }
+            Observation::PullBegan { partner } => _ = past.pull_starts.insert(partner, at),
             Observation::PullFailed { partner, retries, suspended_until } => {
-                past.failures.insert(partner, PullFailure { at, retries, suspended_until });
+                let clock = run.world.host(host).clock();
+                let suspended_until = suspended_until.map(|until| clock.sim_time(until));
+                let failure = PullFailure { at, retries, suspended_until };
+                past.on_pull_result(partner, PullState::Failed(failure), at);
             }
             Observation::PullBlocked { partner, name, owner } => {
                 past.blockers.insert(partner, (name, owner));
             }
             Observation::Pulled { from, owner, records } => {
                 past.blockers.remove(&from);
-                let failure = past.failures.remove(&from);
-                let known = past.versions.get(&owner).and_then(|all| all.last());
-                let oldest = known.map_or(VersionId::FIRST, |advance| advance.version.next());
+                let failure = past.latest_failure(from);
+                past.on_pull_result(from, PullState::Idle, at);
                 if records > 0
                     && let Some(from) = run.plan.server_at(from)
                     && let Some(source) = self.servers.get(&from)
-                    && let Some(since) = source.known_since(owner, oldest)
+                    && let Some(since) = self.servers[&server].behind_since(source, owner)
                 {
                     let until = Some(at);
                     self.deliveries.push(Wait { from, to: server, since, until, failure });

@@ -14,7 +14,7 @@
 use super::agreement::AgreementChange;
 use super::catalogue::*;
 use super::convergence::Convergence;
-use super::details::WinsDetails;
+use super::details::{Availability, WinsDetails};
 use super::differences::{Change, Differences};
 use super::lag;
 use super::lag::ReplicationLag;
@@ -364,6 +364,16 @@ impl WinsHistory {
         self.convergence.databases.set_host(index, running, run.world);
         let is_cut_off = running.is_some_and(|node| is_unreachable(node, run.world));
         self.convergence.set_unreachable(index, is_cut_off);
+        if let Some(details) = &mut self.details {
+            let availability = match running {
+                Some(_) if is_cut_off => Availability::CutOff,
+                Some(_) => Availability::Serving,
+                None if run.world.host(host).wins().is_some() => Availability::Paused,
+                None => Availability::Stopped,
+            };
+            let past = details.servers.entry(self.servers[index].id).or_default();
+            past.availability.set_from(run.now, availability);
+        }
         self.on_database_change(index, host, run);
         self.note_change(index, Change::Everything, run);
     }
@@ -381,7 +391,11 @@ impl WinsHistory {
     /// timeline.
     #[inline]
     fn on_database_change(&mut self, index: usize, host: HostId, run: &mut Recording<'_>) {
-        match self.convergence.on_change(index, run.now) {
+        let change = self.convergence.on_change(index, run.now);
+        if let Some(details) = &mut self.details {
+            details.agreement.set_from(run.now, self.convergence.all_agree());
+        }
+        match change {
             Some(AgreementChange::Began) => self.timeline.on_agreement(index, host, run.now),
             Some(AgreementChange::Ended { has_lasted: true }) => {
                 let name_of = |address| name_at(&self.servers, address);

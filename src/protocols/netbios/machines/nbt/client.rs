@@ -14,10 +14,11 @@ use super::identity::{Identity, StartupName};
 use super::name_table::{ALL_ADAPTERS, AfterRelease, LocalName, NamePhase};
 use super::pending::PendingWork;
 use super::query::{Query, QueryOwner};
-use super::retry::RetryPolicy;
+use super::retry::{RetryPolicy, RetryTimer};
 use super::servers::{ServerChoice, nonzero_wait};
 use super::types::{
-    AnswerSource, NameState, NameUse, NbtConfig, NbtInput, NbtOut, NbtOutput, OwnedName, Resolution,
+    AnswerSource, ClientWait, NameState, NameUse, NbtConfig, NbtInput, NbtOut, NbtOutput,
+    OwnedName, Resolution,
 };
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
@@ -419,6 +420,23 @@ impl NbtClient {
         }
     }
 
+    /// Reports a wait that begins, if no server has responded since a reported silence.
+    #[inline]
+    pub(super) fn report_wait(&self, wait: ClientWait, until: SimTime, out: &mut NbtOut) {
+        if self.choice.has_reported_silence {
+            out.push(NbtOutput::Waiting { wait, until });
+        }
+    }
+
+    /// Asks no server for a while, because none has responded.
+    pub(super) fn suspend_servers(&mut self, now: SimTime, out: &mut NbtOut) {
+        self.choice.mark_all_down(now, self.config.profile.wins_down);
+        // A daemon goes on asking; only its programs pause.
+        if !self.can_use_servers_now(now) {
+            self.report_wait(ClientWait::Suspension, self.choice.down_until, out);
+        }
+    }
+
     /// Reports a response from the server at `from`, if it ends a reported silence.
     #[inline]
     pub(super) fn report_response(&mut self, from: Ipv4Addr, out: &mut NbtOut) {
@@ -649,12 +667,16 @@ impl NbtClient {
     }
 
     /// Schedules a retry for a name that no server has accepted.
-    pub(super) fn retry_later(&mut self, index: usize, now: SimTime) {
-        let wait = self.config.profile.retry_wait(self.granted);
+    pub(super) fn retry_later(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
+        let timer = RetryTimer::of_registration(self.granted);
+        let due = now + nonzero_wait(timer.length(&self.config.profile));
         let asks = self.uses_servers() && self.claims_as(index) != NodeType::B;
         let held = &mut self.names[index];
         held.phase = NamePhase::Idle;
-        held.timer = if asks { now + nonzero_wait(wait) } else { SimTime::MAX };
+        held.timer = if asks { due } else { SimTime::MAX };
+        if asks {
+            self.report_wait(ClientWait::Retry(timer), due, out);
+        }
     }
 }
 

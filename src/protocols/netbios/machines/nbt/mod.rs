@@ -58,10 +58,10 @@ pub use identity::{Identity, NamedService, Role};
 pub use injected_bugs::NbtInjectedBug;
 pub use lmhosts::{Lmhosts, LmhostsFile, LmhostsLineError};
 pub use profile::{NbtProfile, ReturnRule};
-pub use retry::{NameDaemon, RetryPolicy};
+pub use retry::{NameDaemon, RetryPolicy, RetryTimer};
 pub use types::{
-    AnswerSource, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName, Registrar,
-    Resolution,
+    AnswerSource, ClientWait, NameState, NameUse, NbtConfig, NbtInput, NbtOutput, OwnedName,
+    Registrar, Resolution,
 };
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 //! that has no published source is marked as chosen in the field's comment.
 
 use super::injected_bugs::NbtInjectedBug;
-use super::retry::NameDaemon;
+use super::retry::{NameDaemon, RetryTimer};
 use winstorm_base::SimDuration;
 use winstorm_language::Profile;
 use winstorm_registry::services::netbt::{NetBtParameters, PARAMETERS};
@@ -589,7 +589,7 @@ impl NbtProfile {
     /// The delay is `sweep` if `granted` is `true`, meaning that a server has granted this client a
     /// time to live since startup. Otherwise, the delay is an eighth of `initial_refresh`.
     pub(crate) fn retry_wait(&self, granted: bool) -> SimDuration {
-        if granted { self.sweep } else { self.initial_refresh / 8 }
+        RetryTimer::of_registration(granted).length(self)
     }
 }
 

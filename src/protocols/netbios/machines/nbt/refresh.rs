@@ -8,8 +8,9 @@
 use super::client::NbtClient;
 use super::name_table::{LocalName, NamePhase, TTL_FOREVER};
 use super::profile::ReturnRule;
+use super::retry::RetryTimer;
 use super::servers::nonzero_wait;
-use super::types::{NameState, NbtOut};
+use super::types::{ClientWait, NameState, NbtOut};
 use winstorm_base::{SimDuration, SimTime};
 
 impl NbtClient {
@@ -114,10 +115,11 @@ impl NbtClient {
             return self.claim_anew(index, now, out);
         }
         let profile = &self.config.profile;
-        let wait = match profile.return_rule {
-            ReturnRule::Cycle { interval, .. } => interval,
-            _ => profile.sweep,
+        let timer = match profile.return_rule {
+            ReturnRule::Cycle { interval, .. } => RetryTimer::Cycle(interval),
+            _ => RetryTimer::Sweep,
         };
+        let wait = timer.length(profile);
         let reclaims = profile.reclaims_after_ttl;
         let asks = self.uses_servers();
         let held = &mut self.names[index];
@@ -127,6 +129,9 @@ impl NbtClient {
         held.timer = if asks { now + nonzero_wait(wait) } else { SimTime::MAX };
         if reclaims && let Some(end) = held.expires_at() {
             held.timer = held.timer.min(end);
+        }
+        if asks {
+            self.report_wait(ClientWait::Retry(timer), self.names[index].timer, out);
         }
     }
 

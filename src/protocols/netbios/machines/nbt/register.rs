@@ -11,7 +11,7 @@ use super::name_table::{LocalName, NamePhase, TTL_FOREVER};
 use super::profile::ReturnRule;
 use super::query::{Query, QueryOwner};
 use super::servers::FailbackState;
-use super::types::{NameState, NameUse, NbtOut, NbtOutput, Registrar};
+use super::types::{ClientWait, NameState, NameUse, NbtOut, NbtOutput, Registrar};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_wire::name_service::compose::Claim;
@@ -73,7 +73,7 @@ impl NbtClient {
             }
             _ if can_ask => self.ask_server(index, NamePhase::Claim, self.choice.current, now, out),
             (_, NodeType::H) => self.begin_broadcast(index, NamePhase::ClaimBroadcast, now, out),
-            (_, NodeType::P | NodeType::M) => self.retry_later(index, now),
+            (_, NodeType::P | NodeType::M) => self.retry_later(index, now, out),
         }
     }
 
@@ -179,6 +179,8 @@ impl NbtClient {
             let position = held.only_adapter().unwrap_or(held.address);
             let claim = self.claim_of(index, self.address_at(position.into()), false);
             let server = self.server_address(held.server);
+            let request = held.retry_policy();
+            self.report_wait(ClientWait::Response { server, request }, held.timer, out);
             let to = SocketAddrV4::new(server, PORT);
             let bytes = out.write(|buffer| write(&claim, buffer));
             out.push(if multihomed && held.is_being_released() && !self.has_address(server) {
@@ -187,6 +189,9 @@ impl NbtClient {
                 NbtOutput::Send { to, bytes }
             });
         } else {
+            if held.is_claimed_by_broadcast() {
+                self.report_wait(ClientWait::Objection, held.timer, out);
+            }
             self.broadcast(held.adapter, out, |from, to| {
                 write(&self.claim_of(index, from, true), to)
             });
@@ -253,7 +258,7 @@ impl NbtClient {
     }
 
     fn all_servers_failed(&mut self, index: usize, now: SimTime, out: &mut NbtOut) {
-        self.choice.mark_all_down(now, self.config.profile.wins_down);
+        self.suspend_servers(now, out);
         if self.names[index].phase == NamePhase::Refresh {
             return self.refresh_failed(index, now, out);
         }
@@ -263,7 +268,7 @@ impl NbtClient {
         match self.claims_as(index) {
             // Even a name that is already held by broadcast is claimed again.
             NodeType::H => self.begin_broadcast(index, NamePhase::ClaimBroadcast, now, out),
-            _ => self.retry_later(index, now),
+            _ => self.retry_later(index, now, out),
         }
     }
 
@@ -285,7 +290,7 @@ impl NbtClient {
         if self.claims_as(index) == NodeType::M && self.can_use_servers_now(now) {
             self.ask_server(index, NamePhase::Claim, self.choice.current, now, out);
         } else {
-            self.retry_later(index, now);
+            self.retry_later(index, now, out);
         }
     }
 

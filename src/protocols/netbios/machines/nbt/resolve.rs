@@ -5,7 +5,7 @@ use super::cache::{ADDRESSES_MAX, CacheEntry};
 use super::client::NbtClient;
 use super::query::{Query, QueryOwner, QueryPhase};
 use super::servers::{FailbackState, ServerSet};
-use super::types::{AnswerSource, NbtOut, NbtOutput, Resolution};
+use super::types::{AnswerSource, ClientWait, NbtOut, NbtOutput, Resolution};
 use std::net::Ipv4Addr;
 use winstorm_base::SimTime;
 use winstorm_wire::name_calls::{LookupSources, NameReply};
@@ -133,14 +133,17 @@ impl NbtClient {
         let is_broadcast = query.phase == QueryPhase::Broadcast;
         query.tries += 1;
         query.timer = now + query.retry_policy().wait_after(query.tries, &config.profile);
-        let Query { id, name, adapter, .. } = *query;
+        let Query { id, name, adapter, timer, .. } = *query;
+        let request = query.retry_policy();
         let servers = query.servers();
         let write = |buffer: &mut _| compose::query(id, &name, &config.scope, is_broadcast, buffer);
         if is_broadcast {
             self.broadcast(adapter, out, |_, buffer| write(buffer));
         } else {
             for server in servers {
-                self.send(self.server_address(server), out, write);
+                let server = self.server_address(server);
+                self.report_wait(ClientWait::Response { server, request }, timer, out);
+                self.send(server, out, write);
             }
         }
     }
@@ -195,7 +198,7 @@ impl NbtClient {
             return self.ask(index, Some(next), now, out);
         }
         if !query.server_responded {
-            self.choice.mark_all_down(now, self.config.profile.wins_down);
+            self.suspend_servers(now, out);
         }
         self.servers_exhausted(index, now, out);
     }

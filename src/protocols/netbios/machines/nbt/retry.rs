@@ -44,6 +44,34 @@ pub enum RetryPolicy {
     ServiceQuery,
 }
 
+/// The timer after which a client repeats a registration or refresh that no server has answered.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum RetryTimer {
+    /// An eighth of [`initial_refresh`](NbtProfile::initial_refresh), which applies until a server has
+    /// granted a name.
+    Initial,
+    /// The [`sweep`](NbtProfile::sweep) interval.
+    Sweep,
+    /// The interval of a [`ReturnRule::Cycle`](super::ReturnRule::Cycle).
+    Cycle(SimDuration),
+}
+
+impl RetryTimer {
+    /// Returns the timer of a registration. `is_granted` is `true` if a server has granted any name.
+    pub(crate) fn of_registration(is_granted: bool) -> RetryTimer {
+        if is_granted { RetryTimer::Sweep } else { RetryTimer::Initial }
+    }
+
+    /// Returns the time from a failure to the next attempt.
+    pub(crate) fn length(self, profile: &NbtProfile) -> SimDuration {
+        match self {
+            RetryTimer::Initial => profile.initial_refresh / 8,
+            RetryTimer::Sweep => profile.sweep,
+            RetryTimer::Cycle(interval) => interval,
+        }
+    }
+}
+
 impl RetryPolicy {
     /// Returns how many times the request is sent.
     pub(crate) fn tries(self, profile: &NbtProfile) -> u8 {

@@ -293,6 +293,14 @@ pub enum NbtOutput {
         /// Whether no server has responded since the previous such report.
         is_repeated: bool,
     },
+    /// The client begins a wait. It reports this only while no server has responded since an
+    /// [`NbtOutput::ServerSilent`].
+    Waiting {
+        /// What the client waits for.
+        wait: ClientWait,
+        /// The time at which the wait expires.
+        until: SimTime,
+    },
     /// This server is the first to respond since an [`NbtOutput::ServerSilent`].
     ServerResponded(Ipv4Addr),
     /// An entry for the host's event log (Q120752).
@@ -307,6 +315,24 @@ pub enum NbtOutput {
     },
     /// The shutdown is complete: nothing more will be sent.
     Stopped,
+}
+
+/// What a client waits for while its servers are silent.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum ClientWait {
+    /// The response to one try of a request.
+    Response {
+        /// The server that was asked.
+        server: Ipv4Addr,
+        /// The kind of the request.
+        request: super::RetryPolicy,
+    },
+    /// An objection to a claim by broadcast.
+    Objection,
+    /// The end of [`wins_down`](NbtProfile::wins_down), before which no server is asked.
+    Suspension,
+    /// The next attempt at a registration or refresh that has failed.
+    Retry(super::RetryTimer),
 }
 
 /// The buffer that receives the client's outputs.

@@ -296,6 +296,13 @@ impl Core {
         own.chain(others.map(|(owner, maximum)| (owner, self.complete_up_to(owner, maximum))))
     }
 
+    /// Returns whether the owner-version map has room for `owner`, once it has taken `added` other new
+    /// owners.
+    pub(crate) fn has_room_for(&self, owner: Owner, added: usize) -> bool {
+        self.pulled_up_to(owner) > VersionId::ZERO
+            || self.owner_versions().count() + added < self.profile.owners_max
+    }
+
     /// Records in the table and the database that another owner has versions up to `version`.
     pub(crate) fn note_maximum(
         &mut self,

@@ -407,6 +407,8 @@ pub enum Observation {
         /// Whether the partner should propagate the notification to its own partners.
         propagate: bool,
     },
+    /// A pull began. A pull from several partners is reported for each of them.
+    PullBegan { partner: Ipv4Addr },
     /// A response to a pull request arrived.
     Pulled {
         /// The partner that responded.

@@ -108,6 +108,12 @@ pub(crate) fn owner_wanted(profile: &WinsProfile, owner: Owner) -> bool {
     }
 }
 
+/// Returns whether the settings in `profile` let a server serve the replication requests of a peer, which
+/// `is_partner` or not.
+pub(crate) fn admits_peer(profile: &WinsProfile, is_partner: bool) -> bool {
+    is_partner || !profile.only_configured_partners
+}
+
 /// Returns `true` if the `PersonaNonGrata` list of banned owners prevents the service from starting
 /// (Q191775). This happens if the list is longer than the profile's `persona_max`. In some
 /// versions, it also happens if the list has more than 99 entries and contains a duplicate.

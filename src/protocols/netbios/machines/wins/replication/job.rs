@@ -77,6 +77,15 @@ impl Job {
         Job { kind, to_ask: to_ask.into(), ..Job::default() }
     }
 
+    /// Returns the partners from which a job that has not begun may pull new records.
+    pub(super) fn sources(&self) -> Vec<Ipv4Addr> {
+        match self.kind {
+            JobKind::Standard => self.to_ask.iter().copied().collect(),
+            JobKind::Notified { from, .. } => vec![from],
+            JobKind::Verify { .. } => Vec::new(),
+        }
+    }
+
     /// Records the versions offered in the owner-version map of the partner `from`. For each owner,
     /// the pull remembers the highest version offered and which partner offers it.
     ///

@@ -72,6 +72,9 @@ impl Replication {
         loop {
             if self.current.is_none() {
                 self.current = self.jobs.pop_front();
+                for partner in self.current.iter().flat_map(Job::sources) {
+                    ctx.observe(Observation::PullBegan { partner });
+                }
             }
             let Some(job) = &mut self.current else { return };
             if job.waiting.is_some() {
@@ -144,7 +147,7 @@ impl Replication {
         let recovers_all = recovers_own_records(ctx);
         let recovery_offer = self.recovery.source(job);
         let mut own_offer = None;
-        let mut owner_count = ctx.core.owner_versions().count();
+        let mut new_owners = 0;
         for (&owner, &offer @ Offer { version, from }) in &job.offers {
             if owner == ctx.core.own && ctx.core.has_exact_counter() {
                 // The counter rises only when the records arrive, so that a failed pull is
@@ -171,13 +174,10 @@ impl Replication {
             if version <= known || !owner_wanted(&ctx.core.profile, owner) {
                 continue;
             }
-            if known == VersionId::ZERO {
-                // A new owner needs room in the owner-version map.
-                owner_count += 1;
-                if owner_count > ctx.core.profile.owners_max {
-                    continue;
-                }
+            if !ctx.core.has_room_for(owner, new_owners) {
+                continue;
             }
+            new_owners += usize::from(known == VersionId::ZERO);
             plan.push_back(Fetch { from, owner, min: known.next(), max: version, refill: false });
         }
         let refills = plan.iter().any(|fetch| fetch.refill);

@@ -8,6 +8,7 @@ use super::{JOBS_MAX, Job, JobKind, Purpose, Replication};
 use crate::machines::wins::core::Ctx;
 use crate::machines::wins::events::WinsEvent;
 use crate::machines::wins::io::{EventSubject, Observation, StreamId, WinsOutput};
+use crate::machines::wins::partners::admits_peer;
 use crate::machines::wins::record::{NameRecord, Owner, RecordState, VersionId};
 use crate::machines::wins::security::policy::Refusal;
 use crate::machines::wire::replication::{Message, Notification, OwnerRecord};
@@ -32,8 +33,9 @@ impl Replication {
     /// association and returns `None`.
     fn admit(&mut self, stream: StreamId, event: WinsEvent, ctx: &mut Ctx<'_>) -> Option<Ipv4Addr> {
         let peer = self.associations[&stream].peer;
-        let is_open = !ctx.core.profile.only_configured_partners;
-        if self.partner_index(peer).is_some() || is_open && ctx.core.non_partner_may_read(peer) {
+        let is_partner = self.partner_index(peer).is_some();
+        let policy_allows = is_partner || ctx.core.non_partner_may_read(peer);
+        if admits_peer(&ctx.core.profile, is_partner) && policy_allows {
             return Some(peer);
         }
         ctx.log_about(event, EventSubject::peer(peer));
