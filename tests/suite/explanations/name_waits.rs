@@ -160,9 +160,9 @@ fn a_failover_in_a_storm_is_due_to_the_queue_and_the_pauses_of_the_client() {
 
 #[test]
 fn a_request_that_waits_in_a_queue_is_not_slow_to_arrive() {
-    let slow = PARTNERS.replace("host.wa = {", "host.wa = { cpu.query = '10s',");
+    let slow = PARTNERS.replace("host.wa = {", "host.wa = { cpu.query = '1s',");
     let rest = "step = [{ at = '61min', lookup = { on = 'pc', name = 'wb' } }]";
-    let (plan, result) = limited(&lab::plan(&format!("{slow}{rest}")), &["failover.time"]);
+    let (plan, result) = limited(&lab::plan(&format!("{slow}{rest}")), &["lookup.time"]);
     let runner = TrialRunner::default();
     let diagnosis = Diagnosis::new(&plan, &result, &result.expectations[0], &runner);
     let why = diagnosis.expect("the expectation fails").quick().why().expect("the run repeats");
@@ -176,8 +176,11 @@ fn the_failover_of_a_client_does_not_explain_the_longer_one_of_a_cluster() {
     let rest = "
         host.n1 = { on = 'lan', profile = 'w2k3', boot = '0s', service.App = {} }
         host.n2 = { on = 'lan', profile = 'w2k3', boot = '2min', service.App = {} }
-        cluster.c = { nodes = ['n1', 'n2'], quorum = 'q', disk.q.letter = 'Q', \
-                      group.g.resource.app = { type = 'generic-service', service = 'App' } }
+        cluster.c.nodes = ['n1', 'n2']
+        cluster.c.networks.lan = 'all'
+        cluster.c.quorum = 'q'
+        cluster.c.disk.q.letter = 'Q'
+        cluster.c.group.g.resource.app = { type = 'generic-service', service = 'App' }
         step = [{ at = '11min', lookup = { on = 'pc', name = 'wb' } }]
         fault = [{ at = '10min', power_cut = 'wa' }, { at = '12min', power_cut = 'n1' }]";
     // The second client waits for longer than the cluster.
