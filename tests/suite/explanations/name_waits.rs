@@ -125,7 +125,7 @@ fn the_fault_that_began_a_failover_is_told_from_the_one_that_made_it_last() {
             { label = 'second', at = '30min', lasts = '2min', power_cut = 'wb' },
         ]";
     let findings = explain(&format!("{PARTNERS}{rest}"), "failover.time");
-    assert_eq!(waits(&findings), [("nbt.server-timeout", 4), ("nbt.server-unreachable", 85)]);
+    assert_eq!(waits(&findings), [("nbt.server-timeout", 4), ("nbt.no-response", 85)]);
     assert_eq!(findings.causes[0].fault.as_deref(), Some("second"));
     assert_eq!(trigger(&findings), Some("first"));
 }

@@ -62,7 +62,9 @@ fn waits_add_up_and_the_named_faults_lengthen_the_outage() {
                     println!("scenario {number}: no fault is named for {figure}");
                 }
                 if *unexplained * 100 > *length * MISSES_PERCENT_MAX {
-                    println!("scenario {number}: {unexplained} of {length} lack a reason in {figure}");
+                    println!(
+                        "scenario {number}: {unexplained} of {length} lack a reason in {figure}"
+                    );
                 }
                 all.push(explained);
             }

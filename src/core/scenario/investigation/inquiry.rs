@@ -2,7 +2,8 @@
 
 use crate::metrics::values::slug;
 use crate::metrics::{
-    Cause, CauseKind, CauseRole, ClusteredService, CriticalPath, Findings, Hop, LongestFailover, Readings, Violation,
+    Cause, CauseKind, CauseRole, ClusteredService, CriticalPath, Findings, Hop, LongestFailover,
+    Readings, Violation,
 };
 use crate::observation::condition::View;
 use crate::observation::host_history::HostOutage;

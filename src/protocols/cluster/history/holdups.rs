@@ -173,7 +173,8 @@ impl Recovery<'_> {
             // A peer that has restarted since the view was installed is not the member that the view means.
             let is_being_admitted = stage_of(peer) == Stage::Joining
                 && self.stages.since(peer, at) <= self.stages.since(node, at);
-            !(stage_of(peer).sends_heartbeats() || is_being_admitted) || state.unheard.contains(peer)
+            !(stage_of(peer).sends_heartbeats() || is_being_admitted)
+                || state.unheard.contains(peer)
         };
         let silent = state.view.iter().filter(is_silent);
         if let Some(of) = silent.max_by_key(|&peer| former == Some(peer)) {

@@ -106,7 +106,17 @@ impl NodeEvent {
         let defect = signature.and_then(|disk| site.bus(world).defect(Initiator(node.0 - 1), disk));
         let needs_check = signature.is_some_and(|disk| site.bus(world).needs_check(disk, event.at));
         let at = event.at;
-        Some(NodeEvent { index, at, node, kind, group, disk, defect, needs_check, is_interface_failed })
+        Some(NodeEvent {
+            index,
+            at,
+            node,
+            kind,
+            group,
+            disk,
+            defect,
+            needs_check,
+            is_interface_failed,
+        })
     }
 }
 

@@ -112,7 +112,11 @@ pub(crate) const FAULTS: &[Keyword<Fault>] = &[
                 is_active.then_some(BusFault::Media { disk, error: MediaError::Dirty })
             })?;
             let description = format!("the volume of {}", fault.description);
-            Some(Fault { description, ..fault }.instantaneous().with_facts(vec![Effect::DirtyVolume]))
+            Some(
+                Fault { description, ..fault }
+                    .instantaneous()
+                    .with_facts(vec![Effect::DirtyVolume]),
+            )
         },
     ),
     keyword(
@@ -383,9 +387,10 @@ pub(super) fn impair_disks(
     impairment: DiskImpairment,
 ) -> Option<Fault> {
     let fills = impairment == DiskImpairment::Full;
-    let fault = disks(builder, node, &impairment.to_string(), Some(impairment), move |disk, full| {
-        fills.then_some(BusFault::DiskFull { disk, full })
-    })?;
+    let fault =
+        disks(builder, node, &impairment.to_string(), Some(impairment), move |disk, full| {
+            fills.then_some(BusFault::DiskFull { disk, full })
+        })?;
     Some(fault.with_facts(Vec::from_iter(fills.then_some(Effect::Disk(DiskDefect::Full)))))
 }
 

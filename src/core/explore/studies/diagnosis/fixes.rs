@@ -167,11 +167,15 @@ impl<'a> Trials<'a> {
         if let Some(fix) = &fix {
             diagnosis.promote_corrected_cause(causes, fix);
         }
-        causes.extend(uncovered);
+        // The waits show all that an outage consists of. Shortening one merely makes another the longest.
+        let is_outage = findings.critical_path.is_some();
+        if !is_outage {
+            causes.extend(uncovered);
+        }
         // An invariant must hold with any settings, so changing one only hides the violation.
         if diagnosis.violation.invariant.is_none() {
             if fix.is_none() {
-                self.look_behind_faults(causes)?;
+                self.look_behind_faults(causes, is_outage)?;
                 let mut changes = diagnosis.reversals();
                 changes.extend(diagnosis.removals(causes, is_involved));
                 fix = self.search(changes, causes, &mut remarks)?;
@@ -286,7 +290,13 @@ impl<'a> Trials<'a> {
     /// Adds the causes that a fault hides: those for which the expectation fails just as soon
     /// without the faults that `causes` blame for stopping a host or a packet. All other faults
     /// remain, because the expectation may presuppose them, as that of a failover does.
-    fn look_behind_faults(&mut self, causes: &mut Vec<Cause>) -> Result<(), TrialError> {
+    ///
+    /// If the failure `is_outage`, only the further faults are added, and not the waits that they would cause.
+    fn look_behind_faults(
+        &mut self,
+        causes: &mut Vec<Cause>,
+        is_outage: bool,
+    ) -> Result<(), TrialError> {
         let diagnosis = self.diagnosis;
         let faults = &diagnosis.result.faults;
         let mut skipped_before = 0;
@@ -318,6 +328,10 @@ impl<'a> Trials<'a> {
                     (known.code, &known.host, &known.fault)
                         == (cause.code, &cause.host, &cause.fault)
                 };
+                let is_old_fault = |known: &Cause| known.fault == cause.fault;
+                if is_outage && (cause.fault.is_none() || causes.iter().any(is_old_fault)) {
+                    continue;
+                }
                 if !causes.iter().any(is_known) {
                     mark_as_hypothetical(&mut cause, &condition, causes);
                     causes.push(cause);

@@ -260,7 +260,9 @@ impl Case<'_, '_> {
             fault.from == outage.from && (hits_node || fault.acts_on_network())
         }));
         let causes = &self.inquiry.causes_mut()[first..];
-        faults.retain(|fault| causes.iter().all(|cause| cause.fault.as_deref() != Some(fault.label())));
+        faults.retain(|fault| {
+            causes.iter().all(|cause| cause.fault.as_deref() != Some(fault.label()))
+        });
         if !causes.is_empty() {
             self.inquiry.attribute_last_cause(faults);
         }

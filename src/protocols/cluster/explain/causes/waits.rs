@@ -468,8 +468,11 @@ impl Case<'_, '_> {
         match (work.activity, work.failure, work.gave_up) {
             (Activity::Declined, ..) => self.inaction(work.start),
             (Activity::Failed, failure, Some(decision)) => self.left_failed(decision, failure),
-            (Activity::Starting | Activity::Failed, Some(failure), _) if failure.is_failed_start() => {
- self.failure(failure) }
+            (Activity::Starting | Activity::Failed, Some(failure), _)
+                if failure.is_failed_start() =>
+            {
+                self.failure(failure)
+            }
             (Activity::Restoring | Activity::Saving, ..)
                 if period.end.since(period.start) > SimDuration::from_secs(1) =>
             {

@@ -260,7 +260,7 @@ impl Case<'_, '_> {
             Delay::NoAlternative => {
                 let summary =
                     format!("{who} had no other WINS server to turn to for {length} from {start}.");
-                reason(client, Event, "nbt.server-unreachable", summary)
+                reason(client, Event, "nbt.no-response", summary)
             }
             Delay::Answer(server) => {
                 let label = self.server_label(server);
