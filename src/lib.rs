@@ -105,7 +105,7 @@ pub mod plugin {
 pub mod diagnosis {
     pub use winstorm_scenario::metrics::{CauseKind, CauseRole, CriticalPath};
     pub use winstorm_scenario::{
-        FailedInvariant, FailedLookup, FailedMetric, Inquiry, Unreachable,
+        FailedInvariant, FailedLookup, FailedMetric, Inquiry, Suspect, Unreachable,
     };
 }
 

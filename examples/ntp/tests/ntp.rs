@@ -53,6 +53,11 @@ fn why_follows_the_plugins_path_and_searches_its_settings() {
 }
 
 #[test]
+fn why_finds_no_mechanism_for_a_metric_whose_plugin_gives_no_reasons() {
+    assert_prints(&["why", FILE, "--metric", "ntp.updates"], 0, "No mechanism found");
+}
+
+#[test]
 fn a_sweep_finds_the_bug_and_chart_reads_its_results() {
     let out = directory("sweep");
     assert_prints(&["sweep", FILE, "--seeds", "1..3", "--out", &out], 1, "ignores-alarm");

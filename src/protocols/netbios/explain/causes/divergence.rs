@@ -129,7 +129,7 @@ impl<'i> Case<'_, 'i> {
             by.unwrap_or_default()
         );
         self.inquiry.stopped(node, Event, code, summary.trim_end().into()).fault =
-            fault.map(|fault| self.label_of(fault));
+            fault.map(|fault| fault.label().into());
         true
     }
 
@@ -139,10 +139,6 @@ impl<'i> Case<'_, 'i> {
 
     fn length_of(&self, (from, until): Period) -> SimDuration {
         until.unwrap_or(self.at).since(from)
-    }
-
-    fn label_of(&self, fault: &Occurrence) -> String {
-        self.plan.faults[fault.fault.index()].label.clone()
     }
 
     /// Reports the waits and the causes of `subject`, which is the sum of `periods`.
@@ -172,7 +168,7 @@ impl<'i> Case<'_, 'i> {
             self.inquiry.role = Some(CauseRole::Trigger);
             let host = host.expect("servers have disagreed");
             self.inquiry.stopped(host, Event, "wins.replication-disturbed", summary).fault =
-                Some(self.label_of(fault));
+                Some(fault.label().into());
         }
         true
     }
