@@ -54,24 +54,18 @@ struct Interface {
 }
 
 impl Networks {
+    /// Works out the networks of `description`. What the sources state comes before what is guessed, so
+    /// that a guess never takes a prefix or an address that a source has.
     pub(super) fn of(description: &Description) -> Networks {
         let mut networks = Networks::default();
-        for network in &description.networks {
-            let role = network.number(Property::Role);
-            if role != Some(ROLE_UNUSED) {
-                networks.subnets.push(Subnet {
-                    key: networks.keys.key(&network.name.0, "network"),
-                    name: Some(network.name.clone()),
-                    prefix: network.subnet(),
-                    is_guessed: network.subnet().is_none() || role.is_none(),
-                    is_internal: role == Some(ROLE_CLUSTER_ONLY),
-                });
-            }
-        }
+        networks.read_subnets(description);
         let mut interfaces = networks.read_interfaces(description);
+        // This judges the listings alone. An address of a group may yet show that a subnet has clients.
         let is_complete = interfaces.iter().all(|own| networks.has_home(own));
         networks.taken.extend(description.resources().filter_map(share_address));
         networks.place_addresses(description, &interfaces, is_complete);
+
+        // All stated addresses are taken now. The guesses go from subnets to prefixes to addresses.
         if !is_complete {
             networks.guess_interfaces(description, &mut interfaces);
         }
@@ -80,16 +74,37 @@ impl Networks {
                 networks.subnets[subnet].prefix = Some(networks.free_prefix());
             }
         }
-        for mut own in interfaces {
-            own.sort_by_key(|interface| networks.subnets[interface.subnet].is_internal);
-            let mut adapters = Vec::new();
-            for Interface { subnet, address: known } in own {
-                let address = known.unwrap_or_else(|| networks.free_address(subnet));
-                adapters.push(Adapter { subnet, address, is_guessed: known.is_none() });
-            }
-            networks.adapters.push(adapters);
+        for own in interfaces {
+            networks.add_adapters(own);
         }
         networks
+    }
+
+    fn read_subnets(&mut self, description: &Description) {
+        for network in &description.networks {
+            let role = network.number(Property::Role);
+            if role != Some(ROLE_UNUSED) {
+                self.subnets.push(Subnet {
+                    key: self.keys.key(&network.name.0, "network"),
+                    name: Some(network.name.clone()),
+                    prefix: network.subnet(),
+                    is_guessed: network.subnet().is_none() || role.is_none(),
+                    is_internal: role == Some(ROLE_CLUSTER_ONLY),
+                });
+            }
+        }
+    }
+
+    /// Adds the adapters of the next node, with its home first, and guesses their missing addresses.
+    fn add_adapters(&mut self, mut interfaces: Vec<Interface>) {
+        assert!(self.has_home(&interfaces), "the home of a node is known or has been guessed");
+        interfaces.sort_by_key(|interface| self.subnets[interface.subnet].is_internal);
+        let mut adapters = Vec::new();
+        for Interface { subnet, address: known } in interfaces {
+            let address = known.unwrap_or_else(|| self.free_address(subnet));
+            adapters.push(Adapter { subnet, address, is_guessed: known.is_none() });
+        }
+        self.adapters.push(adapters);
     }
 
     pub(super) fn home(&self, node: usize) -> usize {
@@ -301,6 +316,7 @@ impl Networks {
                 Vec::from_iter(alternatives.iter().filter_map(|resource| address_of(resource)));
             let subnets =
                 unique_in_order(known.iter().filter_map(|&address| self.containing(address)));
+            // The group spans this many subnets, if each unknown address has one of its own.
             let width = subnets.len() + alternatives.len() - known.len();
             if width > 1 {
                 separate.extend(subnets);
@@ -354,6 +370,7 @@ fn alternative_addresses(group: &Group) -> Vec<&ClusterObject> {
     if addresses.iter().all(|address| address.state() == Some(Keyword::Working)) {
         return Vec::new();
     }
+    // Each name has one address in each subnet, so those of one name stand for all.
     let for_each_name = addresses.len() / names.len().max(1);
     addresses.into_iter().take(for_each_name).collect()
 }

@@ -163,7 +163,7 @@ impl Primary {
                 out.push(PrimaryOutput::Diagnose);
             }
         } else if self.is_confirmed
-            && self.has_passed(self.started_at + self.settings.starts_in, now)
+            && self.reached_or_wake_at(self.started_at + self.settings.starts_in, now)
         {
             self.serving = Some(Serving {
                 lease_expires: now + self.lease,
@@ -211,7 +211,7 @@ impl Primary {
         let AvailabilityGroup { session_timeout, synchronizes_in, synchronous, .. } = self.settings;
         let contact = contact.filter(|contact| {
             let silent_since = contact.heard_at.max(contact.member_since).max(self.started_at);
-            !self.has_passed(silent_since + session_timeout, now)
+            !self.reached_or_wake_at(silent_since + session_timeout, now)
         });
         let session = &mut self.sessions[index];
         let Some(contact) = contact else {
@@ -220,7 +220,7 @@ impl Primary {
         };
         let connected_at = contact.member_since.max(*session.connected_at.get_or_insert(now));
         let is_synchronous = synchronous.contains(self.me) && synchronous.contains(session.node);
-        if is_synchronous && self.has_passed(connected_at + synchronizes_in, now) {
+        if is_synchronous && self.reached_or_wake_at(connected_at + synchronizes_in, now) {
             ReplicaState::Synchronized
         } else {
             ReplicaState::Synchronizing
@@ -228,7 +228,7 @@ impl Primary {
     }
 
     /// Returns `true` if `time` has come. Otherwise the machine will run again by then.
-    fn has_passed(&mut self, time: SimTime, now: SimTime) -> bool {
+    fn reached_or_wake_at(&mut self, time: SimTime, now: SimTime) -> bool {
         if time > now {
             self.deadline = self.deadline.min(time);
         }
