@@ -172,7 +172,8 @@ fn the_path_of_a_group_that_is_never_started_has_no_timing() {
         + r#"fault = [{ at = "5min", crash = "a" }]
              expect = [{ goal = "g", group_online = "app", after = "7min", within = "1min" }]"#;
     let found = findings(&text, &[r#"cluster.c.group.app.resource.shop.possible_owners=["a"]"#]);
-    let path = Vec::from_iter(found.causes[0].path.iter().map(|step| step.description.as_str()));
+    let hops = found.causes.iter().flat_map(|cause| &cause.path);
+    let path = Vec::from_iter(hops.map(|hop| hop.description.as_str()));
     assert_eq!(path, ["b owns group app"]);
 }
 

@@ -84,7 +84,8 @@ fn strings(texts: &[&str]) -> Vec<String> {
     texts.iter().map(ToString::to_string).collect()
 }
 
-/// Explains [`LOOKUP`] with the further `text` and with `overrides`, for which the stub suggests `candidates`.
+/// Explains [`LOOKUP`] with the further `text` and with `overrides`, for which the stub suggests
+/// `candidates`.
 fn explain(text: &str, overrides: &[&str], candidates: &[&[&str]], budget: Budget) -> Explanation {
     CANDIDATES.set(candidates.iter().map(|candidate| strings(candidate)).collect());
     let all = Vec::from_iter([&STUB].into_iter().chain(lab::plugins().iter()));

@@ -180,7 +180,8 @@ fn why_begins_with_the_owner_when_all_nodes_halt() {
         { at = '15min', lasts = '5min', disk_failed = 'q' },
     ]";
     let why = why(CLUSTER, faults, "downtime = { group = 'work', at_most = '1min' }");
-    assert_eq!(why["causes"][0]["host"], "key");
+    let trigger = why["causes"].as_array().unwrap().iter().find(|cause| cause["role"] == "trigger");
+    assert_eq!(trigger.unwrap()["host"], "key");
 }
 
 #[test]

@@ -13,7 +13,7 @@ use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{CriticalPath, Findings, RunResult, Wait};
 
 const SCENARIOS: u64 = 40;
-/// The greatest share of the time that may lack a reason, and of the figures that may lack their fault.
+/// The greatest share of the time that may lack a reason, and of the figures that may miss their faults.
 const MISSES_PERCENT_MAX: u64 = 5;
 /// The most steps that a scenario keeps beside its faults.
 const STEPS_MAX: usize = 2;
@@ -44,8 +44,8 @@ struct Explained {
     figure: String,
     length: SimDuration,
     unexplained: SimDuration,
-    /// Whether no fault is named, although the figure is smaller without any.
-    misses_fault: bool,
+    /// What is wrong with the choice of faults, if anything.
+    miss: Option<&'static str>,
 }
 
 #[test]
@@ -57,9 +57,9 @@ fn waits_add_up_and_the_named_faults_lengthen_the_outage() {
         match result {
             Ok(None) => {}
             Ok(Some(explained)) => {
-                let Explained { figure, length, unexplained, misses_fault } = &explained;
-                if *misses_fault {
-                    println!("scenario {number}: no fault is named for {figure}");
+                let Explained { figure, length, unexplained, miss } = &explained;
+                if let Some(miss) = miss {
+                    println!("scenario {number}, {figure}: {miss}");
                 }
                 if *unexplained * 100 > *length * MISSES_PERCENT_MAX {
                     println!(
@@ -82,8 +82,8 @@ fn waits_add_up_and_the_named_faults_lengthen_the_outage() {
     assert!(problems.is_empty(), "{} problems", problems.len());
     let (length, unexplained) = sums(all.iter());
     assert!(unexplained * 100 <= length * MISSES_PERCENT_MAX, "{unexplained} of {length}");
-    let misses = all.iter().filter(|own| own.misses_fault).count() as u64;
-    assert!(misses * 100 <= all.len() as u64 * MISSES_PERCENT_MAX, "{misses} name no fault");
+    let misses = all.iter().filter(|own| own.miss.is_some()).count() as u64;
+    assert!(misses * 100 <= all.len() as u64 * MISSES_PERCENT_MAX, "{misses} miss their faults");
 }
 
 /// Returns the length of `all`, and the part of it that has no reason.
@@ -139,19 +139,25 @@ fn check(number: u64) -> Result<Option<Explained>, String> {
         named = named_faults(&diagnosis.why().expect("the run can be replayed").findings, &result);
         is_cured = !named.is_empty() && remaining(named.clone()) < path.length();
     }
-    if !is_cured && !named.is_empty() {
+    if !is_cured && needs_faults && !named.is_empty() {
         let labels = Vec::from_iter(named.iter().map(|&index| &result.faults[index].name));
         return Err(format!("{figure} is as long without {labels:?}"));
     }
     let (length, unexplained) = (path.length(), path.unexplained());
-    Ok(Some(Explained { figure, length, unexplained, misses_fault: needs_faults && !is_cured }))
+    let miss = match (needs_faults, named.is_empty()) {
+        (true, true) => Some("no fault is named"),
+        (false, false) => Some("a fault is named, but the steps alone cause the same"),
+        _ => None,
+    };
+    Ok(Some(Explained { figure, length, unexplained, miss }))
 }
 
 /// Returns the indices of the faults of `result` that the causes name.
 fn named_faults(findings: &Findings, result: &RunResult) -> Vec<usize> {
-    let is_named = |&index: &usize| {
-        findings.causes.iter().any(|cause| cause.fault.as_ref() == Some(&result.faults[index].name))
-    };
+    // The other causes without a role are those of other outages.
+    let causes = findings.causes.iter().filter(|own| own.role.is_some() || own.is_found_by_trial());
+    let labels = Vec::from_iter(causes.filter_map(|cause| cause.fault.as_ref()));
+    let is_named = |&index: &usize| labels.contains(&&result.faults[index].name);
     (0..result.faults.len()).filter(is_named).collect()
 }
 

@@ -65,17 +65,7 @@ fn runs_sweeps_and_comparisons_name_a_guess_once() {
 #[test]
 fn a_tested_fix_has_the_caveats_of_its_own_run() {
     let (_folder, file) = temp_file("pair.toml", PAIR);
-    let text = words(
-        0,
-        &[
-            "why",
-            arg(&file),
-            "--set",
-            "cluster.c.lower_quorum_priority_node_id=2",
-            "--set",
-            "cluster.c.dynamic_quorum=true",
-        ],
-    );
+    let text = words(0, &["why", arg(&file), "--set", "host.n2.service.Shop.starts_in=170s"]);
     assert_contains(&text, &["Tested:", ODD_VOTE]);
 }
 

@@ -366,7 +366,8 @@ pub(super) fn summarize(causes: &[Cause]) -> Option<(String, String)> {
     if causes.is_empty() {
         return None;
     }
-    let each = |text: fn(&Cause) -> String| Vec::from_iter(causes.iter().map(text));
+    let causes = Cause::essential(causes);
+    let each = |text: fn(&Cause) -> String| Vec::from_iter(causes.iter().copied().map(text));
     let signature = each(|cause| format!("{} at {}", cause.code, role_of(&cause.host))).join(", ");
     let description = each(|cause| cause.summary.clone()).join(" ");
     Some((signature, description))

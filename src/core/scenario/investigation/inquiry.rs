@@ -235,8 +235,8 @@ impl<'a> Inquiry<'a> {
         }
     }
 
-    /// Returns the causes so far, so that an investigator can drop or reword those of the questions that it has
-    /// asked. The causes that were there before must stay.
+    /// Returns the causes so far, so that an investigator can drop or reword those of the questions that it
+    /// has asked. The causes that were there before must stay.
     pub fn causes_mut(&mut self) -> &mut Vec<Cause> {
         &mut self.findings.causes
     }

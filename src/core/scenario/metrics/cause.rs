@@ -145,6 +145,16 @@ impl Cause {
         self.code.starts_with("trial.")
     }
 
+    /// Returns those of `causes` that characterize a failure, which are all but its shorter waits for timers.
+    /// Every recovery has such waits, and their order varies with the seed.
+    pub fn essential(causes: &[Cause]) -> Vec<&Cause> {
+        let is_timer_wait = |cause: &&Cause| {
+            cause.kind == CauseKind::Timer && matches!(cause.role, Some(CauseRole::Delay(_)))
+        };
+        let later = causes.iter().skip(1).filter(|cause| !is_timer_wait(cause));
+        causes.first().into_iter().chain(later).collect()
+    }
+
     /// Adds a setting that is to blame.
     pub fn blame(&mut self, setting: BlamedSetting) -> &mut Cause {
         self.settings.push(setting);
@@ -182,8 +192,8 @@ pub struct Findings {
     #[serde(skip)]
     pub objects: Vec<String>,
     /// The independent causes; empty if none was found. Those with a [role](Cause::role) come first: a
-    /// blocker, the longest delay, the shorter ones, and the triggers. Then come the events of the period that failed,
-    /// and the others in the order of the path.
+    /// blocker, the longest delay, the shorter ones, and the triggers. Then come the events of the period
+    /// that failed, and the others in the order of the path.
     pub causes: Vec<Cause>,
     /// The waits that make up the duration that failed, or `None` if the failure is not explained as one.
     #[serde(skip_serializing_if = "Option::is_none")]

@@ -53,7 +53,8 @@ pub struct PerformsLookups;
 pub struct DependsOnHistory;
 
 /// A marker for conditions on all incidents of a period, such as outages. A failure is dated when an incident
-/// exceeds the limit, but is investigated at the end of the period, so that all of them are explained in full.
+/// exceeds the limit, but is investigated at the end of the period, so that all of them are explained in
+/// full.
 pub struct CoversIncidents;
 
 /// A marker for installed services that forward the requests of other hosts. A search treats their

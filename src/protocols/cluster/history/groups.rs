@@ -42,8 +42,8 @@ pub(crate) struct GroupHistory {
     pub starts: Vec<Period>,
     /// The periods in which the group served the cohort over an impaired path. Only the last one may be open.
     pub impaired: Vec<ImpairedService>,
-    /// The periods in which the group ran, and only the network kept the clients out. Only the last one may be
-    /// open.
+    /// The periods in which the group ran, and only the network kept the clients out. Only the last one may
+    /// be open.
     out_of_reach: Vec<Period>,
     /// The nodes that have taken the group, in order. Only the history of the group as a whole has them.
     pub owners: Vec<Ownership>,

@@ -84,7 +84,8 @@ struct OwnWaits {
 }
 
 impl Case<'_> {
-    /// Reports the causes of the outage, which consists of `parts`. Returns the waits with a reason, in order.
+    /// Reports the causes of the outage, which consists of `parts`. Returns the waits with a reason, in
+    /// order.
     fn explain(
         &self,
         parts: &[(Range<SimTime>, OutagePhase)],

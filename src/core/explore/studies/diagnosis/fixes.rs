@@ -291,7 +291,8 @@ impl<'a> Trials<'a> {
     /// without the faults that `causes` blame for stopping a host or a packet. All other faults
     /// remain, because the expectation may presuppose them, as that of a failover does.
     ///
-    /// If the failure `is_outage`, only the further faults are added, and not the waits that they would cause.
+    /// If the failure `is_outage`, only the further faults are added, and not the waits that they would
+    /// cause.
     fn look_behind_faults(
         &mut self,
         causes: &mut Vec<Cause>,

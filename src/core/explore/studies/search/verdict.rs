@@ -52,7 +52,9 @@ pub fn is_documented(violation: &Violation, causes: &[Cause], plan: &Plan) -> bo
         cause.fault.is_some() || lists().any(|own| own.fault_effects.contains(&cause.code))
     };
     // A documented reaction, such as giving up on a resource, does not explain what it reacts to.
-    causes.iter().any(is_listed) && causes.iter().all(|cause| is_listed(cause) || is_effect(cause))
+    let causes = Cause::essential(causes);
+    causes.iter().any(|cause| is_listed(cause))
+        && causes.iter().all(|cause| is_listed(cause) || is_effect(cause))
 }
 
 /// Returns whether the added faults of `trial` have changed the scenario's own faults or steps: the

@@ -18,6 +18,9 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::tables::HostKeys;
 use winstorm_sim::{HostId, HostState, StopKind};
 
+/// The time for which a host that has no address is assumed to have had none.
+const ADDRESS_MEMORY: SimDuration = SimDuration::from_mins(1);
+
 /// How long before a log entry about a peer the network is examined.
 const LOGGED_WITHIN: SimDuration = SimDuration::from_mins(1);
 
@@ -61,7 +64,9 @@ fn unreachable(question: &Unreachable, inquiry: &mut Inquiry<'_>) {
     let receiver =
         if to.is_unspecified() { None } else { host_at(to, view.world).or_else(planned) };
     let is_neighbor = view.world.unrouted_network(from).is_some_and(|own| own.contains(to));
-    let needs_address = !to.is_broadcast() && !to.is_link_local() && !is_neighbor;
+    // The world shows only the present address, which says nothing about a period that is long over.
+    let is_recent = until + ADDRESS_MEMORY >= inquiry.at;
+    let needs_address = is_recent && !to.is_broadcast() && !to.is_link_local() && !is_neighbor;
 
     // Each check reports the cause that it finds, so their order decides which cause is blamed.
     let is_stopped = was_down(from, (until, until), inquiry)

@@ -68,7 +68,8 @@ impl<'a, 'i> Case<'a, 'i> {
         result
     }
 
-    /// Removes each cause from the index `first` on that has the code, host and fault of an earlier one there.
+    /// Removes each cause from the index `first` on that has the code, host and fault of an earlier one
+    /// there.
     pub(super) fn drop_repeated_causes(&mut self, first: usize) {
         let causes = self.inquiry.causes_mut();
         let mut seen = SortedSet::new();

@@ -402,8 +402,8 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Explains the losses of changes since the time `since`, in the keys of the resource `of` if one is given.
-    /// Losses for the same reason on the same node get one cause.
+    /// Explains the losses of changes since the time `since`, in the keys of the resource `of` if one is
+    /// given. Losses for the same reason on the same node get one cause.
     pub(super) fn lost_changes(
         &mut self,
         of: Option<ResourceId>,

@@ -81,8 +81,8 @@ impl Case<'_, '_> {
         self.effect_of_faults(event, effect, code, format!("{failed}: {reason}."))
     }
 
-    /// Explains the failure `event` that the resource `id` has reported, or that a poll has found. `failed` is a
-    /// sentence without a period.
+    /// Explains the failure `event` that the resource `id` has reported, or that a poll has found. `failed`
+    /// is a sentence without a period.
     fn reported_failure(
         &mut self,
         id: ResourceId,
@@ -347,7 +347,8 @@ impl Case<'_, '_> {
             self.at(decision.at, |case| case.gave_up(decision, id, why));
             return failure.and_then(|failure| self.failure(failure)).or(Some(Reported));
         };
-        // For a resource that cannot start, the policy is to blame only if another node might have fared better.
+        // For a resource that cannot start, the policy is to blame only if another node might have fared
+        // better.
         self.failure(failed_start);
         if matches!(why, GiveUpReason::NeverRestarted | GiveUpReason::Restarts { .. }) {
             return self.gave_up(decision, id, why);

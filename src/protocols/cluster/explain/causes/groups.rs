@@ -210,27 +210,29 @@ impl Case<'_, '_> {
         self.cause_behind(delay.part);
         let causes = self.inquiry.causes_mut();
         let mut has_own_cause = false;
-        let found = causes.split_off(known);
-        let count = found.len();
-        for (index, cause) in found.into_iter().enumerate() {
-            // The first of several causes is an effect, and the others are the faults behind it.
-            let is_fault = cause.fault.is_some() && (index > 0 || count == 1);
-            let is_same = |old: &Cause| {
+        for (index, cause) in causes.split_off(known).into_iter().enumerate() {
+            let earlier = &mut causes[first..];
+            let is_trigger = |old: &Cause| old.role == Some(CauseRole::Trigger);
+            // The first cause is an effect, which says more as the reason for the length. The faults behind
+            // it stay what began the outage, and so does an effect that alone names a fault.
+            let faults =
+                earlier.iter().filter(|old| is_trigger(old) && old.fault.is_some()).count();
+            let stays_trigger = cause.fault.is_some() && (index > 0 || faults == 1);
+            let is_same = |old: &&mut Cause| {
                 // One defect may defeat many attempts, of which the first stands for all.
-                let is_repeated = (old.code, &old.fault) == (cause.code, &cause.fault)
-                    && (old.fault.is_some() || old.host == cause.host)
-                    && old.role != Some(CauseRole::Trigger);
-                is_repeated || old.summary == cause.summary
+                let is_repeated = delay.part.failed_start().is_some()
+                    && (old.code, &old.fault) == (cause.code, &cause.fault)
+                    && (old.fault.is_some() || old.host == cause.host);
+                old.summary == cause.summary || is_repeated && !is_trigger(old)
             };
-            match causes[first..].iter_mut().find(|old| is_same(old)) {
-                // A fault stays what began the outage. Its effect says more as the reason for the length.
-                Some(old) if old.role == Some(CauseRole::Trigger) && is_fault => continue,
+            match earlier.iter_mut().find(is_same) {
+                Some(old) if is_trigger(old) && stays_trigger => continue,
                 Some(old) => {
                     old.role = match (old.role, cause.role) {
-                        (Some(CauseRole::Delay(earlier)), Some(CauseRole::Delay(later))) => {
-                            Some(CauseRole::Delay(earlier + later))
+                        (Some(CauseRole::Delay(one)), Some(CauseRole::Delay(other))) => {
+                            Some(CauseRole::Delay(one + other))
                         }
-                        (earlier, later) => earlier.max(later),
+                        (one, other) => one.max(other),
                     };
                 }
                 None => causes.push(cause),

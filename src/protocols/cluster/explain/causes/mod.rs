@@ -3,8 +3,9 @@
 //!
 //! The state machines report the reason for each decision, and the explanations follow those reasons in the
 //! recorded [`history`](crate::history). An outage ([`groups`]) is divided into [`waits`], for the nodes
-//! ([`nodes`]), the choice of an owner ([`owners`]) and the resources ([`resources`], [`failures`]). The path of
-//! a registry change is in [`checkpoints`]. What only failover clusters have is in [`membership`] and [`quorum`].
+//! ([`nodes`]), the choice of an owner ([`owners`]) and the resources ([`resources`], [`failures`]). The
+//! path of a registry change is in [`checkpoints`]. What only failover clusters have is in [`membership`]
+//! and [`quorum`].
 
 mod case;
 mod checkpoints;

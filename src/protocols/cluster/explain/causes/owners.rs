@@ -310,7 +310,10 @@ impl Case<'_, '_> {
             self.group_name(group),
             new.since
         );
-        let is_missed = |event: &NodeEvent| matches!(event.kind.observed(), Some(ClusterObservation::Silent(lost)) if lost.contains(former.node));
+        let is_missed = |event: &NodeEvent| match event.kind.observed() {
+            Some(ClusterObservation::Silent(lost)) => lost.contains(former.node),
+            _ => false,
+        };
         let missed = tenure.clone().rfind(is_missed).map(|event| event.at);
         let departure = tenure.rfind(|event| event.node == former.node && event.is_departure());
         let timing = HeartbeatTiming::slowest(&self.plan.config, former.node);

@@ -221,7 +221,8 @@ impl Case<'_, '_> {
         earlier.rfind(|event| matches!(event.kind.observed(), Some(ArbitrationBegan { .. })))
     }
 
-    /// Returns an event that shows that `arbiter` could not use the witness in its arbitration during `period`.
+    /// Returns an event that shows that `arbiter` could not use the witness in its arbitration during
+    /// `period`.
     pub(super) fn witness_trouble(
         &self,
         arbiter: NodeId,

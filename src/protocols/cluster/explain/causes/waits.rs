@@ -5,6 +5,7 @@ use super::case::{Case, Reported};
 use super::resources::{Activity, Work};
 use crate::history::{Holdup, NodeEvent, Stage, describe_give_up, describe_inaction};
 use crate::host::current::resource;
+use crate::host::events::ExitReason;
 use crate::keys::grammar::{AvailabilityKeys, ClusterKeys, PropertyKeys, ResourceKeys};
 use crate::machines::config::ResourceKind;
 use crate::machines::io::{ClusterObservation, FailureReason};
@@ -62,7 +63,8 @@ impl Part {
         }
     }
 
-    /// Returns the failure of an attempt to start a resource, if the part is that attempt or the pause after it.
+    /// Returns the failure of an attempt to start a resource, if the part is that attempt or the pause
+    /// after it.
     pub(super) fn failed_start(&self) -> Option<NodeEvent> {
         self.work?.failure.filter(|failure| failure.is_failed_start())
     }
@@ -78,10 +80,14 @@ impl Case<'_, '_> {
 
     /// Returns the reason for `part`, if one is known.
     pub(super) fn reason_for(&self, part: &Part) -> Option<Reason> {
-        let simple = |node, code, predicate| {
+        let simple = |node, code, predicate: &str| {
             Some(Reason::new(node, code, format!("{} {predicate}", self.name(node))))
         };
         match part.holdup {
+            Holdup::Detection { by, of } if self.has_just_left(of, &part.period) => {
+                let predicate = format!("waits for the news that {} has left", self.name(of));
+                simple(by, "cluster.slow-handover", &predicate)
+            }
             Holdup::Detection { by, of } => self.detection(by, of),
             Holdup::Node(node, stage) => self.stage_reason(node, stage, &part.period),
             Holdup::Handover(node) => simple(
@@ -108,6 +114,15 @@ impl Case<'_, '_> {
                 simple(node, "cluster.group-unusable", "serves too briefly to be of use")
             }
         }
+    }
+
+    /// Returns `true` if `node` has stopped in good order, and `period` ends before a heartbeat is due.
+    fn has_just_left(&self, node: NodeId, period: &Range<SimTime>) -> bool {
+        let Some(end) = self.last_start_or_stop(node, period.start) else { return false };
+        let timing = HeartbeatTiming::slowest(&self.plan.config, node);
+        matches!(end.exit(), Some(ExitReason::Stopped | ExitReason::HostStopped))
+            && timing.is_some_and(|timing| period.end.since(end.at) < timing.delay)
+            && period.end < self.now
     }
 
     /// Returns the reason that `by` is slow to notice the loss of the node `of`.
@@ -482,6 +497,7 @@ impl Case<'_, '_> {
                 );
                 let has_local_quorum = self.plan.config.quorum_disk().is_none();
                 self.slow_disks(work.start.node, period, has_local_quorum, &effect)
+                    .or_else(|| self.lost_quorum_owner(work.start.node, period))
             }
             _ => None,
         }
@@ -493,8 +509,18 @@ impl Case<'_, '_> {
         self.departure(during.find(|event| event.is_halt() && event.node != owner)?)
     }
 
-    /// Reports the faults that slowed the quorum or witness disk in the middle of `period`, and with `or_local`
-    /// those on the nodes' own disks. `effect` is a sentence without a period.
+    /// Reports the departure that made `node` regroup during `period`, while it waited for the quorum.
+    fn lost_quorum_owner(&mut self, node: NodeId, period: &Range<SimTime>) -> Option<Reported> {
+        let mut during = self.history.until(period.end).since(period.start);
+        let regroup = during
+            .find(|event| event.node == node && event.is(ClusterObservation::RegroupBegan))?;
+        let mut earlier = self.history.up_to(regroup).events();
+        let departure = earlier.rfind(|event| event.is_departure() && event.node != node)?;
+        self.departure(departure)
+    }
+
+    /// Reports the faults that slowed the quorum or witness disk in the middle of `period`, and with
+    /// `or_local` those on the nodes' own disks. `effect` is a sentence without a period.
     fn slow_disks(
         &mut self,
         node: NodeId,

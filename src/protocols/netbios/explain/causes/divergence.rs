@@ -164,7 +164,7 @@ impl<'i> Case<'_, 'i> {
             let mut servers = hit.filter(|&host| self.plan.server_on(host).is_some());
             let host = servers.next().or(self.plan.wins_servers().next());
             let summary =
-                format!("Replication had to recover from {}.", self.inquiry.describe_fault(fault));
+                format!("The servers disagreed after {}.", self.inquiry.describe_fault(fault));
             self.inquiry.role = Some(CauseRole::Trigger);
             let host = host.expect("servers have disagreed");
             self.inquiry.stopped(host, Event, "wins.replication-disturbed", summary).fault =
