@@ -229,5 +229,5 @@ fn a_drain_says_what_it_leaves_behind_and_why_names_the_pause() {
     let reboot = "fault=[{ at = '3min', power_cut = 'n1', lasts = '1min' }]";
     let case = run(&[MANUAL, drain, reboot, RECOVERS]);
     assert_eq!(seconds_of(&case, "keeps g although it is drained"), [120]);
-    assert_eq!(case.cause().code, "cluster.node-paused");
+    assert!(case.causes().iter().any(|cause| cause.code == "cluster.node-paused"));
 }

@@ -187,7 +187,10 @@ fn a_stalled_restore_is_not_blamed_on_a_setting() {
     ];
     let cause = Case::run("two-stops", &stall).cause();
     assert_eq!(cause.code, "cluster.slow-restore");
-    assert!(cause.summary.starts_with("At 00:03") && cause.settings.is_empty(), "{cause:?}");
+    assert!(
+        cause.summary.starts_with("For at least 2 min") && cause.settings.is_empty(),
+        "{cause:?}"
+    );
 }
 
 /// NT 4.0 does not notice a dead adapter, and the heartbeats continue on the other network.

@@ -216,10 +216,8 @@ fn a_majority_keeps_running_whatever_cuts_off_one_node() {
 #[test]
 fn a_halt_over_a_full_disk_outweighs_the_start_of_the_other_node() {
     let causes = Case::run("full-at-restart", &[]).causes();
-    assert_eq!(
-        Vec::from_iter(causes.iter().map(|cause| cause.code)),
-        ["cluster.node-down", "cluster.quorum-disk"]
-    );
+    let faults = Vec::from_iter(causes.iter().filter_map(|cause| cause.fault.as_deref()));
+    assert_eq!((causes[0].code, faults), ("cluster.quorum-disk", vec!["full", "cut"]));
 }
 
 #[test]

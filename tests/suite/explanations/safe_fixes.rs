@@ -278,3 +278,22 @@ fn the_fix_for_a_metric_breaks_no_expectation_of_the_scenario() {
         why_json(&format!("{SLOW_START}{expectation}"), &["--metric", "cluster.app.downtime"]);
     assert!(!json["fix"].to_string().contains("starts_in"), "{}", json["fix"]);
 }
+
+#[test]
+fn a_fix_repeats_the_warnings_that_it_causes() {
+    let text = "title = 'a case'
+duration = '8min'
+subnet.lan = '10.1.0.0/24'
+host.'{a,b,files}' = { on = 'lan', profile = 'w2019' }
+fault = [{ at = '3min', power_cut = 'a' }]
+expect = [{ always = 'short', downtime = { group = 'sales', at_most = '20s' } }]
+[cluster.c]
+nodes = ['a', 'b']
+networks.lan = 'all'
+file_share_witness = 'files'
+group.sales.resource.ag.type = 'availability-group'
+";
+    let why = why_json(text, &[]);
+    assert_contains(&why["fix"].to_string(), &["same_subnet_threshold=5"]);
+    assert_contains(&why["fix_caveats"].to_string(), &["a warning: the lease lasts 10 s"]);
+}

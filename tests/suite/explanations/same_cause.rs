@@ -183,7 +183,7 @@ file_share_witness = "files"
 group.sales.resource.ag.type = "availability-group"
 "#;
     let (_folder, file) = temp_file("s.toml", text);
-    let small = output_of(0, &["shrink", arg(&file), "--budget", "1h"]);
+    let small = expect_code(0, &["shrink", arg(&file), "--budget", "1h"]).stdout;
     assert!(small.contains("not synchronized") && !small.contains("pause ="), "{small}");
 }
 

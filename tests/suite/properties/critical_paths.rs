@@ -10,7 +10,7 @@ use std::sync::Arc;
 use winstorm_base::{RngFactory, RngStream, SimDuration};
 use winstorm_explore::{Diagnosis, RunOptions, TrialRunner};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::{CriticalPath, Findings, RunResult, Wait};
+use winstorm_scenario::metrics::{Cause, CriticalPath, RunResult, Wait};
 
 const SCENARIOS: u64 = 40;
 /// The greatest share of the time that may lack a reason, and of the figures that may miss their faults.
@@ -121,7 +121,7 @@ fn check(number: u64) -> Result<Option<Explained>, String> {
     let runner = TrialRunner::default();
     let diagnosis = Diagnosis::new(&plan, &result, &result.expectations[0], &runner);
     let diagnosis = diagnosis.ok_or("the limit holds")?;
-    let findings = diagnosis.causes().expect("the run can be replayed");
+    let mut findings = diagnosis.causes().expect("the run can be replayed");
     let path = findings.critical_path.as_ref().ok_or(format!("{figure} has no critical path"))?;
     // A histogram keeps its greatest value to the microsecond.
     if (path.length().as_secs_f64() - metric.max).abs() > 2e-6 {
@@ -131,12 +131,15 @@ fn check(number: u64) -> Result<Option<Explained>, String> {
     let remaining = |skipped| {
         remainder(path, &figure, &run_plan(&plan, RunOptions { skipped, ..RunOptions::default() }))
     };
-    let mut named = named_faults(&findings, &result);
+    // The causes without a role are those of other outages.
+    findings.causes.retain(|cause| cause.role.is_some());
+    let mut named = named_faults(&findings.causes, &result);
     let mut is_cured = !named.is_empty() && remaining(named.clone()) < path.length();
     let needs_faults = is_cured || remaining((0..result.faults.len()).collect()) < path.length();
     if !is_cured && needs_faults {
         // One fault can hide another, which only the further runs of `why` reveal. They take long.
-        named = named_faults(&diagnosis.why().expect("the run can be replayed").findings, &result);
+        let why = diagnosis.why().expect("the run can be replayed");
+        named = named_faults(&why.findings.causes, &result);
         is_cured = !named.is_empty() && remaining(named.clone()) < path.length();
     }
     if !is_cured && needs_faults && !named.is_empty() {
@@ -152,11 +155,9 @@ fn check(number: u64) -> Result<Option<Explained>, String> {
     Ok(Some(Explained { figure, length, unexplained, miss }))
 }
 
-/// Returns the indices of the faults of `result` that the causes name.
-fn named_faults(findings: &Findings, result: &RunResult) -> Vec<usize> {
-    // The other causes without a role are those of other outages.
-    let causes = findings.causes.iter().filter(|own| own.role.is_some() || own.is_found_by_trial());
-    let labels = Vec::from_iter(causes.filter_map(|cause| cause.fault.as_ref()));
+/// Returns the indices of the faults of `result` that `causes` name.
+fn named_faults(causes: &[Cause], result: &RunResult) -> Vec<usize> {
+    let labels = Vec::from_iter(causes.iter().filter_map(|cause| cause.fault.as_ref()));
     let is_named = |&index: &usize| labels.contains(&&result.faults[index].name);
     (0..result.faults.len()).filter(is_named).collect()
 }

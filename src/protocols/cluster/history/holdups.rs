@@ -149,17 +149,12 @@ impl Recovery<'_> {
         excluded: NodeSet,
     ) -> Holdup {
         let stage_of = |node| self.stages.at(node, at).stage();
-        // Until the successor's service runs, another node may show better why the group has no owner.
+        // Until the successor's service runs, another node that tries may show better why it is needed.
         let rank = |&node: &NodeId| {
             let is_successor = successor == Some(node);
-            let is_running = is_successor && stage_of(node) >= Stage::Joining;
-            (
-                is_running,
-                stage_of(node),
-                is_successor,
-                former != Some(node),
-                std::cmp::Reverse(node),
-            )
+            let is_running = stage_of(node) >= Stage::Joining;
+            let activity = (is_running, is_successor, stage_of(node));
+            (activity, former != Some(node), std::cmp::Reverse(node))
         };
         let candidates = self.stages.nodes().without(excluded);
         let node = candidates.iter().max_by_key(rank).expect("a cluster has a node to take over");

@@ -27,6 +27,8 @@ use winstorm_scenario::{
     Unreachable, amounts,
 };
 
+/// The code of a wait for name resolution, unless a cache is known to be behind it.
+const OLD_ADDRESS: &str = "connections.old-address";
 /// The request timeout that is suggested for a driver that is slow to notice a dead connection.
 const SUGGESTED_TIMEOUT: SimDuration = SimDuration::from_secs(10);
 
@@ -130,7 +132,7 @@ impl Case<'_> {
             }
         }
         if self.wait.new_address.is_some() {
-            self.own_causes(&own, inquiry);
+            self.own_causes(&own, &mut waits, inquiry);
         }
         waits
     }
@@ -173,7 +175,7 @@ impl Case<'_> {
             totals.resolving += length(&period);
             let description =
                 format!("{host} finds no working address for {}", self.plan.server_name.text());
-            return vec![inquiry.wait(period, "connections.old-address", description, [])];
+            return vec![inquiry.wait(period, OLD_ADDRESS, description, [])];
         }
         if phase != OutagePhase::Reconnection {
             return Vec::new();
@@ -204,8 +206,9 @@ impl Case<'_> {
         ]
     }
 
-    /// Reports the causes of those of the client's `own` waits that matter.
-    fn own_causes(&self, own: &OwnWaits, inquiry: &mut Inquiry<'_>) {
+    /// Reports the causes of those of the client's `own` waits that matter, and completes the reasons of
+    /// `waits`.
+    fn own_causes(&self, own: &OwnWaits, waits: &mut [PathWait], inquiry: &mut Inquiry<'_>) {
         let period = &self.wait.period;
         let least = period.end.since(period.start) / 100 * SIGNIFICANT_PERCENT;
         if own.noticing > least {
@@ -213,7 +216,16 @@ impl Case<'_> {
             self.slow_noticing(inquiry);
         }
         inquiry.role = Some(CauseRole::Delay(own.resolving));
+        let known = inquiry.causes_mut().len();
         self.old_address(own.resolving, inquiry);
+        if let Some(cause) = inquiry.causes_mut().get(known).filter(|own| own.code != OLD_ADDRESS) {
+            let reasons = waits.iter_mut().filter_map(|wait| wait.reason.as_mut());
+            for reason in reasons.filter(|reason| reason.code == OLD_ADDRESS) {
+                reason.code = cause.code;
+                reason.description += ", because a cache keeps the old one";
+                reason.settings.clone_from(&cause.settings);
+            }
+        }
 
         inquiry.role = Some(CauseRole::Delay(own.connecting));
         let known = inquiry.causes_mut().len();
@@ -289,7 +301,7 @@ impl Case<'_> {
         {
             cause.summary = format!("{summary} {}", cause.summary);
         } else {
-            inquiry.stopped(self.wait.host, CauseKind::Timer, "connections.old-address", summary);
+            inquiry.stopped(self.wait.host, CauseKind::Timer, OLD_ADDRESS, summary);
         }
     }
 

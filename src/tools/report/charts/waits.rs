@@ -31,7 +31,7 @@ struct Line {
     /// The indices of the waits that the line stands for, in ascending order.
     waits: Vec<usize>,
     length: SimDuration,
-    /// The color, unless it follows from the position of the line.
+    /// The color, unless it follows from the length of the line.
     fill: Option<Colour>,
 }
 
@@ -53,8 +53,12 @@ pub(crate) fn waits(result: &RunResult) -> Option<Chart> {
 
     let mut styles = SortedMap::new();
     let mut y = plot.bottom + BELOW_PLOT;
-    for (index, line) in legend(path).iter().enumerate() {
-        let (number, fill) = (index + 1, line.fill.unwrap_or(COLOURS[index % COLOURS.len()]));
+    let lines = legend(path);
+    for (number, line) in (1..).zip(&lines) {
+        // There are more lines than colors, so those that share one are far apart in length.
+        let rank =
+            lines.iter().filter(|other| (other.length, &line.waits) > (line.length, &other.waits));
+        let fill = line.fill.unwrap_or(COLOURS[rank.count() % COLOURS.len()]);
         styles.extend(line.waits.iter().map(|&wait| (wait, (number, fill))));
         draw_line(&mut shapes, &plot, y, line, number, fill);
         y += LINE_HEIGHT;
@@ -116,7 +120,7 @@ fn draw_line(out: &mut Vec<Shape>, plot: &Plot, y: f64, line: &Line, number: usi
     let lengths_end = plot.left + BAR_HEIGHT + LENGTHS_WIDTH;
     text(out, (lengths_end, y), &duration(line.length.as_secs_f64()), TEXT, Anchor::End, INK);
     let left = lengths_end + TEXT;
-    let description = shorten(&line.description, TEXT, plot.right - left);
+    let description = shorten(&line.description.replace('`', ""), TEXT, plot.right - left);
     text(out, (left, y), &description, TEXT, Anchor::Start, INK);
 }
 

@@ -24,8 +24,8 @@ use winstorm_language::tables::{HostKeys, ScenarioKeys, ServiceKeys};
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
 use winstorm_scenario::metrics::lookups::{FAILED, SUCCESS};
 use winstorm_scenario::metrics::{
-    BlamedSetting, Cause, CauseKind, Caveat, ExpectationResult, Findings, Origin, RunResult,
-    Verdict,
+    BlamedSetting, Cause, CauseKind, Caveat, CriticalPath, ExpectationResult, Findings, Origin,
+    RunResult, Verdict,
 };
 use winstorm_scenario::{Plan, is_replaced, keys_of, path_of};
 
@@ -168,14 +168,14 @@ impl<'a> Trials<'a> {
             diagnosis.promote_corrected_cause(causes, fix);
         }
         // The waits show all that an outage consists of. Shortening one merely makes another the longest.
-        let is_outage = findings.critical_path.is_some();
-        if !is_outage {
+        let outage = findings.critical_path.as_ref();
+        if outage.is_none() {
             causes.extend(uncovered);
         }
         // An invariant must hold with any settings, so changing one only hides the violation.
         if diagnosis.violation.invariant.is_none() {
             if fix.is_none() {
-                self.look_behind_faults(causes, is_outage)?;
+                self.look_behind_faults(causes, outage)?;
                 let mut changes = diagnosis.reversals();
                 changes.extend(diagnosis.removals(causes, is_involved));
                 fix = self.search(changes, causes, &mut remarks)?;
@@ -291,12 +291,11 @@ impl<'a> Trials<'a> {
     /// without the faults that `causes` blame for stopping a host or a packet. All other faults
     /// remain, because the expectation may presuppose them, as that of a failover does.
     ///
-    /// If the failure `is_outage`, only the further faults are added, and not the waits that they would
-    /// cause.
+    /// For an `outage`, only the faults behind an outage at the same time are added, and not its waits.
     fn look_behind_faults(
         &mut self,
         causes: &mut Vec<Cause>,
-        is_outage: bool,
+        outage: Option<&CriticalPath>,
     ) -> Result<(), TrialError> {
         let diagnosis = self.diagnosis;
         let faults = &diagnosis.result.faults;
@@ -324,15 +323,19 @@ impl<'a> Trials<'a> {
                 break;
             };
             other.skipped = skipped;
-            for mut cause in other.causes()?.causes {
+            let Findings { causes: mut hidden, critical_path, .. } = other.causes()?;
+            if let Some(outage) = outage {
+                let is_simultaneous = critical_path.is_some_and(|other| overlap(outage, &other));
+                hidden.retain(|cause| {
+                    let is_new = causes.iter().all(|known| known.fault != cause.fault);
+                    is_simultaneous && is_new && cause.role.is_some() && cause.fault.is_some()
+                });
+            }
+            for mut cause in hidden {
                 let is_known = |known: &Cause| {
                     (known.code, &known.host, &known.fault)
                         == (cause.code, &cause.host, &cause.fault)
                 };
-                let is_old_fault = |known: &Cause| known.fault == cause.fault;
-                if is_outage && (cause.fault.is_none() || causes.iter().any(is_old_fault)) {
-                    continue;
-                }
                 if !causes.iter().any(is_known) {
                     mark_as_hypothetical(&mut cause, &condition, causes);
                     causes.push(cause);
@@ -435,7 +438,9 @@ impl<'a> Trials<'a> {
     ) -> Result<Option<Fix>, TrialError> {
         match self.safety.cost_of(&overrides)? {
             Cost::Bearable(caveats) => {
-                let costs = [self.safety.new_risks(&attempt.plan), caveats].concat();
+                let (risks, warnings) =
+                    (self.safety.new_risks(&attempt.plan), self.safety.new_warnings(&attempt.plan));
+                let costs = [risks, warnings, caveats].concat();
                 Ok(Some(Fix { overrides, effect, costs, attempt }))
             }
             Cost::Fatal(harm) => {
@@ -552,6 +557,17 @@ fn mark_as_hypothetical(cause: &mut Cause, condition: &str, known: &[Cause]) {
     let finding = if is_new { "another cause" } else { "the same kind of cause elsewhere" };
     cause.summary = format!("A second run {condition} reveals {finding}: {}", cause.summary);
     cause.path.clear();
+    cause.role = None;
+}
+
+/// Returns whether two paths have waits at the same time.
+fn overlap(one: &CriticalPath, other: &CriticalPath) -> bool {
+    one.waits().iter().any(|own| {
+        other
+            .waits()
+            .iter()
+            .any(|wait| wait.from < own.period().end && own.from < wait.period().end)
+    })
 }
 
 /// Returns whether one of the keys in `path`, other than the name of a host or object, is in `list`.

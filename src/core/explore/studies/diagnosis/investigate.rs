@@ -102,7 +102,8 @@ impl Diagnosis<'_> {
     pub(super) fn sort_causes(&self, causes: &mut [Cause]) {
         // Within one role, the investigator's order leads from the effect to the fault behind it.
         sort_by_key(causes, |cause| {
-            (Reverse(cause.role), cause.role.is_none() && !self.is_change_in_period(cause))
+            let is_standing = cause.role.is_none() && !self.is_change_in_period(cause);
+            (Reverse(cause.role), cause.is_found_by_trial(), is_standing)
         });
     }
 

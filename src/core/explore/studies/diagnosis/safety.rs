@@ -69,6 +69,18 @@ impl<'a> Safety<'a> {
         caveats
     }
 
+    /// Returns a caveat for each warning that the loader has only for the plan `changed`.
+    pub(super) fn new_warnings(&self, changed: &Plan) -> Vec<Caveat> {
+        let mut caveats = Vec::new();
+        for note in &changed.notes {
+            if self.diagnosis.plan.notes.iter().all(|known| known.message != note.message) {
+                let text = format!("the change causes a warning: {}", note.message);
+                caveats.push(caveat(CaveatKind::Integrity, text));
+            }
+        }
+        caveats
+    }
+
     /// Tries the change by `overrides` against the single failures, if the scenario has a cluster.
     pub(super) fn cost_of(&mut self, overrides: &[String]) -> Result<Cost, TrialError> {
         let diagnosis = self.diagnosis;
@@ -158,7 +170,10 @@ fn cost(SideEffects { effects, caveats: reservations }: SideEffects) -> Cost {
         // The other reservations are about the owners, of whom the effects have the worst.
         if reservation.caveat.kind == CaveatKind::Integrity {
             let harm = reservation.caveat.text.trim_end_matches('.');
-            let text = format!("a single failure ({}) can damage data. {harm}", reservation.cases);
+            let text = format!(
+                "with this change, a single failure ({}) can damage data. {harm}",
+                reservation.cases
+            );
             caveats.push(caveat(CaveatKind::Integrity, text));
         }
     }

@@ -5,17 +5,21 @@
 //! that cover most of the time become causes.
 
 use super::case::{Case, Reported};
-use super::waits::Part;
+use super::waits::{IMPAIRED, Part};
 use crate::history::{Holdup, NodeEvent, Outage, OutageCause, Stage, describe_outage_cause};
+use crate::host::access::Client;
 use crate::host::current::service;
 use crate::keys::faults::Effect;
 use crate::machines::io::{ClusterObservation, Inaction};
-use crate::machines::wire::{GroupId, NodeId, ResourceId};
+use crate::machines::wire::{GroupId, NodeId, ResourceId, SHARE_PORT};
 use std::cmp::Reverse;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, sort_by_key};
 use winstorm_scenario::amounts::clock;
+use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::{Cause, CauseKind, CauseRole, CriticalPath, Wait, WaitReason};
+use winstorm_scenario::{Port, Unreachable};
+use winstorm_sim::HostId;
 
 /// The share of an outage, in percent, that its causes cover.
 const COVERED_PERCENT: u64 = 80;
@@ -29,6 +33,8 @@ const INCIDENTS_MAX: usize = 20;
 pub(super) enum Asked {
     /// Why the outage is as long as it is.
     Length,
+    /// Why this part of the outage, with which one fault is charged, is as long as it is.
+    Part(Period),
     /// Why the group is not online now. If a resource is given, only it and its dependencies matter.
     State(Option<ResourceId>),
 }
@@ -76,7 +82,13 @@ impl Case<'_, '_> {
                 let (period, work) =
                     self.critical_work(owner, group, period, &|other| other == id).pop()?;
                 let holdup = Holdup::Resources(owner);
-                return self.cause_behind(&Part { group, period, holdup, work: Some(work) });
+                return self.cause_behind(&Part {
+                    group,
+                    client: None,
+                    period,
+                    holdup,
+                    work: Some(work),
+                });
             }
         }
         self.explain(&[outage], Asked::State(focus))
@@ -125,10 +137,19 @@ impl Case<'_, '_> {
             (_, 1) => "downtime",
             _ => "total downtime",
         };
-        let subject = format!("the {noun} of {}", self.group_name(last.group));
-        let mut path = CriticalPath::new(subject, last.until.is_none());
+        let mut subject = format!("the {noun} of {}", self.group_name(last.group));
+        let mut counted = outages.to_vec();
+        if let Asked::Part((from, until)) = asked
+            && (from, until) != (last.from, last.until)
+        {
+            subject =
+                format!("the fault's part of {subject}, which began at {},", clock(last.from));
+            counted = vec![Outage { from, until, ..*last }];
+        }
+        let is_open = counted.iter().any(|outage| outage.until.is_none());
+        let mut path = CriticalPath::new(subject, is_open);
         let mut explained = Vec::new();
-        for outage in outages {
+        for outage in &counted {
             let known = explained.len();
             for part in self.parts(outage, asked) {
                 if let Some(reason) = self.reason_for(&part) {
@@ -156,10 +177,14 @@ impl Case<'_, '_> {
             let is_stuck = delay.is_ongoing && delay.part.is_standstill();
             let keeps_failing = delay.part.failed_start().is_some()
                 && delay.part.work.map(|work| work.resource) == last_resource;
-            let is_blocker = asked != Asked::Length && (is_stuck || keeps_failing);
+            let is_blocker = matches!(asked, Asked::State(_)) && (is_stuck || keeps_failing);
             self.inquiry.role =
                 Some(if is_blocker { CauseRole::Blocker } else { CauseRole::Delay(delay.total) });
             self.explain_delay(&delay, first);
+        }
+        // That two nodes were in contact at some time of a long outage tells the reader nothing.
+        for cause in &mut self.inquiry.causes_mut()[first..] {
+            cause.path.retain(|hop| hop.code != "host.reachable");
         }
         self.inquiry.role = outer_role;
         self.inquiry.set_critical_path(path);
@@ -178,15 +203,15 @@ impl Case<'_, '_> {
             (None, Some(_)) => !spec.auxiliary.contains(&id),
             (None, None) => Some(id) != spec.config.witness_resource(),
         };
-        let group = outage.group;
+        let (group, client) = (outage.group, self.client_in(outage));
         let mut parts = Vec::new();
         for (period, holdup) in self.observed.holdups(outage, self.now) {
             let Holdup::Resources(node) = holdup else {
-                parts.push(Part { group, period, holdup, work: None });
+                parts.push(Part { group, client, period, holdup, work: None });
                 continue;
             };
             for (period, work) in self.critical_work(node, group, period, &matters) {
-                parts.push(Part { group, period, holdup, work: Some(work) });
+                parts.push(Part { group, client, period, holdup, work: Some(work) });
             }
         }
 
@@ -278,9 +303,13 @@ impl Case<'_, '_> {
             format!("At {at}, {}.", describe_outage_cause(&outage, self.name(node), &resource));
         match outage.cause {
             OutageCause::RunBegan => self.missing_members(&[]),
-            OutageCause::CutOff | OutageCause::AlreadyCutOff => self.cut_off(node, at, ""),
+            OutageCause::CutOff | OutageCause::AlreadyCutOff => {
+                self.cut_off(node, self.client_in(&outage), at, "");
+                Some(Reported)
+            }
             OutageCause::PathImpaired => {
-                self.cut_off(node, at, "Too many packets are lost or late.")
+                self.cut_off(node, self.client_in(&outage), at, IMPAIRED);
+                Some(Reported)
             }
             OutageCause::LeaseExpired(_) => self.event(node, "cluster.lease-expired", plain),
             OutageCause::ServiceExited(_) => self.event(node, "cluster.group-unusable", plain),
@@ -324,17 +353,43 @@ impl Case<'_, '_> {
         None
     }
 
-    /// Explains why clients could not reach `node` at the time `at`. `consequence` is empty or a
-    /// sentence.
-    #[expect(clippy::unnecessary_wraps, reason = "callers return the result as their own")]
+    /// Explains why clients such as `client` could not reach `node` at the time `at`.
     pub(super) fn cut_off(
         &mut self,
         node: NodeId,
+        client: Option<HostId>,
         at: SimTime,
         consequence: &str,
-    ) -> Option<Reported> {
+    ) {
         self.inquiry.cut_off(self.plan.host(node), at, "cluster.owner-unreachable", consequence);
-        Some(Reported)
+        let causes = self.inquiry.causes_mut();
+        let index = causes.len() - 1;
+        // Of several faults, the route of a client shows the one that is in its way.
+        if causes[index].fault.is_none()
+            && let Some(from) = client
+        {
+            let to = self.inquiry.view.plan.hosts[self.plan.host(node).index()].address;
+            let question =
+                Unreachable { from, to, port: Port::Tcp(SHARE_PORT), since: at, until: at };
+            self.inquiry.ask(&question);
+            let causes = self.inquiry.causes_mut();
+            if let Some(route) =
+                causes.split_off(index + 1).into_iter().find(|own| own.fault.is_some())
+            {
+                causes[index].summary += &format!(" {}", route.summary);
+                causes[index].fault = route.fault;
+            }
+        }
+    }
+
+    /// Returns a host that had `outage`, if the scenario names the clients.
+    fn client_in(&self, outage: &Outage) -> Option<HostId> {
+        let access = &self.site.access;
+        let &first = access.cohorts(outage.group)[outage.cohort?].clients.first()?;
+        let Client::Named { host, .. } = access.client_set(outage.group).clients[first] else {
+            return None;
+        };
+        Some(host)
     }
 }
 

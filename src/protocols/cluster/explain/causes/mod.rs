@@ -36,7 +36,6 @@ use std::any::Any;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_netbios::history::nbt::questions::AddressWithoutNetbios;
 use winstorm_scenario::actions::{UnreplicatedValue, UnstartedService};
-use winstorm_scenario::metrics::CriticalPath;
 use winstorm_scenario::metrics::definition::{MetricDefinition, slug};
 use winstorm_scenario::{
     Bounds, ConditionEvaluation, FailedInvariant, FailedMetric, Inquiry, MissingName,
@@ -279,14 +278,7 @@ impl Case<'_, '_> {
         } else if is(&catalogue::ONLINE) {
             self.slowest_start()
         } else if let Some(failover) = self.failover_that_exceeds(name) {
-            let reported = self.explain(&[failover], Asked::Length);
-            // A fault that only prolonged the failover is charged with a part of it.
-            let (from, until) = self.inquiry.longest_failovers[name].counted;
-            let whole = self.inquiry.take_critical_path()?;
-            let mut path = CriticalPath::new(whole.subject.clone(), until.is_none());
-            path.add_period(from..until.unwrap_or(self.now), whole.waits().iter().cloned());
-            self.inquiry.set_critical_path(path);
-            reported
+            self.explain(&[failover], Asked::Part(self.inquiry.longest_failovers[name].counted))
         } else {
             let mut outages = Vec::new();
             for (group, config) in (0..).map(GroupId).zip(&self.plan.config.groups) {

@@ -133,7 +133,11 @@ impl Case<'_, '_> {
 
         let booted = history.on(node).rfind(|event| event.kind == NodeEventKind::Booted)?;
         let since_boot = history.on(node).filter(|event| event.index > booted.index);
-        if let Some(event) = since_boot.clone().rfind(|event| event.ends_service()) {
+        // Once the service runs again, its end no longer matters if the cluster has had quorum since.
+        let is_over =
+            |end: &NodeEvent| self.stage(node) == Stage::Joining && self.has_formed_since(*end);
+        let end = since_boot.clone().rfind(|event| event.ends_service());
+        if let Some(event) = end.filter(|end| !is_over(end)) {
             let reported = self.departure(event);
             return self.not_restarted(event).or_else(|| self.kept_out(node)).or(reported);
         }
@@ -152,9 +156,30 @@ impl Case<'_, '_> {
             self.kept_out(node)
         } else {
             self.no_majority(node, &format!("{name} cannot form the cluster"))
+                .or_else(|| self.halted_voter())
         };
-        obstacle
-            .or_else(|| self.isolation(node, started.at, self.now, "has not joined the cluster"))
+        let since = started.at.max(SimTime(self.now.0.saturating_sub(BEFORE_HALT.0)));
+        obstacle.or_else(|| self.isolation(node, since, self.now, "has not joined the cluster"))
+    }
+
+    /// Returns `true` if some node has formed the cluster, or has counted a quorum, after `event`.
+    pub(super) fn has_formed_since(&self, event: NodeEvent) -> bool {
+        use ClusterObservation::{Formed, QuorumAchieved};
+        let mut later = self.history.since(event.at).filter(|later| later.at > event.at);
+        later.any(|later| matches!(later.kind.observed(), Some(Formed | QuorumAchieved { .. })))
+    }
+
+    /// Reports the halt of a voter that has yet to be restarted, if the others have no majority without it.
+    fn halted_voter(&mut self) -> Option<Reported> {
+        let votes = current::votes(self.site, self.world);
+        let started: NodeSet =
+            votes.voters.iter().filter(|&voter| self.stage(voter) >= Stage::Joining).collect();
+        if votes.decide(Partition::starting(started)) != Verdict::Stops {
+            return None;
+        }
+        let mut stopped = votes.voters.iter().filter(|&voter| self.stage(voter) == Stage::Exited);
+        let end = stopped.find_map(|voter| self.last_start_or_stop(voter, self.now))?;
+        self.departure(end)
     }
 
     /// Returns the time after which Windows restarts the service of `node`, which has ended by the time `at`.

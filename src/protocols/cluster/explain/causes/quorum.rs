@@ -101,6 +101,7 @@ impl Case<'_, '_> {
         let mut earlier = self.history.on(node).filter(|other| other.index < event.index);
         if let Some(end) = earlier.rfind(|other| other.is_departure())
             && end.exit() == Some(ExitReason::Halted(why))
+            && !self.has_formed_since(end)
             && self.count_before(end).is_some_and(|old| old.nodes == count.nodes)
         {
             return self.departure(end);
@@ -232,8 +233,15 @@ impl Case<'_, '_> {
         if began.defect.is_some() {
             return Some(began);
         }
-        let mut during = self.history.until(period.end).since(began.at);
-        during.find(|event| event.is_logged(&ClusterEvent::WitnessArbitrationFailed))
+        // The members take turns, and the failure of an attempt is logged only when that ends.
+        let latest_first = self.history.until(period.end).events().rev();
+        let mut without_quorum = latest_first.take_while(|event| {
+            began.at <= event.at || !matches!(event.kind.observed(), Some(QuorumAchieved { .. }))
+        });
+        without_quorum.find(|event| {
+            let is_partner = self.observed.stages.at(arbiter, began.at).view.contains(event.node);
+            is_partner && event.is_logged(&ClusterEvent::WitnessArbitrationFailed)
+        })
     }
 
     /// Explains why `arbiter` could not use the witness in its arbitration during `period`, if it could not.

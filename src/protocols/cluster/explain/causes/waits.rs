@@ -15,17 +15,27 @@ use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::tables::ServiceKeys;
-use winstorm_scenario::metrics::CauseKind;
+use winstorm_scenario::metrics::{Cause, CauseKind};
 use winstorm_scenario::{Suspect, amounts};
+use winstorm_sim::HostId;
 
 /// The time beyond which a regroup or a handover has been held up by more than its own timers, in stage
 /// timeouts of the regroup.
 const REGROUP_TIMEOUTS: u64 = 2;
+/// The time in which a node that has found no cluster wins the quorum and forms one, with the default timers.
+const FORMING_TIME_MAX: SimDuration = SimDuration::from_secs(20);
+/// The time beyond which the reading or writing of a checkpoint has been held up by something.
+const CHECKPOINT_TIME_MAX: SimDuration = SimDuration::from_secs(1);
+
+/// Why clients cannot use a node to which they have a route.
+pub(super) const IMPAIRED: &str = "Too many packets are lost or late.";
 
 /// A part of an outage.
 #[derive(Clone, Debug)]
 pub(super) struct Part {
     pub group: GroupId,
+    /// One of the hosts that have the outage, if the scenario names any.
+    pub client: Option<HostId>,
     pub period: Range<SimTime>,
     pub holdup: Holdup,
     /// The resource that holds the group up, if the holdup is [`Holdup::Resources`].
@@ -88,14 +98,17 @@ impl Case<'_, '_> {
                 let predicate = format!("waits for the news that {} has left", self.name(of));
                 simple(by, "cluster.slow-handover", &predicate)
             }
-            Holdup::Detection { by, of } => self.detection(by, of),
+            Holdup::Detection { by, of } => {
+                let (by, of) = self.first_to_notice(of, &part.period).unwrap_or((by, of));
+                self.detection(by, of)
+            }
             Holdup::Node(node, stage) => self.stage_reason(node, stage, &part.period),
             Holdup::Handover(node) => simple(
                 node,
                 "cluster.slow-handover",
                 "waits for the members to record the new owner",
             ),
-            Holdup::Resources(node) => self.work_reason(node, part.group, part.work?),
+            Holdup::Resources(node) => self.work_reason(node, part, part.work?),
             Holdup::Crashed(node) => self.crash_reason(node, part),
             Holdup::Unreachable(node) => simple(
                 node,
@@ -125,10 +138,20 @@ impl Case<'_, '_> {
             && period.end < self.now
     }
 
+    /// Returns the node that ended the wait for `lost` in `period` by giving up on a silent node, and that
+    /// node. Routes may have different thresholds, and the regroup for one node removes all that are silent.
+    fn first_to_notice(&self, lost: NodeId, period: &Range<SimTime>) -> Option<(NodeId, NodeId)> {
+        let during = self.history.until(period.end).since(period.start);
+        during.filter(|event| event.node != lost).rev().find_map(|event| {
+            let ClusterObservation::Silent(silent) = event.kind.observed()? else { return None };
+            Some((event.node, if silent.contains(lost) { lost } else { silent.lowest()? }))
+        })
+    }
+
     /// Returns the reason that `by` is slow to notice the loss of the node `of`.
     pub(super) fn detection(&self, by: NodeId, of: NodeId) -> Option<Reason> {
         let HeartbeatTiming { delay, threshold, scope } =
-            HeartbeatTiming::slowest(&self.plan.config, of)?;
+            HeartbeatTiming::between(&self.plan.config, by, of)?;
         let (delay_key, threshold_key) = self.heartbeat_keys(scope);
         let clause = format!(
             "{} waits until {} has missed {threshold} heartbeats (`{threshold_key}`), which are sent \
@@ -188,6 +211,10 @@ impl Case<'_, '_> {
                     "1s",
                 )])
             }
+            Stage::Joining if self.is_kept_out_for(period) => {
+                let clause = format!("{name} can neither join a cluster nor form one");
+                Reason::new(node, "cluster.service-starting", clause)
+            }
             Stage::Joining => {
                 let wait = profile.join_wait;
                 let clause = format!(
@@ -211,6 +238,11 @@ impl Case<'_, '_> {
             Stage::Arbitrating(arbiter) => self.arbitration(arbiter, period),
             Stage::Member => return None,
         })
+    }
+
+    /// Returns `true` if `period` is longer than a node needs to form the cluster when nothing is in its way.
+    fn is_kept_out_for(&self, period: &Range<SimTime>) -> bool {
+        period.end.since(period.start) > self.plan.config.profile.join_wait + FORMING_TIME_MAX
     }
 
     /// Returns the reason that the hung cluster service of `node` holds the cluster up.
@@ -299,12 +331,12 @@ impl Case<'_, '_> {
         Some(Reason::new(owner, "cluster.poll-not-due", clause).governed_by([poll]))
     }
 
-    fn work_reason(&self, node: NodeId, group: GroupId, work: Work) -> Option<Reason> {
+    fn work_reason(&self, node: NodeId, part: &Part, work: Work) -> Option<Reason> {
         let id = work.resource;
         let name = self.name(node);
         let resource_name = self.resource_name(id);
         let profile = &self.plan.config.profile;
-        Some(match work.activity {
+        Some(match self.actual_activity(work, &part.period)? {
             Activity::Restoring => {
                 let clause = format!(
                     "{name} reads the registry checkpoint of {resource_name} from the quorum"
@@ -321,7 +353,7 @@ impl Case<'_, '_> {
             Activity::Declined => {
                 let decision = describe_inaction(
                     work.start.declined()?,
-                    &self.group_name(group),
+                    &self.group_name(part.group),
                     &|id| self.resource_name(id),
                     &|node| self.name(node).into(),
                 );
@@ -353,6 +385,21 @@ impl Case<'_, '_> {
                 }
             },
         })
+    }
+
+    /// Returns what `work` spent `period` on, or `None` if that is not known. A checkpoint is reported only
+    /// when it has been read or written, so one that hangs shows as a program that takes too long.
+    fn actual_activity(&self, work: Work, period: &Range<SimTime>) -> Option<Activity> {
+        let ((_, longest), stalled) =
+            match (work.activity, self.program(work.resource, work.start.node)) {
+                (Activity::Starting, Some(program)) => (program.starts_in, Activity::Restoring),
+                (Activity::Stopping, Some(program)) => (program.stops_in, Activity::Saving),
+                (activity, _) => return Some(activity),
+            };
+        if period.end.since(period.start) <= longest + CHECKPOINT_TIME_MAX {
+            return Some(work.activity);
+        }
+        (!self.keys_of(work.resource).is_empty()).then_some(stalled)
     }
 
     /// Returns `true` if `work` is the start of a disk whose volume is dirty.
@@ -452,8 +499,16 @@ impl Case<'_, '_> {
             }
             (Holdup::Node(_, Stage::Down), _) => self.at(last, |case| case.missing_members(&[])),
             (Holdup::Node(node, Stage::Paused), _) => {
+                let first = self.inquiry.causes_mut().len();
                 let reported = self.at(last, |case| case.unavailable(node));
-                self.failed_takeover(node, &part.period).or(reported)
+                self.failed_takeover(node, &part.period, first);
+                reported
+            }
+            // By the end of the wait, the obstacle is gone.
+            (Holdup::Node(node, Stage::Joining), _)
+                if end < self.now && self.is_kept_out_for(&part.period) =>
+            {
+                self.at(SimTime(end.0 - FORMING_TIME_MAX.0), |case| case.kept_from_joining(node))
             }
             (Holdup::Node(node, Stage::Exited | Stage::Booted | Stage::Joining), _) => {
                 self.at(last, |case| case.kept_from_joining(node))
@@ -467,13 +522,16 @@ impl Case<'_, '_> {
                 self.slow_disks(node, &part.period, true, "The members wait for their disks")
             }
             (Holdup::Unreachable(node), _) => {
+                let first = self.inquiry.causes_mut().len();
                 // Faults may follow each other.
-                self.cut_off(node, start, "");
-                self.cut_off(node, last, "");
-                self.failed_takeover(node, &part.period).or(Some(Reported))
+                self.cut_off(node, part.client, start, "");
+                self.cut_off(node, part.client, last, "");
+                self.failed_takeover(node, &part.period, first);
+                Some(Reported)
             }
             (Holdup::Impaired(node), _) => {
-                self.cut_off(node, start, "Too many packets are lost or late.")
+                self.cut_off(node, part.client, start, IMPAIRED);
+                Some(Reported)
             }
             _ => None,
         }
@@ -489,7 +547,7 @@ impl Case<'_, '_> {
                 self.failure(failure)
             }
             (Activity::Restoring | Activity::Saving, ..)
-                if period.end.since(period.start) > SimDuration::from_secs(1) =>
+                if period.end.since(period.start) > CHECKPOINT_TIME_MAX =>
             {
                 let effect = format!(
                     "{} waits for its registry checkpoint",
@@ -503,10 +561,23 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Reports why another node did not replace `owner` during `period`, if one tried and halted.
-    fn failed_takeover(&mut self, owner: NodeId, period: &Range<SimTime>) -> Option<Reported> {
+    /// Reports why another node did not replace `owner` during `period`, if one tried and halted. The causes
+    /// from the index `first` on say what is wrong with the owner. A halt for other faults is a coincidence.
+    fn failed_takeover(&mut self, owner: NodeId, period: &Range<SimTime>, first: usize) {
         let mut during = self.history.until(period.end).since(period.start);
-        self.departure(during.find(|event| event.is_halt() && event.node != owner)?)
+        let Some(halt) = during.find(|event| event.is_halt() && event.node != owner) else {
+            return;
+        };
+        let known = self.inquiry.causes_mut().len();
+        self.departure(halt);
+        let causes = self.inquiry.causes_mut();
+        let (of_owner, of_halt) = causes[first..].split_at(known - first);
+        let shares_fault = |cause: &Cause| {
+            cause.fault.is_some() && of_owner.iter().any(|other| other.fault == cause.fault)
+        };
+        if !of_halt.iter().any(shares_fault) {
+            causes.truncate(known);
+        }
     }
 
     /// Reports the departure that made `node` regroup during `period`, while it waited for the quorum.

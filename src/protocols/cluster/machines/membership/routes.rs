@@ -77,6 +77,16 @@ impl HeartbeatTiming {
             .max_by_key(|timing| timing.timeout())
     }
 
+    /// Returns the timing of the last route from `node` to `peer` to go down, or `None` if there is no route.
+    pub(crate) fn between(
+        config: &ClusterConfig,
+        node: NodeId,
+        peer: NodeId,
+    ) -> Option<HeartbeatTiming> {
+        let routes = Routes::new(config, node);
+        routes.to(peer).map(|id| routes.all[id].timing).max_by_key(|timing| timing.timeout())
+    }
+
     /// Returns the time from the silence of `node` to its removal, if two stages of the regroup time out.
     pub(crate) fn removal_time(config: &ClusterConfig, node: NodeId) -> SimDuration {
         let detection = Self::slowest(config, node).map_or(SimDuration::ZERO, Self::timeout);

@@ -120,7 +120,12 @@ impl<'i> Case<'_, 'i> {
             return true;
         }
         let fault = self.fault_that_stopped(server, &part);
-        let by = fault.map(|fault| format!(", because of {}", self.inquiry.describe_fault(fault)));
+        let by = fault.map(|fault| {
+            let boot = self.plan.group_of(node).boot_takes.high;
+            let outlasts_fault = fault.until.is_some_and(|until| until + boot < part.end);
+            let lead = if outlasts_fault { "for a time because" } else { "because" };
+            format!(", {lead} of {}", self.inquiry.describe_fault(fault))
+        });
         let summary = format!(
             "WINS {state} on {} from {} to {}{}. {consequence}",
             self.plan.server_name(server),
@@ -159,7 +164,7 @@ impl<'i> Case<'_, 'i> {
             self.inquiry.role = Some(role);
             self.report_divergence(delay, period);
         }
-        if let Some(fault) = fault {
+        if let Some(fault) = fault.filter(|fault| self.has_disturbed_servers(fault)) {
             let hit = fault.hosts.iter().chain(&fault.cut_off).copied();
             let mut servers = hit.filter(|&host| self.plan.server_on(host).is_some());
             let host = servers.next().or(self.plan.wins_servers().next());
@@ -171,6 +176,20 @@ impl<'i> Case<'_, 'i> {
                 Some(fault.label().into());
         }
         true
+    }
+
+    /// Returns `true` if `fault` has hit a server, or a pull has failed while it lasted.
+    fn has_disturbed_servers(&self, fault: &Occurrence) -> bool {
+        let period = fault.from..fault.until.unwrap_or(self.at).max(fault.from);
+        let mut pulls = self.pasts().flat_map(|(_, past)| past.pulls.values());
+        let has_failed = |pulls: &Phases<PullState>| {
+            pulls
+                .within(period.clone())
+                .iter()
+                .any(|(_, state)| matches!(state, PullState::Failed(_)))
+        };
+        let mut hit = fault.hosts.iter().chain(&fault.cut_off);
+        hit.any(|&host| self.plan.server_on(host).is_some()) || pulls.any(has_failed)
     }
 
     /// Records the critical path of `subject`, and returns its main waits. The cause of a barrier is
@@ -332,7 +351,11 @@ impl<'i> Case<'_, 'i> {
                 && let Some(fault) = self.fault_that_stopped(server, &(outage.start..up))
                 && let Some(repaired) = fault.until.filter(|&until| until <= up)
             {
-                delays.set(repaired.max(part.start)..up.min(part.end), Some(Delay::Start(server)));
+                // A step may have kept the host off after the fault.
+                let booting =
+                    SimTime(up.0.saturating_sub(self.plan.group_of(server).boot_takes.high.0));
+                let start = repaired.max(booting).max(part.start);
+                delays.set(start..up.min(part.end), Some(Delay::Start(server)));
             }
         }
     }

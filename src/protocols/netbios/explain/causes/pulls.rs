@@ -354,10 +354,12 @@ impl Case<'_, '_> {
         let Wait { from, to, .. } = wait;
         let source = self.plan.server_name(from);
         let puller = self.plan.server_name(to);
+        // A pull that has happened may have followed a notification rather than the schedule.
+        let none = if wait.until.is_some() { "none came" } else { "no pull is due" };
         let due = until_clause(next_pull);
         let notifies = self.notification_clause(from, to);
         let summary = format!(
-            "{puller} pulls from {source} only every {every}: {arrival}, and no pull is due{due}. \
+            "{puller} pulls from {source} only every {every}: {arrival}, and {none}{due}. \
              {notifies}."
         );
         let mut cause = reason(to, Timer, "wins.pull-not-due", summary);
