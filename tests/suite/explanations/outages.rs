@@ -138,11 +138,16 @@ fn an_outage_that_has_not_ended_is_explained_by_what_keeps_it_going() {
 }
 
 #[test]
-fn a_pause_that_delays_nothing_is_neither_a_cause_nor_a_wait() {
+fn a_fault_that_delays_nothing_is_neither_a_cause_nor_a_wait() {
     let why = why("why-pause", &[]);
     assert_eq!(why.codes()[0], "cluster.replica-not-synchronized");
     assert_eq!(why.faults(), ["power_cut a"]);
     assert_eq!(why.waited_for("cluster.node-down"), 0.0);
+
+    let failover = "fault=[{ at = '9min', power_cut = 'sql-1' }]";
+    let options = ["--set", failover, "--metric", "cluster.sales.downtime"];
+    let why = self::why("listener-restart", &options);
+    assert!(why.faults().is_empty() && why.waited_for("cluster.slow-detection") == 0.0);
 }
 
 #[test]
@@ -151,6 +156,7 @@ fn a_healthy_node_is_quarantined_because_the_other_won_the_witness() {
     assert_eq!(why.codes()[0], "cluster.quarantined");
     assert_contains(why.summary("cluster.witness-taken"), &["noticed the loss of contact first"]);
     assert_eq!(why.faults(), ["cut_network lan b"]);
+    assert!(!why.0["fix"].to_string().contains("quarantine_threshold=0"), "{}", why.0["fix"]);
 }
 
 #[test]

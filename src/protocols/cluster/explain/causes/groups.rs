@@ -6,7 +6,7 @@
 
 use super::case::{Case, Reported};
 use super::waits::{IMPAIRED, Part};
-use crate::history::{Holdup, NodeEvent, Outage, OutageCause, Stage, describe_outage_cause};
+use crate::history::{Holdup, NodeEvent, Outage, OutageCause, describe_outage_cause};
 use crate::host::access::Client;
 use crate::host::current::service;
 use crate::keys::faults::Effect;
@@ -110,20 +110,19 @@ impl Case<'_, '_> {
             let mut new = causes.split_off(known);
             let main = new.iter().filter_map(|cause| cause.role).max();
             new.retain(|cause| cause.role == main || cause.role == Some(CauseRole::Trigger));
-            for mut cause in new {
-                if causes[first..]
+            new.retain(|cause| {
+                causes[first..]
                     .iter()
                     .all(|old| (old.code, &old.fault) != (cause.code, &cause.fault))
-                {
-                    cause.summary = format!(
-                        "Another outage lasts {length} from {}. {}",
-                        clock(outage.from),
-                        cause.summary
-                    );
-                    cause.role = None;
-                    causes.push(cause);
-                }
-            }
+            });
+            // Each outage becomes one cause, which is named after its fault.
+            let Some(index) = (0..new.len()).min_by_key(|&index| new[index].fault.is_none()) else {
+                continue;
+            };
+            let story = Vec::from_iter(new.iter().map(|cause| &*cause.summary)).join(" ");
+            let summary =
+                format!("Another outage lasts {length} from {}. {story}", clock(outage.from));
+            causes.push(Cause { summary, role: None, ..new.swap_remove(index) });
         }
         self.inquiry.set_critical_path(path);
         reported
@@ -145,6 +144,8 @@ impl Case<'_, '_> {
             subject =
                 format!("the fault's part of {subject}, which began at {},", clock(last.from));
             counted = vec![Outage { from, until, ..*last }];
+        } else if last.until.is_none() && self.now < self.inquiry.view.planned_end() {
+            subject += &format!(", followed until {},", clock(self.now));
         }
         let is_open = counted.iter().any(|outage| outage.until.is_none());
         let mut path = CriticalPath::new(subject, is_open);
@@ -214,18 +215,7 @@ impl Case<'_, '_> {
                 parts.push(Part { group, client, period, holdup, work: Some(work) });
             }
         }
-
-        // A pause or a hang delays nothing if the owner leaves a resource alone both before and after it.
-        for index in 2..parts.len() {
-            let [before, during, after] = &mut parts[index - 2..=index] else { unreachable!() };
-            let decision = |part: &Part| part.work.map(|work| (work.resource, work.start.at));
-            if matches!(during.holdup, Holdup::Node(_, Stage::Paused | Stage::Hung))
-                && before.is_standstill()
-                && decision(before).is_some_and(|own| decision(after) == Some(own))
-            {
-                (during.holdup, during.work) = (before.holdup, before.work);
-            }
-        }
+        skip_interruptions(&mut parts);
         parts
     }
 
@@ -390,6 +380,38 @@ impl Case<'_, '_> {
             return None;
         };
         Some(host)
+    }
+}
+
+/// Charges a standstill with whatever interrupted it, such as a pause or a failover. If a resource is left
+/// alone for the same reason before and after, nothing in between has delayed it.
+fn skip_interruptions(parts: &mut [Part]) {
+    let decision = |part: &Part| {
+        let work = part.work.filter(|_| part.is_standstill())?;
+        let why = work.start.declined();
+        // A failure is forgotten by a new owner, and only the setting to stay offline binds all nodes.
+        let failed_at = why.is_none().then_some(work.start.at);
+        let node = (!matches!(why, Some(Inaction::SetOffline(_)))).then_some(work.start.node);
+        Some((work.resource, why.as_ref().map(std::mem::discriminant), failed_at, node))
+    };
+    let mut previous: Option<usize> = None;
+    for index in 0..parts.len() {
+        if decision(&parts[index]).is_none() {
+            continue;
+        }
+        if let Some(before) =
+            previous.filter(|&before| decision(&parts[before]) == decision(&parts[index]))
+        {
+            let Part { holdup, work, .. } = parts[before];
+            let resource = work.map(|work| work.resource);
+            let between = &mut parts[before + 1..index];
+            if between.iter().all(|part| part.work.map(|work| work.resource) != resource) {
+                for part in between {
+                    (part.holdup, part.work) = (holdup, work);
+                }
+            }
+        }
+        previous = Some(index);
     }
 }
 

@@ -151,6 +151,9 @@ fn safeguards(cluster: &ClusterPlan) -> Vec<String> {
     if config.witness_kind().is_some() || config.quorum_disk().is_some() {
         all.push(format!("witness or quorum disk of {name}"));
     }
+    if config.profile.quarantine_threshold > 0 {
+        all.push(format!("quarantine of {name}"));
+    }
     for network in &config.networks {
         if network.is_internal() {
             all.push(format!("heartbeat network of {name}"));
