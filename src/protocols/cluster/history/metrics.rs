@@ -299,7 +299,7 @@ impl Measurement<'_> {
                 .map(|change| (change.at.as_secs_f64(), f64::from(change.state.owner() == owner)));
             let host = owner.map(|node| self.view.plan.name_of(self.plan.host(node)));
             let key = group_key(self.group_name(group));
-            out.steps(&chart, &role_series_name(&key, host), YES_OR_NO, points.collect());
+            out.steps(&chart, &role_series_name(key, host), YES_OR_NO, points.collect());
         }
     }
 

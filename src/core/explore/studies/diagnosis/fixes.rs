@@ -326,9 +326,11 @@ impl<'a> Trials<'a> {
             let Findings { causes: mut hidden, critical_path, .. } = other.causes()?;
             if let Some(outage) = outage {
                 let is_simultaneous = critical_path.is_some_and(|other| overlap(outage, &other));
+                let mut named =
+                    SortedSet::from_iter(causes.iter().map(|known| known.fault.clone()));
                 hidden.retain(|cause| {
-                    let is_new = causes.iter().all(|known| known.fault != cause.fault);
-                    is_simultaneous && is_new && cause.role.is_some() && cause.fault.is_some()
+                    let matters = is_simultaneous && cause.role.is_some() && cause.fault.is_some();
+                    matters && named.insert(cause.fault.clone())
                 });
             }
             for mut cause in hidden {

@@ -102,7 +102,15 @@ impl Case<'_, '_> {
         let reported = self.explain(&[worst], Asked::Length);
         let path = self.inquiry.take_critical_path()?;
 
+        let mut explained = vec![worst];
         for &outage in others.iter().take(INCIDENTS_MAX) {
+            // One incident often takes several groups, or several kinds of client.
+            if outage.length(self.now).is_zero()
+                || explained.iter().any(|old| old.from == outage.from)
+            {
+                continue;
+            }
+            explained.push(outage);
             let known = self.inquiry.causes_mut().len();
             self.explain(&[outage], Asked::Length);
             let length = duration(outage.length(self.now).as_secs_f64());

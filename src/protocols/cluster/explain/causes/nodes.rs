@@ -249,14 +249,20 @@ impl Case<'_, '_> {
     pub(super) fn departure(&mut self, event: NodeEvent) -> Option<Reported> {
         let NodeEvent { node, at, .. } = event;
         let name = self.name(node);
-        let by_step = |verb| format!("A step {verb} the cluster service on {name} at {at}.");
+        let by_step = |verb, at| format!("A step {verb} the cluster service on {name} at {at}.");
         match event.exit() {
             Some(ExitReason::Halted(why)) => self.at(at, |case| case.halt(event, why)),
             Some(ExitReason::Stopped) => {
-                self.event(node, "cluster.service-stopped", by_step("stopped"))
+                // The service first hands its groups over, which may take long.
+                let earlier = self.observed.events().up_to(event);
+                let mut run =
+                    earlier.on(node).rev().take_while(|own| own.kind != NodeEventKind::Service(Up));
+                let began = run.find(|own| own.is(ClusterObservation::StopBegan));
+                let summary = by_step("stopped", began.map_or(at, |began| began.at));
+                self.event(node, "cluster.service-stopped", summary)
             }
             Some(ExitReason::Killed) => {
-                self.event(node, "cluster.service-stopped", by_step("killed"))
+                self.event(node, "cluster.service-stopped", by_step("killed", at))
             }
             Some(ExitReason::Crashed) => {
                 let question = CrashedService::new(self.plan.host(node), SERVICE, (at, at));
