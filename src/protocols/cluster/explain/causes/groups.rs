@@ -182,13 +182,23 @@ impl Case<'_, '_> {
         }
         self.drop_repeated_causes(first);
         let last_resource = explained.last().and_then(|(part, _)| Some(part.work?.resource));
-        for delay in main_delays(&explained, &path, self.now) {
+        let is_blocker = |delay: &Delay<'_>| {
             let is_stuck = delay.is_ongoing && delay.part.is_standstill();
             let keeps_failing = delay.part.failed_start().is_some()
                 && delay.part.work.map(|work| work.resource) == last_resource;
-            let is_blocker = matches!(asked, Asked::State(_)) && (is_stuck || keeps_failing);
-            self.inquiry.role =
-                Some(if is_blocker { CauseRole::Blocker } else { CauseRole::Delay(delay.total) });
+            matches!(asked, Asked::State(_)) && (is_stuck || keeps_failing)
+        };
+        let mut delays = main_delays(&explained, &path, self.now);
+        // Beside what keeps the group down, waits that are over do not matter. The path still has them.
+        if delays.iter().any(is_blocker) {
+            delays.retain(|delay| is_blocker(delay) || delay.part.failed_start().is_some());
+        }
+        for delay in delays {
+            self.inquiry.role = Some(if is_blocker(&delay) {
+                CauseRole::Blocker
+            } else {
+                CauseRole::Delay(delay.total)
+            });
             self.explain_delay(&delay, first);
         }
         // That two nodes were in contact at some time of a long outage tells the reader nothing.
