@@ -11,7 +11,7 @@ use super::lanes::mark_lanes;
 use super::membership::Membership;
 use super::node_events::{NodeEvent, NodeEvents};
 use super::owners::Owners;
-use super::stages::Stages;
+use super::stages::NodeStates;
 use crate::host::current::{is_service_exit, name_of, online_nodes, resource};
 use crate::host::events::ClusterProtocolEvent::{Down, Observed, Replica, ResourceError};
 use crate::host::events::ExitReason;
@@ -36,7 +36,7 @@ pub(crate) struct ObservedCluster {
     /// The same groups as their clients experience them, indexed by group and cohort.
     by_cohort: Vec<Vec<GroupHistory>>,
     pub membership: Membership,
-    pub stages: Stages,
+    pub stages: NodeStates,
     pub guesses: Guesses,
     pub owners: Owners,
     /// The first time at which a failover cluster had a group other than the Cluster Group online twice.
@@ -75,7 +75,7 @@ impl ObservedCluster {
             groups: groups.clone().map(|id| GroupHistory::new(id, None)).collect(),
             by_cohort: groups.map(|id| vec![GroupHistory::new(id, Some(0))]).collect(),
             membership: Membership::default(),
-            stages: Stages::new(plan.config.nodes.len()),
+            stages: NodeStates::new(plan.config.nodes.len()),
             guesses: Guesses::new(&plan.config),
             owners: Owners::default(),
             overlap: None,

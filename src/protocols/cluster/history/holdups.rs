@@ -6,7 +6,7 @@
 
 use super::ObservedCluster;
 use super::groups::{GroupHistory, Outage, Ownership};
-use super::stages::{Stage, Stages};
+use super::stages::{NodeStates, Readiness};
 use crate::host::current::GroupState;
 use crate::machines::wire::{NodeId, NodeSet};
 use std::ops::Range;
@@ -18,8 +18,8 @@ use winstorm_scenario::metrics::{OutagePhase, ServiceOutage};
 pub(crate) enum Holdup {
     /// The node `by` still counts `of` as a member, and so does not act.
     Detection { by: NodeId, of: NodeId },
-    /// This node is the closest to running the group, but is in a stage other than [`Stage::Member`].
-    Node(NodeId, Stage),
+    /// This node is the closest to running the group, but is in a stage other than [`Readiness::Member`].
+    Node(NodeId, Readiness),
     /// The members are recording this node as the new owner.
     Handover(NodeId),
     /// The owner starts, stops or restarts resources, or leaves them as they are.
@@ -42,7 +42,7 @@ impl Holdup {
         match self {
             Holdup::Detection { .. }
             | Holdup::Crashed(_)
-            | Holdup::Node(_, Stage::Paused | Stage::Hung) => OutagePhase::Detection,
+            | Holdup::Node(_, Readiness::Paused | Readiness::Hung) => OutagePhase::Detection,
             Holdup::Node(..) | Holdup::Handover(_) => OutagePhase::Quorum,
             Holdup::Resources(_) | Holdup::AddressTaken(_) | Holdup::Serving(_) => {
                 OutagePhase::Start
@@ -101,7 +101,7 @@ impl ObservedCluster {
 
 /// The history of one outage.
 struct Recovery<'a> {
-    stages: &'a Stages,
+    stages: &'a NodeStates,
     history: &'a GroupHistory,
     /// The owners of the group until the end of the outage.
     owners: &'a [Ownership],
@@ -152,21 +152,21 @@ impl Recovery<'_> {
         // Until the successor's service runs, another node that tries may show better why it is needed.
         let rank = |&node: &NodeId| {
             let is_successor = successor == Some(node);
-            let is_running = stage_of(node) >= Stage::Joining;
+            let is_running = stage_of(node) >= Readiness::Joining;
             let activity = (is_running, is_successor, stage_of(node));
             (activity, former != Some(node), std::cmp::Reverse(node))
         };
         let candidates = self.stages.nodes().without(excluded);
         let node = candidates.iter().max_by_key(rank).expect("a cluster has a node to take over");
         let state = self.stages.at(node, at);
-        if state.stage() != Stage::Member {
+        if state.stage() != Readiness::Member {
             return Holdup::Node(node, state.stage());
         }
 
         // A change of owner is a global update, which every member must acknowledge.
         let is_silent = |&peer: &NodeId| {
             // A peer that has restarted since the view was installed is not the member that the view means.
-            let is_being_admitted = stage_of(peer) == Stage::Joining
+            let is_being_admitted = stage_of(peer) == Readiness::Joining
                 && self.stages.since(peer, at) <= self.stages.since(node, at);
             !(stage_of(peer).sends_heartbeats() || is_being_admitted)
                 || state.unheard.contains(peer)
@@ -175,8 +175,8 @@ impl Recovery<'_> {
         if let Some(of) = silent.max_by_key(|&peer| former == Some(peer)) {
             return Holdup::Detection { by: node, of };
         }
-        match state.view.iter().find(|&peer| stage_of(peer) == Stage::Hung) {
-            Some(hung) => Holdup::Node(hung, Stage::Hung),
+        match state.view.iter().find(|&peer| stage_of(peer) == Readiness::Hung) {
+            Some(hung) => Holdup::Node(hung, Readiness::Hung),
             None => Holdup::Handover(node),
         }
     }

@@ -8,9 +8,9 @@ use winstorm_base::SimTime;
 use winstorm_scenario::observation::serving::{AccessChanged, Hung};
 use winstorm_sim::HostEventKind;
 
-/// The state of a node. A greater stage is closer to running a group.
+/// The stage that a node has reached. A greater one is closer to running a group.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
-pub(crate) enum Stage {
+pub(crate) enum Readiness {
     /// The host is off or booting.
     Down,
     Paused,
@@ -30,7 +30,7 @@ pub(crate) enum Stage {
 
 /// The stages of all nodes.
 #[derive(Clone, Debug)]
-pub(crate) struct Stages {
+pub(crate) struct NodeStates {
     /// The states of each node in order, indexed by node number minus one.
     nodes: Vec<Vec<(SimTime, NodeState)>>,
 }
@@ -38,7 +38,7 @@ pub(crate) struct Stages {
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) struct NodeState {
     /// The stage, apart from a pause or a hang, after which the node goes on from here.
-    progress: Stage,
+    progress: Readiness,
     is_paused: bool,
     is_hung: bool,
     /// The members as the node sees them.
@@ -47,39 +47,39 @@ pub(crate) struct NodeState {
     pub unheard: NodeSet,
 }
 
-impl Stage {
+impl Readiness {
     /// Returns `true` if the node takes part in a cluster, with or without quorum.
     pub(crate) fn is_active(self) -> bool {
-        self >= Stage::Regrouping
+        self >= Readiness::Regrouping
     }
 
     /// Returns `true` if the node sends heartbeats, as even a hung service does.
     pub(crate) fn sends_heartbeats(self) -> bool {
-        self >= Stage::Hung
+        self >= Readiness::Hung
     }
 }
 
 impl NodeState {
-    pub(crate) fn stage(self) -> Stage {
+    pub(crate) fn stage(self) -> Readiness {
         if self.is_paused {
-            Stage::Paused
+            Readiness::Paused
         } else if self.is_hung {
-            Stage::Hung
+            Readiness::Hung
         } else {
             self.progress
         }
     }
 
     /// Returns the state of a node whose service does not run, or has just started.
-    fn without_cluster(progress: Stage, unheard: NodeSet) -> NodeState {
+    fn without_cluster(progress: Readiness, unheard: NodeSet) -> NodeState {
         NodeState { progress, is_paused: false, is_hung: false, view: NodeSet::EMPTY, unheard }
     }
 }
 
-impl Stages {
-    pub(super) fn new(count: usize) -> Stages {
-        let off = NodeState::without_cluster(Stage::Down, NodeSet::EMPTY);
-        Stages { nodes: vec![vec![(SimTime::ZERO, off)]; count] }
+impl NodeStates {
+    pub(super) fn new(count: usize) -> NodeStates {
+        let off = NodeState::without_cluster(Readiness::Down, NodeSet::EMPTY);
+        NodeStates { nodes: vec![vec![(SimTime::ZERO, off)]; count] }
     }
 
     pub(super) fn nodes(&self) -> NodeSet {
@@ -137,10 +137,10 @@ impl Stages {
         let reset = |progress| NodeState::without_cluster(progress, state.unheard);
         match (event, event.protocol_event()) {
             (_, Some(&Observed(observation))) => return self.observed(observation, node, now),
-            (_, Some(Up)) => state = reset(Stage::Joining),
-            (_, Some(Down(_))) => state = reset(Stage::Exited),
-            (HostEventKind::Up, _) => state = reset(Stage::Booted),
-            (HostEventKind::Down(_), _) => state = reset(Stage::Down),
+            (_, Some(Up)) => state = reset(Readiness::Joining),
+            (_, Some(Down(_))) => state = reset(Readiness::Exited),
+            (HostEventKind::Up, _) => state = reset(Readiness::Booted),
+            (HostEventKind::Down(_), _) => state = reset(Readiness::Down),
             (HostEventKind::Paused(is_paused), _) => state.is_paused = is_paused,
             _ if event.protocol_event::<AccessChanged>().is_some() => {
                 // The event comes only from the nodes whose clients are affected.
@@ -166,27 +166,38 @@ impl Stages {
         // One member arbitrates and counts the votes for all of its partition.
         let partition = own.view.without(own.unheard);
         match observation {
-            O::Formed | O::Joined => self.advance(only, Stage::Joining, Stage::Member, now.at),
-            O::RegroupBegan => self.advance(only, own.progress, Stage::Regrouping, now.at),
+            O::Formed | O::Joined => {
+                self.advance(only, Readiness::Joining, Readiness::Member, now.at)
+            }
+            O::RegroupBegan => self.advance(only, own.progress, Readiness::Regrouping, now.at),
             O::ArbitrationBegan { .. } if own.progress.is_active() => {
-                self.advance(only, own.progress, Stage::Arbitrating(node), now.at);
-                self.advance(partition, Stage::Regrouping, Stage::Arbitrating(node), now.at);
+                self.advance(only, own.progress, Readiness::Arbitrating(node), now.at);
+                self.advance(
+                    partition,
+                    Readiness::Regrouping,
+                    Readiness::Arbitrating(node),
+                    now.at,
+                );
             }
             O::ArbitrationEnded { .. } => {
-                self.advance(own.view, Stage::Arbitrating(node), Stage::Regrouping, now.at);
+                self.advance(own.view, Readiness::Arbitrating(node), Readiness::Regrouping, now.at);
             }
             O::Members(view) => {
                 self.set(node, NodeState { view, ..own }, now.at);
                 // A server cluster arbitrates before it installs a view, and a failover cluster after.
                 if own.progress.is_active() && !now.plan.config.is_failover_cluster() {
-                    self.advance(only, own.progress, Stage::Member, now.at);
+                    self.advance(only, own.progress, Readiness::Member, now.at);
                 }
             }
             O::QuorumAchieved { .. } => {
                 for member in own.view.iter() {
                     let other = self.latest(member);
                     if other.progress.is_active() && other.view == own.view {
-                        self.set(member, NodeState { progress: Stage::Member, ..other }, now.at);
+                        self.set(
+                            member,
+                            NodeState { progress: Readiness::Member, ..other },
+                            now.at,
+                        );
                     }
                 }
             }
@@ -195,7 +206,7 @@ impl Stages {
     }
 
     /// Moves those of `nodes` that are in the stage `from` to the stage `to`.
-    fn advance(&mut self, nodes: NodeSet, from: Stage, to: Stage, at: SimTime) {
+    fn advance(&mut self, nodes: NodeSet, from: Readiness, to: Readiness, at: SimTime) {
         for node in nodes.iter() {
             let state = self.latest(node);
             if state.progress == from {

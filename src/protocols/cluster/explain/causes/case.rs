@@ -1,6 +1,6 @@
 //! The context of one question about one cluster, with the names and settings that answers quote.
 
-use crate::history::{Downtime, NodeEvent, NodeEvents, ObservedCluster, Outage, Stage};
+use crate::history::{Downtime, NodeEvent, NodeEvents, ObservedCluster, Outage, Readiness};
 use crate::host::admin::ClusterWorld;
 use crate::host::current::{name_of, resource, service, state_of};
 use crate::host::resources::program_of;
@@ -195,13 +195,13 @@ impl<'a, 'i> Case<'a, 'i> {
         !self.inquiry.view.plan.faults.is_empty() && self.inquiry.faults().next().is_none()
     }
 
-    pub(super) fn stage(&self, node: NodeId) -> Stage {
+    pub(super) fn stage(&self, node: NodeId) -> Readiness {
         self.observed.stages.at(node, self.now).stage()
     }
 
     /// Returns `true` if the node's host is running.
     pub(super) fn is_on(&self, node: NodeId) -> bool {
-        self.stage(node) > Stage::Paused
+        self.stage(node) > Readiness::Paused
     }
 
     pub(super) fn is_member(&self, node: NodeId) -> bool {

@@ -6,7 +6,7 @@
 //! search, so a new explanation must go before any more general one.
 
 use super::case::{Case, Reported};
-use crate::history::{NodeEvent, NodeEventKind, Stage, describe_halt};
+use crate::history::{NodeEvent, NodeEventKind, Readiness, describe_halt};
 use crate::host::current;
 use crate::host::events::ClusterProtocolEvent::Up;
 use crate::host::events::{ENDED_WITH_ERROR, ExitReason};
@@ -100,7 +100,7 @@ impl Case<'_, '_> {
             return self.event(node, "cluster.node-evicted", summary);
         }
         match self.stage(node) {
-            Stage::Down | Stage::Paused => {
+            Readiness::Down | Readiness::Paused => {
                 match self.history.on(node).rfind(|own| own.is_departure()) {
                     Some(event) => self.departure(event),
                     None => {
@@ -108,15 +108,15 @@ impl Case<'_, '_> {
                     }
                 }
             }
-            Stage::Exited | Stage::Booted | Stage::Joining => {
+            Readiness::Exited | Readiness::Booted | Readiness::Joining => {
                 self.kept_from_joining(node).or_else(|| self.late_start(node))
             }
-            Stage::Hung => {
+            Readiness::Hung => {
                 let hang = self.hang(node);
                 let summary = format!("Because of a step, {}.", hang.clause);
                 self.report(node, Event, hang.code, summary, hang.suspects)
             }
-            Stage::Regrouping | Stage::Arbitrating(_) | Stage::Member => None,
+            Readiness::Regrouping | Readiness::Arbitrating(_) | Readiness::Member => None,
         }
     }
 
@@ -135,7 +135,7 @@ impl Case<'_, '_> {
         let since_boot = history.on(node).filter(|event| event.index > booted.index);
         // Once the service runs again, its end no longer matters if the cluster has had quorum since.
         let is_over =
-            |end: &NodeEvent| self.stage(node) == Stage::Joining && self.has_formed_since(*end);
+            |end: &NodeEvent| self.stage(node) == Readiness::Joining && self.has_formed_since(*end);
         let end = since_boot.clone().rfind(|event| event.ends_service());
         if let Some(event) = end.filter(|end| !is_over(end)) {
             let reported = self.departure(event);
@@ -173,11 +173,12 @@ impl Case<'_, '_> {
     fn halted_voter(&mut self) -> Option<Reported> {
         let votes = current::votes(self.site, self.world);
         let started: NodeSet =
-            votes.voters.iter().filter(|&voter| self.stage(voter) >= Stage::Joining).collect();
+            votes.voters.iter().filter(|&voter| self.stage(voter) >= Readiness::Joining).collect();
         if votes.decide(Partition::starting(started)) != Verdict::Stops {
             return None;
         }
-        let mut stopped = votes.voters.iter().filter(|&voter| self.stage(voter) == Stage::Exited);
+        let mut stopped =
+            votes.voters.iter().filter(|&voter| self.stage(voter) == Readiness::Exited);
         let end = stopped.find_map(|voter| self.last_start_or_stop(voter, self.now))?;
         self.departure(end)
     }
@@ -213,7 +214,7 @@ impl Case<'_, '_> {
 
     /// Reports that Windows leaves a service stopped after the halt `end`, if that is so.
     fn not_restarted(&mut self, end: NodeEvent) -> Option<Reported> {
-        let is_stopped = self.stage(end.node) == Stage::Exited;
+        let is_stopped = self.stage(end.node) == Readiness::Exited;
         if !end.is_halt() || !is_stopped || self.site.spec().restarts_after.is_some() {
             return None;
         }
@@ -400,7 +401,7 @@ impl Case<'_, '_> {
         // A service that has halted is restarted by Windows, but one that was stopped is not.
         let was_stopped = |voter| {
             let exit = self.history.on(voter).rev().find_map(NodeEvent::exit);
-            self.stage(voter) == Stage::Exited && !matches!(exit, Some(ExitReason::Halted(_)))
+            self.stage(voter) == Readiness::Exited && !matches!(exit, Some(ExitReason::Halted(_)))
         };
         let running: NodeSet =
             votes.voters.iter().filter(|&voter| self.is_on(voter) && !was_stopped(voter)).collect();
@@ -471,7 +472,7 @@ impl Case<'_, '_> {
         let history = self.history;
         // A peer that halts at the same instant was still running.
         let before = SimTime(until.0.saturating_sub(1));
-        let was_running = |peer| self.observed.stages.at(peer, before).stage() > Stage::Paused;
+        let was_running = |peer| self.observed.stages.at(peer, before).stage() > Readiness::Paused;
         let peer = config.node_ids().find(|&peer| peer != node && was_running(peer))?;
         let name = self.name(node);
         let peer_name = self.name(peer);

@@ -3,7 +3,7 @@
 
 use super::WHOLE_CLUSTER;
 use super::case::{Case, Reported};
-use crate::history::{NodeEvent, NodeEventKind, Stage, describe_count};
+use crate::history::{NodeEvent, NodeEventKind, Readiness, describe_count};
 use crate::host::current::member_service;
 use crate::host::events::ClusterProtocolEvent::Up;
 use crate::host::events::ExitReason;
@@ -342,7 +342,7 @@ impl Case<'_, '_> {
     /// Returns a phrase that says why the node of `win` got to the witness before `loser`, or nothing.
     fn advantage(&self, win: NodeEvent, loser: NodeId) -> &'static str {
         const FIRST: &str = ", because it noticed the loss of contact first";
-        if self.observed.stages.at(loser, win.at).stage() == Stage::Member {
+        if self.observed.stages.at(loser, win.at).stage() == Readiness::Member {
             return FIRST;
         }
         let began = self.arbitration_start(win.node, &(win.at..win.at));

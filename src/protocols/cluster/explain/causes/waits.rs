@@ -3,7 +3,7 @@
 
 use super::case::{Case, Reported};
 use super::resources::{Activity, Work};
-use crate::history::{Holdup, NodeEvent, Stage, describe_give_up, describe_inaction};
+use crate::history::{Holdup, NodeEvent, Readiness, describe_give_up, describe_inaction};
 use crate::host::current::resource;
 use crate::host::events::ExitReason;
 use crate::keys::grammar::{AvailabilityKeys, ClusterKeys, PropertyKeys, ResourceKeys};
@@ -178,18 +178,25 @@ impl Case<'_, '_> {
         }
     }
 
-    fn stage_reason(&self, node: NodeId, stage: Stage, period: &Range<SimTime>) -> Option<Reason> {
+    fn stage_reason(
+        &self,
+        node: NodeId,
+        stage: Readiness,
+        period: &Range<SimTime>,
+    ) -> Option<Reason> {
         use ClusterProfile as P;
         let profile = &self.plan.config.profile;
         let name = self.name(node);
         let service = format!("the cluster service of {name}");
         Some(match stage {
-            Stage::Down => {
+            Readiness::Down => {
                 let clause = format!("no node can take the group, and {name} is off or booting");
                 Reason::new(node, "cluster.node-down", clause)
             }
-            Stage::Paused => Reason::new(node, "cluster.node-down", format!("{name} is paused")),
-            Stage::Exited => match self.restart_delay_after(node, period.start) {
+            Readiness::Paused => {
+                Reason::new(node, "cluster.node-down", format!("{name} is paused"))
+            }
+            Readiness::Exited => match self.restart_delay_after(node, period.start) {
                 Some(delay) => {
                     let key = P::SERVICE_RESTART_DELAY;
                     let clause = format!("Windows waits {delay} (`{key}`) to restart {service}");
@@ -200,7 +207,7 @@ impl Case<'_, '_> {
                     Reason::new(node, "cluster.service-stopped", format!("{service} is stopped"))
                 }
             },
-            Stage::Booted => {
+            Readiness::Booted => {
                 let delay = amounts::drawn(self.plan.starts_after);
                 let clause =
                     format!("{service} waits to start, {delay} after the boot (`starts_after`)");
@@ -211,11 +218,11 @@ impl Case<'_, '_> {
                     "1s",
                 )])
             }
-            Stage::Joining if self.is_kept_out_for(period) => {
+            Readiness::Joining if self.is_kept_out_for(period) => {
                 let clause = format!("{name} can neither join a cluster nor form one");
                 Reason::new(node, "cluster.service-starting", clause)
             }
-            Stage::Joining => {
+            Readiness::Joining => {
                 let wait = profile.join_wait;
                 let clause = format!(
                     "{name} looks for a cluster to join, or after {wait} (`join_wait`) for the quorum to \
@@ -227,16 +234,16 @@ impl Case<'_, '_> {
                     "5s",
                 )])
             }
-            Stage::Hung => self.hang(node),
-            Stage::Regrouping => {
+            Readiness::Hung => self.hang(node),
+            Readiness::Regrouping => {
                 let clause = "the remaining nodes agree on who is a member (the regroup)".into();
                 Reason::new(node, "cluster.slow-regroup", clause).governed_by([
                     self.timer(P::REGROUP_TICK, profile.regroup_tick, "100ms"),
                     self.timer(P::REGROUP_STAGE_TIMEOUT, profile.regroup_stage_timeout, "1s"),
                 ])
             }
-            Stage::Arbitrating(arbiter) => self.arbitration(arbiter, period),
-            Stage::Member => return None,
+            Readiness::Arbitrating(arbiter) => self.arbitration(arbiter, period),
+            Readiness::Member => return None,
         })
     }
 
@@ -491,32 +498,34 @@ impl Case<'_, '_> {
         match (part.holdup, part.work) {
             (_, Some(work)) => self.cause_behind_work(work, &part.period),
             // After a halt, the reason for that says more than the delay of the restart.
-            (Holdup::Node(node, Stage::Exited), _)
+            (Holdup::Node(node, Readiness::Exited), _)
                 if self.restart_delay_after(node, start).is_some()
                     && self.last_start_or_stop(node, start).is_some_and(|end| !end.is_halt()) =>
             {
                 None
             }
-            (Holdup::Node(_, Stage::Down), _) => self.at(last, |case| case.missing_members(&[])),
-            (Holdup::Node(node, Stage::Paused), _) => {
+            (Holdup::Node(_, Readiness::Down), _) => {
+                self.at(last, |case| case.missing_members(&[]))
+            }
+            (Holdup::Node(node, Readiness::Paused), _) => {
                 let first = self.inquiry.causes_mut().len();
                 let reported = self.at(last, |case| case.unavailable(node));
                 self.failed_takeover(node, &part.period, first);
                 reported
             }
             // By the end of the wait, the obstacle is gone.
-            (Holdup::Node(node, Stage::Joining), _)
+            (Holdup::Node(node, Readiness::Joining), _)
                 if end < self.now && self.is_kept_out_for(&part.period) =>
             {
                 self.at(SimTime(end.0 - FORMING_TIME_MAX.0), |case| case.kept_from_joining(node))
             }
-            (Holdup::Node(node, Stage::Exited | Stage::Booted | Stage::Joining), _) => {
+            (Holdup::Node(node, Readiness::Exited | Readiness::Booted | Readiness::Joining), _) => {
                 self.at(last, |case| case.kept_from_joining(node))
             }
-            (Holdup::Node(_, Stage::Arbitrating(arbiter)), _) => {
+            (Holdup::Node(_, Readiness::Arbitrating(arbiter)), _) => {
                 self.failed_arbitration(arbiter, &part.period)
             }
-            (Holdup::Node(node, Stage::Regrouping) | Holdup::Handover(node), _)
+            (Holdup::Node(node, Readiness::Regrouping) | Holdup::Handover(node), _)
                 if end.since(start) > timers =>
             {
                 self.slow_disks(node, &part.period, true, "The members wait for their disks")
