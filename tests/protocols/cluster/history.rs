@@ -5,7 +5,7 @@ use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_explore::{Diagnosis, RunOptions, TrialRunner};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::{Cause, Excuse, RunResult, Verdict, Violation};
+use winstorm_scenario::metrics::{Cause, CauseRole, Excuse, RunResult, Verdict, Violation};
 
 /// A finished run of a scenario in `data/cases`.
 pub(crate) struct Case {
@@ -40,6 +40,12 @@ impl Case {
         self.causes().into_iter().next().expect("the failure has a cause")
     }
 
+    /// Returns the cause that began the outage.
+    fn trigger(&self) -> Cause {
+        let mut causes = self.causes().into_iter();
+        causes.find(|cause| cause.role == Some(CauseRole::Trigger)).expect("something began it")
+    }
+
     pub(crate) fn causes(&self) -> Vec<Cause> {
         let failure = self.result.first_failure().expect("the run fails");
         let runner = TrialRunner::default();
@@ -63,7 +69,7 @@ fn the_outage_that_failed_is_explained_and_not_an_earlier_one() {
     let by_condition =
         "expect=[{ always = 'short', downtime = { group = 'app', at_most = '5min' } }]";
     for overrides in [&[][..], &[by_condition]] {
-        let cause = Case::run("outage", overrides).cause();
+        let cause = Case::run("outage", overrides).trigger();
         assert_eq!(
             (cause.code, cause.fault.as_deref()),
             ("cluster.owner-unreachable", Some("cut"))
@@ -78,12 +84,12 @@ fn the_outage_that_failed_is_explained_and_not_an_earlier_one() {
 
 #[test]
 fn an_unreachable_or_paused_owner_is_named_as_the_cause() {
-    let cause = Case::run("cable", &[]).cause();
+    let cause = Case::run("cable", &[]).trigger();
     assert_eq!((cause.code, cause.fault.as_deref()), ("cluster.owner-unreachable", Some("cable")));
 
     let pause = "fault=[{ label = 'frozen', at = '10min', lasts = '3min', pause = 'node-*' }]";
     let case = Case::run("cable", &[pause]);
-    assert_eq!(case.cause().fault.as_deref(), Some("frozen"));
+    assert_eq!(case.trigger().fault.as_deref(), Some("frozen"));
     assert_eq!(case.violation().since, minute(10));
 }
 

@@ -376,7 +376,7 @@ fn body_fields(body: &ClusterBody<'_>, out: &mut PacketFields) {
         ClusterBody::Regroup(regroup) => out
             .heading(1, "Regroup")
             .field("Epoch", regroup.epoch)
-            .field("Readiness", format!("{:?}", regroup.stage).to_lowercase())
+            .field("Stage", format!("{:?}", regroup.stage).to_lowercase())
             .field("Previous members", nodes(regroup.members))
             .field("Leaving nodes", nodes(regroup.left))
             .field("Quorum owners", nodes(regroup.owners))

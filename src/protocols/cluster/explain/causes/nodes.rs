@@ -133,9 +133,12 @@ impl Case<'_, '_> {
 
         let booted = history.on(node).rfind(|event| event.kind == NodeEventKind::Booted)?;
         let since_boot = history.on(node).filter(|event| event.index > booted.index);
-        // Once the service runs again, its end no longer matters if the cluster has had quorum since.
-        let is_over =
-            |end: &NodeEvent| self.stage(node) == Readiness::Joining && self.has_formed_since(*end);
+        // An end from before the cluster last ran does not explain why there is no cluster now.
+        let is_over = |end: &NodeEvent| {
+            self.stage(node) == Readiness::Joining
+                && !self.has_member()
+                && self.has_formed_since(*end)
+        };
         let end = since_boot.clone().rfind(|event| event.ends_service());
         if let Some(event) = end.filter(|end| !is_over(end)) {
             let reported = self.departure(event);
