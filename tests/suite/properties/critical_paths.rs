@@ -148,7 +148,8 @@ fn check(number: u64) -> Result<Option<Explained>, String> {
     }
     let (length, unexplained) = (path.length(), path.unexplained());
     let miss = match (needs_faults, named.is_empty()) {
-        (true, true) => Some("no fault is named"),
+        // The figure of one fault does not exist without it, whether or not that fault mattered.
+        (true, true) if !figure.starts_with("fault.") => Some("no fault is named"),
         (false, false) => Some("a fault is named, but the steps alone cause the same"),
         _ => None,
     };
