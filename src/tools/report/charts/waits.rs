@@ -169,7 +169,7 @@ mod tests {
         let pixels_per_second = segments[0].0 / 20.0;
         let seconds =
             segments.iter().map(|&(width, fill)| ((width / pixels_per_second).round(), fill));
-        let expected = [(20.0, COLOURS[0]), (5.0, UNKNOWN), (10.0, COLOURS[2]), (5.0, COLOURS[0])];
+        let expected = [(20.0, COLOURS[0]), (5.0, UNKNOWN), (10.0, COLOURS[1]), (5.0, COLOURS[0])];
         assert_eq!(Vec::from_iter(seconds), expected);
 
         let lines = legend(run.critical_path().unwrap());
