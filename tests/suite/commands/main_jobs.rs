@@ -49,11 +49,13 @@ fn each_job_opens_with_its_figure_and_its_chart() {
         assert!(text.lines().nth(1).unwrap().trim().starts_with(figure), "{text}");
         assert_contains(&lead_chart(&folder), &[chart, &[figure]].concat());
         let charts = folder.files("out/charts");
+        // The bar of the waits belongs to its table, and takes the place of no other chart.
+        let bars = charts.iter().filter(|file| file.ends_with("waits.svg")).count();
         assert!(
-            charts.len() <= 5 && charts.iter().all(|file| file.ends_with(".svg")),
+            charts.len() <= 5 + bars && charts.iter().all(|file| file.ends_with(".svg")),
             "{charts:?}"
         );
-        assert!(folder.files("out").len() <= 12);
+        assert!(folder.files("out").len() <= 12 + bars);
     }
 }
 
