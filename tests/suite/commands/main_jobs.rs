@@ -151,7 +151,7 @@ fn why_explains_a_figure_of_a_run_that_passes() {
         ("failover", "lookup.within_1s", "wins-a"),
         ("convergence", "convergence", "pull_interval"),
         ("storm", "client.time_until_found", "burst_handling"),
-        ("checkpoint", "downtime", "quorum arbitration"),
+        ("checkpoint", "downtime", "arbitrates for the quorum"),
         ("checkpoint", "cluster.lost_changes", "Q174070"),
     ] {
         assert_contains(
@@ -182,9 +182,9 @@ fn every_shipped_example_can_be_copied_with_its_files() {
 #[ignore = "needs many runs"]
 fn why_measures_its_improvement_and_names_the_name_that_was_missing() {
     let folder = Workspace::with(&["failover", "storm"]);
-    // Three tries of 500 ms instead of 1.5 s.
+    // Three tries of 500 ms instead of 1.5 s. A fix may break no expectation, and the second asks for 4 s.
     assert_contains(
-        &folder.run(0, "why failover.toml --metric failover.time").stdout,
+        &folder.run(0, "why failover.toml --metric failover.time --set expect.2=").stdout,
         &["from 4.5 s to 1.5 s"],
     );
     for metric in ["client.time_until_found", "loss.lost_registrations"] {
