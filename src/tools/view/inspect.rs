@@ -45,7 +45,7 @@ struct RegistryTable {
     count: usize,
 }
 
-/// One value in a host's registry.
+/// A value in a host's registry.
 #[derive(Serialize, TS)]
 struct RegistryRow {
     key: String,

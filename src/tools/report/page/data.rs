@@ -54,8 +54,8 @@ pub struct Outcome {
     expectations: Vec<Expectation>,
     metrics: Vec<Metric>,
     events: Vec<TimedEvent>,
-    /// Those of the events that report lost edits.
-    lost_edits: Vec<TimedEvent>,
+    /// The events that concern an object, such as a registry key.
+    object_events: Vec<ObjectEvent>,
     omitted_events: u64,
     warnings: Vec<String>,
 }
@@ -131,6 +131,14 @@ struct TimedEvent {
     what: String,
 }
 
+/// An event that concerns the objects `about`.
+#[derive(Serialize, TS)]
+struct ObjectEvent {
+    event: TimedEvent,
+    about: Vec<String>,
+    is_lost_edit: bool,
+}
+
 /// Returns the `Picture` of a run: its map, lanes, markers and lead chart. The lanes of the timeline
 /// have about `spans_max` state changes at most. It opens on the incident behind `metric`, if there is one.
 pub fn picture(result: &RunResult, plan: &Plan, spans_max: usize, metric: Option<&str>) -> Picture {
@@ -174,10 +182,11 @@ pub fn outcome(result: &RunResult) -> Outcome {
     for entry in crate::sections::timeline::entries(result) {
         events.push(TimedEvent { at: micros_of(entry.at), who: entry.who, what: entry.what });
     }
-    let mut lost_edits = Vec::new();
-    for event in result.notable.iter().filter(|event| event.is_lost_edit) {
-        let at = micros_of(event.at.as_secs_f64());
-        lost_edits.push(TimedEvent { at, who: event.who.clone(), what: event.what.clone() });
+    let mut object_events = Vec::new();
+    for notable in result.notable.iter().filter(|notable| !notable.about.is_empty()) {
+        let metrics::NotableEvent { at, who, what, about, is_lost_edit, .. } = notable.clone();
+        let event = TimedEvent { at: micros_of(at.as_secs_f64()), who, what };
+        object_events.push(ObjectEvent { event, about, is_lost_edit });
     }
     let warnings = result.swarm.iter().map(|swarm| swarm.describe()).chain(result.warnings.clone());
     let warnings = caveats::lines(&result.caveats, true).into_iter().chain(warnings);
@@ -190,7 +199,7 @@ pub fn outcome(result: &RunResult) -> Outcome {
         expectations,
         metrics: result.metrics.iter().map(|measured| metric(result, measured)).collect(),
         events,
-        lost_edits,
+        object_events,
         omitted_events: result.notable_left_out,
         warnings: warnings.collect(),
     }

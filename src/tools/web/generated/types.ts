@@ -411,6 +411,11 @@ hint: string | null,
 details?: Array<string>, };
 
 /**
+ * An event that concerns the objects `about`.
+ */
+export type ObjectEvent = { event: TimedEvent, about: Array<string>, is_lost_edit: boolean, };
+
+/**
  * A step or fault that a user can add to a scenario.
  */
 export type OfferedAction = {
@@ -469,9 +474,9 @@ verdict: Verdict | null,
  */
 figures: Array<Figure>, expectations: Array<Expectation>, metrics: Array<Metric>, events: Array<TimedEvent>,
 /**
- * Those of the events that report lost edits.
+ * The events that concern an object, such as a registry key.
  */
-lost_edits: Array<TimedEvent>, omitted_events: number, warnings: Array<string>, };
+object_events: Array<ObjectEvent>, omitted_events: number, warnings: Array<string>, };
 
 /**
  * The rows of a message diagram, which refer to `hosts` and `texts` by index.
@@ -529,7 +534,7 @@ export type Place = { x: number, y: number, width: number, height: number, form:
 export type RegistryData = { "kind": "dword", "value": number } | { "kind": "binary", "value": Array<number> } | { "kind": "string" } | { "kind": "multi_string" } | { "kind": "other" };
 
 /**
- * One value in a host's registry.
+ * A value in a host's registry.
  */
 export type RegistryRow = { key: string, name: string, data: RegistryData,
 /**

@@ -348,7 +348,7 @@ function Legend({ shown, hasArrows }: { shown: Shown[]; hasArrows: boolean }) {
       )}
       {Object.entries(SYMBOLS).map(
         ([symbol, meaning]) =>
-          lines.some((line) => line.text.startsWith(symbol)) && <span key={symbol}>{`${symbol} ${meaning}`}</span>,
+          lines.some((line) => line.role === meaning) && <span key={symbol}>{`${symbol} ${meaning}`}</span>,
       )}
       {dots.size > 0 && <span>● {[...dots].map((kind) => (kind === "cable" ? "disk cable" : kind)).join(", ")}</span>}
       {hasArrows && <span class="inconclusive">→ replication</span>}

@@ -26,6 +26,8 @@ export interface Line {
   tone?: LaneTone | null;
   /** Whether the line is a fact that does not change. Such lines are the first to go if room is short. */
   isDetail?: boolean;
+  /** The role whose symbol begins the line. */
+  role?: "master browser" | "group owner";
 }
 
 export interface NodeState {
@@ -79,9 +81,10 @@ export function nodeStates(picture: Picture, at: number): NodeState[] {
     }
     const lines: Line[] = clausesOf(state).map((clause, index) => ({
       text: index && !isMasterBrowser(clause) ? clause.text : `${symbol(state[0], [clause])} ${clause.text}`,
+      role: isMasterBrowser(clause) ? "master browser" : undefined,
     }));
     const owned = node.kind === "hosts" && groupsByOwner.get(node.name);
-    if (owned) lines.push({ text: `◆ ${owned.map((group) => group.name).join(", ")}` });
+    if (owned) lines.push({ text: `◆ ${owned.map((group) => group.name).join(", ")}`, role: "group owner" });
     const isDown = faults.length > 0 || node.kind === "group";
     return { tone: state[0], lines: [...details, ...lines], faults, worst: ranked(state, isDown, 1, node.name) };
   });

@@ -1,7 +1,6 @@
 // One name on all servers and in all caches, or one checkpointed key on all nodes and on the quorum disk.
 import { useMemo } from "preact/hooks";
 import { clock } from "../shared/format";
-import type { TimedEvent } from "./api";
 import type { ShownRun } from "./scenario";
 import { historyName, seek, selectName, time } from "./state";
 import { Events, Field, Link, List, Moment, Name, Notes, Pending, useAnswer } from "./widgets";
@@ -50,11 +49,11 @@ export function NameHistory({ run, name }: { run: ShownRun; name: string }) {
     .flatMap((all) => all.findLast((change) => change.at <= time.value) ?? [])
     .filter((change) => change.exists || !(change.is_cached || change.is_end_of_note));
   now.sort((a, b) => +a.is_cached - +b.is_cached || a.name.localeCompare(b.name));
-  const mentionsKey = (event: TimedEvent) =>
-    run.registry_keys.includes(name) && event.what.toLowerCase().includes(name.toLowerCase());
-  const losses = run.outcome.lost_edits.filter((event) => mentionsKey(event) && event.at <= time.value);
+  const isKey = (object: string) => run.registry_keys.includes(name) && object.toLowerCase() === name.toLowerCase();
+  const ofKey = run.outcome.object_events.filter(({ about }) => about.some(isKey));
+  const losses = ofKey.flatMap(({ event, is_lost_edit }) => (is_lost_edit && event.at <= time.value ? [event] : []));
   const events = [
-    ...run.outcome.events.filter(mentionsKey),
+    ...ofKey.map(({ event }) => event),
     ...changes
       .filter((change) => !change.is_end_of_note)
       .map(({ at, host, place, name, state }) => ({ at, who: host, what: `${place}: ${name} → ${state}` })),

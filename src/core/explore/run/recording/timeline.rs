@@ -34,8 +34,8 @@ pub(crate) struct Timeline {
     pub(crate) is_long: bool,
     /// The index of each step in `notable`, so that its outcome can be appended.
     step_indices: SortedMap<StepRef, usize>,
-    /// The indices in `notable` of the steps whose lines have been closed with [`MORE_OUTCOMES`].
-    full_steps: SortedSet<usize>,
+    /// The steps whose lines have been closed with [`MORE_OUTCOMES`].
+    full_steps: SortedSet<StepRef>,
     /// While tracing, every incident of the current event, including those omitted from the
     /// timeline.
     pub(crate) incidents: Option<Vec<Incident>>,
@@ -99,7 +99,7 @@ impl Timeline {
                         Annotation { topic: Some(Topic::Logged(id.into())), ..annotation }
                     });
                     if is_new {
-                        self.add_host_line(at, host, text);
+                        self.add_host_line(at, host, text, Vec::new());
                     }
                 }
             }
@@ -232,11 +232,11 @@ impl Timeline {
         what: String,
         objects: &[&dyn Display],
     ) {
+        let about = Vec::from_iter(objects.iter().map(ToString::to_string));
         self.trace(at, ActorId(host.0), || {
-            let about = objects.iter().map(ToString::to_string).collect();
-            Annotation::new(IncidentKind::Notable, what.clone(), about)
+            Annotation::new(IncidentKind::Notable, what.clone(), about.clone())
         });
-        self.add_host_line(at, host, what);
+        self.add_host_line(at, host, what, about);
     }
 
     /// Like `note_about`, for the loss of edits to `object`.
@@ -259,7 +259,7 @@ impl Timeline {
     pub(crate) fn note_earlier(&mut self, at: SimTime, host: HostId, what: String) {
         let place = self.notable.partition_point(|earlier| earlier.at <= at);
         let count = self.notable.len();
-        self.add_host_line(at, host, what);
+        self.add_host_line(at, host, what, Vec::new());
         if self.notable.len() > count {
             self.notable[place..].rotate_right(1);
             for index in self.step_indices.values_mut().filter(|index| **index >= place) {
@@ -269,12 +269,13 @@ impl Timeline {
     }
 
     /// Adds an event of `host` to the timeline only.
-    fn add_host_line(&mut self, at: SimTime, host: HostId, what: String) {
+    fn add_host_line(&mut self, at: SimTime, host: HostId, what: String, about: Vec<String>) {
         let who = self.plan.name_of(host).into();
         self.push_notable(NotableEvent {
             at,
             who,
             what,
+            about,
             by: EventOrigin::Host,
             is_lost_edit: false,
         });
@@ -293,6 +294,7 @@ impl Timeline {
             at,
             who: "operator".into(),
             what,
+            about: Vec::new(),
             by: EventOrigin::Step,
             is_lost_edit: false,
         });
@@ -307,7 +309,7 @@ impl Timeline {
         let reported = &mut self.notable[place].what;
         if reported.len() < STEP_TEXT_MAX {
             reported.extend(["; ", outcome]);
-        } else if self.full_steps.insert(place) {
+        } else if self.full_steps.insert(step) {
             reported.push_str(MORE_OUTCOMES);
         }
     }

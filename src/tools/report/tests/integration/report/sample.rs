@@ -187,6 +187,7 @@ fn notable() -> Vec<NotableEvent> {
         who: who.into(),
         what: what.into(),
         by: EventOrigin::Host,
+        about: Vec::new(),
         is_lost_edit: false,
     };
     vec![
