@@ -49,13 +49,11 @@ fn each_job_opens_with_its_figure_and_its_chart() {
         assert!(text.lines().nth(1).unwrap().trim().starts_with(figure), "{text}");
         assert_contains(&lead_chart(&folder), &[chart, &[figure]].concat());
         let charts = folder.files("out/charts");
-        // The bar of the waits belongs to its table, and takes the place of no other chart.
-        let bars = charts.iter().filter(|file| file.ends_with("waits.svg")).count();
         assert!(
-            charts.len() <= 5 + bars && charts.iter().all(|file| file.ends_with(".svg")),
+            charts.len() <= 5 && charts.iter().all(|file| file.ends_with(".svg")),
             "{charts:?}"
         );
-        assert!(folder.files("out").len() <= 12 + bars);
+        assert!(folder.files("out").len() <= 12);
     }
 }
 
@@ -182,10 +180,10 @@ fn every_shipped_example_can_be_copied_with_its_files() {
 #[ignore = "needs many runs"]
 fn why_measures_its_improvement_and_names_the_name_that_was_missing() {
     let folder = Workspace::with(&["failover", "storm"]);
-    // Three tries of 500 ms instead of 1.5 s. A fix may break no expectation, and the second asks for 4 s.
+    // Three tries of 500 ms instead of 1.5 s, so that no client waits for the 4 s of the `reach`.
     assert_contains(
-        &folder.run(0, "why failover.toml --metric failover.time --set expect.2=").stdout,
-        &["from 4.5 s to 1.5 s"],
+        &folder.run(0, "why failover.toml --metric failover.time").stdout,
+        &["from 4.5 s to 1.5 s", "no longer reaches", "falls from 4.5 s to 1.5 s"],
     );
     for metric in ["client.time_until_found", "loss.lost_registrations"] {
         assert_contains(

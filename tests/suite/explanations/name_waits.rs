@@ -209,6 +209,26 @@ fn a_convergence_time_has_a_wait_for_each_hop() {
 }
 
 #[test]
+fn a_server_that_a_step_has_shut_down_is_not_blamed_on_a_fault() {
+    let rest = "
+        step = [{ at = '60min', shut_down = 'wb' }, { at = '80min', boot = 'wb' }]
+        fault = [{ label = 'cut', at = '61min', lasts = '1min', power_cut = 'w*' }]";
+    let findings = explain(&format!("{PARTNERS}{rest}"), "fault.cut.convergence_time");
+    assert_eq!(codes(&findings)[0], "host.shut-down");
+}
+
+#[test]
+fn a_server_that_is_still_booting_has_the_fault_that_stopped_it() {
+    let rest = "
+        step = [{ at = '30min 10s', lookup = { on = 'pc', name = 'wb' } }]
+        fault = [
+            { label = 'first', at = '30min', lasts = '1s', power_cut = 'wa' },
+            { label = 'later', at = '90min', lasts = '1s', power_cut = 'wa' },
+        ]";
+    assert_eq!(trigger(&explain(&format!("{PARTNERS}{rest}"), "failover.time")), Some("first"));
+}
+
+#[test]
 fn a_missed_deadline_for_agreement_has_the_waits_so_far() {
     let rest = "
         fault = [{ at = '2h', lasts = '2h', link_down = 'wan' }]

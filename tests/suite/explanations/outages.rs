@@ -203,6 +203,120 @@ fn of_two_faults_that_overlap_one_begins_the_outage_and_the_other_makes_it_last(
 }
 
 #[test]
+fn a_node_that_fails_during_a_move_is_named_for_the_waits_that_it_adds() {
+    let step = "step=[{ at = '10min', move_group = { group = 'app', to = 'e-2' } }]";
+    let fault = "fault=[{ label = 'target', at = '10min 1s', crash = 'e-2' }]";
+    let why = why("four", &["--set", step, "--set", fault, "--metric", "cluster.app.downtime"]);
+    assert_eq!(why.codes()[..2], ["cluster.slow-detection", "host.crashed"]);
+    assert_contains(why.summary("cluster.moved"), &["a step has requested"]);
+}
+
+#[test]
+fn of_two_power_cuts_the_one_that_keeps_the_node_off_makes_the_outage_last() {
+    let faults = "fault=[\
+        { label = 'short', at = '10min', lasts = '2s', power_cut = 'db-2' }, \
+        { label = 'long', at = '10min 1s', lasts = '5min', power_cut = 'db-*' }]";
+    let why = why("rooms", &["--set", faults, "--metric", "cluster.sales.downtime"]);
+    assert_eq!(why.faults(), ["long"]);
+}
+
+#[test]
+fn an_owner_that_loses_most_packets_is_replaced_after_detection_and_arbitration() {
+    let fault = "fault=[{ label = 'lossy', at = '10min', loss = { on = 'db-1', odds = '99.9%' } }]";
+    let why = why("rooms", &["--set", fault, "--metric", "cluster.sales.downtime"]);
+    why.assert_covers("cluster.sales.downtime");
+    assert_eq!(why.trigger(), "lossy");
+    assert!(why.waited_for("cluster.slow-detection") > 19.0, "{:?}", why.waits());
+}
+
+#[test]
+fn a_fault_is_not_the_whole_answer_if_a_step_causes_the_same_outage() {
+    let fault = "fault=[{ label = 'cut', at = '10min', power_cut = 'db-*' }]";
+    let step = "step=[\
+        { at = '10min 1s', kill_cluster_service = 'db-*' }, { at = '10min 2s', shut_down = 'db-*' }]";
+    let why = why("rooms", &["--set", fault, "--set", step, "--metric", "cluster.sales.downtime"]);
+    let hidden = why.causes().iter().find(|cause| cause["is_hypothetical"] == true);
+    assert_contains(
+        &hidden.expect("a second run")["summary"].to_string(),
+        &["without `cut` still fails"],
+    );
+}
+
+#[test]
+fn a_stalled_disk_is_blamed_rather_than_the_delay_of_the_arbitration() {
+    let faults = "fault=[\
+        { label = 'stall', at = '10min', lasts = '10min', slow_disk = { on = 'db-2', factor = 100000 } }, \
+        { label = 'cut', at = '10min 5s', power_cut = 'db-1' }]";
+    let why = why("rooms", &["--set", faults, "--metric", "cluster.sales.downtime"]);
+    assert_eq!((why.causes()[0]["fault"].as_str(), why.trigger()), (Some("stall"), "cut"));
+    assert_contains(&why.0["critical_path"].to_string(), &["for longer than its timers explain"]);
+}
+
+#[test]
+fn a_service_that_a_step_has_stopped_does_not_wait_for_its_restart() {
+    let steps = "step=[\
+        { at = '10min', kill_cluster_service = 'db-*' }, \
+        { at = '10min 10s', stop_cluster_service = 'db-*' }]";
+    let why = why("rooms", &["--set", steps, "--metric", "cluster.sales.downtime"]);
+    assert_eq!(why.waited_for("cluster.service-restarting"), 10.0);
+    assert_contains(&why.causes()[0]["summary"].to_string(), &["A step stopped", "at 00:10:10"]);
+}
+
+#[test]
+fn of_two_faults_that_stop_the_cluster_the_one_whose_end_it_waits_for_makes_the_outage_last() {
+    let faults = "fault=[\
+        { label = 'block', at = '595s', lasts = '10min', block = { to = 'files', ports = [445] } }, \
+        { label = 'split', at = '10min', partition = ['a', 'b'] }]";
+    let why = why(
+        "why-pause",
+        &["--set", faults, "--set", "step=[]", "--metric", "cluster.cluster-group.downtime"],
+    );
+    assert_eq!((why.faults(), why.trigger()), (vec!["block", "split"], "split"));
+}
+
+#[test]
+fn a_cluster_that_is_formed_anew_waits_for_the_last_voter_that_it_needs() {
+    // The second node to return makes the majority, with the witness.
+    let faults = "fault=[\
+        { label = 'first', at = '10min', lasts = '1min', power_cut = 'e-1' }, \
+        { label = 'needed', at = '10min', lasts = '3min', power_cut = 'w-1' }, \
+        { label = 'spare', at = '10min', lasts = '9min', power_cut = ['e-2', 'w-2'] }]";
+    let why = why("four", &["--set", faults, "--metric", "cluster.app.downtime"]);
+    why.assert_covers("cluster.app.downtime");
+    assert_eq!(why.waited_for("cluster.node-down"), 210.0);
+    assert_contains(&why.waits()[0].to_string(), &["w-1 is off"]);
+}
+
+#[test]
+fn a_node_that_the_others_wait_for_is_named_beside_the_reason_that_they_need_it() {
+    let faults = "fault=[\
+        { label = 'split', at = '10min', partition = [['e-2', 'w-2'], ['e-1', 'w-1', 'share']] }, \
+        { label = 'all', at = '10min', lasts = '10s', power_cut = ['e-*', 'w-2'] }, \
+        { label = 'needed', at = '10min', lasts = '19s', power_cut = 'w-1' }]";
+    let why = why("four", &["--set", faults, "--metric", "cluster.app.downtime"]);
+    assert!(why.faults().contains(&"needed"), "{:?}", why.faults());
+}
+
+#[test]
+fn the_arbitration_with_which_a_node_forms_the_cluster_is_a_wait_of_its_own() {
+    let faults = "fault=[\
+        { at = '10min', power_cut = 'b' }, { at = '10min', lasts = '1min', power_cut = 'a' }]";
+    let why = why(
+        "why-pause",
+        &["--set", faults, "--set", "step=[]", "--metric", "cluster.cluster-group.downtime"],
+    );
+    assert!(why.waited_for("cluster.slow-arbitration") >= 6.0, "{:?}", why.waits());
+}
+
+#[test]
+fn a_move_that_begins_during_an_outage_is_named() {
+    let steps = "step=[\
+        { at = '10min', fail_resource = 'ip-east' }, { at = '601s', stop_cluster_service = 'e-1' }]";
+    let why = why("four", &["--set", steps, "--metric", "cluster.app.downtime"]);
+    assert_contains(why.summary("cluster.moved"), &["its cluster service is stopping"]);
+}
+
+#[test]
 fn two_outages_with_two_reasons_have_two_causes() {
     let faults = "fault=[\
         { label = 'short', at = '5min', lasts = '3s', partition = ['pc', 'db-*'] }, \

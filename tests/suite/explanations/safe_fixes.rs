@@ -156,6 +156,11 @@ fn a_fix_takes_away_no_witness_heartbeat_node_resource_or_checkpoint() {
         assert!(!is_offered(CLUSTER, &[], change), "{change}");
     }
     assert!(!is_offered(CLUSTER, &THIRD_NODE, r#"cluster.c.nodes=["a", "b"]"#));
+    assert!(!is_offered(
+        CLUSTER,
+        &[r#"cluster.c.group.app.clients="pc""#],
+        "cluster.c.group.app.clients="
+    ));
     let replaced = r"cluster.c.group.app.resource.shop.checkpoints=['Software\A', 'Software\C']";
     assert!(is_offered(CLUSTER, &[], replaced));
 }
@@ -296,4 +301,8 @@ group.sales.resource.ag.type = 'availability-group'
     let why = why_json(text, &[]);
     assert_contains(&why["fix"].to_string(), &["same_subnet_threshold=5"]);
     assert_contains(&why["fix_caveats"].to_string(), &["a warning: the lease lasts 10 s"]);
+    assert_contains(
+        &why["fix_caveats"].to_string(),
+        &["a failover in cluster c falls from 20 s to 5 s"],
+    );
 }

@@ -164,25 +164,8 @@ host.client = { on = "branch", profile = "w10", nbt.servers = ["wins"], dns = { 
 #[test]
 #[ignore = "shrinking needs hundreds of runs"]
 fn shrink_drops_a_pause_during_a_longer_outage() {
-    let text = r#"
-title = "the primary fails before the secondary has caught up"
-duration = "30min"
-subnet.lan = "10.1.0.0/24"
-host."{a,b,files}" = { on = "lan", profile = "w2022" }
-step = [{ at = "2min", kill_cluster_service = "b" }]
-fault = [
-    { at = "3min 6s", power_cut = "a" },
-    { at = "5min", lasts = "20s", pause = "b" },
-]
-expect = [{ always = "short downtime", downtime = { group = "sales", at_most = "7min" } }]
-
-[cluster.prod]
-nodes = ["a", "b"]
-networks.lan = "all"
-file_share_witness = "files"
-group.sales.resource.ag.type = "availability-group"
-"#;
-    let (_folder, file) = temp_file("s.toml", text);
+    let file = "tests/suite/data/outages/why-pause.toml";
+    let (_folder, file) = temp_file("s.toml", &read_file(file));
     let small = expect_code(0, &["shrink", arg(&file), "--budget", "1h"]).stdout;
     assert!(small.contains("not synchronized") && !small.contains("pause ="), "{small}");
 }

@@ -8,12 +8,13 @@ use crate::lab::{plan, run_default, run_plan};
 use crate::support::campaign::for_each_scenario;
 use std::sync::Arc;
 use winstorm_base::{RngFactory, RngStream, SimDuration};
-use winstorm_explore::{Diagnosis, RunOptions, TrialRunner};
+use winstorm_explore::{Diagnosis, MetricDiagnosis, RunOptions, TrialRunner};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{Cause, CriticalPath, RunResult, Wait};
 
 const SCENARIOS: u64 = 40;
-/// The greatest share of the time that may lack a reason, and of the figures that may miss their faults.
+/// The greatest share of the time that may lack a reason, and of the figures that name no fault although
+/// faults have had some part in them.
 const MISSES_PERCENT_MAX: u64 = 5;
 /// The most steps that a scenario keeps beside its faults.
 const STEPS_MAX: usize = 2;
@@ -44,8 +45,18 @@ struct Explained {
     figure: String,
     length: SimDuration,
     unexplained: SimDuration,
-    /// What is wrong with the choice of faults, if anything.
-    miss: Option<&'static str>,
+    faults: NamedFaults,
+}
+
+/// The verdict of the runs without faults on those that `why` names.
+#[derive(Copy, Clone, PartialEq, Debug)]
+enum NamedFaults {
+    /// The figure is smaller without them, or no fault is named and none matters.
+    Matter,
+    /// The figure is as great without them, and `why` says so.
+    AreNotNeeded,
+    /// None is named, but the figure is smaller without any, as when a fault has changed a group's owner.
+    Missing,
 }
 
 #[test]
@@ -57,9 +68,9 @@ fn waits_add_up_and_the_named_faults_lengthen_the_outage() {
         match result {
             Ok(None) => {}
             Ok(Some(explained)) => {
-                let Explained { figure, length, unexplained, miss } = &explained;
-                if let Some(miss) = miss {
-                    println!("scenario {number}, {figure}: {miss}");
+                let Explained { figure, length, unexplained, faults } = &explained;
+                if *faults != NamedFaults::Matter {
+                    println!("scenario {number}, {figure}: {faults:?}");
                 }
                 if *unexplained * 100 > *length * MISSES_PERCENT_MAX {
                     println!(
@@ -82,7 +93,7 @@ fn waits_add_up_and_the_named_faults_lengthen_the_outage() {
     assert!(problems.is_empty(), "{} problems", problems.len());
     let (length, unexplained) = sums(all.iter());
     assert!(unexplained * 100 <= length * MISSES_PERCENT_MAX, "{unexplained} of {length}");
-    let misses = all.iter().filter(|own| own.miss.is_some()).count() as u64;
+    let misses = all.iter().filter(|own| own.faults == NamedFaults::Missing).count() as u64;
     assert!(misses * 100 <= all.len() as u64 * MISSES_PERCENT_MAX, "{misses} miss their faults");
 }
 
@@ -115,13 +126,13 @@ fn check(number: u64) -> Result<Option<Explained>, String> {
     save_on_request(number, &figure, &text);
 
     let limit = format!("metric = {{ name = '{figure}', at_most = '0s' }}");
-    let plan = plan.with_overrides(&[format!("expect=[{{ always = 'none', {limit} }}]")]);
-    let plan = Arc::new(plan.expect("the figure can be limited"));
-    let result = run_default(&plan);
+    let limited = plan.with_overrides(&[format!("expect=[{{ always = 'none', {limit} }}]")]);
+    let limited = Arc::new(limited.expect("the figure can be limited"));
+    let failed = run_default(&limited);
     let runner = TrialRunner::default();
-    let diagnosis = Diagnosis::new(&plan, &result, &result.expectations[0], &runner);
+    let diagnosis = Diagnosis::new(&limited, &failed, &failed.expectations[0], &runner);
     let diagnosis = diagnosis.ok_or("the limit holds")?;
-    let mut findings = diagnosis.causes().expect("the run can be replayed");
+    let findings = diagnosis.causes().expect("the run can be replayed");
     let path = findings.critical_path.as_ref().ok_or(format!("{figure} has no critical path"))?;
     // A histogram keeps its greatest value to the microsecond.
     if (path.length().as_secs_f64() - metric.max).abs() > 2e-6 {
@@ -131,34 +142,39 @@ fn check(number: u64) -> Result<Option<Explained>, String> {
     let remaining = |skipped| {
         remainder(path, &figure, &run_plan(&plan, RunOptions { skipped, ..RunOptions::default() }))
     };
-    // The causes without a role are those of other outages.
-    findings.causes.retain(|cause| cause.role.is_some());
+    let is_cured = |named: &[usize]| !named.is_empty() && remaining(named.to_vec()) < path.length();
     let mut named = named_faults(&findings.causes, &result);
-    let mut is_cured = !named.is_empty() && remaining(named.clone()) < path.length();
-    let needs_faults = is_cured || remaining((0..result.faults.len()).collect()) < path.length();
-    if !is_cured && needs_faults {
+    let mut faults = NamedFaults::Matter;
+    let all = Vec::from_iter(0..result.faults.len());
+    // The figure of one fault does not exist without it, whether or not that fault mattered.
+    let lacks_fault = named.is_empty() && !figure.starts_with("fault.") && is_cured(&all);
+    if lacks_fault || !named.is_empty() && !is_cured(&named) {
         // One fault can hide another, which only the further runs of `why` reveal. They take long.
-        let why = diagnosis.why().expect("the run can be replayed");
-        named = named_faults(&why.findings.causes, &result);
-        is_cured = !named.is_empty() && remaining(named.clone()) < path.length();
+        let diagnosis =
+            MetricDiagnosis::new(&plan, &result, metric).unwrap().expect("it is not zero");
+        let why =
+            diagnosis.why(&runner).expect("the run can be replayed").ok_or("the limit holds")?;
+        let causes = why.findings.causes;
+        named = named_faults(&causes, &result);
+        if named.is_empty() {
+            faults = NamedFaults::Missing;
+        } else if !is_cured(&named) {
+            if !causes.iter().any(|cause| cause.is_hypothetical && cause.fault.is_none()) {
+                let labels = Vec::from_iter(named.iter().map(|&index| &result.faults[index].name));
+                return Err(format!("{figure} is as long without {labels:?}"));
+            }
+            faults = NamedFaults::AreNotNeeded;
+        }
     }
-    if !is_cured && needs_faults && !named.is_empty() {
-        let labels = Vec::from_iter(named.iter().map(|&index| &result.faults[index].name));
-        return Err(format!("{figure} is as long without {labels:?}"));
-    }
-    let (length, unexplained) = (path.length(), path.unexplained());
-    let miss = match (needs_faults, named.is_empty()) {
-        // The figure of one fault does not exist without it, whether or not that fault mattered.
-        (true, true) if !figure.starts_with("fault.") => Some("no fault is named"),
-        (false, false) => Some("a fault is named, but the steps alone cause the same"),
-        _ => None,
-    };
-    Ok(Some(Explained { figure, length, unexplained, miss }))
+    Ok(Some(Explained { figure, length: path.length(), unexplained: path.unexplained(), faults }))
 }
 
-/// Returns the indices of the faults of `result` that `causes` name.
+/// Returns the indices of the faults of `result` that `causes` name, apart from those of other outages.
 fn named_faults(causes: &[Cause], result: &RunResult) -> Vec<usize> {
-    let labels = Vec::from_iter(causes.iter().filter_map(|cause| cause.fault.as_ref()));
+    let own = causes
+        .iter()
+        .filter(|cause| cause.role.is_some() || cause.is_hypothetical || cause.is_found_by_trial());
+    let labels = Vec::from_iter(own.filter_map(|cause| cause.fault.as_ref()));
     let is_named = |&index: &usize| labels.contains(&&result.faults[index].name);
     (0..result.faults.len()).filter(is_named).collect()
 }

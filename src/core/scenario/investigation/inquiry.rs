@@ -98,7 +98,7 @@ impl<'a> Inquiry<'a> {
     /// Returns `true` if `metric` is a failover time whose worst value comes from a failover from `from`
     /// to `until`. Several protocols contribute to such a metric, so a protocol's longest failover need
     /// not be the one that failed.
-    pub fn is_failover_too_long(&self, metric: &str, from: SimTime, until: SimTime) -> bool {
+    pub fn is_worst_failover(&self, metric: &str, from: SimTime, until: SimTime) -> bool {
         let Some(longest) = self.longest_failovers.get(metric) else { return false };
         let (start, end) = longest.whole;
         start == from && end.unwrap_or(self.at) == until
@@ -283,11 +283,21 @@ impl<'a> Inquiry<'a> {
         format!("host.{}.{key}", winstorm_language::document::quoted_key(self.name(host)))
     }
 
-    /// Ends the inquiry and returns what it found, with the causes in the order of their roles.
+    /// Ends the inquiry and returns what it found, with the causes in the order of their roles. Of causes
+    /// with the same summary, the first remains.
     pub fn finish(mut self) -> Findings {
-        winstorm_base::sort_by_key(&mut self.findings.causes, |cause| {
-            std::cmp::Reverse(cause.role)
-        });
+        let mut found = std::mem::take(&mut self.findings.causes);
+        winstorm_base::sort_by_key(&mut found, |cause| std::cmp::Reverse(cause.role));
+        let causes = &mut self.findings.causes;
+        for cause in found {
+            match causes.iter_mut().find(|known| known.summary == cause.summary) {
+                Some(known) => {
+                    known.is_also_trigger |=
+                        cause.role == Some(CauseRole::Trigger) && known.role > cause.role;
+                }
+                None => causes.push(cause),
+            }
+        }
         self.findings
     }
 }

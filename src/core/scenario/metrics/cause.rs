@@ -15,6 +15,12 @@ pub struct Cause {
     /// The part of the cause in an outage, or `None` if the failure is not explained as a duration.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub role: Option<CauseRole>,
+    /// Whether the cause began the outage too, although its `role` is a greater one.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_also_trigger: bool,
+    /// Whether the cause was found in a second run, without some faults or with other settings.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_hypothetical: bool,
     /// The name of the host at which the path stopped. Empty if the cause was found by trial and
     /// belongs to no host.
     pub host: String,
@@ -136,7 +142,19 @@ impl Cause {
     /// Creates a cause without a path, settings or candidates.
     pub fn new(code: &'static str, kind: CauseKind, host: String, summary: String) -> Cause {
         let (path, settings, candidates) = Default::default();
-        Cause { code, kind, role: None, host, summary, path, settings, fault: None, candidates }
+        Cause {
+            code,
+            kind,
+            role: None,
+            is_also_trigger: false,
+            is_hypothetical: false,
+            host,
+            summary,
+            path,
+            settings,
+            fault: None,
+            candidates,
+        }
     }
 
     /// Returns `true` if only a run without some fault, step or setting points to this cause. Such
@@ -204,7 +222,7 @@ pub struct Findings {
     pub fix: Vec<String>,
     /// The effect of `fix`, such as `the run passes`. Empty if there is no fix.
     pub fix_effect: String,
-    /// What `fix` costs, followed by the [caveats](super::RunResult::caveats) of the run with it.
+    /// The costs of `fix`, followed by the [caveats](super::RunResult::caveats) of the run with it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fix_caveats: Vec<super::Caveat>,
 }

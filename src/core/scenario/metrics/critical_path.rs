@@ -2,8 +2,14 @@
 
 use super::cause::BlamedSetting;
 use serde::Serialize;
+use std::cmp::Reverse;
 use std::ops::Range;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, sort_by_key};
+
+/// The share of a duration, in percent, that its main reasons cover.
+const COVERED_PERCENT: u64 = 80;
+/// The most main reasons of a duration.
+const MAIN_REASONS_MAX: usize = 5;
 
 /// The consecutive waits that make up a duration, such as a downtime.
 ///
@@ -30,7 +36,7 @@ pub struct CriticalPath {
     waits: Vec<Wait>,
 }
 
-/// One part of a [`CriticalPath`].
+/// A part of a [`CriticalPath`].
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct Wait {
     /// The start of the wait.
@@ -43,7 +49,7 @@ pub struct Wait {
     pub reason: Option<WaitReason>,
 }
 
-/// What a [`Wait`] is for.
+/// The reason for a [`Wait`], with the settings that govern its length.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct WaitReason {
     /// A stable identifier of the kind of wait, in the form `protocol.reason`.
@@ -106,6 +112,29 @@ impl CriticalPath {
     pub fn unexplained(&self) -> SimDuration {
         let unknown = self.waits.iter().filter(|wait| wait.reason.is_none());
         SimDuration(unknown.map(|wait| wait.length.nanos()).sum())
+    }
+
+    /// Returns the reasons that deserve a cause, each with the sum of its waits: the longest ones that
+    /// together cover most of the path, the longest first.
+    pub fn main_reasons(&self) -> Vec<(&WaitReason, SimDuration)> {
+        let mut reasons: Vec<(&WaitReason, SimDuration)> = Vec::new();
+        for wait in &self.waits {
+            let Some(reason) = &wait.reason else { continue };
+            match reasons.iter_mut().find(|(known, _)| known.description == reason.description) {
+                Some((_, total)) => *total += wait.length,
+                None => reasons.push((reason, wait.length)),
+            }
+        }
+        sort_by_key(&mut reasons, |&(_, total)| Reverse(total));
+        reasons.truncate(MAIN_REASONS_MAX);
+
+        let mut covered = SimDuration::ZERO;
+        reasons.retain(|&(_, total)| {
+            let is_needed = covered <= self.length() / 100 * COVERED_PERCENT;
+            covered += total;
+            is_needed
+        });
+        reasons
     }
 
     fn push(&mut self, period: Range<SimTime>, reason: Option<WaitReason>) {

@@ -105,6 +105,8 @@ pub struct NotableEvent {
     pub who: String,
     /// A short description of the event.
     pub what: String,
+    /// The display names of the objects that the event concerns, such as a registry key.
+    pub about: Vec<String>,
     /// Whether a host or a scenario step caused the event.
     pub by: EventOrigin,
     /// Whether the event is the loss of edits to stored data, such as a registry key.

@@ -55,11 +55,11 @@ pub struct Caption {
     pub id: &'static str,
     /// The chart's title.
     pub title: &'static str,
-    /// What the value axis shows.
+    /// The meaning of the value axis.
     pub axis: ValueAxis,
 }
 
-/// What the value axis of a chart shows.
+/// The meaning of a chart's value axis.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ValueAxis {
     /// A quantity, with the label of the axis.

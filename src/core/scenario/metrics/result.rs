@@ -155,7 +155,11 @@ impl RunResult {
             .chain(self.series.iter_mut().flat_map(|series| [&mut series.chart, &mut series.line]))
             .chain(self.faults.iter_mut().map(|fault| &mut fault.hit))
             .chain(self.interruptions.iter_mut().map(|service| &mut service.title))
-            .chain(self.notable.iter_mut().map(|event| &mut event.what));
+            .chain(
+                self.notable
+                    .iter_mut()
+                    .flat_map(|event| event.about.iter_mut().chain([&mut event.what])),
+            );
         for text in texts {
             page.decode_escapes(text);
         }

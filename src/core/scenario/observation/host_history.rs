@@ -19,8 +19,8 @@ pub struct HostHistory {
     restores: SortedMap<HostId, SimTime>,
     /// The latest time at which each host's disks were wiped.
     wipes: SortedMap<HostId, SimTime>,
-    /// The latest stop of each host before its latest pause.
-    stops_before_pause: SortedMap<HostId, HostOutage>,
+    /// The outages that a later one has replaced in `hosts`, in that order.
+    earlier_outages: Vec<(HostId, HostOutage)>,
     /// The last time at which each host dropped a request because its queue was full.
     overloads: SortedMap<HostId, SimTime>,
     /// The last time at which each program stopped, by host and index.
@@ -88,7 +88,7 @@ impl HostHistory {
             overloads: SortedMap::new(),
             program_stops: SortedMap::new(),
             logged: SortedMap::new(),
-            stops_before_pause: SortedMap::new(),
+            earlier_outages: Vec::new(),
         }
     }
 
@@ -102,12 +102,7 @@ impl HostHistory {
                 record.outage_until = record.outage_until.min(at);
             }
             HostEventKind::Down(how) => self.begin_outage(host, at, Some(how)),
-            HostEventKind::Paused(true) => {
-                if let Some(stop) = self.latest_stop(host) {
-                    self.stops_before_pause.insert(host, stop);
-                }
-                self.begin_outage(host, at, None);
-            }
+            HostEventKind::Paused(true) => self.begin_outage(host, at, None),
             HostEventKind::QueueFull => _ = self.overloads.insert(host, at),
             HostEventKind::Program { program, runs: false } => {
                 self.program_stops.insert((host, program.into()), at);
@@ -148,8 +143,29 @@ impl HostHistory {
 
     /// Like [`HostHistory::latest_outage`], but ignores pauses.
     pub fn latest_stop(&self, host: HostId) -> Option<HostOutage> {
-        let latest = self.latest_outage(host).filter(|outage| outage.stop.is_some());
-        latest.or_else(|| self.stops_before_pause.get(&host).copied())
+        self.outages_of(host).find(|outage| outage.stop.is_some())
+    }
+
+    /// Returns the outages of `host`, the latest first. Each lasts until the host ran again, so a pause that
+    /// a crash has ended overlaps the outage of that crash.
+    pub fn outages_of(&self, host: HostId) -> impl Iterator<Item = HostOutage> {
+        let earlier = self.earlier_outages.iter().rev().filter(move |(own, _)| *own == host);
+        let all = self.latest_outage(host).into_iter().chain(earlier.map(|&(_, outage)| outage));
+        let mut next_start = None;
+        all.map(move |outage| {
+            next_start = outage.until.or(next_start);
+            HostOutage { until: next_start, ..outage }
+        })
+    }
+
+    /// Returns the latest outage of `host` that includes some time from `since` to `until`.
+    pub fn outage_within(
+        &self,
+        host: HostId,
+        (since, until): (SimTime, SimTime),
+    ) -> Option<HostOutage> {
+        self.outages_of(host)
+            .find(|outage| outage.from <= until && outage.until.is_none_or(|end| since < end))
     }
 
     /// Returns the periods in which faults made the server `host`
@@ -200,6 +216,7 @@ impl HostHistory {
     }
 
     fn begin_outage(&mut self, host: HostId, at: SimTime, stop: Option<StopKind>) {
+        self.earlier_outages.extend(self.latest_outage(host).map(|outage| (host, outage)));
         let record = &mut self.hosts[host.index()];
         *record = HostRecord { outage_from: at, outage_until: SimTime::MAX, stop, ..*record };
     }

@@ -28,7 +28,7 @@ pub fn is_isolated(host: HostId, world: &World) -> bool {
 /// Determines which of `peers` are isolated, and emits [`Isolated`] for each change. Call this
 /// together with [`Reachability::update`](super::serving::Reachability::update).
 ///
-/// A spare, which is a host with `Boot::Off` that is off, is not judged and is no peer of the others.
+/// A spare, which is a host with `Boot::Off` that is off, is skipped and is no peer of the others.
 /// If it was isolated when it went off, it stays so until the first call that finds it powered on.
 ///
 /// Returns the hosts that have become isolated.

@@ -55,6 +55,10 @@ pub struct Resilience {
     /// repeated for each thing of that kind, and `why` offers no fix that leaves fewer. What the plugin's
     /// [`Topology`](crate::metrics::Topology) lists is counted anyway.
     pub safeguards: Vec<String>,
+    /// The times that keep a service from reacting too soon, each with a noun phrase such as `the
+    /// interruption that causes a failover in cluster mars`. `why` warns of a fix that shortens one of
+    /// them.
+    pub margins: Vec<(String, SimDuration)>,
     /// For each setting that forces something, a clause that says what it can lose. `why` tries a
     /// fix that adds one of them last.
     pub risks: Vec<&'static str>,

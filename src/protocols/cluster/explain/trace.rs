@@ -113,6 +113,7 @@ impl ObservedCluster {
                 Some(Annotation::new(Decision, description, subjects_of(resource, node, view)))
             }
             ClusterProtocolEvent::Down(_)
+            | ClusterProtocolEvent::StopRequested
             | ClusterProtocolEvent::Answer { .. }
             | ClusterProtocolEvent::Replica { .. } => None,
         }

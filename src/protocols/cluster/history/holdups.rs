@@ -6,14 +6,14 @@
 
 use super::ObservedCluster;
 use super::groups::{GroupHistory, Outage, Ownership};
-use super::stages::{NodeStates, Readiness};
+use super::stages::{Formation, NodeStates, Readiness};
 use crate::host::current::GroupState;
 use crate::machines::wire::{NodeId, NodeSet};
 use std::ops::Range;
 use winstorm_base::{SimTime, SortedSet};
 use winstorm_scenario::metrics::{OutagePhase, ServiceOutage};
 
-/// What keeps a group from serving.
+/// The obstacle that keeps a group from serving.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(crate) enum Holdup {
     /// The node `by` still counts `of` as a member, and so does not act.
@@ -115,20 +115,28 @@ impl Recovery<'_> {
         let state = self.history.state_at(at);
         let Some(owner) = state.owner() else {
             let former = earlier.last().map(|owner| owner.node);
-            return self.takeover(at, former, next.map(|next| next.node), NodeSet::EMPTY);
+            return self.takeover(at, former, next, NodeSet::EMPTY);
         };
 
         let stage = self.stages.at(owner, at).stage();
         let claimant =
             next.filter(|next| next.is_claim && next.node != owner).map(|next| next.node);
         // The others replace an owner only if they do not hear it.
+        let is_missed = state == GroupState::Unreachable(owner)
+            && self
+                .stages
+                .nodes()
+                .iter()
+                .any(|node| self.stages.at(node, at).missed.contains(owner));
         let is_replaced = claimant.is_some_and(|claimant| {
-            !stage.sends_heartbeats() || self.stages.at(claimant, at).unheard.contains(owner)
+            !stage.sends_heartbeats()
+                || is_missed
+                || self.stages.at(claimant, at).unheard.contains(owner)
         });
         match state {
             GroupState::Serving(_) if self.history.is_impaired_at(at) => Holdup::Impaired(owner),
             GroupState::Serving(_) => Holdup::Serving(owner),
-            _ if is_replaced => self.takeover(at, Some(owner), claimant, NodeSet::only(owner)),
+            _ if is_replaced => self.takeover(at, Some(owner), next, NodeSet::only(owner)),
             GroupState::AddressTaken(_) => Holdup::AddressTaken(owner),
             GroupState::Unreachable(_) if self.history.is_out_of_reach_at(at) => {
                 Holdup::Unreachable(owner)
@@ -145,19 +153,31 @@ impl Recovery<'_> {
         &self,
         at: SimTime,
         former: Option<NodeId>,
-        successor: Option<NodeId>,
+        successor: Option<&Ownership>,
         excluded: NodeSet,
     ) -> Holdup {
         let stage_of = |node| self.stages.at(node, at).stage();
         // Until the successor's service runs, another node that tries may show better why it is needed.
         let rank = |&node: &NodeId| {
-            let is_successor = successor == Some(node);
+            let is_successor = successor.is_some_and(|next| next.node == node);
             let is_running = stage_of(node) >= Readiness::Joining;
             let activity = (is_running, is_successor, stage_of(node));
             (activity, former != Some(node), std::cmp::Reverse(node))
         };
         let candidates = self.stages.nodes().without(excluded);
         let node = candidates.iter().max_by_key(rank).expect("a cluster has a node to take over");
+        // If the cluster has to be formed anew, it waits for the last voter that it needs. The attempt of one
+        // of its nodes to go on without that is shown as long as it lasts.
+        if let Some(Formation { at: formed, founder, nodes, awaited: (voter, start) }) =
+            self.stages.next_formation(at)
+            && successor.is_some_and(|next| formed <= next.since)
+            && !(nodes.contains(node) && stage_of(node).is_active())
+        {
+            let node = if at < start { voter } else { founder };
+            if !stage_of(node).sends_heartbeats() {
+                return Holdup::Node(node, stage_of(node));
+            }
+        }
         let state = self.stages.at(node, at);
         if state.stage() != Readiness::Member {
             return Holdup::Node(node, state.stage());
@@ -169,7 +189,7 @@ impl Recovery<'_> {
             let is_being_admitted = stage_of(peer) == Readiness::Joining
                 && self.stages.since(peer, at) <= self.stages.since(node, at);
             !(stage_of(peer).sends_heartbeats() || is_being_admitted)
-                || state.unheard.contains(peer)
+                || state.unheard.union(excluded).contains(peer)
         };
         let silent = state.view.iter().filter(is_silent);
         if let Some(of) = silent.max_by_key(|&peer| former == Some(peer)) {

@@ -1,12 +1,18 @@
 //! The stage that each node has reached on its way to working for the cluster, over time.
 
 use super::inspector::ClusterStateView;
+use crate::host::current::votes;
 use crate::host::events::ClusterProtocolEvent::{Down, Observed, Up};
 use crate::machines::io::ClusterObservation;
+use crate::machines::membership::HeartbeatTiming;
+use crate::machines::votes::Partition;
 use crate::machines::wire::{NodeId, NodeSet};
-use winstorm_base::SimTime;
+use winstorm_base::{SimDuration, SimTime, sorted_by_key};
 use winstorm_scenario::observation::serving::{AccessChanged, Hung};
 use winstorm_sim::HostEventKind;
+
+/// The time in which a node that has found no cluster wins the quorum and forms one, with the default timers.
+pub(crate) const FORMING_TIME_MAX: SimDuration = SimDuration::from_secs(20);
 
 /// The stage that a node has reached. A greater one is closer to running a group.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -33,6 +39,21 @@ pub(crate) enum Readiness {
 pub(crate) struct NodeStates {
     /// The states of each node in order, indexed by node number minus one.
     nodes: Vec<Vec<(SimTime, NodeState)>>,
+    /// The latest start of each node's service, indexed likewise.
+    starts: Vec<SimTime>,
+    /// The formations of the cluster that had only the start of a service to wait for, in order.
+    formations: Vec<Formation>,
+}
+
+/// The forming of a cluster.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Formation {
+    pub at: SimTime,
+    pub founder: NodeId,
+    /// The running nodes that the founder could reach, including itself.
+    pub nodes: NodeSet,
+    /// The last node to start among those whose votes were needed, and the time of its start.
+    pub awaited: (NodeId, SimTime),
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -45,6 +66,9 @@ pub(crate) struct NodeState {
     pub view: NodeSet,
     /// The nodes with which faults keep it from exchanging heartbeats.
     pub unheard: NodeSet,
+    /// Other nodes that it gives up as silent, for example because of packet loss. They count from the first
+    /// heartbeat that it missed, which is known only afterward.
+    pub missed: NodeSet,
 }
 
 impl Readiness {
@@ -72,14 +96,25 @@ impl NodeState {
 
     /// Returns the state of a node whose service does not run, or has just started.
     fn without_cluster(progress: Readiness, unheard: NodeSet) -> NodeState {
-        NodeState { progress, is_paused: false, is_hung: false, view: NodeSet::EMPTY, unheard }
+        NodeState {
+            progress,
+            is_paused: false,
+            is_hung: false,
+            view: NodeSet::EMPTY,
+            unheard,
+            missed: NodeSet::EMPTY,
+        }
     }
 }
 
 impl NodeStates {
     pub(super) fn new(count: usize) -> NodeStates {
         let off = NodeState::without_cluster(Readiness::Down, NodeSet::EMPTY);
-        NodeStates { nodes: vec![vec![(SimTime::ZERO, off)]; count] }
+        NodeStates {
+            nodes: vec![vec![(SimTime::ZERO, off)]; count],
+            starts: vec![SimTime::ZERO; count],
+            formations: Vec::new(),
+        }
     }
 
     pub(super) fn nodes(&self) -> NodeSet {
@@ -122,6 +157,13 @@ impl NodeStates {
         None
     }
 
+    /// Returns the first of the recorded formations after the time `at`.
+    pub(crate) fn next_formation(&self, at: SimTime) -> Option<Formation> {
+        self.formations
+            .get(self.formations.partition_point(|formation| formation.at <= at))
+            .copied()
+    }
+
     /// Returns the times after `from` and before `until` at which some node changes its state.
     pub(super) fn changes(&self, from: SimTime, until: SimTime) -> Vec<SimTime> {
         let mut times = Vec::new();
@@ -137,7 +179,10 @@ impl NodeStates {
         let reset = |progress| NodeState::without_cluster(progress, state.unheard);
         match (event, event.protocol_event()) {
             (_, Some(&Observed(observation))) => return self.observed(observation, node, now),
-            (_, Some(Up)) => state = reset(Readiness::Joining),
+            (_, Some(Up)) => {
+                self.starts[usize::from(node.0) - 1] = now.at;
+                state = reset(Readiness::Joining);
+            }
             (_, Some(Down(_))) => state = reset(Readiness::Exited),
             (HostEventKind::Up, _) => state = reset(Readiness::Booted),
             (HostEventKind::Down(_), _) => state = reset(Readiness::Down),
@@ -167,7 +212,20 @@ impl NodeStates {
         let partition = own.view.without(own.unheard);
         match observation {
             O::Formed | O::Joined => {
-                self.advance(only, Readiness::Joining, Readiness::Member, now.at)
+                if observation == O::Formed {
+                    self.formed(node, now);
+                }
+                self.advance(only, Readiness::Joining, Readiness::Member, now.at);
+            }
+            O::Silent(lost) => {
+                for peer in lost.without(own.unheard).iter() {
+                    if self.latest(peer).stage().sends_heartbeats()
+                        && let Some(timing) = HeartbeatTiming::between(&now.plan.config, node, peer)
+                    {
+                        let silence = timing.timeout() + timing.delay;
+                        self.miss(node, peer, SimTime(now.at.0.saturating_sub(silence.0)));
+                    }
+                }
             }
             O::RegroupBegan => self.advance(only, own.progress, Readiness::Regrouping, now.at),
             O::ArbitrationBegan { .. } if own.progress.is_active() => {
@@ -183,7 +241,7 @@ impl NodeStates {
                 self.advance(own.view, Readiness::Arbitrating(node), Readiness::Regrouping, now.at);
             }
             O::Members(view) => {
-                self.set(node, NodeState { view, ..own }, now.at);
+                self.set(node, NodeState { view, missed: own.missed.without(view), ..own }, now.at);
                 // A server cluster arbitrates before it installs a view, and a failover cluster after.
                 if own.progress.is_active() && !now.plan.config.is_failover_cluster() {
                     self.advance(only, own.progress, Readiness::Member, now.at);
@@ -202,6 +260,43 @@ impl NodeStates {
                 }
             }
             _ => {}
+        }
+    }
+
+    /// Records that `founder` has formed the cluster, unless something other than a start has held that up.
+    fn formed(&mut self, founder: NodeId, now: &ClusterStateView) {
+        let start_of = |node: NodeId| self.starts[usize::from(node.0) - 1];
+        let reachable = self.nodes().without(self.latest(founder).unheard);
+        let nodes: NodeSet = reachable
+            .iter()
+            .filter(|&node| self.latest(node).stage() >= Readiness::Joining)
+            .collect();
+        let votes = votes(now.site, now.world);
+        let verdict = |nodes| votes.decide(Partition::starting(nodes));
+        let mut needed = NodeSet::only(founder);
+        let mut awaited = (founder, start_of(founder));
+        for node in sorted_by_key(nodes.iter(), |&node| start_of(node)) {
+            if verdict(needed) == verdict(nodes) {
+                break;
+            }
+            needed.insert(node);
+            if start_of(node) > awaited.1 {
+                awaited = (node, start_of(node));
+            }
+        }
+        if now.at.since(awaited.1) <= now.plan.config.profile.join_wait + FORMING_TIME_MAX {
+            self.formations.push(Formation { at: now.at, founder, nodes, awaited });
+        }
+    }
+
+    /// Records that `node` has missed `peer` since the earlier time `from`.
+    fn miss(&mut self, node: NodeId, peer: NodeId, from: SimTime) {
+        let state = self.at(node, from);
+        let states = &mut self.nodes[usize::from(node.0) - 1];
+        let first = states.partition_point(|&(since, _)| since <= from);
+        states.insert(first, (from, state));
+        for (_, state) in &mut states[first..] {
+            state.missed.insert(peer);
         }
     }
 

@@ -28,6 +28,8 @@ pub enum ClusterProtocolEvent {
     Up,
     /// The cluster service has ended.
     Down(ExitReason),
+    /// An administrator has asked the service to stop. Even if it has ended, it is then not restarted.
+    StopRequested,
     /// The cluster service reported an observation.
     Observed(ClusterObservation),
     /// The cluster service has answered a request, or has ended without answering it.

@@ -396,6 +396,7 @@ impl ClusterHost {
     pub(crate) fn stop_service(&mut self, cx: &mut HostContext<'_>) {
         self.start_at = None;
         self.is_stop_requested = true;
+        cx.emit_event(ClusterProtocolEvent::StopRequested);
         self.input(ClusterInput::Stop { shutting_down: false }, cx);
         self.drain(cx);
     }

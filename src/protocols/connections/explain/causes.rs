@@ -16,7 +16,7 @@ use std::ops::Range;
 use winstorm_base::{ActorId, SimDuration, SimTime, sort_by_key};
 use winstorm_language::document::quoted_key;
 use winstorm_language::tables::ScenarioKeys;
-use winstorm_netbios::history::nbt::questions::CachedVirtualAddress;
+use winstorm_netbios::history::nbt::questions::{CachedVirtualAddress, UnresolvedName};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::lookups::NOTICEABLE;
 use winstorm_scenario::metrics::{
@@ -147,10 +147,7 @@ impl Case<'_> {
                 inquiry.take_critical_path().map_or(Vec::new(), |path| path.waits().to_vec())
             }
             Server::Host(host) => {
-                let outage = inquiry.view.hosts.latest_outage(host).filter(|outage| {
-                    outage.from < period.end
-                        && outage.until.is_none_or(|until| period.start < until)
-                });
+                let outage = inquiry.view.hosts.outage_within(host, (period.start, period.end));
                 let Some(outage) = outage else { return Vec::new() };
                 let down = outage.from..outage.until.unwrap_or(inquiry.at);
                 inquiry.role = Some(CauseRole::Delay(down.end.since(down.start)));
@@ -275,7 +272,7 @@ impl Case<'_> {
     }
 
     /// Reports that the driver was given no address, or one that the server had left.
-    /// That has cost the time `cost` while the server was running.
+    /// `cost` is the time that this took while the server was running.
     fn old_address(&self, cost: SimDuration, inquiry: &mut Inquiry<'_>) {
         let Some(last) = self.wait.without_address().pop() else { return };
         if cost < NOTICEABLE {
@@ -302,6 +299,10 @@ impl Case<'_> {
             cause.summary = format!("{summary} {}", cause.summary);
         } else {
             inquiry.stopped(self.wait.host, CauseKind::Timer, OLD_ADDRESS, summary);
+            // The answer is based on the present state.
+            if address.is_none() && self.wait.is_open {
+                inquiry.ask(&UnresolvedName { client: self.wait.host, name });
+            }
         }
     }
 

@@ -51,14 +51,13 @@ pub(crate) fn charts_and_diagrams(
             }
             _ => true,
         });
-        charts.sort_by_key(|chart| (chart.placement != Placement::Lead, !has_probe(chart)));
+        // The page has a place of its own for the leading charts and for the bar of the waits.
+        let has_place =
+            |chart: &Chart| matches!(chart.placement, Placement::Lead | Placement::Waits);
+        charts.sort_by_key(|chart| (!has_place(chart), !has_probe(chart)));
         diagrams.truncate(1);
-        // The bar belongs to the table of waits, and takes the place of no other chart.
-        let bar =
-            Vec::from_iter(charts.extract_if(.., |chart| chart.placement == Placement::Waits));
-        let leading = charts.partition_point(|chart| chart.placement == Placement::Lead);
-        charts.truncate(leading.max(MAIN_CHARTS_MAX - diagrams.len()));
-        charts.extend(bar);
+        let placed = charts.partition_point(has_place);
+        charts.truncate(placed.max(MAIN_CHARTS_MAX - diagrams.len()));
     }
     with_unique_names([charts, diagrams].concat())
 }

@@ -19,8 +19,12 @@ pub(crate) fn describe(out: &mut Document, why: &Explanation, is_detailed: bool)
     if !shows_only_events && let Some(statement) = missing_mechanism(why) {
         out.paragraph(statement);
     }
+    let mut has_trigger = causes.iter().any(|cause| cause.role == Some(CauseRole::Trigger));
     for cause in causes {
-        let summary = Paint::Strong.text(&cause.summary);
+        let also =
+            if cause.is_also_trigger && !has_trigger { " This also began the outage." } else { "" };
+        has_trigger |= cause.is_also_trigger;
+        let summary = Paint::Strong.text(format!("{}{also}", cause.summary));
         match cause.role {
             Some(CauseRole::Trigger) => out.labelled("began it", summary),
             Some(CauseRole::Delay(_)) => out.labelled("made it last", summary),

@@ -80,7 +80,7 @@ struct MetricChange {
     is_key: bool,
 }
 
-/// What the user has asked to see and to judge.
+/// The metrics and thresholds that the user has asked for.
 struct Criteria<'a> {
     /// The metrics to show, as in [`SummaryExtras::metrics`].
     chosen: &'a [String],

@@ -89,7 +89,7 @@ struct Change {
 struct Fix {
     overrides: Vec<String>,
     effect: String,
-    /// What the change costs beyond the run of `attempt`.
+    /// The costs of the change, beyond the caveats of the run of `attempt`.
     costs: Vec<Caveat>,
     attempt: Attempt,
 }
@@ -174,8 +174,11 @@ impl<'a> Trials<'a> {
         }
         // An invariant must hold with any settings, so changing one only hides the violation.
         if diagnosis.violation.invariant.is_none() {
-            if fix.is_none() {
+            // A fix merely shortens an outage, so it does not show that the causes are complete.
+            if fix.is_none() || outage.is_some() {
                 self.look_behind_faults(causes, outage)?;
+            }
+            if fix.is_none() {
                 let mut changes = diagnosis.reversals();
                 changes.extend(diagnosis.removals(causes, is_involved));
                 fix = self.search(changes, causes, &mut remarks)?;
@@ -291,7 +294,8 @@ impl<'a> Trials<'a> {
     /// without the faults that `causes` blame for stopping a host or a packet. All other faults
     /// remain, because the expectation may presuppose them, as that of a failover does.
     ///
-    /// For an `outage`, only the faults behind an outage at the same time are added, and not its waits.
+    /// For an `outage`, only the faults behind an outage at the same time are added, and not its waits. If no
+    /// further fault is behind that outage, its main cause is added.
     fn look_behind_faults(
         &mut self,
         causes: &mut Vec<Cause>,
@@ -301,8 +305,18 @@ impl<'a> Trials<'a> {
         let faults = &diagnosis.result.faults;
         let mut skipped_before = 0;
         for _ in 1..DEPTH_MAX {
+            // Beside those of an outage, the causes without a role are those of other outages.
+            let counts = |cause: &&Cause| {
+                outage.is_none()
+                    || cause.role.is_some()
+                    || cause.is_hypothetical
+                    || cause.is_found_by_trial()
+            };
             let is_blamed = |&index: &usize| {
-                causes.iter().any(|cause| cause.fault.as_ref() == Some(&faults[index].name))
+                causes
+                    .iter()
+                    .filter(counts)
+                    .any(|cause| cause.fault.as_ref() == Some(&faults[index].name))
             };
             let skipped = Vec::from_iter((0..faults.len()).filter(is_blamed));
             if skipped.len() == skipped_before || self.left < RUNS_PER_INVESTIGATION {
@@ -325,13 +339,28 @@ impl<'a> Trials<'a> {
             other.skipped = skipped;
             let Findings { causes: mut hidden, critical_path, .. } = other.causes()?;
             if let Some(outage) = outage {
-                let is_simultaneous = critical_path.is_some_and(|other| overlap(outage, &other));
+                if !critical_path.is_some_and(|other| overlap(outage, &other)) {
+                    break;
+                }
+                let main = hidden.first().cloned();
                 let mut named =
                     SortedSet::from_iter(causes.iter().map(|known| known.fault.clone()));
                 hidden.retain(|cause| {
-                    let matters = is_simultaneous && cause.role.is_some() && cause.fault.is_some();
-                    matters && named.insert(cause.fault.clone())
+                    cause.role.is_some()
+                        && cause.fault.is_some()
+                        && named.insert(cause.fault.clone())
                 });
+                if hidden.is_empty() {
+                    let unknown = "no mechanism was found there.".into();
+                    let main = main.unwrap_or(Cause::new(
+                        "trial.fault",
+                        CauseKind::Event,
+                        String::new(),
+                        unknown,
+                    ));
+                    let summary = format!("A second run {condition} still fails: {}", main.summary);
+                    causes.push(hypothetical(main, summary));
+                }
             }
             for mut cause in hidden {
                 let is_known = |known: &Cause| {
@@ -440,9 +469,10 @@ impl<'a> Trials<'a> {
     ) -> Result<Option<Fix>, TrialError> {
         match self.safety.cost_of(&overrides)? {
             Cost::Bearable(caveats) => {
-                let (risks, warnings) =
-                    (self.safety.new_risks(&attempt.plan), self.safety.new_warnings(&attempt.plan));
-                let costs = [risks, warnings, caveats].concat();
+                let mut costs = self.safety.new_risks(&attempt.plan);
+                costs.extend(self.safety.new_warnings(&attempt.plan));
+                costs.extend(self.safety.lost_margins(&attempt.plan));
+                costs.extend(caveats);
                 Ok(Some(Fix { overrides, effect, costs, attempt }))
             }
             Cost::Fatal(harm) => {
@@ -557,9 +587,20 @@ fn lists(value: &str, host: &str) -> bool {
 fn mark_as_hypothetical(cause: &mut Cause, condition: &str, known: &[Cause]) {
     let is_new = known.iter().all(|other| other.code != cause.code);
     let finding = if is_new { "another cause" } else { "the same kind of cause elsewhere" };
-    cause.summary = format!("A second run {condition} reveals {finding}: {}", cause.summary);
-    cause.path.clear();
-    cause.role = None;
+    let summary = format!("A second run {condition} reveals {finding}: {}", cause.summary);
+    *cause = hypothetical(cause.clone(), summary);
+}
+
+/// Returns `cause` as a finding of a second run, with a `summary` that says so.
+fn hypothetical(cause: Cause, summary: String) -> Cause {
+    Cause {
+        summary,
+        path: Vec::new(),
+        role: None,
+        is_also_trigger: false,
+        is_hypothetical: true,
+        ..cause
+    }
 }
 
 /// Returns whether two paths have waits at the same time.
@@ -784,6 +825,8 @@ impl Diagnosis<'_> {
             ([_, _, _], Toml::Switch(true)) => keys[0] != ScenarioKeys::HOST,
             // A boot time is usually the occasion of a failure, like the time of a step.
             ([_, _, key], _) if key == HostKeys::BOOT => item.text() == Some("off"),
+            // The length of a boot only shifts the faults and steps against the start of the services.
+            ([_, _, key], _) if key == HostKeys::BOOT_TAKES && is_diagnosed => false,
             // Another product version or the loss of a whole list would only evade a known cause.
             ([.., key], value)
                 if is_diagnosed && (key == HostKeys::PROFILE || matches!(value, Toml::List(_))) =>

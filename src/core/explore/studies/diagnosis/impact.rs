@@ -1,6 +1,6 @@
 //! Finds the cause of each row of an impact table.
 
-use super::investigate::tidy;
+use super::investigate::decode_names;
 use crate::run::RunOptions;
 use crate::run::results::affected_lookups::{AffectedLookups, ROWS_MAX};
 use crate::run::results::investigation::Investigation;
@@ -66,7 +66,7 @@ pub fn explain_impact(
 }
 
 fn main_cause(mut findings: Findings, plan: &Plan) -> Option<ImpactCause> {
-    tidy(&mut findings.causes, plan);
+    decode_names(&mut findings.causes, plan);
     // An event is usually the planned change itself. The reader wants to know why no other method
     // takes over.
     let first = findings.causes.into_iter().min_by_key(|cause| cause.kind == CauseKind::Event);

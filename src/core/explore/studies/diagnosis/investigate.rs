@@ -6,7 +6,7 @@ use crate::run::results::investigation::{Investigation, LookupSelector};
 use crate::studies::runner::TrialError;
 use std::cmp::Reverse;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
+use winstorm_base::{SimDuration, SimTime, sort_by_key};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::lookups::Harm;
 use winstorm_scenario::metrics::lookups::LookupResult::{
@@ -76,7 +76,7 @@ impl Diagnosis<'_> {
             Some(findings) if investigation.at_end.causes.is_empty() => findings,
             _ => investigation.at_end,
         };
-        tidy(&mut findings.causes, self.plan);
+        decode_names(&mut findings.causes, self.plan);
         self.sort_causes(&mut findings.causes);
         for hop in &mut findings.ruled_out {
             self.plan.code_page.decode_escapes(&mut hop.description);
@@ -119,10 +119,8 @@ impl Diagnosis<'_> {
     }
 }
 
-/// Removes repeated causes and decodes the names in the others.
-pub(super) fn tidy(causes: &mut Vec<Cause>, plan: &Plan) {
-    let mut seen = SortedSet::new();
-    causes.retain(|cause| seen.insert(cause.summary.clone()));
+/// Converts the names in `causes` to the characters of the plan's code page.
+pub(super) fn decode_names(causes: &mut [Cause], plan: &Plan) {
     for Cause { summary, path, .. } in causes {
         for hop in path {
             plan.code_page.decode_escapes(&mut hop.description);

@@ -11,8 +11,8 @@ use winstorm_language::document::{quoted, write_value};
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition};
 use winstorm_scenario::metrics::{
-    CriticalPath, ExpectationKind, ExpectationResult, Explanation, Metric, RunResult, Subject,
-    Verdict, Violation,
+    Caveat, CaveatKind, CriticalPath, ExpectationKind, ExpectationResult, Explanation, Metric,
+    RunResult, Subject, Verdict, Violation,
 };
 use winstorm_scenario::{ConditionEvaluation, Diagnostics, Offenders, Plan};
 
@@ -24,8 +24,10 @@ const HEADLINE_EVENTS_MAX: u64 = 1_000_000;
 
 /// A metric of a run under diagnosis.
 pub struct MetricDiagnosis<'a> {
-    /// The plan of the run, with the missed limit as its last expectation. The others remain, so that a
-    /// fix cannot break them unnoticed.
+    plan: &'a Plan,
+    /// The plan with the missed limit as its last expectation. The others remain, so that a fix cannot break
+    /// them, apart from those that something is reached: that is often the very harm that the metric
+    /// measures.
     limited: Arc<Plan>,
     result: &'a RunResult,
     metric: &'a Metric,
@@ -52,7 +54,7 @@ impl<'a> MetricDiagnosis<'a> {
     ///
     /// Panics if the catalogue of `result` does not define `metric`.
     pub fn new(
-        plan: &Plan,
+        plan: &'a Plan,
         result: &'a RunResult,
         metric: &'a Metric,
     ) -> Result<Option<MetricDiagnosis<'a>>, Diagnostics> {
@@ -61,7 +63,12 @@ impl<'a> MetricDiagnosis<'a> {
             return Ok(None);
         };
         let own = plan.source.document().items(ScenarioKeys::EXPECT);
-        let mut entries = Vec::from_iter(own.iter().map(write_value));
+        let mut entries = Vec::new();
+        for (entry, outcome) in own.iter().zip(&result.expectations) {
+            if !is_reach(outcome) {
+                entries.push(write_value(entry));
+            }
+        }
         entries.push(format!(
             "{{ always = {}, metric = {{ name = {}, {keys} }} }}",
             quoted(&format!("the figure is {description}")),
@@ -69,12 +76,12 @@ impl<'a> MetricDiagnosis<'a> {
         ));
         let expectations = format!("{}=[{}]", ScenarioKeys::EXPECT, entries.join(", "));
         let limited = Arc::new(plan.with_overrides(&[expectations])?);
-        Ok(Some(MetricDiagnosis { limited, result, metric, definition }))
+        Ok(Some(MetricDiagnosis { plan, limited, result, metric, definition }))
     }
 
     /// Creates a diagnosis of the first headline figure, if that is an outage, a failover time or a
     /// convergence time, and if the run is small enough to be replayed for a chart.
-    pub fn of_headline(plan: &Plan, result: &'a RunResult) -> Option<MetricDiagnosis<'a>> {
+    pub fn of_headline(plan: &'a Plan, result: &'a RunResult) -> Option<MetricDiagnosis<'a>> {
         use Subject::{Availability, Convergence, Failover};
         let headline = result.headlines.first()?;
         let metric = result.metric(&headline.metric)?;
@@ -92,7 +99,7 @@ impl<'a> MetricDiagnosis<'a> {
     ///
     /// Returns a [`TrialError`] if a replay is interrupted or cannot be built.
     pub fn why(&self, runner: &TrialRunner<'_>) -> Result<Option<Explanation>, TrialError> {
-        let MetricDiagnosis { ref limited, result, metric, definition } = *self;
+        let MetricDiagnosis { plan, ref limited, result, metric, definition } = *self;
         let mut snapshots = Diagnosis::snapshots_for(limited, result.seed, runner.memory);
         let options = RunOptions {
             seed: Some(result.seed),
@@ -108,7 +115,7 @@ impl<'a> MetricDiagnosis<'a> {
         let diagnosis = diagnosis.resuming_from(&snapshots);
         let mut why = diagnosis.why()?;
         if !why.findings.fix.is_empty() {
-            let fixed = limited.with_overrides(&why.findings.fix).expect("the fix has been run");
+            let fixed = plan.with_overrides(&why.findings.fix).expect("the fix has been run");
             let after = diagnosis.trial(&Arc::new(fixed), RunOptions::default())?;
             why.findings.fix_effect = match after.metric(&metric.name) {
                 Some(new) => format!(
@@ -118,6 +125,14 @@ impl<'a> MetricDiagnosis<'a> {
                 ),
                 None => "the figure no longer arises".into(),
             };
+            for (old, new) in result.expectations.iter().zip(&after.expectations) {
+                if is_reach(old) && new.verdict > old.verdict {
+                    let text = format!("the run then no longer reaches `{}`", old.title());
+                    let caveat =
+                        Caveat { kind: CaveatKind::WorseVerdict, ..Caveat::not_tried(text) };
+                    why.findings.fix_caveats.insert(0, caveat);
+                }
+            }
         }
         Ok(Some(why))
     }
@@ -133,6 +148,7 @@ impl<'a> MetricDiagnosis<'a> {
     ) -> Result<Option<CriticalPath>, TrialError> {
         // The limit is known to be missed, so no run has to evaluate it.
         let mut failed = self.result.clone();
+        failed.expectations.retain(|outcome| !is_reach(outcome));
         failed.expectations.truncate(self.limited.expects.len() - 1);
         failed.expectations.push(self.failure());
         let failure = failed.expectations.last().expect("it has just been added");
@@ -158,6 +174,10 @@ impl<'a> MetricDiagnosis<'a> {
             violation: Some(Violation { objects, condition: Some(limit.keyword), ..violation }),
         }
     }
+}
+
+fn is_reach(outcome: &ExpectationResult) -> bool {
+    matches!(outcome.kind, ExpectationKind::Reach | ExpectationKind::ReachInSomeRun)
 }
 
 /// Formats the worst value of `metric`.

@@ -7,7 +7,7 @@ use crate::studies::parts::inventory;
 use crate::studies::results::survival::{Change, Effect};
 use crate::studies::runner::TrialError;
 use crate::studies::survival::{SideEffects, SingleFailures, contributions};
-use winstorm_base::{ActorId, SortedMap};
+use winstorm_base::{ActorId, SortedMap, SortedSet};
 use winstorm_language::document::write_value;
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::{Caveat, CaveatKind};
@@ -76,6 +76,25 @@ impl<'a> Safety<'a> {
             if self.diagnosis.plan.notes.iter().all(|known| known.message != note.message) {
                 let text = format!("the change causes a warning: {}", note.message);
                 caveats.push(caveat(CaveatKind::Integrity, text));
+            }
+        }
+        caveats
+    }
+
+    /// Returns a caveat for each kind of [margin](winstorm_scenario::Resilience::margins) that the plan
+    /// `changed` shortens.
+    pub(super) fn lost_margins(&self, changed: &Plan) -> Vec<Caveat> {
+        let margins = |plan| contributions(plan).into_iter().flat_map(|plugin| plugin.margins);
+        let mut named = SortedSet::new();
+        let mut caveats = Vec::new();
+        for ((subject, before), (other, after)) in
+            margins(self.diagnosis.plan).zip(margins(changed))
+        {
+            if subject == other && after < before && named.insert(other) {
+                caveats.push(caveat(
+                    CaveatKind::WorseFigure,
+                    format!("{subject} falls from {before} to {after}"),
+                ));
             }
         }
         caveats

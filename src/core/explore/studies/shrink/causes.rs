@@ -5,7 +5,7 @@ use crate::studies::scenario_text::node::ScenarioNode;
 use winstorm_base::SortedSet;
 use winstorm_language::tables::{HostKeys, ScenarioKeys};
 use winstorm_scenario::metrics::signature::role_of;
-use winstorm_scenario::metrics::{Cause, Findings, Origin};
+use winstorm_scenario::metrics::{Cause, CauseRole, Findings, Origin};
 
 /// Returns `true` if the investigation of a smaller scenario, `now`, agrees with the investigation
 /// `then` of the original scenario.
@@ -18,7 +18,15 @@ pub(super) fn is_same_cause(now: &Findings, then: &Findings) -> bool {
         SortedSet::from_iter(findings.ruled_out.iter().map(|hop| role_of(&hop.host).to_string()))
     };
     let (new_causes, old_causes) = (main_causes(now), main_causes(then));
+    // Without a trigger, the service has never run.
+    let has_trigger = |findings: &Findings| {
+        findings
+            .causes
+            .iter()
+            .any(|cause| cause.is_also_trigger || cause.role == Some(CauseRole::Trigger))
+    };
     new_causes.len() >= old_causes.len()
+        && (has_trigger(now) || !has_trigger(then))
         && old_causes.iter().all(|old| new_causes.iter().any(|new| keeps(new, old)))
         && new_causes.iter().all(|new| old_causes.iter().any(|old| keeps(new, old)))
         && (!old_causes.is_empty() || roles(now) == roles(then))
@@ -27,8 +35,8 @@ pub(super) fn is_same_cause(now: &Findings, then: &Findings) -> bool {
 /// Returns the causes that make a failure what it is.
 ///
 /// Of the causes of an outage, only those with the greatest role count: a blocker, or else the longest
-/// delay. A cause that merely names a fault counts only if no other is left. Whether the failure needs
-/// a fault shows in the run without it.
+/// delay. A cause that merely names a fault counts only if no other is left, and in an outage only the
+/// first. Whether the failure needs a fault shows in the run without it.
 fn main_causes(findings: &Findings) -> Vec<&Cause> {
     let main_role = findings.causes.iter().map(|cause| cause.role).max().flatten();
     let mut causes = Vec::from_iter(&findings.causes);
@@ -36,6 +44,8 @@ fn main_causes(findings: &Findings) -> Vec<&Cause> {
     let only_names_fault = |cause: &Cause| cause.fault.is_some() && cause.settings.is_empty();
     if !causes.iter().all(|cause| only_names_fault(cause)) {
         causes.retain(|cause| !only_names_fault(cause));
+    } else if main_role.is_some() {
+        causes.truncate(1);
     }
     causes
 }
@@ -111,7 +121,7 @@ pub(super) fn has_same_configuration(
 mod tests {
     use super::*;
     use winstorm_base::SimDuration;
-    use winstorm_scenario::metrics::{CauseKind, CauseRole};
+    use winstorm_scenario::metrics::CauseKind;
 
     fn cause(code: &'static str) -> Cause {
         Cause::new(code, CauseKind::Event, "node".into(), String::new())
@@ -163,6 +173,11 @@ mod tests {
     fn faults_must_remain_if_they_are_the_explanation() {
         assert!(!is_same(&[fault("paused")], &[fault("paused"), fault("power-cut")]));
         assert!(!is_same(&[trigger(fault("crash"))], &[trigger(fault("power-cut"))]));
+
+        let both =
+            [delay(60, fault("power-cut")), delay(60, fault("kept-off")), trigger(fault("crash"))];
+        assert!(is_same(&[both[0].clone(), both[2].clone()], &both));
+        assert!(!is_same(&both[..2], &both), "the service has never run");
 
         let long_pause = [delay(900, fault("paused")), delay(10, cause("detection"))];
         assert!(!is_same(&long_pause[1..], &long_pause));

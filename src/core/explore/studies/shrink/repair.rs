@@ -14,6 +14,8 @@ use winstorm_scenario::{Diagnostics, Loader, Plan, Span};
 
 /// The maximum number of repair rounds. Each round may reveal new errors.
 const ROUNDS_MAX: usize = 12;
+/// The error of a scenario about which the loader has reported no error.
+const ONLY_NOTES: &str = "its new warnings cannot be removed";
 
 /// Loads `scenario` in place of the original scenario. Nodes for which the loader reports an
 /// error or a new note are removed, and loading is retried. A note is new if it is not in `known`.
@@ -24,14 +26,14 @@ const ROUNDS_MAX: usize = 12;
 /// # Errors
 ///
 /// Fails if removal does not help, or would take an expectation or the whole scenario. Returns the
-/// loader's latest error, or `None` if the loader has reported only notes.
+/// loader's latest error, or [`ONLY_NOTES`].
 pub(super) fn load_repaired(
     loader: &Loader,
     scenario: &mut ScenarioNode,
     known: &[Note],
-) -> Result<Plan, Option<String>> {
+) -> Result<Plan, String> {
     let expected = scenario.children_of(ScenarioKeys::EXPECT).len();
-    let mut latest_error = None;
+    let mut latest_error = ONLY_NOTES.to_string();
     for _ in 0..ROUNDS_MAX {
         let text = toml_of(scenario);
         let loaded = loader.load(&text, &[], &[]).map(|sweep| sweep.plan);
@@ -44,7 +46,7 @@ pub(super) fn load_repaired(
             Err(diagnostics) => {
                 let errors = diagnostics.sorted();
                 if let Some(first) = errors.first() {
-                    latest_error = Some(first.message.clone());
+                    latest_error.clone_from(&first.message);
                 }
                 errors.iter().map(|error| error.span.start).collect()
             }

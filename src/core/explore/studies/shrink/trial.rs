@@ -150,7 +150,7 @@ impl Trial<'_> {
     /// Returns `Rejection::Invalid` if it cannot be repaired.
     pub(super) fn load(&self, scenario: &mut ScenarioNode) -> Result<Plan, Rejection> {
         load_repaired(&self.original.loader(), scenario, &self.original.notes)
-            .map_err(|error| Rejection::Invalid(error.unwrap_or_default()))
+            .map_err(Rejection::Invalid)
     }
 
     /// Runs `example` with `seed`, at least until it is known whether its property is violated.

@@ -5,7 +5,7 @@ use crate::investigation::inquiry::{
     CrashedService, HostStopped, HostUnavailable, Inquiry, MissingAddress, UnexpectedEvent,
     Unreachable,
 };
-use crate::metrics::{CauseKind, Origin};
+use crate::metrics::{CauseKind, CauseRole, Origin};
 use crate::observation::host_history::HostOutage;
 use crate::observation::observations::host_at;
 use crate::plan::step::StepPlan;
@@ -18,7 +18,8 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::tables::HostKeys;
 use winstorm_sim::{HostId, HostState, StopKind};
 
-/// The time for which a host that has no address is assumed to have had none.
+/// The time for which a host that has no address is assumed to have had none. This is a guess, because no
+/// history keeps the addresses of hosts.
 const ADDRESS_MEMORY: SimDuration = SimDuration::from_mins(1);
 
 /// How long before a log entry about a peer the network is examined.
@@ -102,12 +103,7 @@ fn unreachable(question: &Unreachable, inquiry: &mut Inquiry<'_>) {
 /// Reports the cause and returns `true` if `host` was not running at some time in the period.
 fn was_down(host: HostId, (since, until): (SimTime, SimTime), inquiry: &mut Inquiry<'_>) -> bool {
     let up = inquiry.view.hosts.first_up(host);
-    let outage = inquiry
-        .view
-        .hosts
-        .latest_outage(host)
-        .filter(|outage| outage.from <= until && outage.until.is_none_or(|end| since < end));
-    match outage {
+    match inquiry.view.hosts.outage_within(host, (since, until)) {
         Some(outage) => explain_outage(host, outage, inquiry),
         // Every host is off at the start of a long period, so only its end counts.
         None if up.is_none_or(|up| until < up) => explain_late_start(host, inquiry),
@@ -119,25 +115,20 @@ fn was_down(host: HostId, (since, until): (SimTime, SimTime), inquiry: &mut Inqu
 /// Reports how `outage` began and ended, and the fault or step that caused it.
 fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
     let until = outage.until.unwrap_or(SimTime::MAX);
-    let delays_boot = |fault: &&Occurrence| {
-        fault.prevents_boot
-            && fault
-                .effective_from
-                .is_some_and(|at| outage.from < at && at <= inquiry.at.min(until))
-            && fault.hosts.contains(&host)
-    };
-    if let Some(fault) = inquiry.faults().rfind(delays_boot) {
-        let summary =
-            format!("{} is kept off by {}.", inquiry.name(host), inquiry.describe_fault(fault));
-        inquiry.stopped(host, CauseKind::Event, "host.not-powered-on", summary).fault =
-            Some(fault.label.to_string());
-        return;
-    }
-
     let step = step_behind(host, &outage, inquiry);
     // Of a fault and a step, the later one is to blame.
     let fault = fault_behind(host, &outage, inquiry)
         .filter(|fault| step.is_none_or(|step| step.at < fault.from));
+    if inquiry.role != Some(CauseRole::Trigger)
+        && let Some(later) = fault_that_kept_off(host, &outage, fault, inquiry)
+    {
+        let summary =
+            format!("{} is kept off by {}.", inquiry.name(host), inquiry.describe_fault(later));
+        inquiry.stopped(host, CauseKind::Event, "host.not-powered-on", summary).fault =
+            Some(later.label.to_string());
+        return;
+    }
+
     let is_restore = fault
         .is_some_and(|fault| inquiry.view.plan.faults[fault.fault.index()].what.image_at.is_some());
     let (code, verb) = match outage.stop {
@@ -148,7 +139,10 @@ fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
         Some(StopKind::PowerCut) => ("host.power-cut", "lost power"),
         Some(StopKind::Wipe) => ("host.wiped", "lost its disk"),
     };
-    let by = match (fault, step) {
+    // A step that stops nothing as a rule may have done so, as when it powers a paused host on.
+    let is_at_start =
+        |step: &&StepPlan| step.at == outage.from && step.action.performed_by.contains(&host);
+    let by = match (fault, step.or_else(|| inquiry.view.plan.steps.iter().find(is_at_start))) {
         (Some(fault), _) => format!(" because of the fault `{}`", fault.label),
         (_, Some(step)) => format!(" by the step `{}`", step.label),
         _ => String::new(),
@@ -162,6 +156,28 @@ fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
         format!("{} {verb} at {}{by}, and {end}.", inquiry.name(host), clock(outage.from));
     inquiry.stopped(host, CauseKind::Event, code, summary).fault =
         fault.map(|fault| fault.label.to_string());
+}
+
+/// Returns the fault that kept `host` off when it would otherwise have booted during `outage`. `first` is the
+/// fault that began the outage, unless a step did.
+fn fault_that_kept_off<'a>(
+    host: HostId,
+    outage: &HostOutage,
+    first: Option<&Occurrence>,
+    inquiry: &Inquiry<'a>,
+) -> Option<&'a Occurrence> {
+    let end_of = |fault: &Occurrence| fault.repaired_at.or(fault.until).unwrap_or(SimTime::MAX);
+    let until = outage.until.unwrap_or(SimTime::MAX).min(inquiry.at);
+    let is_within = |at: SimTime| outage.from < at && at <= until;
+    let released =
+        first.filter(|fault| fault.prevents_boot).map(end_of).filter(|&at| is_within(at));
+    let keeping = inquiry.faults().filter(|fault| {
+        let outlasts_first = fault.from < until && released.is_some_and(|at| at < end_of(fault));
+        fault.prevents_boot
+            && fault.hosts.contains(&host)
+            && (outlasts_first || fault.effective_from.is_some_and(is_within))
+    });
+    keeping.max_by_key(|fault| end_of(fault))
 }
 
 /// Returns whether a fault or step at the time `at` can have started `outage`.

@@ -11,10 +11,9 @@ use crate::history::propagation::ChangeKind;
 use crate::keys::plan::BrowserPlanExt;
 use crate::machines::io::ListKind;
 use crate::machines::profile::{BrowserProfile, PERIODS_KEPT};
-
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::HostUnavailable;
+use winstorm_scenario::HostStopped;
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::{CauseKind, CauseRole, CriticalPath, Wait};
 use winstorm_sim::HostId;
@@ -25,7 +24,7 @@ const CAUSE_MIN: SimDuration = SimDuration::from_secs(1);
 
 /// The start or the stop of a server.
 #[derive(Copy, Clone)]
-struct News {
+struct ServerChange {
     name: NetbiosName,
     kind: ChangeKind,
     at: SimTime,
@@ -34,7 +33,7 @@ struct News {
 /// The timer for which a list waits.
 struct Timer {
     code: &'static str,
-    /// What the browser waits for, as a clause.
+    /// A clause that says what the browser waits for.
     description: String,
     /// The host that has the setting `key`.
     host: HostId,
@@ -52,7 +51,7 @@ impl<'i> Case<'_, 'i> {
         let name = census.names[delay.server];
         self.inquiry.concerns_object(name.text());
         if let (at, Some(until)) = delay.period {
-            return self.ended_delay(News { name, kind, at }, until);
+            return self.ended_delay(ServerChange { name, kind, at }, until);
         }
 
         let &(index, _) = delay.electorates.last()?;
@@ -68,13 +67,13 @@ impl<'i> Case<'_, 'i> {
         }
     }
 
-    /// Reports the waits of `news` up to `until` as the critical path, and a cause for each.
-    fn ended_delay(&mut self, news: News, until: SimTime) -> Option<Reported> {
-        let arrivals = self.plan.browsers().filter_map(|host| self.arrival(news, host, until));
+    /// Reports the waits of `subject` up to `until` as the critical path, and a cause for each.
+    fn ended_delay(&mut self, subject: ServerChange, until: SimTime) -> Option<Reported> {
+        let arrivals = self.plan.browsers().filter_map(|host| self.arrival(subject, host, until));
         let mut arrival = arrivals.max_by_key(|(_, change)| change.at);
         let mut waits = Vec::new();
         while let Some((host, change)) = arrival {
-            let mut since = news.at;
+            let mut since = subject.at;
             arrival = None;
             if let Means::Fetch(source) = change.means
                 && let Some(source) = self.plan.host_listed_as(source)
@@ -83,35 +82,35 @@ impl<'i> Case<'_, 'i> {
                 let mut changes = self.details(source).list_changes.iter();
                 let latest = changes.rfind(|earlier| earlier.at < change.at);
                 since = since.max(latest.map_or(since, |latest| latest.role_since));
-                arrival = latest.and_then(|latest| self.arrival(news, source, latest.at));
+                arrival = latest.and_then(|latest| self.arrival(subject, source, latest.at));
             }
             since = since.max(arrival.map_or(since, |(_, earlier)| earlier.at));
             // A copy also ages while its browser has another role.
-            if (change.means, news.kind) != (Means::Own, ChangeKind::Stop) {
+            if (change.means, subject.kind) != (Means::Own, ChangeKind::Stop) {
                 since = since.max(change.role_since);
             }
-            if let Some(timer) = self.timer_behind(news, host, change) {
+            if let Some(timer) = self.timer_behind(subject, host, change) {
                 waits.extend(self.report_wait(since..change.at, timer));
             }
         }
         let is_explained = !waits.is_empty();
 
-        let name = news.name.text();
-        let subject = match news.kind {
+        let name = subject.name.text();
+        let title = match subject.kind {
             ChangeKind::Start => format!("the time until every browse list had {name}"),
             ChangeKind::Stop => format!("the time for which {name} stayed in a browse list"),
         };
-        let mut path = CriticalPath::new(subject, false);
-        path.add_period(news.at..until, waits.into_iter().rev());
+        let mut path = CriticalPath::new(title, false);
+        path.add_period(subject.at..until, waits.into_iter().rev());
         self.inquiry.set_critical_path(path);
 
         if is_explained
-            && let Some(server) = self.plan.host_listed_as(news.name)
-            && let Some(outage) = self.inquiry.view.hosts.latest_outage(server)
-            && outage.from == news.at
+            && let Some(server) = self.plan.host_listed_as(subject.name)
+            && let Some(outage) =
+                self.inquiry.view.hosts.outages_of(server).find(|own| own.from == subject.at)
         {
             self.inquiry.role = Some(CauseRole::Trigger);
-            self.inquiry.ask(&HostUnavailable(server));
+            self.inquiry.ask(&HostStopped(server, outage));
         }
         is_explained.then_some(Reported)
     }
@@ -136,23 +135,23 @@ impl<'i> Case<'_, 'i> {
         Some(self.inquiry.wait(period, code, description, [self.interval(host, key, interval)]))
     }
 
-    /// Returns `host` with the change since which its list has reflected `news` at `until`, if it has.
+    /// Returns `host` with the change since which its list has reflected `subject` at `until`, if it has.
     fn arrival(
         &self,
-        news: News,
+        subject: ServerChange,
         host: HostId,
         until: SimTime,
     ) -> Option<(HostId, &'i ListChange)> {
-        let is_start = news.kind == ChangeKind::Start;
+        let is_start = subject.kind == ChangeKind::Start;
         let mut arrival = None;
         for change in &self.history.details.get(&host)?.list_changes {
-            if !(news.at..=until).contains(&change.at) {
+            if !(subject.at..=until).contains(&change.at) {
                 continue;
             }
             // A change may be reported again, and a fetch of an outdated list may undo it.
-            if change.names.contains(&(news.name, is_start)) {
+            if change.names.contains(&(subject.name, is_start)) {
                 arrival.get_or_insert((host, change));
-            } else if change.names.contains(&(news.name, !is_start)) {
+            } else if change.names.contains(&(subject.name, !is_start)) {
                 arrival = None;
             }
         }
@@ -160,10 +159,15 @@ impl<'i> Case<'_, 'i> {
     }
 
     /// Returns the timer for which the list of `host` had to wait before `change`, if it is known.
-    fn timer_behind(&self, news: News, host: HostId, change: &ListChange) -> Option<Timer> {
+    fn timer_behind(
+        &self,
+        subject: ServerChange,
+        host: HostId,
+        change: &ListChange,
+    ) -> Option<Timer> {
         let browser = self.inquiry.name(host);
-        let name = news.name.text();
-        Some(match (change.means, news.kind) {
+        let name = subject.name.text();
+        Some(match (change.means, subject.kind) {
             (Means::Fetch(source), _) if !change.is_master => Timer {
                 code: "browser.fetch-not-due",
                 description: format!(
@@ -193,7 +197,7 @@ impl<'i> Case<'_, 'i> {
             }
             _ if self.profile(host).nmbd => return None,
             (Means::Own, ChangeKind::Start) => {
-                let server = self.plan.host_listed_as(news.name)?;
+                let server = self.plan.host_listed_as(subject.name)?;
                 Timer {
                     code: "browser.announcement-not-due",
                     description: format!("{browser} waits for an announcement of {name}"),
@@ -203,8 +207,8 @@ impl<'i> Case<'_, 'i> {
                     intervals_max: 1,
                 }
             }
-            (Means::Own, ChangeKind::Stop) if change.heard.contains(&news.name) => {
-                let server = self.plan.host_listed_as(news.name)?;
+            (Means::Own, ChangeKind::Stop) if change.heard.contains(&subject.name) => {
+                let server = self.plan.host_listed_as(subject.name)?;
                 Timer {
                     code: "browser.entry-not-expired",
                     description: format!(

@@ -10,7 +10,7 @@ use crate::keys::faults::{AffectedDisk, Effect};
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef, group_key};
 use crate::machines::config::{GroupConfig, ResourceConfig};
 use crate::machines::io::ResourceState;
-use crate::machines::wire::{DiskId, GroupId, NodeId, ResourceId};
+use crate::machines::wire::{DiskId, GroupId, NodeId, NodeSet, ResourceId};
 use std::fmt::Display;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_language::document::{quoted_key, quoted_list};
@@ -159,6 +159,21 @@ impl<'a, 'i> Case<'a, 'i> {
         } else {
             lasting
         });
+    }
+
+    /// Returns the faults that, at the time `at`, had slowed or filled the own disks of `nodes`, or `shared`.
+    pub(super) fn disk_faults(
+        &self,
+        at: SimTime,
+        nodes: NodeSet,
+        shared: Option<DiskId>,
+    ) -> Vec<&'a Occurrence> {
+        let hits = |fault: &Occurrence| {
+            self.is_on_disk(fault, shared)
+                || nodes.iter().any(|node| fault.hosts.contains(&self.plan.host(node)))
+        };
+        let active = self.inquiry.faults().filter(|fault| fault.overlaps(at, at));
+        active.filter(|fault| fault.has_impaired_disk() && hits(fault)).collect()
     }
 
     /// Returns `true` if `fault` acts on the shared disk `disk`.

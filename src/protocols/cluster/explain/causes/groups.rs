@@ -6,13 +6,16 @@
 
 use super::case::{Case, Reported};
 use super::waits::{IMPAIRED, Part};
-use crate::history::{Holdup, NodeEvent, Outage, OutageCause, describe_outage_cause};
+use crate::history::{
+    FORMING_TIME_MAX, Holdup, NodeEvent, Outage, OutageCause, Readiness, describe_outage_cause,
+};
 use crate::host::access::Client;
 use crate::host::current::service;
 use crate::keys::faults::Effect;
-use crate::machines::io::{ClusterObservation, Inaction};
+use crate::machines::io::{ClusterObservation, Inaction, MoveReason, ResourceState};
 use crate::machines::wire::{GroupId, NodeId, ResourceId, SHARE_PORT};
 use std::cmp::Reverse;
+use std::ops::Range;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, sort_by_key};
 use winstorm_scenario::amounts::clock;
@@ -21,14 +24,10 @@ use winstorm_scenario::metrics::{Cause, CauseKind, CauseRole, CriticalPath, Wait
 use winstorm_scenario::{Port, Unreachable};
 use winstorm_sim::HostId;
 
-/// The share of an outage, in percent, that its causes cover.
-const COVERED_PERCENT: u64 = 80;
-/// The most reasons for waits that become causes because of their length.
-const DELAYS_MAX: usize = 5;
 /// The most outages whose beginnings are explained, and the most that are explained beside the worst.
 const INCIDENTS_MAX: usize = 20;
 
-/// What a question about an outage asks for.
+/// The kind of a question about an outage.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum Asked {
     /// Why the outage is as long as it is.
@@ -46,6 +45,8 @@ struct Delay<'p> {
     /// The part that stands for all: the one that continues, or else the longest.
     part: &'p Part,
     is_ongoing: bool,
+    /// Whether there are several parts.
+    recurs: bool,
 }
 
 impl Case<'_, '_> {
@@ -117,7 +118,12 @@ impl Case<'_, '_> {
             let causes = self.inquiry.causes_mut();
             let mut new = causes.split_off(known);
             let main = new.iter().filter_map(|cause| cause.role).max();
-            new.retain(|cause| cause.role == main || cause.role == Some(CauseRole::Trigger));
+            new.retain(|cause| {
+                cause.role == main
+                    || cause.role == Some(CauseRole::Trigger)
+                    || cause.is_also_trigger
+            });
+            let story = Vec::from_iter(new.iter().map(|cause| &*cause.summary)).join(" ");
             new.retain(|cause| {
                 causes[first..]
                     .iter()
@@ -127,10 +133,14 @@ impl Case<'_, '_> {
             let Some(index) = (0..new.len()).min_by_key(|&index| new[index].fault.is_none()) else {
                 continue;
             };
-            let story = Vec::from_iter(new.iter().map(|cause| &*cause.summary)).join(" ");
             let summary =
                 format!("Another outage lasts {length} from {}. {story}", clock(outage.from));
-            causes.push(Cause { summary, role: None, ..new.swap_remove(index) });
+            causes.push(Cause {
+                summary,
+                role: None,
+                is_also_trigger: false,
+                ..new.swap_remove(index)
+            });
         }
         self.inquiry.set_critical_path(path);
         reported
@@ -158,18 +168,20 @@ impl Case<'_, '_> {
         let is_open = counted.iter().any(|outage| outage.until.is_none());
         let mut path = CriticalPath::new(subject, is_open);
         let mut explained = Vec::new();
-        for outage in &counted {
-            let known = explained.len();
-            for part in self.parts(outage, asked) {
-                if let Some(reason) = self.reason_for(&part) {
-                    let period = part.period.clone();
+        for (whole, outage) in outages.iter().zip(&counted) {
+            let (known, end) = (explained.len(), outage.until.unwrap_or(self.now));
+            for part in self.parts(whole, asked) {
+                let period = part.period.start.max(outage.from)..part.period.end.min(end);
+                if !period.is_empty()
+                    && let Some(reason) = self.reason_for(&part)
+                {
                     let wait =
                         self.inquiry.wait(period, reason.code, reason.clause, reason.suspects);
                     explained.push((part, wait));
                 }
             }
             let waits = explained[known..].iter().map(|(_, wait)| wait.clone());
-            path.add_period(outage.from..outage.until.unwrap_or(self.now), waits);
+            path.add_period(outage.from..end, waits);
         }
 
         let outer_role = self.inquiry.role;
@@ -201,6 +213,7 @@ impl Case<'_, '_> {
             });
             self.explain_delay(&delay, first);
         }
+        self.later_moves(last, &explained);
         // That two nodes were in contact at some time of a long outage tells the reader nothing.
         for cause in &mut self.inquiry.causes_mut()[first..] {
             cause.path.retain(|hop| hop.code != "host.reachable");
@@ -224,8 +237,16 @@ impl Case<'_, '_> {
         };
         let (group, client) = (outage.group, self.client_in(outage));
         let mut parts = Vec::new();
-        for (period, holdup) in self.observed.holdups(outage, self.now) {
+        for (mut period, holdup) in self.observed.holdups(outage, self.now) {
             let Holdup::Resources(node) = holdup else {
+                let mut holdup = holdup;
+                if let Some((at, then)) = self.turn_within(&period, holdup) {
+                    let earlier = period.start..at;
+                    if !earlier.is_empty() {
+                        parts.push(Part { group, client, period: earlier, holdup, work: None });
+                    }
+                    (period.start, holdup) = (at, then);
+                }
                 parts.push(Part { group, client, period, holdup, work: None });
                 continue;
             };
@@ -237,20 +258,79 @@ impl Case<'_, '_> {
         parts
     }
 
+    /// Returns the time in `period` from which `holdup` has another reason, and the holdup from then on.
+    fn turn_within(&self, period: &Range<SimTime>, holdup: Holdup) -> Option<(SimTime, Holdup)> {
+        use ClusterObservation::{ArbitrationBegan, ArbitrationEnded};
+        let last = SimTime(period.end.0 - 1);
+        let (event, then) = match holdup {
+            // A request to stop the service ends the wait for its start.
+            Holdup::Node(node, Readiness::Exited | Readiness::Booted) => {
+                (self.stop_request(node, last)?, holdup)
+            }
+            // The search for a cluster may end in an arbitration, with which the node forms one.
+            Holdup::Node(node, Readiness::Joining) => {
+                let earlier = self.history.until(period.end).on(node).rev();
+                let mut attempt = earlier.take_while(|event| !event.ends_service());
+                attempt.find(|event| event.is(ArbitrationEnded { won: true }))?;
+                let began = attempt
+                    .find(|event| matches!(event.kind.observed(), Some(ArbitrationBegan { .. })))?;
+                let has_formed = self.observed.stages.at(node, period.end).stage().is_active();
+                // A longer one has waited for the end of whatever kept the node out.
+                let is_usual = last <= began.at + FORMING_TIME_MAX
+                    && !self.is_arbitration_stalled(&(began.at..period.end));
+                if !has_formed || !is_usual {
+                    return None;
+                }
+                (began, Holdup::Node(node, Readiness::Arbitrating(node)))
+            }
+            _ => return None,
+        };
+        (event.at <= last).then_some((event.at.max(period.start), then))
+    }
+
+    /// Reports the moves that began after `outage` did, for reasons of their own, unless a standstill
+    /// follows.
+    fn later_moves(&mut self, outage: &Outage, parts: &[(Part, Wait)]) {
+        let during = self.history.until(outage.until.unwrap_or(self.now)).since(outage.from);
+        for event in
+            during.filter(|event| event.group == Some(outage.group) && event.at > outage.from)
+        {
+            let Some(ClusterObservation::GroupLeaving { why, .. }) = event.kind.observed() else {
+                continue;
+            };
+            let mut later = parts.iter().filter(|(part, _)| event.at < part.period.end);
+            let mut owners = self.observed.group(outage.group).owners.iter();
+            if matches!(why, MoveReason::Requested | MoveReason::Drained | MoveReason::NodeStopping)
+                && let Some(next) = owners.find(|owner| event.at < owner.since)
+                && later.clone().next().is_some()
+                && !later.any(|(part, _)| part.is_standstill())
+            {
+                self.inquiry.role = Some(CauseRole::Delay(next.since.since(event.at)));
+                self.leaving(event);
+            }
+        }
+    }
+
     /// Reports the causes behind `delay`, or else its reason. The outage's causes begin at the index `first`.
     fn explain_delay(&mut self, delay: &Delay<'_>, first: usize) {
         let known = self.inquiry.causes_mut().len();
         self.cause_behind(delay.part);
+        self.drop_repeated_causes(known);
+        let ended = self.faults_that_end(&delay.part.period);
         let causes = self.inquiry.causes_mut();
         let mut has_own_cause = false;
         for (index, cause) in causes.split_off(known).into_iter().enumerate() {
             let earlier = &mut causes[first..];
             let is_trigger = |old: &Cause| old.role == Some(CauseRole::Trigger);
             // The first cause is an effect, which says more as the reason for the length. The faults behind
-            // it stay what began the outage, and so does an effect that alone names a fault.
+            // it stay what began the outage, and so does an effect that alone names a fault. Of several
+            // faults, one for whose end the recovery has waited has made it last.
             let faults =
                 earlier.iter().filter(|old| is_trigger(old) && old.fault.is_some()).count();
-            let stays_trigger = cause.fault.is_some() && (index > 0 || faults == 1);
+            let has_ended_wait =
+                faults > 1 && cause.fault.as_ref().is_some_and(|label| ended.contains(label));
+            let stays_trigger =
+                cause.fault.is_some() && (index > 0 || faults == 1) && !has_ended_wait;
             let is_same = |old: &&mut Cause| {
                 // One defect may defeat many attempts, of which the first stands for all.
                 let is_repeated = delay.part.failed_start().is_some()
@@ -261,6 +341,7 @@ impl Case<'_, '_> {
             match earlier.iter_mut().find(is_same) {
                 Some(old) if is_trigger(old) && stays_trigger => continue,
                 Some(old) => {
+                    old.is_also_trigger |= is_trigger(old);
                     old.role = match (old.role, cause.role) {
                         (Some(CauseRole::Delay(one)), Some(CauseRole::Delay(other))) => {
                             Some(CauseRole::Delay(one + other))
@@ -274,11 +355,32 @@ impl Case<'_, '_> {
         }
         if !has_own_cause {
             let bound = if delay.is_ongoing { "at least " } else { "" };
-            let length = format!("{bound}{}", duration(delay.total.as_secs_f64()));
+            let in_all = if delay.recurs { " in all" } else { "" };
+            let length = format!("{bound}{}{in_all}", duration(delay.total.as_secs_f64()));
             let reason = self.reason_for(delay.part).expect("a delay has a reason");
             self.report_wait(reason, &length);
             if let Some(work) = delay.part.work.filter(|work| self.runs_chkdsk(work)) {
                 self.name_faults(work.start, Effect::DirtyVolume);
+            }
+            self.interruption(delay.part, first);
+        }
+    }
+
+    /// Reports why the members had to give up a node during `part`, unless the causes from the index `first`
+    /// on already say so. A recovery then waits for more than what began it.
+    fn interruption(&mut self, part: &Part, first: usize) {
+        let Some((by, lost, period)) = self.lost_members(part) else { return };
+        for node in lost.iter() {
+            let known = self.inquiry.causes_mut().len();
+            // A node may also fail during a regroup.
+            self.silence(by, node, period.start).or_else(|| self.silence(by, node, period.end));
+            let causes = self.inquiry.causes_mut();
+            let (old, new) = causes[first..].split_at(known - first);
+            let is_same = |one: &Cause, other: &Cause| {
+                one.summary == other.summary || one.fault.is_some() && one.fault == other.fault
+            };
+            if new.iter().any(|cause| old.iter().any(|other| is_same(cause, other))) {
+                causes.truncate(known);
             }
         }
     }
@@ -319,6 +421,13 @@ impl Case<'_, '_> {
                 self.cut_off(node, self.client_in(&outage), at, IMPAIRED);
                 Some(Reported)
             }
+            OutageCause::ResourceOffline(id) if self.has_never_run(id, at) => {
+                let summary = format!(
+                    "At {at}, the new resource {} is not yet online.",
+                    self.resource_name(id)
+                );
+                self.event(node, "cluster.group-unusable", summary)
+            }
             OutageCause::LeaseExpired(_) => self.event(node, "cluster.lease-expired", plain),
             OutageCause::ServiceExited(_) => self.event(node, "cluster.group-unusable", plain),
             OutageCause::AddressTaken | OutageCause::TakenOver => {
@@ -326,8 +435,19 @@ impl Case<'_, '_> {
                     self.observed.group(group).owners.iter().rposition(|own| own.since <= at);
                 self.arrival_of(group, owner?)
             }
-            _ => self.decision_behind(outage).or_else(|| self.unavailable(node)),
+            _ => self
+                .decision_behind(outage)
+                .or_else(|| self.unavailable(node))
+                .or_else(|| self.event(node, "cluster.group-unusable", plain)),
         }
+    }
+
+    /// Returns `true` if the resource `id` has not been online anywhere before the time `at`.
+    fn has_never_run(&self, id: ResourceId, at: SimTime) -> bool {
+        !self
+            .history
+            .events()
+            .any(|event| event.at < at && event.state() == Some((id, ResourceState::Online)))
     }
 
     /// Explains the event on the node of `outage` that has made the group go offline.
@@ -439,27 +559,27 @@ fn main_delays<'p>(parts: &'p [(Part, Wait)], path: &CriticalPath, now: SimTime)
     let mut delays: Vec<Delay<'p>> = Vec::new();
     for (part, wait) in parts {
         let reason = wait.reason.as_ref().expect("these waits have reasons");
-        let is_ongoing = path.is_lower_bound && part.period.end == now;
+        let is_ongoing = path.is_lower_bound && wait.period().end == now;
         match delays.iter_mut().find(|delay| delay.reason == reason) {
             Some(delay) => {
                 delay.total += wait.length;
+                delay.recurs |= delay.part.period.end < part.period.start;
                 if is_ongoing || wait.length > delay.part.period.end.since(delay.part.period.start)
                 {
                     (delay.part, delay.is_ongoing) = (part, is_ongoing);
                 }
             }
-            None => delays.push(Delay { reason, total: wait.length, part, is_ongoing }),
+            None => {
+                delays.push(Delay { reason, total: wait.length, part, is_ongoing, recurs: false })
+            }
         }
     }
     sort_by_key(&mut delays, |delay| Reverse(delay.total));
 
-    let mut uncovered = path.length().nanos() / 100 * COVERED_PERCENT;
-    let mut rank = 0;
+    let main = path.main_reasons();
     delays.retain(|delay| {
-        let is_needed = uncovered > 0 && rank < DELAYS_MAX;
-        uncovered = uncovered.saturating_sub(delay.total.nanos());
-        rank += 1;
-        is_needed || delay.is_ongoing || delay.part.failed_start().is_some()
+        let is_main = main.iter().any(|(reason, _)| reason.description == delay.reason.description);
+        is_main || delay.is_ongoing || delay.part.failed_start().is_some()
     });
     delays
 }

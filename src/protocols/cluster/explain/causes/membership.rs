@@ -39,15 +39,13 @@ impl Case<'_, '_> {
             _ => ("cluster.service-halted", describe_halt(why)),
         };
         self.event(end.node, code, format!("{halted}: {reason}."));
-        let has_other_cause = matches!(
-            why,
-            HaltReason::Evicted
-                | HaltReason::CannotStart
-                | HaltReason::DatabaseNotWritten
-                | HaltReason::DatabaseStalled
-        );
-        if !has_other_cause {
-            self.lost_routes(end.node, self.plan.config.node_ids().collect(), end.at);
+        match why {
+            HaltReason::Evicted | HaltReason::CannotStart => {}
+            HaltReason::DatabaseNotWritten | HaltReason::DatabaseStalled => {
+                let faults = self.disk_faults(end.at, NodeSet::only(end.node), None);
+                self.inquiry.attribute_last_cause(faults);
+            }
+            _ => _ = self.lost_routes(end.node, self.plan.config.node_ids().collect(), end.at),
         }
         Some(Reported)
     }
@@ -75,7 +73,13 @@ impl Case<'_, '_> {
         if !self.has_member() && self.starts_without_database(start) {
             return self.not_formed(start);
         }
-        since_start.find_map(|event| self.obstacle(event))
+        let reported = since_start.find_map(|event| self.obstacle(event))?;
+        // An obstacle is logged when it arises, and another fault may have taken the place of its cause
+        // since.
+        if !self.has_member() {
+            self.lost_routes(node, self.plan.config.node_ids().collect(), self.now);
+        }
+        Some(reported)
     }
 
     /// Explains what keeps a starting node out of the cluster, if `event` reports that.
@@ -94,6 +98,17 @@ impl Case<'_, '_> {
         self.event(node, "cluster.join-incomplete", summary);
         self.lost_routes(node, self.plan.config.node_ids().collect(), event.at);
         Some(Reported)
+    }
+
+    /// Explains why `node` did not hear `peer` at the time `at`.
+    pub(super) fn silence(&mut self, node: NodeId, peer: NodeId, at: SimTime) -> Option<Reported> {
+        // An earlier departure, such as a pause, may have gone unnoticed.
+        if self.observed.stages.at(peer, at).stage().sends_heartbeats() {
+            return self.at(at, |case| case.lost_routes(node, NodeSet::only(peer), at));
+        }
+        self.departure(
+            self.observed.events().until(at).on(peer).rfind(|event| event.is_departure())?,
+        )
     }
 
     /// Reports what separated `node` from a running one of `peers` just before `until`, if anything did.

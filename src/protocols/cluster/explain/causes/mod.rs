@@ -229,17 +229,17 @@ impl Case<'_, '_> {
         self.group_offline(config.group, Some(id))
     }
 
-    /// Returns the longest failover that exceeds the limit of `metric`, if that is a failover time.
-    fn failover_that_exceeds(&self, metric: &str) -> Option<Outage> {
+    /// Returns the failover behind the worst value of `metric`, if that is a failover time.
+    fn worst_failover(&self, metric: &str) -> Option<Outage> {
         let all = self
             .observed
             .groups
             .iter()
             .flat_map(|group| self.downtime(group.id).failovers(self.site, &self.inquiry.view));
-        let too_long = all.filter(|outage| {
-            self.inquiry.is_failover_too_long(metric, outage.from, outage.until.unwrap_or(self.now))
+        let worst = all.filter(|outage| {
+            self.inquiry.is_worst_failover(metric, outage.from, outage.until.unwrap_or(self.now))
         });
-        too_long.max_by_key(|outage| outage.length(self.now))
+        worst.max_by_key(|outage| outage.length(self.now))
     }
 
     /// Explains a metric that exceeds its upper limit by the worst or latest occurrence.
@@ -277,7 +277,7 @@ impl Case<'_, '_> {
             self.report_wait(self.arbitration(node, &(at..at)), "each arbitration")
         } else if is(&catalogue::ONLINE) {
             self.slowest_start()
-        } else if let Some(failover) = self.failover_that_exceeds(name) {
+        } else if let Some(failover) = self.worst_failover(name) {
             self.explain(&[failover], Asked::Part(self.inquiry.longest_failovers[name].counted))
         } else {
             let mut outages = Vec::new();

@@ -8,7 +8,7 @@
 use super::case::{Case, Reported};
 use crate::history::{NodeEvent, NodeEventKind, Readiness, describe_halt};
 use crate::host::current;
-use crate::host::events::ClusterProtocolEvent::Up;
+use crate::host::events::ClusterProtocolEvent::{StopRequested, Up};
 use crate::host::events::{ENDED_WITH_ERROR, ExitReason};
 use crate::host::service::SERVICE;
 use crate::keys::faults::Effect;
@@ -23,7 +23,7 @@ use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::quoted_key;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 use winstorm_scenario::{
-    CrashedService, HostOutage, HostStopped, HostUnavailable, Port, Suspect, Unreachable, amounts,
+    CrashedService, HostStopped, HostUnavailable, Port, Suspect, Unreachable, amounts,
 };
 use winstorm_sim::StopKind;
 
@@ -124,6 +124,9 @@ impl Case<'_, '_> {
     pub(super) fn kept_from_joining(&mut self, node: NodeId) -> Option<Reported> {
         let name = self.name(node);
         let history = self.history;
+        if self.stage(node) < Readiness::Joining && self.stopped_by_step(node, self.now).is_some() {
+            return Some(Reported);
+        }
         if self.is_quarantined(node) {
             return self.quarantined(node);
         }
@@ -189,9 +192,29 @@ impl Case<'_, '_> {
     /// Returns the time after which Windows restarts the service of `node`, which has ended by the time `at`.
     pub(super) fn restart_delay_after(&self, node: NodeId, at: SimTime) -> Option<SimDuration> {
         match self.history.until(at).on(node).rev().find_map(NodeEvent::exit)? {
-            ExitReason::Stopped | ExitReason::HostStopped => None,
+            ExitReason::HostStopped => None,
+            _ if self.stop_request(node, at).is_some() => None,
             _ => self.site.spec().restarts_after,
         }
+    }
+
+    /// Returns the first request to stop the service of `node` between its last start or boot and the time
+    /// `at`.
+    pub(super) fn stop_request(&self, node: NodeId, at: SimTime) -> Option<NodeEvent> {
+        let earlier = self.observed.events().until(at).on(node).rev();
+        let is_start = |event: &NodeEvent| {
+            matches!(event.kind, NodeEventKind::Service(Up) | NodeEventKind::Booted)
+        };
+        let since_start = earlier.take_while(|event| !is_start(event));
+        since_start.filter(|event| event.kind == NodeEventKind::Service(StopRequested)).last()
+    }
+
+    /// Reports that a step has stopped the service of `node` by the time `at`, if that is so.
+    fn stopped_by_step(&mut self, node: NodeId, at: SimTime) -> Option<Reported> {
+        let request = self.stop_request(node, at)?;
+        let summary =
+            format!("A step stopped the cluster service on {} at {}.", self.name(node), request.at);
+        self.event(node, "cluster.service-stopped", summary)
     }
 
     /// Reports that `node` has challenged for the quorum disk under timers that never let a
@@ -253,20 +276,12 @@ impl Case<'_, '_> {
     pub(super) fn departure(&mut self, event: NodeEvent) -> Option<Reported> {
         let NodeEvent { node, at, .. } = event;
         let name = self.name(node);
-        let by_step = |verb, at| format!("A step {verb} the cluster service on {name} at {at}.");
         match event.exit() {
             Some(ExitReason::Halted(why)) => self.at(at, |case| case.halt(event, why)),
-            Some(ExitReason::Stopped) => {
-                // The service first hands its groups over, which may take long.
-                let earlier = self.observed.events().up_to(event);
-                let mut run =
-                    earlier.on(node).rev().take_while(|own| own.kind != NodeEventKind::Service(Up));
-                let began = run.find(|own| own.is(ClusterObservation::StopBegan));
-                let summary = by_step("stopped", began.map_or(at, |began| began.at));
-                self.event(node, "cluster.service-stopped", summary)
-            }
+            Some(ExitReason::Stopped) => self.stopped_by_step(node, at),
             Some(ExitReason::Killed) => {
-                self.event(node, "cluster.service-stopped", by_step("killed", at))
+                let summary = format!("A step killed the cluster service on {name} at {at}.");
+                self.event(node, "cluster.service-stopped", summary)
             }
             Some(ExitReason::Crashed) => {
                 let question = CrashedService::new(self.plan.host(node), SERVICE, (at, at));
@@ -284,6 +299,9 @@ impl Case<'_, '_> {
     /// Explains the graceful stop that `began`.
     pub(super) fn graceful_stop(&mut self, began: NodeEvent) -> Option<Reported> {
         let node = began.node;
+        if self.stopped_by_step(node, began.at).is_some() {
+            return Some(Reported);
+        }
         let mut later = self.observed.events().on(node).filter(|event| event.index > began.index);
         match later.find(|event| event.ends_service()) {
             Some(end) => self.departure(end),
@@ -301,16 +319,14 @@ impl Case<'_, '_> {
     /// Explains the stop or pause of a host that `event` reports or precedes.
     fn host_outage(&mut self, event: NodeEvent) -> Option<Reported> {
         let node = event.node;
-        let mut later = self.observed.events().on(node).skip_while(|own| own.index < event.index);
-        let Some(start) = later.find(|own| own.is_departure() && !own.ends_service()) else {
+        let host = self.plan.host(node);
+        let later =
+            self.inquiry.view.hosts.outages_of(host).take_while(|outage| event.at <= outage.from);
+        let Some(outage) = later.last() else {
             let summary = format!("{} is going down at {}.", self.name(node), event.at);
             return self.event(node, "cluster.node-down", summary);
         };
-        let stop = if let NodeEventKind::Stopped(how) = start.kind { Some(how) } else { None };
-        let end =
-            later.find(|own| matches!(own.kind, NodeEventKind::Booted | NodeEventKind::Resumed));
-        let outage = HostOutage { from: start.at, until: end.map(|end| end.at), stop };
-        self.inquiry.ask(&HostStopped(self.plan.host(node), outage)).map(|_| Reported)
+        self.inquiry.ask(&HostStopped(host, outage)).map(|_| Reported)
     }
 
     /// Explains why the cluster service halted in `event`.

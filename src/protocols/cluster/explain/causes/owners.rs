@@ -13,7 +13,7 @@ use crate::keys::grammar::{GroupKeys, ResourceKeys};
 use crate::machines::config::{Failback, ResourceConfig, RestartAction};
 use crate::machines::io::{ClusterObservation, Inaction, MoveReason};
 use crate::machines::membership::HeartbeatTiming;
-use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId};
+use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 
 impl Case<'_, '_> {
@@ -314,8 +314,7 @@ impl Case<'_, '_> {
             Some(ClusterObservation::Silent(lost)) => lost.contains(former.node),
             _ => false,
         };
-        let missed = tenure.clone().rfind(is_missed).map(|event| event.at);
-        let departure = tenure.rfind(|event| event.node == former.node && event.is_departure());
+        let missed = tenure.rfind(is_missed).map(|event| event.at);
         let timing = HeartbeatTiming::slowest(&self.plan.config, former.node);
         match timing.filter(|_| missed.is_some()) {
             Some(HeartbeatTiming { delay, threshold, scope }) => {
@@ -333,13 +332,7 @@ impl Case<'_, '_> {
                 format!("{took}, because {name} had left the cluster."),
             ),
         };
-        // An earlier pause may have gone unnoticed.
-        let at = missed.unwrap_or(new.since);
-        let was_running = self.observed.stages.at(former.node, at).stage().sends_heartbeats();
-        match departure.filter(|_| !was_running) {
-            Some(event) => self.departure(event),
-            None => self.at(at, |case| case.lost_routes(new.node, NodeSet::only(former.node), at)),
-        };
+        self.silence(new.node, former.node, missed.unwrap_or(new.since));
         Some(Reported)
     }
 

@@ -27,6 +27,7 @@ use winstorm_base::figures::abbreviate_list;
 use winstorm_language::document::quoted;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting};
 use winstorm_scenario::{Port, Suspect, Unreachable};
+use winstorm_sim::HostId;
 
 /// A count of the votes of one view.
 #[derive(Copy, Clone)]
@@ -87,7 +88,9 @@ impl Case<'_, '_> {
                  cluster, but has no vote until then.",
                 self.name(node)
             );
-            return self.event(node, "cluster.no-database", summary);
+            self.event(node, "cluster.no-database", summary);
+            self.name_wipe(self.plan.host(node), event.at);
+            return Some(Reported);
         }
         let why = match event.kind.observed() {
             Some(FormingFailed(
@@ -125,6 +128,16 @@ impl Case<'_, '_> {
             }
         };
         self.absent_voters(node, count)
+    }
+
+    /// Attributes the last cause to the fault that wiped `host` last, if that was by the time `at`.
+    fn name_wipe(&mut self, host: HostId, at: SimTime) {
+        let wiped = self.inquiry.view.hosts.latest_wipe(host).filter(|&wiped| wiped <= at);
+        let mut faults = self.inquiry.faults();
+        let fault = faults.rfind(|fault| {
+            Some(fault.from) == wiped && fault.prevents_boot && fault.hosts.contains(&host)
+        });
+        self.inquiry.attribute_last_cause(fault);
     }
 
     /// Returns `true` if `event` is the start of a failover cluster's service that has found no database.
@@ -199,7 +212,9 @@ impl Case<'_, '_> {
                 "{witness} lost its file at {wiped}, and has no vote until a cluster with quorum \
                  writes a new one."
             );
-            return self.event(node, "cluster.witness-empty", summary);
+            self.event(node, "cluster.witness-empty", summary);
+            self.name_wipe(server.host, event.at);
+            return Some(Reported);
         }
         if self.inquiry.has_cause(&question) {
             self.event(

@@ -13,7 +13,7 @@ use std::cmp::Reverse;
 use std::ops::Range;
 use winstorm_base::{SimTime, SortedMap};
 
-/// What an owner does with a resource. Of two activities that fit equally, the greater one is on the path.
+/// The activity of an owner on a resource. Of two that fit equally, the greater one is on the path.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum Activity {
     /// The registry keys are restored, after which the resource starts.
@@ -28,7 +28,7 @@ pub(super) enum Activity {
     Saving,
 }
 
-/// One activity on one resource.
+/// A period of one activity on one resource.
 #[derive(Copy, Clone, Debug)]
 pub(super) struct Work {
     pub resource: ResourceId,

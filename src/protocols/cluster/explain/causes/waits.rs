@@ -3,15 +3,17 @@
 
 use super::case::{Case, Reported};
 use super::resources::{Activity, Work};
-use crate::history::{Holdup, NodeEvent, Readiness, describe_give_up, describe_inaction};
+use crate::history::{
+    FORMING_TIME_MAX, Holdup, NodeEvent, Readiness, describe_give_up, describe_inaction,
+};
 use crate::host::current::resource;
 use crate::host::events::ExitReason;
 use crate::keys::grammar::{AvailabilityKeys, ClusterKeys, PropertyKeys, ResourceKeys};
 use crate::machines::config::ResourceKind;
-use crate::machines::io::{ClusterObservation, FailureReason};
+use crate::machines::io::{ClusterObservation, FailureReason, HaltReason};
 use crate::machines::membership::{HeartbeatTiming, RouteScope};
 use crate::machines::profile::ClusterProfile;
-use crate::machines::wire::{GroupId, NodeId, ResourceId};
+use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId};
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::tables::ServiceKeys;
@@ -19,11 +21,10 @@ use winstorm_scenario::metrics::{Cause, CauseKind};
 use winstorm_scenario::{Suspect, amounts};
 use winstorm_sim::HostId;
 
-/// The time beyond which a regroup or a handover has been held up by more than its own timers, in stage
-/// timeouts of the regroup.
+/// The time beyond which a regroup has been held up by more than its own timers, in stage timeouts.
 const REGROUP_TIMEOUTS: u64 = 2;
-/// The time in which a node that has found no cluster wins the quorum and forms one, with the default timers.
-const FORMING_TIME_MAX: SimDuration = SimDuration::from_secs(20);
+/// The time beyond which a handover, or an arbitration after its delay, has been held up by something.
+const UPDATES_TIME_MAX: SimDuration = SimDuration::from_secs(5);
 /// The time beyond which the reading or writing of a checkpoint has been held up by something.
 const CHECKPOINT_TIME_MAX: SimDuration = SimDuration::from_secs(1);
 
@@ -34,7 +35,7 @@ pub(super) const IMPAIRED: &str = "Too many packets are lost or late.";
 #[derive(Clone, Debug)]
 pub(super) struct Part {
     pub group: GroupId,
-    /// One of the hosts that have the outage, if the scenario names any.
+    /// A host that has the outage, if the scenario names any.
     pub client: Option<HostId>,
     pub period: Range<SimTime>,
     pub holdup: Holdup,
@@ -207,6 +208,9 @@ impl Case<'_, '_> {
                     Reason::new(node, "cluster.service-stopped", format!("{service} is stopped"))
                 }
             },
+            Readiness::Booted if self.stop_request(node, period.start).is_some() => {
+                Reason::new(node, "cluster.service-stopped", format!("{service} is stopped"))
+            }
             Readiness::Booted => {
                 let delay = amounts::drawn(self.plan.starts_after);
                 let clause =
@@ -294,6 +298,13 @@ impl Case<'_, '_> {
                 (P::QUORUM_ARBITRATION_TIME_MAX, profile.quorum_arbitration_time_max);
             let clause = format!("{name} tries to use the witness, for up to {limit} (`{key}`)");
             (clause, vec![self.timer(key, limit, "90s")])
+        } else if self.is_arbitration_stalled(period) {
+            (
+                format!(
+                    "{name} claims the vote of the witness, for longer than its timers explain"
+                ),
+                Vec::new(),
+            )
         } else if is_challenge {
             let (key, wait, remedy) = match config.witness_disk() {
                 // The owner of a disk must have the time to renew its reservation.
@@ -308,6 +319,14 @@ impl Case<'_, '_> {
             (format!("{name} claims the vote of the witness"), Vec::new())
         };
         Reason::new(arbiter, "cluster.slow-arbitration", clause).governed_by(suspects)
+    }
+
+    /// Returns `true` if `period` is too long for an arbitration in a failover cluster.
+    pub(super) fn is_arbitration_stalled(&self, period: &Range<SimTime>) -> bool {
+        let profile = &self.plan.config.profile;
+        let delay = profile.data_disk_wait.max(profile.arbitration_delay);
+        self.plan.config.is_failover_cluster()
+            && period.end.since(period.start) > delay + UPDATES_TIME_MAX
     }
 
     /// Returns the reason that `owner` has not noticed the exit of a service.
@@ -495,6 +514,7 @@ impl Case<'_, '_> {
         // The events at the end of a part belong to the next one.
         let last = if end == self.now { end } else { SimTime(end.0 - 1) };
         let timers = self.plan.config.profile.regroup_stage_timeout * REGROUP_TIMEOUTS;
+        let all = self.plan.config.node_ids().collect();
         match (part.holdup, part.work) {
             (_, Some(work)) => self.cause_behind_work(work, &part.period),
             // After a halt, the reason for that says more than the delay of the restart.
@@ -504,8 +524,13 @@ impl Case<'_, '_> {
             {
                 None
             }
-            (Holdup::Node(_, Readiness::Down), _) => {
-                self.at(last, |case| case.missing_members(&[]))
+            (Holdup::Node(node, Readiness::Down), _) => {
+                let nodes = self.down_apart_from(node, &part.period);
+                // A running node says only why it needs the one for which it waits.
+                let formation = self.observed.stages.next_formation(end);
+                let is_awaited = formation.is_some_and(|formation| formation.awaited.0 == node);
+                let awaited = is_awaited.then(|| self.at(last, |case| case.unavailable(node)));
+                self.at(last, |case| case.missing_members(&nodes)).or(awaited.flatten())
             }
             (Holdup::Node(node, Readiness::Paused), _) => {
                 let first = self.inquiry.causes_mut().len();
@@ -513,28 +538,54 @@ impl Case<'_, '_> {
                 self.failed_takeover(node, &part.period, first);
                 reported
             }
+            (Holdup::Node(node, Readiness::Exited), _)
+                if self.stop_request(node, last).is_some() =>
+            {
+                let reported = self.at(last, |case| case.kept_from_joining(node));
+                // The halt of another node says why the cluster cannot do without this one.
+                let mut during = self.history.until(last).since(start);
+                during
+                    .find(|event| event.is_halt() && event.node != node)
+                    .and_then(|halt| self.departure(halt))
+                    .or(reported)
+            }
             // By the end of the wait, the obstacle is gone.
             (Holdup::Node(node, Readiness::Joining), _)
                 if end < self.now && self.is_kept_out_for(&part.period) =>
             {
                 self.at(SimTime(end.0 - FORMING_TIME_MAX.0), |case| case.kept_from_joining(node))
             }
+            // Nothing has been in the way of a node that goes on after the usual time.
+            (Holdup::Node(node, Readiness::Joining), _)
+                if end < self.now
+                    && self.observed.stages.at(node, end).stage() >= Readiness::Joining =>
+            {
+                None
+            }
             (Holdup::Node(node, Readiness::Exited | Readiness::Booted | Readiness::Joining), _) => {
                 self.at(last, |case| case.kept_from_joining(node))
             }
             (Holdup::Node(_, Readiness::Arbitrating(arbiter)), _) => {
-                self.failed_arbitration(arbiter, &part.period)
+                let reported = self.failed_arbitration(arbiter, &part.period);
+                if reported.is_some() || !self.is_arbitration_stalled(&part.period) {
+                    return reported;
+                }
+                let effect =
+                    format!("{} waits for a disk while it claims the witness", self.name(arbiter));
+                self.slow_disks(arbiter, &part.period, NodeSet::only(arbiter), &effect)
             }
-            (Holdup::Node(node, Readiness::Regrouping) | Holdup::Handover(node), _)
-                if end.since(start) > timers =>
-            {
-                self.slow_disks(node, &part.period, true, "The members wait for their disks")
+            (Holdup::Node(node, Readiness::Regrouping), _) if end.since(start) > timers => {
+                self.slow_disks(node, &part.period, all, "The members wait for their disks")
+            }
+            (Holdup::Handover(node), _) if end.since(start) > UPDATES_TIME_MAX => {
+                self.slow_disks(node, &part.period, all, "The members wait for their disks")
             }
             (Holdup::Unreachable(node), _) => {
                 let first = self.inquiry.causes_mut().len();
                 // Faults may follow each other.
                 self.cut_off(node, part.client, start, "");
                 self.cut_off(node, part.client, last, "");
+                self.inquiry.causes_mut().pop_if(|cause| cause.fault.is_none());
                 self.failed_takeover(node, &part.period, first);
                 Some(Reported)
             }
@@ -562,9 +613,10 @@ impl Case<'_, '_> {
                     "{} waits for its registry checkpoint",
                     self.resource_name(work.resource)
                 );
-                let has_local_quorum = self.plan.config.quorum_disk().is_none();
-                self.slow_disks(work.start.node, period, has_local_quorum, &effect)
-                    .or_else(|| self.lost_quorum_owner(work.start.node, period))
+                let config = &self.plan.config;
+                let with_copy =
+                    config.node_ids().filter(|_| config.quorum_disk().is_none()).collect();
+                self.slow_disks(work.start.node, period, with_copy, &effect)
             }
             _ => None,
         }
@@ -574,7 +626,24 @@ impl Case<'_, '_> {
     /// from the index `first` on say what is wrong with the owner. A halt for other faults is a coincidence.
     fn failed_takeover(&mut self, owner: NodeId, period: &Range<SimTime>, first: usize) {
         let mut during = self.history.until(period.end).since(period.start);
-        let Some(halt) = during.find(|event| event.is_halt() && event.node != owner) else {
+        // The period may begin with the halt.
+        let before = SimTime(period.start.0.saturating_sub(1));
+        let was_rival =
+            |node| node != owner && self.observed.stages.at(node, before).stage().is_active();
+        // A pruned node that no client can reach either would have been of no use. One that has lost a vote
+        // may be unreachable for that very reason, because an assumed client goes with the quorum.
+        let is_of_use = |halt: &NodeEvent| {
+            if halt.exit() != Some(ExitReason::Halted(HaltReason::Pruned)) {
+                return true;
+            }
+            let periods = self.inquiry.view.hosts.unreachable_periods(self.plan.host(halt.node));
+            !periods
+                .iter()
+                .any(|&(from, until)| from < halt.at && until.is_none_or(|until| halt.at <= until))
+        };
+        let Some(halt) =
+            during.find(|event| event.is_halt() && was_rival(event.node) && is_of_use(event))
+        else {
             return;
         };
         let known = self.inquiry.causes_mut().len();
@@ -589,32 +658,87 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Reports the departure that made `node` regroup during `period`, while it waited for the quorum.
-    fn lost_quorum_owner(&mut self, node: NodeId, period: &Range<SimTime>) -> Option<Reported> {
-        let mut during = self.history.until(period.end).since(period.start);
-        let regroup = during
-            .find(|event| event.node == node && event.is(ClusterObservation::RegroupBegan))?;
-        let mut earlier = self.history.up_to(regroup).events();
-        let departure = earlier.rfind(|event| event.is_departure() && event.node != node)?;
-        self.departure(departure)
+    /// Returns a member, the nodes whose loss it had to deal with during `part`, and when it did so.
+    pub(super) fn lost_members(&self, part: &Part) -> Option<(NodeId, NodeSet, Range<SimTime>)> {
+        let Range { start, end } = part.period;
+        let (node, earliest) = match (part.holdup, part.work.map(|work| work.activity)) {
+            (Holdup::Detection { by, of }, _) => {
+                return Some((by, NodeSet::only(of), start..start));
+            }
+            (Holdup::Node(node, Readiness::Regrouping | Readiness::Arbitrating(_)), _) => {
+                (node, SimTime::ZERO)
+            }
+            // The quorum cannot be used during a regroup.
+            (Holdup::Resources(node), Some(Activity::Restoring | Activity::Saving)) => {
+                (node, start)
+            }
+            _ => return None,
+        };
+        let mut earlier = self.history.until(SimTime(end.0 - 1)).since(earliest);
+        let regroup = earlier
+            .rfind(|event| event.node == node && event.is(ClusterObservation::RegroupBegan))?;
+        let mut later = self.observed.events().on(node).filter(|event| event.index > regroup.index);
+        let next = later.find(|event| {
+            event.ends_service()
+                || matches!(event.kind.observed(), Some(ClusterObservation::Members(_)))
+        })?;
+        let ClusterObservation::Members(left) = next.kind.observed()? else { return None };
+        let before = self.observed.stages.at(node, SimTime(regroup.at.0 - 1)).view;
+        Some((node, before.without(left), regroup.at..next.at))
     }
 
-    /// Reports the faults that slowed the quorum or witness disk in the middle of `period`, and with
-    /// `or_local` those on the nodes' own disks. `effect` is a sentence without a period.
+    /// Returns `node`, and the nodes that no fault kept off together with it until it booted at the end of
+    /// `period`. Any further fault on the others has cost no time.
+    fn down_apart_from(&self, node: NodeId, period: &Range<SimTime>) -> Vec<NodeId> {
+        let host = self.plan.host(node);
+        let since = SimTime(
+            period
+                .end
+                .0
+                .saturating_sub(self.inquiry.view.plan.group_of(host).boot_takes.high.0 + 1),
+        );
+        let mut nodes = Vec::from_iter(self.plan.config.node_ids());
+        // A cluster that has waited for `node` has done without those that did not take part.
+        let formation = self.observed.stages.next_formation(period.end);
+        if let Some(formation) = formation.filter(|formation| formation.awaited.0 == node) {
+            nodes.retain(|&other| formation.nodes.contains(other));
+        }
+        for fault in self.inquiry.faults() {
+            if fault.prevents_boot
+                && fault.overlaps(since, period.end)
+                && fault.hosts.contains(&host)
+            {
+                nodes.retain(|&other| {
+                    other == node || !fault.hosts.contains(&self.plan.host(other))
+                });
+            }
+        }
+        nodes
+    }
+
+    /// Returns the labels of the network faults that ended just before `period` did, which may have waited
+    /// for that.
+    pub(super) fn faults_that_end(&self, period: &Range<SimTime>) -> Vec<String> {
+        let since = period.start.max(SimTime(period.end.0.saturating_sub(FORMING_TIME_MAX.0)));
+        let ending = self.inquiry.faults().filter(|fault| {
+            fault.acts_on_network()
+                && fault.until.is_some_and(|until| (since..=period.end).contains(&until))
+        });
+        ending.map(|fault| fault.label().into()).collect()
+    }
+
+    /// Reports the faults that slowed the quorum or witness disk, or the own disks of `nodes`, in the
+    /// middle of `period`. `effect` is a sentence without a period.
     fn slow_disks(
         &mut self,
         node: NodeId,
         period: &Range<SimTime>,
-        or_local: bool,
+        nodes: NodeSet,
         effect: &str,
     ) -> Option<Reported> {
         let middle = period.start + period.end.since(period.start) / 2;
         let shared = self.plan.config.quorum_disk().or(self.plan.config.witness_disk());
-        let faults = Vec::from_iter(self.inquiry.faults().filter(|fault| {
-            let is_local = fault.hosts.iter().any(|host| self.plan.hosts.contains(host));
-            let matters = self.is_on_disk(fault, shared) || or_local && is_local;
-            matters && fault.overlaps(middle, middle) && fault.has_impaired_disk()
-        }));
+        let faults = self.disk_faults(middle, nodes, shared);
         if faults.is_empty() {
             return None;
         }

@@ -137,9 +137,25 @@ pub(crate) fn resilience(plan: &Plan) -> Resilience {
         all.maintenance.extend(cluster.hosts.iter().map(|&host| maintenance(plan, cluster, host)));
         all.remedies.extend(remedies::remedies(plan, cluster));
         all.safeguards.extend(safeguards(cluster));
+        all.margins.extend(margins(cluster));
         all.risks.extend(risks_of(&cluster.switches));
         all.defects.extend(paused_nodes(plan, cluster));
         all.application_failures.extend(application_failures(plan, cluster));
+    }
+    all
+}
+
+/// Returns the [margins](Resilience::margins) of `cluster`.
+fn margins(ClusterPlan { name, config, .. }: &ClusterPlan) -> Vec<(String, SimDuration)> {
+    let mut all = vec![(
+        format!("the quarantine of a node that keeps leaving cluster {name}"),
+        config.profile.quarantine_duration,
+    )];
+    for timing in HeartbeatTiming::of_each_scope(config) {
+        all.push((
+            format!("the interruption that causes a failover in cluster {name}"),
+            timing.timeout(),
+        ));
     }
     all
 }
@@ -158,6 +174,10 @@ fn safeguards(cluster: &ClusterPlan) -> Vec<String> {
         if network.is_internal() {
             all.push(format!("heartbeat network of {name}"));
         }
+    }
+    // A group without its clients would only seem to serve them better.
+    for (group, clients) in config.groups.iter().zip(&cluster.listed_clients) {
+        all.extend(clients.iter().map(|_| format!("client of {name}/{}", group.name)));
     }
     for resource in &config.resources {
         all.push(format!("resource of {name}"));

@@ -87,6 +87,12 @@ impl HeartbeatTiming {
         routes.to(peer).map(|id| routes.all[id].timing).max_by_key(|timing| timing.timeout())
     }
 
+    /// Returns the timings within a subnet, between subnets and between sites.
+    pub(crate) fn of_each_scope(config: &ClusterConfig) -> [HeartbeatTiming; 3] {
+        [(false, false), (true, false), (true, true)]
+            .map(|(subnets, sites)| Self::new(config, subnets, sites))
+    }
+
     /// Returns the time from the silence of `node` to its removal, if two stages of the regroup time out.
     pub(crate) fn removal_time(config: &ClusterConfig, node: NodeId) -> SimDuration {
         let detection = Self::slowest(config, node).map_or(SimDuration::ZERO, Self::timeout);

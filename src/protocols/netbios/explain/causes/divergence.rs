@@ -8,7 +8,7 @@ use super::conditions::Difference;
 use super::critical_path::MainWait;
 use super::replication::BarredReplica;
 use crate::history::phases::Phases;
-use crate::history::wins::details::{Availability, PullState, Wait};
+use crate::history::wins::details::{Availability, PullState, ServerDetails, Wait};
 use crate::keys::wins::plan::WinsPlanExt;
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
@@ -17,13 +17,13 @@ use winstorm_registry::services::wins::SERVICE;
 use winstorm_scenario::metrics::CauseKind::{Event, Timer};
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::{CauseRole, WaitReason};
-use winstorm_scenario::{CrashedService, Occurrence, Unreachable, amounts};
+use winstorm_scenario::{CrashedService, HostStopped, Occurrence, Unreachable, amounts};
 use winstorm_sim::HostId;
 
 /// The consequence of an outage.
 pub(super) const NO_AGREEMENT: &str = "A server that gives no answers agrees with no other.";
 
-/// What keeps the servers from agreeing.
+/// The obstacle that keeps the servers from agreeing.
 #[derive(Clone, PartialEq)]
 enum Delay {
     /// A server gives no answers.
@@ -40,7 +40,7 @@ enum Delay {
 
 type Delays = Phases<Option<Delay>>;
 
-impl<'i> Case<'_, 'i> {
+impl Case<'_, '_> {
     /// Reports why the servers took so long to agree after the fault with the metric label `label`.
     pub(super) fn slow_convergence(&mut self, label: &str) -> bool {
         let Some(history) = self.wins_history else { return false };
@@ -106,36 +106,30 @@ impl<'i> Case<'_, 'i> {
         let Some((part, _)) = parts.pop() else { return false };
         let (outage, availability) = past.availability.before(part.end);
         let node = self.node(server);
-        let (code, state) = match availability {
-            Availability::CutOff => {
-                let middle = SimTime(part.start.0.midpoint(part.end.0));
-                self.inquiry.cut_off(node, middle, "wins.server-cut-off", consequence);
-                return true;
-            }
-            _ if outage.end == SimTime::MAX => return self.server_down(server, consequence),
-            Availability::Paused => ("host.paused", "was paused"),
-            _ => ("wins.service-stopped", "did not run"),
-        };
+        if *availability == Availability::CutOff {
+            let middle = SimTime(part.start.0.midpoint(part.end.0));
+            self.inquiry.cut_off(node, middle, "wins.server-cut-off", consequence);
+            return true;
+        }
+        if outage.end == SimTime::MAX {
+            return self.server_down(server, consequence);
+        }
         if self.ask(&CrashedService::new(node, SERVICE, (part.start, part.end)), consequence) {
             return true;
         }
-        let fault = self.fault_that_stopped(server, &part);
-        let by = fault.map(|fault| {
-            let boot = self.plan.group_of(node).boot_takes.high;
-            let outlasts_fault = fault.until.is_some_and(|until| until + boot < part.end);
-            let lead = if outlasts_fault { "for a time because" } else { "because" };
-            format!(", {lead} of {}", self.inquiry.describe_fault(fault))
-        });
+        let last = SimTime(part.end.0 - 1);
+        for &host in self.plan.server_hosts(&server) {
+            if let Some(stop) = self.inquiry.view.hosts.outage_within(host, (part.start, last)) {
+                return self.ask(&HostStopped(host, stop), consequence);
+            }
+        }
         let summary = format!(
-            "WINS {state} on {} from {} to {}{}. {consequence}",
+            "WINS did not run on {} from {} to {}. {consequence}",
             self.plan.server_name(server),
             clock(outage.start),
-            clock(outage.end),
-            by.unwrap_or_default()
+            clock(outage.end)
         );
-        self.inquiry.stopped(node, Event, code, summary.trim_end().into()).fault =
-            fault.map(|fault| fault.label().into());
-        true
+        self.report(reason(node, Event, "wins.service-stopped", summary.trim_end().into()))
     }
 
     fn divergences(&self) -> Vec<Period> {
@@ -153,7 +147,7 @@ impl<'i> Case<'_, 'i> {
         periods: &[Period],
         fault: Option<&Occurrence>,
     ) -> bool {
-        let main = self.divergence_path(subject, periods, true);
+        let (main, delays) = self.divergence_path(subject, periods, true);
         if main.is_empty() {
             // The fault alone is no mechanism.
             let servers = Vec::from_iter(self.plan.wins_servers());
@@ -164,42 +158,85 @@ impl<'i> Case<'_, 'i> {
             self.inquiry.role = Some(role);
             self.report_divergence(delay, period);
         }
-        if let Some(fault) = fault.filter(|fault| self.has_disturbed_servers(fault)) {
-            let hit = fault.hosts.iter().chain(&fault.cut_off).copied();
-            let mut servers = hit.filter(|&host| self.plan.server_on(host).is_some());
-            let host = servers.next().or(self.plan.wins_servers().next());
-            let summary =
-                format!("The servers disagreed after {}.", self.inquiry.describe_fault(fault));
-            self.inquiry.role = Some(CauseRole::Trigger);
-            let host = host.expect("servers have disagreed");
-            self.inquiry.stopped(host, Event, "wins.replication-disturbed", summary).fault =
-                Some(fault.label().into());
+        let longest = periods.iter().max_by_key(|&&period| self.length_of(period));
+        let &(start, _) = longest.expect("waits have a period");
+        let instant = start..start + SimDuration(1);
+        self.inquiry.role = Some(CauseRole::Trigger);
+        match (delays.before(instant.end), fault.filter(|fault| self.has_disturbed_servers(fault)))
+        {
+            ((_, &Some(Delay::Outage(server, _) | Delay::Start(server))), _) => {
+                self.was_out(server, instant, NO_AGREEMENT);
+            }
+            (_, Some(fault)) => self.disturbance(fault),
+            ((_, &Some(Delay::Pull(hop, _))), None) => _ = self.record_change(hop, fault),
+            _ => {}
         }
         true
     }
 
-    /// Returns `true` if `fault` has hit a server, or a pull has failed while it lasted.
-    fn has_disturbed_servers(&self, fault: &Occurrence) -> bool {
-        let period = fault.from..fault.until.unwrap_or(self.at).max(fault.from);
-        let mut pulls = self.pasts().flat_map(|(_, past)| past.pulls.values());
-        let has_failed = |pulls: &Phases<PullState>| {
-            pulls
-                .within(period.clone())
-                .iter()
-                .any(|(_, state)| matches!(state, PullState::Failed(_)))
-        };
-        let mut hit = fault.hosts.iter().chain(&fault.cut_off);
-        hit.any(|&host| self.plan.server_on(host).is_some()) || pulls.any(has_failed)
+    /// Reports that the servers disagreed after `fault`.
+    fn disturbance(&mut self, fault: &Occurrence) {
+        let hit = fault.hosts.iter().chain(&fault.cut_off).copied();
+        let mut servers = hit.filter(|&host| self.plan.server_on(host).is_some());
+        let host = servers.next().or(self.plan.wins_servers().next());
+        let host = host.expect("servers have disagreed");
+        let summary =
+            format!("The servers disagreed after {}.", self.inquiry.describe_fault(fault));
+        self.inquiry.stopped(host, Event, "wins.replication-disturbed", summary).fault =
+            Some(fault.label().into());
     }
 
-    /// Records the critical path of `subject`, and returns its main waits. The cause of a barrier is
-    /// reported here, with a role if `has_roles`.
+    /// Reports the change of the record that waited to make `hop`. `fault` is the one from whose end the
+    /// time counts, although it has disturbed no server.
+    fn record_change(&mut self, hop: Wait, fault: Option<&Occurrence>) -> Option<bool> {
+        let (owner, version) = self.past(hop.from)?.gained_at(hop.since)?;
+        let server = self.server_at(owner.0)?;
+        let (at, name) = self.past(server)?.assignment_of(owner, version)?;
+        let mut summary = format!(
+            "{} added or changed the record of {name} at {}.",
+            self.plan.server_name(server),
+            clock(at)
+        );
+        if let Some(fault) = fault {
+            summary += &format!(
+                " The time counts from the end of `{}`, which made no pull fail.",
+                fault.label()
+            );
+        }
+        Some(self.report(reason(server, Event, "wins.record-changed", summary)))
+    }
+
+    /// Returns `true` if `fault` has kept a server from answering, or can have made a pull fail.
+    fn has_disturbed_servers(&self, fault: &Occurrence) -> bool {
+        let period = fault.from..fault.until.unwrap_or(self.at).max(fault.from + SimDuration(1));
+        let hit = fault.hosts.iter().chain(&fault.cut_off);
+        let servers = Vec::from_iter(hit.filter_map(|&host| self.past(self.plan.server_on(host)?)));
+        let was_out = |past: &&ServerDetails| {
+            past.availability
+                .within(period.clone())
+                .iter()
+                .any(|(_, own)| **own != Availability::Serving)
+        };
+        let is_new_failure = |state: PullState| match state {
+            PullState::Failed(failure) => failure.at >= period.start,
+            PullState::Idle | PullState::Running => false,
+        };
+        let has_failed = |pulls: &Phases<PullState>| {
+            pulls.within(period.clone()).iter().any(|&(_, &state)| is_new_failure(state))
+        };
+        let mut pulls = self.pasts().flat_map(|(_, past)| past.pulls.values());
+        servers.iter().any(was_out)
+            || (fault.acts_on_network() || !servers.is_empty()) && pulls.any(has_failed)
+    }
+
+    /// Records the critical path of `subject`, and returns its main waits and all its delays. The cause of a
+    /// barrier is reported here, with a role if `has_roles`.
     fn divergence_path(
         &mut self,
         subject: &str,
         periods: &[Period],
         has_roles: bool,
-    ) -> Vec<MainWait<Delay>> {
+    ) -> (Vec<MainWait<Delay>>, Delays) {
         let mut delays = Delays::default();
         for &(from, until) in periods {
             let mut end = until.unwrap_or(self.at);
@@ -213,7 +250,7 @@ impl<'i> Case<'_, 'i> {
             }
             self.follow_back(from..end, &hops, &mut delays);
         }
-        self.record_path(subject.into(), periods, &delays, Self::divergence_wait)
+        (self.record_path(subject.into(), periods, &delays, Self::divergence_wait), delays)
     }
 
     /// Returns the hops that records completed after the start of `period`, up to and including its end.
@@ -332,7 +369,29 @@ impl<'i> Case<'_, 'i> {
                 self.set_outages(hop.from, part, delays);
             }
         }
+        self.set_other_pulls(hop, &period, delays);
         self.set_outages(hop.to, period, delays);
+    }
+
+    /// Sets the `delays` for the times in `period` at which the pull for `hop` waited in vain for another
+    /// partner. A server asks all its partners before it fetches any records.
+    fn set_other_pulls(&self, hop: Wait, period: &Range<SimTime>, delays: &mut Delays) {
+        let Some(past) = self.past(hop.to) else { return };
+        let Some(own) = past.pulls.get(&self.plan.server_address(hop.from)) else { return };
+        for (&address, pulls) in &past.pulls {
+            let Some(from) = self.server_at(address).filter(|&from| from != hop.from) else {
+                continue;
+            };
+            for (part, &state) in pulls.within(period.clone()) {
+                let (_, next) = pulls.before(part.end + SimDuration(1));
+                let is_shared =
+                    own.within(part.clone()).iter().all(|(_, own)| **own == PullState::Running);
+                if state == PullState::Running && matches!(next, PullState::Failed(_)) && is_shared
+                {
+                    delays.set(part, Some(Delay::Pull(Wait { from, ..hop }, state)));
+                }
+            }
+        }
     }
 
     /// Sets the `delays` for the times in `period` at which `server` gave no answers.
@@ -347,17 +406,27 @@ impl<'i> Case<'_, 'i> {
             let (outage, _) = phases.before(part.end);
             if availability == Availability::Stopped
                 && self.plan.wins_cluster(server).is_none()
-                && let Some(up) = self.past(server).and_then(|past| past.boot_within(&outage))
-                && let Some(fault) = self.fault_that_stopped(server, &(outage.start..up))
-                && let Some(repaired) = fault.until.filter(|&until| until <= up)
+                && let Some(boot) = self.last_boot(server, &outage)
             {
-                // A step may have kept the host off after the fault.
-                let booting =
-                    SimTime(up.0.saturating_sub(self.plan.group_of(server).boot_takes.high.0));
-                let start = repaired.max(booting).max(part.start);
-                delays.set(start..up.min(part.end), Some(Delay::Start(server)));
+                let booting = boot.start.max(part.start)..boot.end.min(part.end);
+                delays.set(booting, Some(Delay::Start(server)));
             }
         }
+    }
+
+    /// Returns the period in which the host of `server` last booted during `outage`, if it did.
+    fn last_boot(&self, server: HostId, outage: &Range<SimTime>) -> Option<Range<SimTime>> {
+        let mut stops = self.inquiry.view.hosts.outages_of(server).filter(|own| own.stop.is_some());
+        let (down, up) =
+            stops.find_map(|stop| Some((stop.from, stop.until.filter(|&up| up <= outage.end)?)))?;
+        let longest = self.plan.group_of(server).boot_takes.high;
+        let keeping = self
+            .inquiry
+            .faults()
+            .filter(|fault| fault.prevents_boot && fault.hosts.contains(&server));
+        let repairs = keeping.filter_map(|fault| fault.until).filter(|&until| until <= up);
+        let start = repairs.fold(down.max(SimTime(up.0.saturating_sub(longest.0))), SimTime::max);
+        (outage.start < up).then_some(start..up)
     }
 
     fn divergence_wait(&self, delay: &Delay, period: Range<SimTime>) -> WaitReason {
@@ -387,7 +456,10 @@ impl<'i> Case<'_, 'i> {
     fn report_divergence(&mut self, delay: Delay, period: Range<SimTime>) -> bool {
         match delay {
             Delay::Outage(server, _) => self.was_out(server, period, NO_AGREEMENT),
-            Delay::Start(server) => self.report(self.start_reason(server, period)),
+            Delay::Start(server) => {
+                self.report(self.start_reason(server, period.clone()));
+                self.was_out(server, period, NO_AGREEMENT)
+            }
             Delay::Pull(hop, state) => {
                 let wait = self.cut_at(hop, period.end);
                 match state {
@@ -411,8 +483,7 @@ impl<'i> Case<'_, 'i> {
             Delay::Barrier(_) => true,
             Delay::BriefAgreement => {
                 let summary = format!(
-                    "The servers agreed from {}, but a record changed at {}. So short an agreement \
-                     does not count.",
+                    "The servers agreed only from {} to {}. So short an agreement does not count.",
                     clock(period.start),
                     clock(period.end)
                 );
@@ -439,21 +510,5 @@ impl<'i> Case<'_, 'i> {
         let setting =
             self.setting(self.host_path(server, HostKeys::BOOT_TAKES), Some(&takes), None);
         reason(server, Event, "wins.started-late", summary).fix(setting, ["1s"])
-    }
-
-    /// Returns the fault that stopped or paused a host of `server` in `period`, and ended last.
-    fn fault_that_stopped(
-        &self,
-        server: HostId,
-        period: &Range<SimTime>,
-    ) -> Option<&'i Occurrence> {
-        let hosts = self.plan.server_hosts(&server);
-        let stopping = self.inquiry.faults().filter(|fault| {
-            fault.stops_hosts
-                && fault.from < period.end
-                && fault.until.is_none_or(|until| period.start <= until)
-                && fault.hosts.iter().any(|host| hosts.contains(host))
-        });
-        stopping.max_by_key(|fault| fault.until.unwrap_or(SimTime::MAX))
     }
 }

@@ -16,7 +16,7 @@ use winstorm_scenario::metrics::CauseKind::{Event, Timer};
 use winstorm_scenario::metrics::{CauseRole, WaitReason};
 use winstorm_sim::HostId;
 
-/// What holds up a failover.
+/// The obstacle that holds up a failover.
 #[derive(Copy, Clone, PartialEq)]
 enum Delay {
     /// A wait of the client that expired, or was cut short by the end of the failover.
@@ -42,7 +42,7 @@ impl Case<'_, '_> {
     pub(super) fn slow_failover(&mut self, metric: &str) -> bool {
         let mut all = self.history.failovers.so_far(self.at, self.world).into_iter();
         let Some(failover) =
-            all.find(|one| self.inquiry.is_failover_too_long(metric, one.from, one.until))
+            all.find(|one| self.inquiry.is_worst_failover(metric, one.from, one.until))
         else {
             return false;
         };

@@ -1,10 +1,12 @@
 //! The part of the NetBT clients in a survival table.
 
 use crate::keys::nbt::plan::NbtPlanExt;
+use crate::machines::nbt::RetryPolicy;
 use winstorm_language::document::quoted_list;
 use winstorm_scenario::{Plan, Resilience};
 
-/// Returns the step that empties the NetBIOS name caches of the users, for a survival table.
+/// Returns the step that empties the NetBIOS name caches of the users, for a survival table, and the
+/// time for which each group of them waits for a server.
 pub(crate) fn resilience(plan: &Plan) -> Resilience {
     let mut hosts = plan.users();
     hosts.retain(|&host| plan.nbt_of(host).is_some());
@@ -12,5 +14,16 @@ pub(crate) fn resilience(plan: &Plan) -> Resilience {
         return Resilience::default();
     }
     let names = quoted_list(hosts.iter().map(|&host| plan.name_of(host)));
-    Resilience { cache_flushes: vec![format!("reload_cache = {names}")], ..Resilience::default() }
+    let mut all = Resilience {
+        cache_flushes: vec![format!("reload_cache = {names}")],
+        ..Resilience::default()
+    };
+
+    let mut hosts = Vec::from_iter(hosts);
+    hosts.dedup_by_key(|host| plan.hosts[host.index()].group);
+    for nbt in hosts.into_iter().filter_map(|host| plan.nbt_of(host)) {
+        let subject = "the longest round trip with which a client can use a WINS server";
+        all.margins.push((subject.into(), RetryPolicy::ProgramQuery.total_wait(&nbt.profile)));
+    }
+    all
 }

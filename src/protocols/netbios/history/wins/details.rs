@@ -7,7 +7,6 @@ use crate::host::wins_events::WinsProtocolEvent;
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::wins::{Observation, Owner, RecordState, RequestKind, VersionId, WinsEvent};
 use std::net::Ipv4Addr;
-use std::ops::Range;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Recording;
 use winstorm_sim::{HostEvent, HostEventKind, HostId};
@@ -48,8 +47,6 @@ pub(crate) struct ServerDetails {
     /// Every stop of the service, in order.
     stops: Vec<Stop>,
     pub availability: Phases<Availability>,
-    /// The times at which the host of the server came up, in order.
-    boots: Vec<SimTime>,
     pub scavenged: Option<SimTime>,
     pub queue_full: Option<SimTime>,
     pub backlogs: Backlogs,
@@ -108,6 +105,8 @@ pub(crate) struct Advance {
     pub at: SimTime,
     /// The partner that sent the records, or `None` if the server assigned the version itself.
     pub partner: Option<Ipv4Addr>,
+    /// The name to which the server assigned the version, if it did.
+    name: Option<NetbiosName>,
 }
 
 /// A conflict that a stored record lost to a replica.
@@ -208,9 +207,21 @@ impl ServerDetails {
         }
     }
 
-    /// Returns the last time in `outage`, or at its end, at which the host of the server came up.
-    pub(crate) fn boot_within(&self, outage: &Range<SimTime>) -> Option<SimTime> {
-        self.boots.iter().copied().rfind(|&at| outage.start < at && at <= outage.end)
+    /// Returns a version that the server assigned or pulled at the time `at`, and its owner.
+    pub(crate) fn gained_at(&self, at: SimTime) -> Option<(Owner, VersionId)> {
+        self.versions.iter().find_map(|(&owner, advances)| {
+            Some((owner, advances.iter().find(|advance| advance.at == at)?.version))
+        })
+    }
+
+    /// Returns when the server, which is `owner`, assigned `version`, and to which name.
+    pub(crate) fn assignment_of(
+        &self,
+        owner: Owner,
+        version: VersionId,
+    ) -> Option<(SimTime, NetbiosName)> {
+        let advance = self.advance_to(owner, version)?;
+        Some((advance.at, advance.name?))
     }
 
     /// Returns since when `source` has had any version that this server, whose address is `own`, has yet
@@ -334,7 +345,6 @@ impl WinsDetails {
         let Some(server) = run.plan.server_on(host) else { return };
         let past = self.servers.entry(server).or_default();
         match (kind, own_event) {
-            (HostEventKind::Up, _) => past.boots.push(at),
             (HostEventKind::QueueFull, _) => past.queue_full = Some(at),
             (HostEventKind::Logged(entry), _) => past.logged = Some((at, entry.message)),
             (_, Some(WinsProtocolEvent::Up)) => {
@@ -380,17 +390,18 @@ impl WinsDetails {
                 past.backlogs.sample(Queue::Queries, host, run);
             }
             Observation::Answered { .. } => past.backlogs.sample(Queue::NameChanges, host, run),
-            Observation::VersionAssigned { owner, version, .. } => {
+            Observation::VersionAssigned { name, owner, version } => {
                 past.stored.insert(owner, version);
                 past.versions.entry(owner).or_default().push(Advance {
                     version,
                     at,
                     partner: None,
+                    name: Some(name),
                 });
             }
             Observation::CaughtUp { from, owner, version } => {
                 past.stored.insert(owner, version);
-                let advance = Advance { version, at, partner: Some(from) };
+                let advance = Advance { version, at, partner: Some(from), name: None };
                 past.versions.entry(owner).or_default().push(advance);
             }
             Observation::Scavenged { .. } => past.scavenged = Some(at),

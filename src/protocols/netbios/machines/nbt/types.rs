@@ -296,7 +296,7 @@ pub enum NbtOutput {
     /// The client begins a wait. It reports this only while no server has responded since an
     /// [`NbtOutput::ServerSilent`].
     Waiting {
-        /// What the client waits for.
+        /// The kind of the wait.
         wait: ClientWait,
         /// The time at which the wait expires.
         until: SimTime,
@@ -317,7 +317,7 @@ pub enum NbtOutput {
     Stopped,
 }
 
-/// What a client waits for while its servers are silent.
+/// The event for which a client waits while its servers are silent.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum ClientWait {
     /// The response to one try of a request.
