@@ -298,6 +298,34 @@ fn a_node_that_the_others_wait_for_is_named_beside_the_reason_that_they_need_it(
 }
 
 #[test]
+fn a_survivor_without_a_vote_is_why_the_group_waits_for_its_owner_to_boot() {
+    let fault = "fault=[{ at = '3min', lasts = '25s', power_cut = 'node-2' }]";
+    let why = why("no-witness", &["--set", fault, "--metric", "cluster.sql.downtime"]);
+    assert_contains(why.summary("cluster.odd-vote"), &["node-1 halted"]);
+}
+
+#[test]
+fn a_fault_that_began_the_outage_and_made_it_last_is_not_hidden_by_a_simultaneous_one() {
+    let faults = "fault=[\
+        { at = '3min', lasts = '1min', partition = ['node-1', 'node-2'] }, \
+        { at = '3min', lasts = '1s', power_cut = 'node-2' }]";
+    let file = file("no-witness");
+    let output =
+        expect_code(0, &["why", &file, "--set", faults, "--metric", "cluster.sql.downtime"]);
+    assert_contains(&output.stdout, &["00:03:15. This also began the outage."]);
+}
+
+#[test]
+fn trouble_with_the_witness_in_an_earlier_outage_is_not_blamed_for_a_later_one() {
+    let faults = "fault=[\
+        { at = '10min', lasts = '90s', partition = ['a', ['b', 'files']] }, \
+        { at = '20min', power_cut = 'b' }]";
+    let figure = "cluster.cluster-group.total_downtime";
+    let why = why("why-pause", &["--set", faults, "--set", "step=[]", "--metric", figure]);
+    assert!(!why.0["critical_path"].to_string().contains("quorum_arbitration_time_max"));
+}
+
+#[test]
 fn the_arbitration_with_which_a_node_forms_the_cluster_is_a_wait_of_its_own() {
     let faults = "fault=[\
         { at = '10min', power_cut = 'b' }, { at = '10min', lasts = '1min', power_cut = 'a' }]";

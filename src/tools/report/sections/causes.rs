@@ -19,11 +19,17 @@ pub(crate) fn describe(out: &mut Document, why: &Explanation, is_detailed: bool)
     if !shows_only_events && let Some(statement) = missing_mechanism(why) {
         out.paragraph(statement);
     }
-    let mut has_trigger = causes.iter().any(|cause| cause.role == Some(CauseRole::Trigger));
+    let triggers = causes.iter().filter(|cause| cause.role == Some(CauseRole::Trigger));
+    let mut said = Vec::from_iter(triggers.map(|cause| &cause.fault));
     for cause in causes {
-        let also =
-            if cause.is_also_trigger && !has_trigger { " This also began the outage." } else { "" };
-        has_trigger |= cause.is_also_trigger;
+        // It is said once of each fault that it began the outage.
+        let mut also = "";
+        if cause.is_also_trigger
+            && (said.is_empty() || cause.fault.is_some() && !said.contains(&&cause.fault))
+        {
+            also = " This also began the outage.";
+            said.push(&cause.fault);
+        }
         let summary = Paint::Strong.text(format!("{}{also}", cause.summary));
         match cause.role {
             Some(CauseRole::Trigger) => out.labelled("began it", summary),

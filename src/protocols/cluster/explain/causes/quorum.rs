@@ -13,8 +13,8 @@ use crate::keys::faults::Effect;
 use crate::keys::grammar::VotingKeys;
 use crate::machines::events::ClusterEvent;
 use crate::machines::io::ClusterObservation::{
-    ArbitrationBegan, ArbitrationEnded, FormingFailed, QuorumAchieved, QuorumForced, RegroupBegan,
-    VotesAssigned, VotesCounted, VotesKept,
+    ArbitrationBegan, ArbitrationEnded, FormingFailed, Joined, QuorumAchieved, QuorumForced,
+    RegroupBegan, VotesAssigned, VotesCounted, VotesKept,
 };
 use crate::machines::io::HaltReason;
 use crate::machines::profile::{ClusterProfile, ClusterVersion};
@@ -251,7 +251,9 @@ impl Case<'_, '_> {
         // The members take turns, and the failure of an attempt is logged only when that ends.
         let latest_first = self.history.until(period.end).events().rev();
         let mut without_quorum = latest_first.take_while(|event| {
-            began.at <= event.at || !matches!(event.kind.observed(), Some(QuorumAchieved { .. }))
+            let shows_quorum =
+                matches!(event.kind.observed(), Some(QuorumAchieved { .. } | Joined));
+            began.at <= event.at || !shows_quorum
         });
         without_quorum.find(|event| {
             let is_partner = self.observed.stages.at(arbiter, began.at).view.contains(event.node);

@@ -530,7 +530,15 @@ impl Case<'_, '_> {
                 let formation = self.observed.stages.next_formation(end);
                 let is_awaited = formation.is_some_and(|formation| formation.awaited.0 == node);
                 let awaited = is_awaited.then(|| self.at(last, |case| case.unavailable(node)));
-                self.at(last, |case| case.missing_members(&nodes)).or(awaited.flatten())
+                let reported = self.at(last, |case| case.missing_members(&nodes));
+                // A survivor that has halted for lack of votes would otherwise have taken over.
+                let lost_majority = Some(ExitReason::Halted(HaltReason::LostMajority));
+                let mut during = self.history.until(last).since(start);
+                during
+                    .find(|event| event.exit() == lost_majority && !nodes.contains(&event.node))
+                    .and_then(|halt| self.departure(halt))
+                    .or(reported)
+                    .or(awaited.flatten())
             }
             (Holdup::Node(node, Readiness::Paused), _) => {
                 let first = self.inquiry.causes_mut().len();
