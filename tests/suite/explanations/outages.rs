@@ -326,6 +326,23 @@ fn trouble_with_the_witness_in_an_earlier_outage_is_not_blamed_for_a_later_one()
 }
 
 #[test]
+fn taking_a_node_out_of_the_site_that_loses_power_is_no_fix() {
+    let fault = "fault=[{ at = '10min', lasts = '10min', power_cut = 'site main' }]";
+    let options =
+        ["--set", fault, "--set", "host.cloud.site='main'", "--metric", "cluster.sales.downtime"];
+    let why = why("rooms", &options);
+    assert!(!why.0.to_string().contains("prod.sites"), "{}", why.0["fix"]);
+}
+
+#[test]
+fn a_fix_that_causes_a_warning_names_the_danger() {
+    let fault = "fault=[{ at = '10min', power_cut = 'a' }]";
+    let figure = "cluster.sales.downtime";
+    let why = why("why-pause", &["--set", fault, "--set", "step=[]", "--metric", figure]);
+    assert_contains(&why.0["fix_caveats"].to_string(), &["can still accept writes"]);
+}
+
+#[test]
 fn the_arbitration_with_which_a_node_forms_the_cluster_is_a_wait_of_its_own() {
     let faults = "fault=[\
         { at = '10min', power_cut = 'b' }, { at = '10min', lasts = '1min', power_cut = 'a' }]";

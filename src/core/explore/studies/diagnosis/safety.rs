@@ -11,7 +11,7 @@ use winstorm_base::{ActorId, SortedMap, SortedSet};
 use winstorm_language::document::write_value;
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::{Caveat, CaveatKind};
-use winstorm_scenario::{Boot, Edit, Plan, keys_of};
+use winstorm_scenario::{Boot, Edit, FaultPlan, Plan, keys_of};
 
 /// The number of simulation events to spend on trying fixes against the single failures. One failure is
 /// reckoned as one replay of the failed run.
@@ -50,12 +50,14 @@ impl<'a> Safety<'a> {
     }
 
     /// Returns whether the plan `changed` has the same expectations, and no fewer safeguards of any kind.
-    /// Replacing one, such as a misspelled checkpoint or the wrong partner, takes nothing away.
+    /// Replacing one, such as a misspelled checkpoint or the wrong partner, takes nothing away. The
+    /// change must not merely [evade](evades_fault) a fault either.
     pub(super) fn is_kept_by(&self, changed: &Plan) -> bool {
         let expectations = |plan: &Plan| plan.source.get(ScenarioKeys::EXPECT).map(write_value);
         let left = safeguards(changed);
         expectations(self.diagnosis.plan) == expectations(changed)
             && self.safeguards.iter().all(|(kind, count)| left.get(kind) >= Some(count))
+            && !evades_fault(self.diagnosis.plan, changed)
     }
 
     /// Returns a caveat for each thing that only the plan `changed` forces.
@@ -74,7 +76,10 @@ impl<'a> Safety<'a> {
         let mut caveats = Vec::new();
         for note in &changed.notes {
             if self.diagnosis.plan.notes.iter().all(|known| known.message != note.message) {
-                let text = format!("the change causes a warning: {}", note.message);
+                let mut text = format!("the change causes a warning: {}", note.message);
+                for further in note.details.iter().chain(&note.hint) {
+                    text += &format!("; {further}");
+                }
                 caveats.push(caveat(CaveatKind::Integrity, text));
             }
         }
@@ -153,6 +158,27 @@ fn safeguards(plan: &Plan) -> SortedMap<String, usize> {
     }
     all.extend(contributions(plan).into_iter().flat_map(|plugin| plugin.safeguards));
     counts(all)
+}
+
+/// Returns whether the same fault misses a host in `changed` that it hits in `plan`, as when the host is no
+/// longer said to be in the site that loses power. The real host would still be hit.
+fn evades_fault(plan: &Plan, changed: &Plan) -> bool {
+    let targets = |plan: &Plan, fault: &FaultPlan| {
+        let hosts = fault.what.hosts.iter().flat_map(|target| &target.hosts);
+        SortedSet::from_iter(hosts.map(|host| plan.hosts[host.index()].name.to_string()))
+    };
+    for fault in &plan.faults {
+        let Some(same) = changed.faults.iter().find(|own| own.what.source == fault.what.source)
+        else {
+            continue;
+        };
+        let (before, after) = (targets(plan, fault), targets(changed, same));
+        let mut remaining = changed.hosts.iter().map(|host| &*host.name);
+        if remaining.any(|name| before.contains(name) && !after.contains(name)) {
+            return true;
+        }
+    }
+    false
 }
 
 fn risks(plan: &Plan) -> SortedMap<&'static str, usize> {
