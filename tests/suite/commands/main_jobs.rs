@@ -183,7 +183,7 @@ fn why_measures_its_improvement_and_names_the_name_that_was_missing() {
     // Three tries of 500 ms instead of 1.5 s, so that no client waits for the 4 s of the `reach`.
     assert_contains(
         &folder.run(0, "why failover.toml --metric failover.time").stdout,
-        &["from 4.5 s to 1.5 s", "no longer reaches", "falls from 4.5 s to 1.5 s"],
+        &["from 4.5 s to 1.5 s", "no longer reaches", "can use a WINS server falls"],
     );
     for metric in ["client.time_until_found", "loss.lost_registrations"] {
         assert_contains(
