@@ -107,7 +107,7 @@ pub use plan::workload::{
 pub use plugin::conflicts::PluginError;
 pub use plugin::list::Plugins;
 pub use plugin::resilience::{
-    ApplicationFailure, Defect, FindRecoveries, Maintenance, Placement, Procedure, Remedy,
+    ApplicationFailure, Defect, FindRecoveries, Maintenance, Margin, Placement, Procedure, Remedy,
     Resilience, TimedStep,
 };
 pub use plugin::setup::{

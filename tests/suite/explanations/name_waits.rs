@@ -217,6 +217,32 @@ fn a_server_that_a_step_has_shut_down_is_not_blamed_on_a_fault() {
     assert_eq!(codes(&findings)[0], "host.shut-down");
 }
 
+/// Returns the summaries of the causes that began the outage.
+fn beginnings(findings: &Findings) -> String {
+    let mut causes = findings.causes.clone();
+    causes.retain(|cause| cause.role == Some(CauseRole::Trigger) || cause.is_also_trigger);
+    Vec::from_iter(causes.into_iter().map(|cause| cause.summary)).join("\n")
+}
+
+#[test]
+fn a_power_cut_does_not_begin_the_outage_of_a_service_that_was_stopped() {
+    let rest = "
+        step = [{ at = '60min', stop_wins = 'wb' }]
+        fault = [{ label = 'cut', at = '61min', lasts = '1min', power_cut = 'wb' }]";
+    let began = beginnings(&explain(&format!("{PARTNERS}{rest}"), "fault.cut.convergence_time"));
+    assert!(began.contains("stop_wins") && !began.contains("lost power"), "{began}");
+}
+
+#[test]
+fn a_step_that_ends_a_boot_keeps_the_server_off() {
+    let rest = "
+        step = [{ at = '61min 5s', shut_down = 'wb' }, { at = '80min', boot = 'wb' }]
+        fault = [{ label = 'cut', at = '60min', lasts = '1min', power_cut = 'wb' }]";
+    let findings = explain(&format!("{PARTNERS}{rest}"), "fault.cut.convergence_time");
+    assert_contains(&findings.causes[0].summary, &["kept off by the step `shut_down"]);
+    assert_eq!(trigger(&findings), Some("cut"));
+}
+
 #[test]
 fn a_server_that_is_still_booting_has_the_fault_that_stopped_it() {
     let rest = "
@@ -247,6 +273,7 @@ fn an_agreement_that_does_not_last_is_a_wait() {
     let findings = explain(&format!("{often}{rest}"), "fault.nap.convergence_time");
     assert_eq!(waits(&findings)[0], ("wins.brief-agreement", 50));
     assert!(codes(&findings).contains(&"wins.brief-agreement"));
+    assert_contains(&beginnings(&findings), &["added or changed the record of"]);
 }
 
 #[test]

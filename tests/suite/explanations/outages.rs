@@ -312,7 +312,8 @@ fn a_fault_that_began_the_outage_and_made_it_last_is_not_hidden_by_a_simultaneou
     let file = file("no-witness");
     let output =
         expect_code(0, &["why", &file, "--set", faults, "--metric", "cluster.sql.downtime"]);
-    assert_contains(&output.stdout, &["00:03:15. This also began the outage."]);
+    assert_contains(&output.stdout, &["began it      node-2 lost power"]);
+    assert!(!output.stdout.contains("partition"), "{}", output.stdout);
 }
 
 #[test]
@@ -359,6 +360,87 @@ fn a_move_that_begins_during_an_outage_is_named() {
         { at = '10min', fail_resource = 'ip-east' }, { at = '601s', stop_cluster_service = 'e-1' }]";
     let why = why("four", &["--set", steps, "--metric", "cluster.app.downtime"]);
     assert_contains(why.summary("cluster.moved"), &["its cluster service is stopping"]);
+}
+
+/// Explains the downtime of a group that runs on node-2 of a majority node set until `faults` and `steps`.
+fn why_in_majority(faults: &str, steps: &str) -> Why {
+    let placement = "{ at = '2min', move_group = { group = 'app', to = 'node-2' } }";
+    let (faults, steps) = (format!("fault=[{faults}]"), format!("step=[{placement}, {steps}]"));
+    why("majority", &["--set", &faults, "--set", &steps, "--metric", "cluster.app.downtime"])
+}
+
+#[test]
+fn a_partition_that_leaves_the_owner_a_majority_does_not_begin_the_outage() {
+    let faults = "\
+        { label = 'harmless', at = '300s', partition = ['node-1', ['node-2', 'node-3']] }, \
+        { label = 'fatal', at = '302s', lasts = '40s', \
+          partition = { from = ['node-1', 'node-3'], to = ['node-2'], one_way = true } }";
+    let why = why_in_majority(faults, "");
+    why.assert_covers("cluster.app.downtime");
+    assert_eq!(why.waits()[0]["from_ns"], 302_000_000_000_u64);
+    assert_eq!(why.trigger(), "fatal");
+}
+
+#[test]
+fn the_restart_delay_after_a_halt_is_a_cause_if_the_cluster_waits_for_it() {
+    let split = "\
+        { at = '5min', lasts = '30s', partition = ['node-1', ['node-2', 'node-3']] }, \
+        { at = '5min', lasts = '30s', partition = ['node-2', ['node-1', 'node-3']] }";
+    let why = why_in_majority(split, "");
+    assert_contains(why.summary("cluster.service-restarting"), &["service_restart_delay"]);
+
+    let lasting = why_in_majority(&split.replace("30s", "2min"), "");
+    assert!(!lasting.codes().contains(&"cluster.service-restarting"), "{:?}", lasting.codes());
+}
+
+#[test]
+fn a_shutdown_begins_the_outage_even_if_a_power_cut_ends_it() {
+    let fault = "{ at = '300030ms', lasts = '5s', power_cut = 'node-2' }";
+    let why = why_in_majority(fault, "{ at = '5min', shut_down = ['node-1', 'node-2'] }");
+    let began = |cause: &&Value| cause["role"] == "trigger" || cause["is_also_trigger"] == true;
+    let triggers = Vec::from_iter(why.causes().iter().filter(began).map(|cause| &cause["summary"]));
+    assert_contains(&format!("{triggers:?}"), &["node-2 began to shut down at 00:05:00"]);
+    assert!(!format!("{triggers:?}").contains("lost power"), "{triggers:?}");
+}
+
+#[test]
+fn a_node_that_takes_over_much_later_is_not_awaited_during_an_earlier_fault() {
+    let faults = "fault=[\
+        { at = '7min', partition = ['office', ['main', 'annex']] }, \
+        { at = '9min', lasts = '15s', power_cut = 'site annex' }, \
+        { at = '15min', pause = 'db-1' }]";
+    let why = why("rooms", &["--set", faults, "--metric", "cluster.sales.downtime"]);
+    assert_eq!(seconds(&why.waits()[0]), 8.0 * 60.0, "{:?}", why.waits());
+}
+
+#[test]
+fn a_blocked_witness_holds_a_founder_up_but_does_not_begin_the_outage() {
+    let faults = "fault=[\
+        { at = '10min', power_cut = 'b' }, { at = '10min', lasts = '1s', power_cut = 'a' }, \
+        { label = 'block', at = '10min', lasts = '80s', block = { to = 'files', ports = [445] } }]";
+    let figure = "cluster.cluster-group.downtime";
+    let why = why("why-pause", &["--set", faults, "--set", "step=[]", "--metric", figure]);
+    assert_contains(why.summary("cluster.witness-unreachable"), &["files cannot be reached"]);
+    assert_contains(&why.0["critical_path"].to_string(), &["a cannot form the cluster: "]);
+    assert!(!why.0["causes"].to_string().contains("At the same time"), "{:?}", why.causes());
+}
+
+#[test]
+fn the_lack_of_an_improvement_is_stated() {
+    let fault = "fault=[{ at = '10min', power_cut = 'db-*' }]";
+    let text = output_of(
+        0,
+        &["why", &file("rooms"), "--set", fault, "--metric", "cluster.sales.downtime"],
+    );
+    assert_contains(&text, &["No safe change", "winstorm survive"]);
+}
+
+#[test]
+fn a_subnet_lacks_a_master_browser_until_a_host_misses_it_and_an_election_ends() {
+    let why = why("master-dies", &["--metric", "browser.time_without_master"]);
+    why.assert_covers("browser.time_without_master");
+    assert_eq!((why.codes()[0], why.trigger()), ("browser.master-not-missed", "cut"));
+    assert!(why.waited_for("browser.election-pending") > 0.0);
 }
 
 #[test]

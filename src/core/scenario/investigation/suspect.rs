@@ -8,6 +8,7 @@ use winstorm_base::SimTime;
 use winstorm_sim::HostId;
 
 /// A setting that contributes to a cause, and a value that might remove the cause.
+#[derive(Clone)]
 pub struct Suspect {
     /// The path of the key, as `--set` accepts it.
     pub path: String,

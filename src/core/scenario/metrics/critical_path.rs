@@ -103,6 +103,11 @@ impl CriticalPath {
         &self.waits
     }
 
+    /// Returns `true` if the duration is a sum of separate outages.
+    pub fn has_several_periods(&self) -> bool {
+        self.waits.windows(2).any(|pair| pair[0].period().end < pair[1].from)
+    }
+
     /// Returns the sum of the waits.
     pub fn length(&self) -> SimDuration {
         SimDuration(self.waits.iter().map(|wait| wait.length.nanos()).sum())
@@ -115,7 +120,7 @@ impl CriticalPath {
     }
 
     /// Returns the reasons that deserve a cause, each with the sum of its waits: the longest ones that
-    /// together cover most of the path, the longest first.
+    /// together cover most of the time that has a reason, the longest first.
     pub fn main_reasons(&self) -> Vec<(&WaitReason, SimDuration)> {
         let mut reasons: Vec<(&WaitReason, SimDuration)> = Vec::new();
         for wait in &self.waits {
@@ -128,9 +133,10 @@ impl CriticalPath {
         sort_by_key(&mut reasons, |&(_, total)| Reverse(total));
         reasons.truncate(MAIN_REASONS_MAX);
 
+        let explained = self.length() - self.unexplained();
         let mut covered = SimDuration::ZERO;
         reasons.retain(|&(_, total)| {
-            let is_needed = covered <= self.length() / 100 * COVERED_PERCENT;
+            let is_needed = covered <= explained / 100 * COVERED_PERCENT;
             covered += total;
             is_needed
         });

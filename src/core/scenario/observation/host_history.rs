@@ -20,7 +20,7 @@ pub struct HostHistory {
     /// The latest time at which each host's disks were wiped.
     wipes: SortedMap<HostId, SimTime>,
     /// The outages that a later one has replaced in `hosts`, in that order.
-    earlier_outages: Vec<(HostId, HostOutage)>,
+    earlier_outages: SortedMap<HostId, Vec<HostOutage>>,
     /// The last time at which each host dropped a request because its queue was full.
     overloads: SortedMap<HostId, SimTime>,
     /// The last time at which each program stopped, by host and index.
@@ -88,7 +88,7 @@ impl HostHistory {
             overloads: SortedMap::new(),
             program_stops: SortedMap::new(),
             logged: SortedMap::new(),
-            earlier_outages: Vec::new(),
+            earlier_outages: SortedMap::new(),
         }
     }
 
@@ -149,8 +149,8 @@ impl HostHistory {
     /// Returns the outages of `host`, the latest first. Each lasts until the host ran again, so a pause that
     /// a crash has ended overlaps the outage of that crash.
     pub fn outages_of(&self, host: HostId) -> impl Iterator<Item = HostOutage> {
-        let earlier = self.earlier_outages.iter().rev().filter(move |(own, _)| *own == host);
-        let all = self.latest_outage(host).into_iter().chain(earlier.map(|&(_, outage)| outage));
+        let earlier = self.earlier_outages.get(&host).into_iter().flatten().rev();
+        let all = self.latest_outage(host).into_iter().chain(earlier.copied());
         let mut next_start = None;
         all.map(move |outage| {
             next_start = outage.until.or(next_start);
@@ -216,7 +216,9 @@ impl HostHistory {
     }
 
     fn begin_outage(&mut self, host: HostId, at: SimTime, stop: Option<StopKind>) {
-        self.earlier_outages.extend(self.latest_outage(host).map(|outage| (host, outage)));
+        if let Some(previous) = self.latest_outage(host) {
+            self.earlier_outages.entry(host).or_default().push(previous);
+        }
         let record = &mut self.hosts[host.index()];
         *record = HostRecord { outage_from: at, outage_until: SimTime::MAX, stop, ..*record };
     }

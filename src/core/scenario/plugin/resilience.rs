@@ -55,10 +55,8 @@ pub struct Resilience {
     /// repeated for each thing of that kind, and `why` offers no fix that leaves fewer. What the plugin's
     /// [`Topology`](crate::metrics::Topology) lists is counted anyway.
     pub safeguards: Vec<String>,
-    /// The times that keep a service from reacting too soon, each with a noun phrase such as `the
-    /// interruption that causes a failover in cluster mars`. `why` warns of a fix that shortens one of
-    /// them.
-    pub margins: Vec<(String, SimDuration)>,
+    /// The times that keep a service from reacting too soon. `why` warns of a fix that shortens one.
+    pub margins: Vec<Margin>,
     /// For each setting that forces something, a clause that says what it can lose. `why` tries a
     /// fix that adds one of them last.
     pub risks: Vec<&'static str>,
@@ -70,6 +68,17 @@ pub struct Resilience {
 /// Returns the procedures that might bring all of the given services back in the given world, the least
 /// drastic first. None of them repairs anything.
 pub type FindRecoveries = fn(&Plan, &World, &[ClusteredService]) -> Vec<Procedure>;
+
+/// A time that keeps a service from reacting too soon.
+pub struct Margin {
+    /// A noun phrase, such as `the interruption that causes a failover in cluster mars`.
+    pub subject: String,
+    /// What tells margins with the same subject apart, such as the name of a template of hosts. Of those
+    /// that are equal in this too, the shortest counts.
+    pub scope: String,
+    /// The length of the margin.
+    pub time: SimDuration,
+}
 
 /// Something that is not in order when a scenario begins.
 pub struct Defect {

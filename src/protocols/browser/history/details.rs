@@ -1,7 +1,7 @@
 //! The events of each browser host, which only explanations need.
 
 use crate::host::events::{BrowserStatus, EventKind};
-use crate::machines::io::{ElectionStep, ListKind};
+use crate::machines::io::{ElectionCause, ElectionStep, ListKind};
 use crate::machines::wire::browse::FrameKind;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_wire::NetbiosName;
@@ -17,6 +17,8 @@ pub(crate) struct HostDetails {
     pub gained: SortedMap<NetbiosName, SimTime>,
     /// The outcome of the host's last election.
     pub contest: Option<Contest>,
+    /// The elections that the host has called, in order.
+    pub calls: Vec<ElectionCall>,
     /// The last attempt to contact the domain master.
     pub contact: Option<Contact>,
     /// The domain of the last browse request, unless it was the host's own.
@@ -57,6 +59,14 @@ pub(crate) enum Means {
     /// An announcement has added an entry, or entries have expired. nmbd reports all changes as such,
     /// because it reports them only when it writes its file.
     Own,
+}
+
+/// A host's call for an election in the domain `group`.
+#[derive(Copy, Clone)]
+pub(crate) struct ElectionCall {
+    pub at: SimTime,
+    pub group: NetbiosName,
+    pub cause: ElectionCause,
 }
 
 /// The step that decided an election for a host.
@@ -123,6 +133,7 @@ impl HostDetails {
                     is_domain_master: self.is_domain_master,
                 });
             }
+            EventKind::Election(group, cause) => self.calls.push(ElectionCall { at, group, cause }),
             // Outranking one rival does not decide an election.
             EventKind::Contest(_, ElectionStep::Outranks(..)) => {}
             EventKind::Contest(_, step) => self.contest = Some(Contest { at, step }),

@@ -439,7 +439,7 @@ impl GroupHistory {
     ) -> Option<Split> {
         let ClusterStateView { site, world, .. } = *now;
         let opposite = site.access.sides.opposite_of(server);
-        let split = membership.split_from(server, opposite)?;
+        let split = membership.decisive_split(server, opposite, now)?;
         let cohorts =
             self.own_cohort(site).map_or(site.access.cohorts(self.id), std::slice::from_ref);
         let is_replaced = site.owner(self.id).is_some_and(|owner| opposite.contains(owner));

@@ -119,8 +119,7 @@ impl Recovery<'_> {
         };
 
         let stage = self.stages.at(owner, at).stage();
-        let claimant =
-            next.filter(|next| next.is_claim && next.node != owner).map(|next| next.node);
+        let claim = next.filter(|next| next.is_claim && next.node != owner);
         // The others replace an owner only if they do not hear it.
         let is_missed = state == GroupState::Unreachable(owner)
             && self
@@ -128,10 +127,11 @@ impl Recovery<'_> {
                 .nodes()
                 .iter()
                 .any(|node| self.stages.at(node, at).missed.contains(owner));
-        let is_replaced = claimant.is_some_and(|claimant| {
-            !stage.sends_heartbeats()
-                || is_missed
-                || self.stages.at(claimant, at).unheard.contains(owner)
+        let is_replaced = claim.is_some_and(|claim| {
+            let is_silent =
+                !stage.sends_heartbeats() || self.stages.at(claim.node, at).unheard.contains(owner);
+            // A claim that follows a later silence has nothing to do with this one.
+            is_missed || is_silent && !self.stages.are_reunited(claim.node, owner, at, claim.since)
         });
         match state {
             GroupState::Serving(_) if self.history.is_impaired_at(at) => Holdup::Impaired(owner),

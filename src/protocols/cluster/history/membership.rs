@@ -2,11 +2,13 @@
 //! undetected, and how long the quorum arbitrations took.
 
 use super::inspector::ClusterStateView;
+use crate::host::current::votes;
 use crate::host::events::ClusterProtocolEvent::{Down, Observed};
 use crate::host::events::ExitReason;
 use crate::machines::io::ClusterObservation;
+use crate::machines::votes::{Partition, Verdict};
 use crate::machines::wire::{NodeId, NodeSet, Weights};
-use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime, SortedMap, sorted_by_key};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::observation::serving::{AccessChanged, BootAborted, Hung};
 use winstorm_sim::HostEventKind;
@@ -91,10 +93,26 @@ impl Membership {
         }
     }
 
-    /// Returns the earliest cut between `node` and one of `peers` that was a fellow member then.
-    pub(super) fn split_from(&self, node: NodeId, peers: NodeSet) -> Option<Split> {
-        let splits = peers.iter().filter_map(|peer| self.splits.get(&(node, peer)));
-        splits.copied().min_by_key(|split| split.since)
+    /// Returns the cut between `node` and one of `peers`, which were fellow members then, that has left
+    /// `node` without a sure majority. If none has, returns the earliest.
+    pub(super) fn decisive_split(
+        &self,
+        node: NodeId,
+        peers: NodeSet,
+        now: &ClusterStateView,
+    ) -> Option<Split> {
+        let splits = peers.iter().filter_map(|peer| Some((peer, *self.splits.get(&(node, peer))?)));
+        let splits = sorted_by_key(splits, |(_, split)| split.since);
+        let &(_, earliest) = splits.first()?;
+        let votes = votes(now.site, now.world);
+        let mut side = votes.voters.without(self.stopped.except(node));
+        for (peer, split) in splits {
+            side.remove(peer);
+            if votes.decide(Partition::starting(side)) != Verdict::Continues {
+                return Some(split);
+            }
+        }
+        Some(earliest)
     }
 
     pub(super) fn record(&mut self, event: HostEventKind, node: NodeId, now: &ClusterStateView) {

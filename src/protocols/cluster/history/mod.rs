@@ -48,4 +48,4 @@ pub(crate) use downtime::Downtime;
 pub(crate) use groups::{GroupHistory, Outage, OutageCause};
 pub(crate) use holdups::Holdup;
 pub(crate) use node_events::{NodeEvent, NodeEventKind, NodeEvents};
-pub(crate) use stages::{FORMING_TIME_MAX, Readiness};
+pub(crate) use stages::{Readiness, forming_time_max};

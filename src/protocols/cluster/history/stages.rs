@@ -5,14 +5,21 @@ use crate::host::current::votes;
 use crate::host::events::ClusterProtocolEvent::{Down, Observed, Up};
 use crate::machines::io::ClusterObservation;
 use crate::machines::membership::HeartbeatTiming;
+use crate::machines::profile::ClusterProfile;
 use crate::machines::votes::Partition;
 use crate::machines::wire::{NodeId, NodeSet};
 use winstorm_base::{SimDuration, SimTime, sorted_by_key};
 use winstorm_scenario::observation::serving::{AccessChanged, Hung};
 use winstorm_sim::HostEventKind;
 
-/// The time in which a node that has found no cluster wins the quorum and forms one, with the default timers.
-pub(crate) const FORMING_TIME_MAX: SimDuration = SimDuration::from_secs(20);
+/// The time that the messages and disk accesses of forming a cluster take at most, unless a fault slows them.
+const FORMING_WORK_MAX: SimDuration = SimDuration::from_secs(13);
+
+/// Returns the time in which a node that has found no cluster wins the quorum and forms one.
+pub(crate) fn forming_time_max(profile: &ClusterProfile) -> SimDuration {
+    let for_disk = profile.arbitration_min.max(profile.challenge_wait).max(profile.data_disk_wait);
+    for_disk.max(profile.arbitration_delay) + FORMING_WORK_MAX
+}
 
 /// The stage that a node has reached. A greater one is closer to running a group.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -158,10 +165,32 @@ impl NodeStates {
     }
 
     /// Returns the first of the recorded formations after the time `at`.
-    pub(crate) fn next_formation(&self, at: SimTime) -> Option<Formation> {
+    pub(super) fn next_formation(&self, at: SimTime) -> Option<Formation> {
         self.formations
             .get(self.formations.partition_point(|formation| formation.at <= at))
             .copied()
+    }
+
+    /// Returns the first formation after the time `at`, if it has had to wait for `node`.
+    pub(crate) fn formation_awaiting(&self, node: NodeId, at: SimTime) -> Option<Formation> {
+        self.next_formation(at).filter(|formation| formation.awaited.0 == node)
+    }
+
+    /// Returns `true` if `node` and `peer` are back in contact as fellow members at some time after `from`
+    /// and before `until`.
+    pub(super) fn are_reunited(
+        &self,
+        node: NodeId,
+        peer: NodeId,
+        from: SimTime,
+        until: SimTime,
+    ) -> bool {
+        self.changes(from, until).into_iter().any(|at| {
+            let (own, other) = (self.at(node, at), self.at(peer, at));
+            own.stage() == Readiness::Member
+                && other.stage() == Readiness::Member
+                && own.view.without(own.unheard.union(own.missed)).contains(peer)
+        })
     }
 
     /// Returns the times after `from` and before `until` at which some node changes its state.
@@ -284,7 +313,8 @@ impl NodeStates {
                 awaited = (node, start_of(node));
             }
         }
-        if now.at.since(awaited.1) <= now.plan.config.profile.join_wait + FORMING_TIME_MAX {
+        let profile = &now.plan.config.profile;
+        if now.at.since(awaited.1) <= profile.join_wait + forming_time_max(profile) {
             self.formations.push(Formation { at: now.at, founder, nodes, awaited });
         }
     }

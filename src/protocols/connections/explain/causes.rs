@@ -34,6 +34,8 @@ const SUGGESTED_TIMEOUT: SimDuration = SimDuration::from_secs(10);
 
 /// The share of an outage, in percent, from which a phase of the client's own is a cause.
 const SIGNIFICANT_PERCENT: u64 = 20;
+/// The share, in percent, below which not even a wrong address is a cause. It remains among the waits.
+const NEGLIGIBLE_PERCENT: u64 = 5;
 
 /// Explains the longest outage of a workload or the sum of its outages, if `question` is about such a metric.
 pub(crate) fn answer(question: &dyn Any, inquiry: &mut Inquiry<'_>) {
@@ -208,6 +210,7 @@ impl Case<'_> {
     fn own_causes(&self, own: &OwnWaits, waits: &mut [PathWait], inquiry: &mut Inquiry<'_>) {
         let period = &self.wait.period;
         let least = period.end.since(period.start) / 100 * SIGNIFICANT_PERCENT;
+        let negligible = period.end.since(period.start) / 100 * NEGLIGIBLE_PERCENT;
         if own.noticing > least {
             inquiry.role = Some(CauseRole::Delay(own.noticing));
             self.slow_noticing(inquiry);
@@ -223,10 +226,13 @@ impl Case<'_> {
                 reason.settings.clone_from(&cause.settings);
             }
         }
+        if own.resolving < negligible {
+            inquiry.causes_mut().truncate(known);
+        }
 
         inquiry.role = Some(CauseRole::Delay(own.connecting));
         let known = inquiry.causes_mut().len();
-        if own.connecting >= NOTICEABLE {
+        if own.connecting >= NOTICEABLE.max(negligible) {
             self.wrong_choice(inquiry);
         }
         if own.connecting > least && inquiry.causes_mut().len() == known {

@@ -5,7 +5,7 @@ use crate::format::{clock, unique_in_order};
 use crate::style::Paint;
 use winstorm_results::command::shell_line;
 use winstorm_scenario::is_replaced;
-use winstorm_scenario::metrics::{CauseRole, Explanation, Hop, Reason, RunResult};
+use winstorm_scenario::metrics::{CauseRole, CriticalPath, Explanation, Hop, Reason, RunResult};
 
 /// The number of hops that the summary of a run lists.
 const SHORT_HOPS_MAX: usize = 2;
@@ -21,18 +21,25 @@ pub(crate) fn describe(out: &mut Document, why: &Explanation, is_detailed: bool)
     }
     let triggers = causes.iter().filter(|cause| cause.role == Some(CauseRole::Trigger));
     let mut said = Vec::from_iter(triggers.map(|cause| &cause.fault));
+    let is_total =
+        why.findings.critical_path.as_ref().is_some_and(CriticalPath::has_several_periods);
+    let (began, also_began) = if is_total {
+        ("began one", " This also began one of the outages.")
+    } else {
+        ("began it", " This also began the outage.")
+    };
     for cause in causes {
         // It is said once of each fault that it began the outage.
         let mut also = "";
         if cause.is_also_trigger
             && (said.is_empty() || cause.fault.is_some() && !said.contains(&&cause.fault))
         {
-            also = " This also began the outage.";
+            also = also_began;
             said.push(&cause.fault);
         }
         let summary = Paint::Strong.text(format!("{}{also}", cause.summary));
         match cause.role {
-            Some(CauseRole::Trigger) => out.labelled("began it", summary),
+            Some(CauseRole::Trigger) => out.labelled(began, summary),
             Some(CauseRole::Delay(_)) => out.labelled("made it last", summary),
             Some(CauseRole::Blocker) => out.labelled("keeps it down", summary),
             None => out.paragraph(summary),

@@ -75,6 +75,12 @@ pub fn why_metric_text(
         }
         out.section("improvement");
         causes::fix(&mut out, result, why, full);
+        if why.findings.fix.is_empty() {
+            out.paragraph("No safe change was found that improves the figure by a tenth.");
+            if !result.services.is_empty() {
+                out.paragraph("`winstorm survive` also tries other designs, such as another place for the witness.");
+            }
+        }
     } else {
         out.paragraph("This figure shows no harm, so it has no cause to look for.");
     }

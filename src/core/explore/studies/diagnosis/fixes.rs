@@ -827,6 +827,12 @@ impl Diagnosis<'_> {
             ([_, _, key], _) if key == HostKeys::BOOT => item.text() == Some("off"),
             // The length of a boot only shifts the faults and steps against the start of the services.
             ([_, _, key], _) if key == HostKeys::BOOT_TAKES && is_diagnosed => false,
+            // No setting makes a real line faster. An investigator blames a line that is the cause.
+            ([top, ..], _)
+                if is_diagnosed && [ScenarioKeys::LINK, ScenarioKeys::SUBNET].contains(&&**top) =>
+            {
+                false
+            }
             // Another product version or the loss of a whole list would only evade a known cause.
             ([.., key], value)
                 if is_diagnosed && (key == HostKeys::PROFILE || matches!(value, Toml::List(_))) =>

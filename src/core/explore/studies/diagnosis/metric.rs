@@ -63,6 +63,8 @@ impl<'a> MetricDiagnosis<'a> {
             return Ok(None);
         };
         let own = plan.source.document().items(ScenarioKeys::EXPECT);
+        // The results of built-in invariants follow those of the scenario's own expectations.
+        assert!(own.len() <= result.expectations.len(), "each expectation has a result");
         let mut entries = Vec::new();
         for (entry, outcome) in own.iter().zip(&result.expectations) {
             if !is_reach(outcome) {

@@ -7,7 +7,7 @@ use crate::studies::parts::inventory;
 use crate::studies::results::survival::{Change, Effect};
 use crate::studies::runner::TrialError;
 use crate::studies::survival::{SideEffects, SingleFailures, contributions};
-use winstorm_base::{ActorId, SortedMap, SortedSet};
+use winstorm_base::{ActorId, SimDuration, SortedMap, SortedSet};
 use winstorm_language::document::write_value;
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::{Caveat, CaveatKind};
@@ -89,13 +89,14 @@ impl<'a> Safety<'a> {
     /// Returns a caveat for each kind of [margin](winstorm_scenario::Resilience::margins) that the plan
     /// `changed` shortens.
     pub(super) fn lost_margins(&self, changed: &Plan) -> Vec<Caveat> {
-        let margins = |plan| contributions(plan).into_iter().flat_map(|plugin| plugin.margins);
+        let old = shortest_margins(self.diagnosis.plan);
         let mut named = SortedSet::new();
         let mut caveats = Vec::new();
-        for ((subject, before), (other, after)) in
-            margins(self.diagnosis.plan).zip(margins(changed))
-        {
-            if subject == other && after < before && named.insert(other) {
+        for (key @ (subject, _), after) in &shortest_margins(changed) {
+            if let Some(before) = old.get(key)
+                && after < before
+                && named.insert(subject.clone())
+            {
                 caveats.push(caveat(
                     CaveatKind::WorseFigure,
                     format!("{subject} falls from {before} to {after}"),
@@ -179,6 +180,16 @@ fn evades_fault(plan: &Plan, changed: &Plan) -> bool {
         }
     }
     false
+}
+
+/// Returns the shortest margin of `plan` for each subject and scope.
+fn shortest_margins(plan: &Plan) -> SortedMap<(String, String), SimDuration> {
+    let mut margins = SortedMap::new();
+    for margin in contributions(plan).into_iter().flat_map(|plugin| plugin.margins) {
+        let shortest = margins.entry((margin.subject, margin.scope)).or_insert(margin.time);
+        *shortest = margin.time.min(*shortest);
+    }
+    margins
 }
 
 fn risks(plan: &Plan) -> SortedMap<&'static str, usize> {

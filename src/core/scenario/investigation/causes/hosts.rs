@@ -115,18 +115,24 @@ fn was_down(host: HostId, (since, until): (SimTime, SimTime), inquiry: &mut Inqu
 /// Reports how `outage` began and ended, and the fault or step that caused it.
 fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
     let until = outage.until.unwrap_or(SimTime::MAX);
-    let step = step_behind(host, &outage, inquiry);
+    let step = latest_stopping_step(host, |at| may_have_started(at, &outage), inquiry);
     // Of a fault and a step, the later one is to blame.
     let fault = fault_behind(host, &outage, inquiry)
         .filter(|fault| step.is_none_or(|step| step.at < fault.from));
-    if inquiry.role != Some(CauseRole::Trigger)
-        && let Some(later) = fault_that_kept_off(host, &outage, fault, inquiry)
-    {
-        let summary =
-            format!("{} is kept off by {}.", inquiry.name(host), inquiry.describe_fault(later));
-        inquiry.stopped(host, CauseKind::Event, "host.not-powered-on", summary).fault =
-            Some(later.label.to_string());
-        return;
+    if inquiry.role != Some(CauseRole::Trigger) {
+        let later = fault_that_kept_off(host, &outage, fault, inquiry);
+        let obstacle = match later
+            .or(fault)
+            .and_then(|last| step_that_kept_off(host, &outage, last, inquiry))
+        {
+            Some(step) => Some((format!("the step `{}`", step.label), None)),
+            None => later.map(|fault| (inquiry.describe_fault(fault), Some(fault.label.clone()))),
+        };
+        if let Some((description, label)) = obstacle {
+            let summary = format!("{} is kept off by {description}.", inquiry.name(host));
+            inquiry.stopped(host, CauseKind::Event, "host.not-powered-on", summary).fault = label;
+            return;
+        }
     }
 
     let is_restore = fault
@@ -180,6 +186,20 @@ fn fault_that_kept_off<'a>(
     keeping.max_by_key(|fault| end_of(fault))
 }
 
+/// Returns the step because of which `outage` went on when `host` should have booted after `fault`.
+fn step_that_kept_off<'a>(
+    host: HostId,
+    outage: &HostOutage,
+    fault: &Occurrence,
+    inquiry: &Inquiry<'a>,
+) -> Option<&'a StepPlan> {
+    let due = fault.repaired_at.or(fault.until)? + inquiry.view.plan.group_of(host).boot_takes.high;
+    if outage.stop.is_none() || outage.until.unwrap_or(inquiry.at) <= due {
+        return None;
+    }
+    latest_stopping_step(host, |at| outage.from < at && at <= due, inquiry)
+}
+
 /// Returns whether a fault or step at the time `at` can have started `outage`.
 fn may_have_started(at: SimTime, outage: &HostOutage) -> bool {
     // A shutdown takes a while, so its fault or step is the latest one that concerns the host.
@@ -207,14 +227,14 @@ fn fault_behind<'a>(
     latest.filter(|fault| fault.until.is_none_or(|until| until >= outage.from))
 }
 
-/// Returns the latest step that can have started `outage`.
-fn step_behind<'a>(
+/// Returns the latest step that can have stopped `host`, of those whose time `is_candidate`.
+fn latest_stopping_step<'a>(
     host: HostId,
-    outage: &HostOutage,
+    is_candidate: impl Fn(SimTime) -> bool,
     inquiry: &Inquiry<'a>,
 ) -> Option<&'a StepPlan> {
     let candidates = inquiry.view.plan.steps.iter().filter(|step| {
-        may_have_started(step.at, outage)
+        is_candidate(step.at)
             && step.action.performed_by.contains(&host)
             && step.action.completion_check(inquiry.view.world).is_some()
     });

@@ -11,6 +11,7 @@ mod lists;
 pub(crate) mod mailslots;
 mod roles;
 mod transfers;
+mod vacancies;
 
 use crate::history::catalogue;
 use crate::history::metrics::requests;
@@ -168,9 +169,9 @@ impl Case<'_, '_> {
 
         if let Some(filter) = all(&catalogue::COMPLETENESS).or(on(&catalogue::COMPLETENESS_ON)) {
             self.incomplete(filter)
-        } else if let Some(filter) =
-            all(&catalogue::VACANT).or(all(&catalogue::CONTESTED)).or(on(&catalogue::VACANT_ON))
-        {
+        } else if let Some(filter) = all(&catalogue::VACANT).or(on(&catalogue::VACANT_ON)) {
+            self.longest_vacancy(filter)
+        } else if let Some(filter) = all(&catalogue::CONTESTED) {
             self.masters(filter, 1)
         } else if all(&catalogue::LISTING_TIME).is_some() {
             self.longest_delay(ChangeKind::Start)

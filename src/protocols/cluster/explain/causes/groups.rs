@@ -6,9 +6,7 @@
 
 use super::case::{Case, Reported};
 use super::waits::{IMPAIRED, Part};
-use crate::history::{
-    FORMING_TIME_MAX, Holdup, NodeEvent, Outage, OutageCause, Readiness, describe_outage_cause,
-};
+use crate::history::{Holdup, NodeEvent, Outage, OutageCause, Readiness, describe_outage_cause};
 use crate::host::access::Client;
 use crate::host::current::service;
 use crate::keys::faults::Effect;
@@ -276,7 +274,7 @@ impl Case<'_, '_> {
                     .find(|event| matches!(event.kind.observed(), Some(ArbitrationBegan { .. })))?;
                 let has_formed = self.observed.stages.at(node, period.end).stage().is_active();
                 // A longer one has waited for the end of whatever kept the node out.
-                let is_usual = last <= began.at + FORMING_TIME_MAX
+                let is_usual = last <= began.at + self.forming_time()
                     && !self.is_arbitration_stalled(&(began.at..period.end));
                 if !has_formed || !is_usual {
                     return None;
@@ -353,7 +351,7 @@ impl Case<'_, '_> {
             }
             has_own_cause = true;
         }
-        if !has_own_cause {
+        if !has_own_cause || self.is_awaited_restart(delay.part) {
             let bound = if delay.is_ongoing { "at least " } else { "" };
             let in_all = if delay.recurs { " in all" } else { "" };
             let length = format!("{bound}{}{in_all}", duration(delay.total.as_secs_f64()));
@@ -392,9 +390,11 @@ impl Case<'_, '_> {
 
         // A fault that struck the node at that very instant is no coincidence.
         let host = self.plan.host(outage.node);
+        let is_running =
+            !matches!(outage.cause, OutageCause::HostStopped(_) | OutageCause::HostPaused);
         let mut faults = Vec::from_iter(self.inquiry.faults().filter(|fault| {
             let hits_node = fault.hosts.contains(&host) || fault.cut_off.contains(&host);
-            fault.from == outage.from && (hits_node || fault.acts_on_network())
+            fault.from == outage.from && (hits_node || is_running && fault.acts_on_network())
         }));
         let causes = &self.inquiry.causes_mut()[first..];
         faults.retain(|fault| {
@@ -453,7 +453,9 @@ impl Case<'_, '_> {
     /// Explains the event on the node of `outage` that has made the group go offline.
     fn decision_behind(&mut self, outage: Outage) -> Option<Reported> {
         use ClusterObservation::{Declined, GroupLeaving, GroupTaken, ResourceFailed, StopBegan};
-        let Outage { group, node, from: at, .. } = outage;
+        let Outage { group, from: at, .. } = outage;
+        // One step can stop several nodes, and the first to report that need not have had the group.
+        let node = outage.served_before.unwrap_or(outage.node);
         let mut instant = self.history.since(at).filter(|event| event.node == node);
         if let Some(departure) = instant.clone().find(|event| event.is_departure()) {
             return self.departure(departure);

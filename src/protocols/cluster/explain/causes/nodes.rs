@@ -303,14 +303,13 @@ impl Case<'_, '_> {
             return Some(Reported);
         }
         let mut later = self.observed.events().on(node).filter(|event| event.index > began.index);
-        match later.find(|event| event.ends_service()) {
-            Some(end) => self.departure(end),
-            None => {
-                let summary = format!(
-                    "{} began to stop its cluster service at {}.",
-                    self.name(node),
-                    began.at
-                );
+        // A fault may cut the shutdown short.
+        match later.find(|event| matches!(event.kind, NodeEventKind::Stopped(_))) {
+            Some(end) if end.kind == NodeEventKind::Stopped(StopKind::ShutDown) => {
+                self.departure(end)
+            }
+            _ => {
+                let summary = format!("{} began to shut down at {}.", self.name(node), began.at);
                 self.event(node, "cluster.service-stopped", summary)
             }
         }

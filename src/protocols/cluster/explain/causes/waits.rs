@@ -4,7 +4,8 @@
 use super::case::{Case, Reported};
 use super::resources::{Activity, Work};
 use crate::history::{
-    FORMING_TIME_MAX, Holdup, NodeEvent, Readiness, describe_give_up, describe_inaction,
+    Holdup, NodeEvent, Readiness, describe_give_up, describe_halt, describe_inaction,
+    forming_time_max,
 };
 use crate::host::current::resource;
 use crate::host::events::ExitReason;
@@ -223,7 +224,16 @@ impl Case<'_, '_> {
                 )])
             }
             Readiness::Joining if self.is_kept_out_for(period) => {
-                let clause = format!("{name} can neither join a cluster nor form one");
+                let during = self.history.until(period.end).since(period.start);
+                let own = during.filter(|event| event.node == node);
+                let refusal = own.rev().find_map(|event| match event.kind.observed()? {
+                    ClusterObservation::FormingFailed(why) => Some(describe_halt(why)),
+                    _ => None,
+                });
+                let clause = match refusal {
+                    Some(why) => format!("{name} cannot form the cluster: {why}"),
+                    None => format!("{name} can neither join a cluster nor form one"),
+                };
                 Reason::new(node, "cluster.service-starting", clause)
             }
             Readiness::Joining => {
@@ -253,7 +263,20 @@ impl Case<'_, '_> {
 
     /// Returns `true` if `period` is longer than a node needs to form the cluster when nothing is in its way.
     fn is_kept_out_for(&self, period: &Range<SimTime>) -> bool {
-        period.end.since(period.start) > self.plan.config.profile.join_wait + FORMING_TIME_MAX
+        period.end.since(period.start) > self.plan.config.profile.join_wait + self.forming_time()
+    }
+
+    pub(super) fn forming_time(&self) -> SimDuration {
+        forming_time_max(&self.plan.config.profile)
+    }
+
+    /// Returns `true` if `part` is the delay before the restart of a service, and the cluster was formed as
+    /// soon as that service ran.
+    pub(super) fn is_awaited_restart(&self, part: &Part) -> bool {
+        let Holdup::Node(node, Readiness::Exited) = part.holdup else { return false };
+        let formation = self.observed.stages.formation_awaiting(node, part.period.end);
+        self.restart_delay_after(node, part.period.start).is_some()
+            && formation.is_some_and(|formation| formation.awaited.1 == part.period.end)
     }
 
     /// Returns the reason that the hung cluster service of `node` holds the cluster up.
@@ -279,8 +302,16 @@ impl Case<'_, '_> {
         let profile = &config.profile;
         let name = self.name(arbiter);
         let challenge = ClusterObservation::ArbitrationBegan { challenge: true };
-        let is_challenge =
-            self.arbitration_start(arbiter, period).is_some_and(|own| own.is(challenge));
+        let began = self.arbitration_start(arbiter, period);
+        let is_challenge = began.is_some_and(|own| own.is(challenge));
+        // A witness disk that no node has reserved is won at once.
+        let won = ClusterObservation::ArbitrationEnded { won: true };
+        let is_won_early = config.witness_disk().is_some()
+            && began.is_some_and(|began| {
+                let later = self.history.since(began.at);
+                let mut early = later.take_while(|own| own.at < began.at + profile.data_disk_wait);
+                early.any(|own| own.node == arbiter && own.is(won))
+            });
         let (clause, suspects) = if !config.is_failover_cluster() {
             let least = profile.arbitration_min;
             let mut suspects = vec![self.timer(P::ARBITRATION_MIN, least, "4s")];
@@ -305,7 +336,7 @@ impl Case<'_, '_> {
                 ),
                 Vec::new(),
             )
-        } else if is_challenge {
+        } else if is_challenge && !is_won_early {
             let (key, wait, remedy) = match config.witness_disk() {
                 // The owner of a disk must have the time to renew its reservation.
                 Some(_) => (P::DATA_DISK_WAIT, profile.data_disk_wait, "4s"),
@@ -527,9 +558,8 @@ impl Case<'_, '_> {
             (Holdup::Node(node, Readiness::Down), _) => {
                 let nodes = self.down_apart_from(node, &part.period);
                 // A running node says only why it needs the one for which it waits.
-                let formation = self.observed.stages.next_formation(end);
-                let is_awaited = formation.is_some_and(|formation| formation.awaited.0 == node);
-                let awaited = is_awaited.then(|| self.at(last, |case| case.unavailable(node)));
+                let formation = self.observed.stages.formation_awaiting(node, end);
+                let awaited = formation.and_then(|_| self.at(last, |case| case.unavailable(node)));
                 let reported = self.at(last, |case| case.missing_members(&nodes));
                 // A survivor that has halted for lack of votes would otherwise have taken over.
                 let lost_majority = Some(ExitReason::Halted(HaltReason::LostMajority));
@@ -538,7 +568,7 @@ impl Case<'_, '_> {
                     .find(|event| event.exit() == lost_majority && !nodes.contains(&event.node))
                     .and_then(|halt| self.departure(halt))
                     .or(reported)
-                    .or(awaited.flatten())
+                    .or(awaited)
             }
             (Holdup::Node(node, Readiness::Paused), _) => {
                 let first = self.inquiry.causes_mut().len();
@@ -561,7 +591,7 @@ impl Case<'_, '_> {
             (Holdup::Node(node, Readiness::Joining), _)
                 if end < self.now && self.is_kept_out_for(&part.period) =>
             {
-                self.at(SimTime(end.0 - FORMING_TIME_MAX.0), |case| case.kept_from_joining(node))
+                self.at(SimTime(end.0 - self.forming_time().0), |case| case.kept_from_joining(node))
             }
             // Nothing has been in the way of a node that goes on after the usual time.
             (Holdup::Node(node, Readiness::Joining), _)
@@ -707,8 +737,7 @@ impl Case<'_, '_> {
         );
         let mut nodes = Vec::from_iter(self.plan.config.node_ids());
         // A cluster that has waited for `node` has done without those that did not take part.
-        let formation = self.observed.stages.next_formation(period.end);
-        if let Some(formation) = formation.filter(|formation| formation.awaited.0 == node) {
+        if let Some(formation) = self.observed.stages.formation_awaiting(node, period.end) {
             nodes.retain(|&other| formation.nodes.contains(other));
         }
         for fault in self.inquiry.faults() {
@@ -727,7 +756,7 @@ impl Case<'_, '_> {
     /// Returns the labels of the network faults that ended just before `period` did, which may have waited
     /// for that.
     pub(super) fn faults_that_end(&self, period: &Range<SimTime>) -> Vec<String> {
-        let since = period.start.max(SimTime(period.end.0.saturating_sub(FORMING_TIME_MAX.0)));
+        let since = period.start.max(SimTime(period.end.0.saturating_sub(self.forming_time().0)));
         let ending = self.inquiry.faults().filter(|fault| {
             fault.acts_on_network()
                 && fault.until.is_some_and(|until| (since..=period.end).contains(&until))

@@ -18,8 +18,8 @@ use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_language::document::{quoted, quoted_list};
 use winstorm_language::tables::{HostKeys, ScenarioKeys};
 use winstorm_scenario::{
-    ApplicationFailure, Boot, Defect, Edit, Maintenance, Plan, Resilience, TimedStep, Variation,
-    path_of,
+    ApplicationFailure, Boot, Defect, Edit, Maintenance, Margin, Plan, Resilience, TimedStep,
+    Variation, path_of,
 };
 use winstorm_sim::HostId;
 
@@ -146,16 +146,18 @@ pub(crate) fn resilience(plan: &Plan) -> Resilience {
 }
 
 /// Returns the [margins](Resilience::margins) of `cluster`.
-fn margins(ClusterPlan { name, config, .. }: &ClusterPlan) -> Vec<(String, SimDuration)> {
-    let mut all = vec![(
-        format!("the quarantine of a node that keeps leaving cluster {name}"),
-        config.profile.quarantine_duration,
-    )];
-    for timing in HeartbeatTiming::of_each_scope(config) {
-        all.push((
-            format!("the interruption that causes a failover in cluster {name}"),
-            timing.timeout(),
-        ));
+fn margins(ClusterPlan { name, config, .. }: &ClusterPlan) -> Vec<Margin> {
+    let mut all = vec![Margin {
+        subject: format!("the quarantine of a node that keeps leaving cluster {name}"),
+        scope: String::new(),
+        time: config.profile.quarantine_duration,
+    }];
+    for (index, timing) in HeartbeatTiming::of_each_scope(config).into_iter().enumerate() {
+        all.push(Margin {
+            subject: format!("the interruption that causes a failover in cluster {name}"),
+            scope: index.to_string(),
+            time: timing.timeout(),
+        });
     }
     all
 }

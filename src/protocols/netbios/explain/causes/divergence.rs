@@ -8,20 +8,28 @@ use super::conditions::Difference;
 use super::critical_path::MainWait;
 use super::replication::BarredReplica;
 use crate::history::phases::Phases;
-use crate::history::wins::details::{Availability, PullState, ServerDetails, Wait};
+use crate::history::wins::details::{
+    Availability, PullState, ServerDetails, UnansweredChallenge, Wait,
+};
 use crate::keys::wins::plan::WinsPlanExt;
-use std::ops::Range;
+use crate::machines::wins::WinsProfile;
+use std::ops::{Range, RangeInclusive};
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_language::tables::HostKeys;
 use winstorm_registry::services::wins::SERVICE;
 use winstorm_scenario::metrics::CauseKind::{Event, Timer};
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::{CauseRole, WaitReason};
-use winstorm_scenario::{CrashedService, HostStopped, Occurrence, Unreachable, amounts};
-use winstorm_sim::HostId;
+use winstorm_scenario::{
+    CrashedService, HostOutage, HostStopped, Occurrence, Unreachable, amounts,
+};
+use winstorm_sim::{HostId, StopKind};
 
 /// The consequence of an outage.
 pub(super) const NO_AGREEMENT: &str = "A server that gives no answers agrees with no other.";
+
+/// The longest time from the end of a challenge to the pull that the changed address triggers.
+const NOTIFICATION_TIME_MAX: SimDuration = SimDuration::from_millis(500);
 
 /// The obstacle that keeps the servers from agreeing.
 #[derive(Clone, PartialEq)]
@@ -32,6 +40,8 @@ enum Delay {
     Start(HostId),
     /// A record waits to be pulled.
     Pull(Wait, PullState),
+    /// A server cannot store a record until a challenge has timed out.
+    Challenge(UnansweredChallenge),
     /// No pull brings a record. The cause has been reported.
     Barrier(WaitReason),
     /// The servers agree, but not for long enough.
@@ -159,19 +169,52 @@ impl Case<'_, '_> {
             self.report_divergence(delay, period);
         }
         let longest = periods.iter().max_by_key(|&&period| self.length_of(period));
-        let &(start, _) = longest.expect("waits have a period");
+        let &(start, end) = longest.expect("waits have a period");
         let instant = start..start + SimDuration(1);
         self.inquiry.role = Some(CauseRole::Trigger);
         match (delays.before(instant.end), fault.filter(|fault| self.has_disturbed_servers(fault)))
         {
             ((_, &Some(Delay::Outage(server, _) | Delay::Start(server))), _) => {
-                self.was_out(server, instant, NO_AGREEMENT);
+                _ = self.stopped_before_host(server, instant.end)
+                    || self.was_out(server, instant, NO_AGREEMENT);
             }
             (_, Some(fault)) => self.disturbance(fault),
             ((_, &Some(Delay::Pull(hop, _))), None) => _ = self.record_change(hop, fault),
             _ => {}
         }
+        // After a brief agreement, another change has begun the rest of the time.
+        let parts = delays.within(start..end.unwrap_or(self.at));
+        if let Some(index) = parts.iter().rposition(|(_, own)| **own == Some(Delay::BriefAgreement))
+            && let Some(&(_, &Some(Delay::Pull(hop, _)))) = parts.get(index + 1)
+        {
+            self.record_change(hop, None);
+        }
         true
+    }
+
+    /// Reports what stopped the service of `server`, if that was before its host went down for the outage
+    /// that includes the instant before `end`.
+    fn stopped_before_host(&mut self, server: HostId, end: SimTime) -> bool {
+        let Some(past) = self.past(server) else { return false };
+        let (Range { start, .. }, &availability) = past.availability.before(end);
+        let node = self.node(server);
+        let host_stop = self.inquiry.view.hosts.outage_within(node, (start, end));
+        // The service ends a moment before a host that shuts down.
+        let is_later =
+            |stop: HostOutage| start < stop.from && stop.stop != Some(StopKind::ShutDown);
+        if availability != Availability::Stopped || !host_stop.is_some_and(is_later) {
+            return false;
+        }
+        if let Some(stop) = self.inquiry.view.hosts.outage_within(node, (start, start)) {
+            return self.ask(&HostStopped(node, stop), "");
+        }
+        let Some(step) = self.step_by(node, start) else {
+            return self.ask(&CrashedService::new(node, SERVICE, (start, start)), "");
+        };
+        let name = self.plan.server_name(server);
+        let summary =
+            format!("The step `{}` stopped WINS on {name} at {}.", step.label, clock(start));
+        self.report(reason(node, Event, "wins.service-stopped", summary))
     }
 
     /// Reports that the servers disagreed after `fault`.
@@ -197,6 +240,9 @@ impl Case<'_, '_> {
             self.plan.server_name(server),
             clock(at)
         );
+        if let Some(step) = self.plan.steps.iter().find(|step| step.at == at) {
+            summary += &format!(" That is the time of the step `{}`.", step.label);
+        }
         if let Some(fault) = fault {
             summary += &format!(
                 " The time counts from the end of `{}`, which made no pull fail.",
@@ -328,6 +374,9 @@ impl Case<'_, '_> {
             } else if let Some((since, server)) = outage {
                 start = since.max(earliest);
                 self.set_outages(server, start..end, delays);
+            } else if let Some(challenge) = self.challenge_ending(end..=end, None) {
+                start = challenge.since.max(earliest);
+                delays.set(start..end, Some(Delay::Challenge(challenge)));
             } else {
                 // Nothing is known back to the previous pull, or the end of the previous outage.
                 let pulls = hops.iter().filter_map(|hop| hop.until).filter(|&at| at < end);
@@ -337,6 +386,21 @@ impl Case<'_, '_> {
             next = hop;
             end = start;
         }
+    }
+
+    /// Returns the longest challenge that timed out at one of `times`, on `server` if one is given.
+    fn challenge_ending(
+        &self,
+        times: RangeInclusive<SimTime>,
+        server: Option<HostId>,
+    ) -> Option<UnansweredChallenge> {
+        let all = &self.wins_details()?.unanswered_challenges;
+        let later = &all[all.partition_point(|own| own.until < *times.start())..];
+        let ending = later.iter().take_while(|own| own.until <= *times.end());
+        let fitting = ending.filter(|own| {
+            own.since < own.until && server.is_none_or(|server| own.server == server)
+        });
+        fitting.copied().min_by_key(|own| own.since)
     }
 
     /// Returns the start of the oldest outage just before `end`, and its server.
@@ -356,6 +420,15 @@ impl Case<'_, '_> {
         let pulls = self.past(hop.to).and_then(|past| past.pulls.get(&address));
         for (part, &state) in pulls.map_or(Vec::new(), |pulls| pulls.within(period.clone())) {
             let PullState::Failed(failure) = state else {
+                // A new address is announced to the partners, who then pull all that has been waiting.
+                let just_before =
+                    SimTime(part.start.0.saturating_sub(NOTIFICATION_TIME_MAX.0))..=part.start;
+                if state == PullState::Running
+                    && let Some(challenge) = self.challenge_ending(just_before, Some(hop.from))
+                {
+                    let since = challenge.since.max(period.start);
+                    delays.set(since..part.start, Some(Delay::Challenge(challenge)));
+                }
                 delays.set(part, Some(Delay::Pull(hop, state)));
                 continue;
             };
@@ -446,6 +519,11 @@ impl Case<'_, '_> {
                 self.start_reason(*server, period).into_wait(format!("{} starts", name(server)))
             }
             Delay::Pull(hop, state) => self.pull_wait(self.cut_at(*hop, period.end), *state),
+            Delay::Challenge(challenge) => self.challenge_reason(*challenge).into_wait(format!(
+                "{} challenges the former holder of {}",
+                name(&challenge.server),
+                challenge.name
+            )),
             Delay::Barrier(reason) => reason.clone(),
             Delay::BriefAgreement => {
                 plain("wins.brief-agreement", "the servers agree, but not for long enough".into())
@@ -480,6 +558,7 @@ impl Case<'_, '_> {
                     }
                 }
             }
+            Delay::Challenge(challenge) => self.report(self.challenge_reason(challenge)),
             Delay::Barrier(_) => true,
             Delay::BriefAgreement => {
                 let summary = format!(
@@ -497,6 +576,19 @@ impl Case<'_, '_> {
     fn cut_at(&self, hop: Wait, end: SimTime) -> Wait {
         let continues = hop.until.is_none() && end == self.at;
         Wait { until: (!continues).then_some(end), failure: None, ..hop }
+    }
+
+    fn challenge_reason(&self, challenge: UnansweredChallenge) -> Reason {
+        let UnansweredChallenge { server, name, since, until } = challenge;
+        let summary = format!(
+            "{} could not store {name} until {}: it challenged the former holder for {}, and got no answer.",
+            self.plan.server_name(server),
+            clock(until),
+            until.since(since)
+        );
+        let interval = self.profile(server).challenge_interval;
+        let setting = self.wins_setting(server, WinsProfile::CHALLENGE_INTERVAL, Some(&interval));
+        reason(server, Timer, "wins.challenge-unanswered", summary).blame(setting)
     }
 
     /// Returns the cause that `server` took `period` to start.

@@ -3,7 +3,7 @@
 use crate::keys::nbt::plan::NbtPlanExt;
 use crate::machines::nbt::RetryPolicy;
 use winstorm_language::document::quoted_list;
-use winstorm_scenario::{Plan, Resilience};
+use winstorm_scenario::{Margin, Plan, Resilience};
 
 /// Returns the step that empties the NetBIOS name caches of the users, for a survival table, and the
 /// time for which each group of them waits for a server.
@@ -21,9 +21,13 @@ pub(crate) fn resilience(plan: &Plan) -> Resilience {
 
     let mut hosts = Vec::from_iter(hosts);
     hosts.dedup_by_key(|host| plan.hosts[host.index()].group);
-    for nbt in hosts.into_iter().filter_map(|host| plan.nbt_of(host)) {
-        let subject = "the longest round trip with which a client can use a WINS server";
-        all.margins.push((subject.into(), RetryPolicy::ProgramQuery.total_wait(&nbt.profile)));
+    for host in hosts {
+        let Some(nbt) = plan.nbt_of(host) else { continue };
+        all.margins.push(Margin {
+            subject: "the longest round trip with which a client can use a WINS server".into(),
+            scope: plan.group_of(host).template.clone(),
+            time: RetryPolicy::ProgramQuery.total_wait(&nbt.profile),
+        });
     }
     all
 }

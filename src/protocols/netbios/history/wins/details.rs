@@ -20,6 +20,17 @@ pub(crate) struct WinsDetails {
     pub(crate) deliveries: Vec<Wait>,
     /// Whether all servers agreed, lastingly or not.
     pub(crate) agreement: Phases<bool>,
+    /// The name challenges that have timed out, in the order of their end.
+    pub(crate) unanswered_challenges: Vec<UnansweredChallenge>,
+}
+
+/// A period in which `server` queried the former holder of `name` in vain.
+#[derive(Copy, Clone, PartialEq)]
+pub(crate) struct UnansweredChallenge {
+    pub server: HostId,
+    pub name: NetbiosName,
+    pub since: SimTime,
+    pub until: SimTime,
 }
 
 /// Whether a server answers clients, or why it does not.
@@ -120,6 +131,7 @@ pub(crate) struct Replacement {
 /// The challenges of one name since the latest one began.
 #[derive(Copy, Clone, Default)]
 struct Challenge {
+    began: SimTime,
     /// The latest change of the record's owner or version.
     change: Option<RecordChange>,
     ended: Option<SimTime>,
@@ -288,7 +300,7 @@ impl ServerDetails {
                 self.replacements.insert(name, Replacement { at, incoming });
             }
             Observation::ChallengeBegan { name } => {
-                self.challenges.insert(name, Challenge::default());
+                self.challenges.insert(name, Challenge { began: at, ..Challenge::default() });
             }
             Observation::VersionAssigned { name, owner, .. }
             | Observation::ReplicaApplied { name, owner, .. } => {
@@ -403,6 +415,15 @@ impl WinsDetails {
                 past.stored.insert(owner, version);
                 let advance = Advance { version, at, partner: Some(from), name: None };
                 past.versions.entry(owner).or_default().push(advance);
+            }
+            Observation::ChallengeEnded { name, held: false } => {
+                let since = past.challenges[&name].began;
+                self.unanswered_challenges.push(UnansweredChallenge {
+                    server,
+                    name,
+                    since,
+                    until: at,
+                });
             }
             Observation::Scavenged { .. } => past.scavenged = Some(at),
             Observation::Logged(WinsEvent::PullRefused, about) => {
