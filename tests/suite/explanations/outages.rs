@@ -336,11 +336,55 @@ fn taking_a_node_out_of_the_site_that_loses_power_is_no_fix() {
 }
 
 #[test]
-fn a_fix_that_causes_a_warning_names_the_danger() {
-    let fault = "fault=[{ at = '10min', power_cut = 'a' }]";
-    let figure = "cluster.sales.downtime";
-    let why = why("why-pause", &["--set", fault, "--set", "step=[]", "--metric", figure]);
-    assert_contains(&why.0["fix_caveats"].to_string(), &["can still accept writes"]);
+fn a_fix_that_allows_a_split_brain_is_not_offered() {
+    let why = why("four-network", &["--metric", "cluster.app.downtime"]);
+    assert!(!why.0["fix"].to_string().contains("cross_site_threshold"), "{}", why.0["fix_caveats"]);
+}
+
+#[test]
+fn a_fix_names_the_figures_of_its_own_run_that_get_worse() {
+    let why = why("short-cut", &["--metric", "cluster.g.downtime"]);
+    assert_contains(&why.0["fix_caveats"].to_string(), &["Outage of clients", "with this change"]);
+}
+
+#[test]
+fn a_lease_that_ends_during_a_freeze_is_why_the_group_restarts() {
+    let fault = "fault=[{ at = '10min', lasts = '15s', pause = 'db-1' }]";
+    let why = why("rooms", &["--set", fault, "--metric", "cluster.sales.downtime"]);
+    assert_contains(why.summary("cluster.lease-expired"), &["lease_timeout"]);
+}
+
+#[test]
+fn a_client_that_is_paused_is_not_trying_to_connect() {
+    let faults = "fault=[\
+        { at = '10min', power_cut = 'db-1' }, { label = 'nap', at = '605s', lasts = '5min', pause = 'pc' }]";
+    let why = why("rooms", &["--set", faults, "--metric", "connections.office.outage"]);
+    assert_eq!(why.faults()[0], "nap");
+    assert!(why.waited_for("host.paused") > 240.0, "{:?}", why.waits());
+}
+
+#[test]
+fn a_name_that_is_not_resolved_is_not_blamed_on_a_cache() {
+    let faults = "fault=[{ at = '9min', lasts = '5min', power_cut = 'dc' }, { at = '10min', power_cut = 'db-1' }]";
+    let listener = "cluster.prod.group.sales.resource.listener";
+    let (ttl, one) = (
+        format!("{listener}.host_record_ttl=1min"),
+        format!("{listener}.register_all_providers_ip=false"),
+    );
+    let why = why(
+        "rooms",
+        &["--set", faults, "--set", &ttl, "--set", &one, "--metric", "connections.office.outage"],
+    );
+    assert_contains(&why.causes()[0]["summary"].to_string(), &["finds no address"]);
+    assert!(why.waited_for("cluster.host-record-ttl") < 180.0, "{:?}", why.waits());
+}
+
+#[test]
+fn a_subnet_that_is_down_has_no_master_browser_whatever_the_timers() {
+    let fault = "fault=[{ label = 'down', at = '1h', lasts = '20min', subnet_down = 'lan' }]";
+    let why = why("master-dies", &["--set", fault, "--metric", "browser.time_without_master"]);
+    why.assert_covers("browser.time_without_master");
+    assert_eq!((why.codes(), why.faults()), (vec!["browser.host-absent"], vec!["down"]));
 }
 
 #[test]

@@ -123,6 +123,14 @@ fn why_json(text: &str, options: &[&str]) -> Value {
 }
 
 #[test]
+fn a_fix_that_causes_a_warning_names_the_danger() {
+    let group = "cluster.c.group.sql.resource.ag.type=availability-group";
+    let why =
+        explain(CLUSTER, &[group], &[&[CURE, "cluster.c.same_subnet_threshold=5"]], Budget::OfRun);
+    assert_contains(&caveats(&why, CaveatKind::Integrity), &["can still accept writes"]);
+}
+
+#[test]
 fn a_fix_takes_away_no_server_partner_network_or_expectation() {
     for change in [
         "host.w4.wins=",
@@ -285,7 +293,7 @@ fn the_fix_for_a_metric_breaks_no_expectation_of_the_scenario() {
 }
 
 #[test]
-fn a_fix_repeats_the_warnings_that_it_causes() {
+fn a_lower_threshold_comes_with_a_lease_that_ends_in_time() {
     let text = "title = 'a case'
 duration = '8min'
 subnet.lan = '10.1.0.0/24'
@@ -300,7 +308,7 @@ group.sales.resource.ag.type = 'availability-group'
 ";
     let why = why_json(text, &[]);
     assert_contains(&why["fix"].to_string(), &["same_subnet_threshold=5"]);
-    assert_contains(&why["fix_caveats"].to_string(), &["a warning: the lease lasts 10 s"]);
+    assert_contains(&why["fix_caveats"].to_string(), &["the lease of ag falls from 10 s to 2.5 s"]);
     assert_contains(
         &why["fix_caveats"].to_string(),
         &["a failover in cluster c falls from 20 s to 5 s"],

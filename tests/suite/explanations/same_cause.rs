@@ -170,6 +170,14 @@ fn shrink_drops_a_pause_during_a_longer_outage() {
     assert!(small.contains("not synchronized") && !small.contains("pause ="), "{small}");
 }
 
+#[test]
+#[ignore = "shrinking needs hundreds of runs"]
+fn shrink_drops_a_fault_that_only_adds_a_second_loss() {
+    let (_folder, file) = temp_file("s.toml", &read_file("tests/suite/data/outages/labels.toml"));
+    let small = expect_code(0, &["shrink", arg(&file), "--budget", "1h"]).stdout;
+    assert!(small.contains("was offline") && !small.contains("power_cut"), "{small}");
+}
+
 /// Returns scenarios, each with a hop on the path to its cause that a careless reduction loses.
 fn scenarios_with_hops() -> [(String, &'static str); 4] {
     let network = SITES.split("expect =").next().expect("a network");

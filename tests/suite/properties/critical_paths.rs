@@ -183,6 +183,14 @@ fn named_faults(causes: &[Cause], result: &RunResult) -> Vec<usize> {
 fn remainder(path: &CriticalPath, figure: &str, other: &RunResult) -> SimDuration {
     let Some(metric) = other.metric(figure) else { return SimDuration::ZERO };
     let greatest = SimDuration((metric.max * 1e9) as u64) + SimDuration::from_micros(2);
+    // Another fault may cause a failover of the same length at another time.
+    if let Some(longest) = other.longest_failovers.get(figure)
+        && let (from, Some(until)) = longest.whole
+        && other.services.is_empty()
+        && path.waits().iter().all(|wait| wait.period().end <= from || until <= wait.from)
+    {
+        return SimDuration::ZERO;
+    }
     if other.services.is_empty() || figure.starts_with("connections.") {
         return greatest;
     }

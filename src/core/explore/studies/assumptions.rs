@@ -3,7 +3,7 @@
 //! Each alternative takes one run. One more run combines the first alternatives of the scenario's guesses,
 //! to find what fails only if several are wrong. Other combinations are not tried.
 
-mod figures;
+pub(crate) mod figures;
 mod impact;
 
 use super::fault_costs::{confirm_fault_costs, expects_fault_cost};

@@ -50,6 +50,8 @@ pub(crate) struct NodeStates {
     starts: Vec<SimTime>,
     /// The formations of the cluster that had only the start of a service to wait for, in order.
     formations: Vec<Formation>,
+    /// The nodes of the view whose votes a failover cluster has counted last.
+    last_counted: NodeSet,
 }
 
 /// The forming of a cluster.
@@ -121,6 +123,7 @@ impl NodeStates {
             nodes: vec![vec![(SimTime::ZERO, off)]; count],
             starts: vec![SimTime::ZERO; count],
             formations: Vec::new(),
+            last_counted: NodeSet::EMPTY,
         }
     }
 
@@ -256,6 +259,7 @@ impl NodeStates {
                     }
                 }
             }
+            O::VotesCounted { nodes, .. } => self.last_counted = nodes,
             O::RegroupBegan => self.advance(only, own.progress, Readiness::Regrouping, now.at),
             O::ArbitrationBegan { .. } if own.progress.is_active() => {
                 self.advance(only, own.progress, Readiness::Arbitrating(node), now.at);
@@ -295,7 +299,10 @@ impl NodeStates {
     /// Records that `founder` has formed the cluster, unless something other than a start has held that up.
     fn formed(&mut self, founder: NodeId, now: &ClusterStateView) {
         let start_of = |node: NodeId| self.starts[usize::from(node.0) - 1];
-        let reachable = self.nodes().without(self.latest(founder).unheard);
+        // A node that has started just before may be too late to take part.
+        let known =
+            if self.last_counted.contains(founder) { self.last_counted } else { self.nodes() };
+        let reachable = known.without(self.latest(founder).unheard);
         let nodes: NodeSet = reachable
             .iter()
             .filter(|&node| self.latest(node).stage() >= Readiness::Joining)

@@ -10,8 +10,9 @@ use crate::history::recorder::{ConnectionsHistory, Wait, describe_failure};
 use crate::keys::keywords::{CONNECTIONS, ConnectionsKeys};
 use crate::keys::plan::{ConnectionsPlan, Server, workloads};
 use crate::machines::behavior::AddressOrder;
-use crate::machines::client::PORT;
+use crate::machines::client::{Failure, PORT};
 use std::any::Any;
+use std::net::Ipv4Addr;
 use std::ops::Range;
 use winstorm_base::{ActorId, SimDuration, SimTime, sort_by_key};
 use winstorm_language::document::quoted_key;
@@ -20,7 +21,7 @@ use winstorm_netbios::history::nbt::questions::{CachedVirtualAddress, Unresolved
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::lookups::NOTICEABLE;
 use winstorm_scenario::metrics::{
-    CauseKind, CauseRole, CriticalPath, OutagePhase, Wait as PathWait,
+    Cause, CauseKind, CauseRole, CriticalPath, OutagePhase, Wait as PathWait,
 };
 use winstorm_scenario::{
     FailedMetric, HostStopped, Inquiry, Port, ServiceSelector, Suspect, UnavailableService,
@@ -29,6 +30,8 @@ use winstorm_scenario::{
 
 /// The code of a wait for name resolution, unless a cache is known to be behind it.
 const OLD_ADDRESS: &str = "connections.old-address";
+/// The code of a wait in which the lookups fail.
+const NO_ADDRESS: &str = "connections.no-address";
 /// The request timeout that is suggested for a driver that is slow to notice a dead connection.
 const SUGGESTED_TIMEOUT: SimDuration = SimDuration::from_secs(10);
 
@@ -83,7 +86,11 @@ struct Case<'a> {
 #[derive(Default)]
 struct OwnWaits {
     noticing: SimDuration,
+    /// The time with an address that the server has left.
     resolving: SimDuration,
+    /// The time without any address.
+    unresolved: SimDuration,
+    paused: SimDuration,
     connecting: SimDuration,
 }
 
@@ -116,15 +123,34 @@ impl Case<'_> {
                 .is_some();
             // The failure that stopped the service would otherwise be reported a second time.
             is_blocked = (!is_service_out || is_misled) && inquiry.ask(&path).is_some();
+            // The address of an outage that has ended may have gone offline since.
+            let is_outdated =
+                |cause: &mut Cause| !self.wait.is_open && cause.code == "network.no-such-host";
+            is_blocked = is_blocked && inquiry.causes_mut().pop_if(is_outdated).is_none();
         }
 
         let mut own = OwnWaits::default();
+        let pause = inquiry.view.hosts.outage_within(self.wait.host, (period.start, period.end));
+        let pause = pause.filter(|outage| outage.stop.is_none());
         // The outages of a plain host are no phase, so they lie within those of the client.
         let is_plain = matches!(self.plan.server, Server::Host(_));
         for (part, phase) in parts {
             let start =
                 if is_plain { part.start.max(served_from).min(part.end) } else { part.start };
-            waits.extend(self.own_waits(start..part.end, *phase, &mut own, inquiry));
+            if !matches!(phase, OutagePhase::NameResolution | OutagePhase::Reconnection) {
+                continue;
+            }
+            let mut paused = start..start;
+            if let Some(pause) = pause {
+                let within = |at: SimTime| at.clamp(start, part.end);
+                paused = within(pause.from)..within(pause.until.unwrap_or(part.end));
+                own.paused += paused.end.since(paused.start);
+                let description = format!("{} is paused", inquiry.name(self.wait.host));
+                waits.push(inquiry.wait(paused.clone(), "host.paused", description, []));
+            }
+            for running in [start..paused.start, paused.end..part.end] {
+                waits.extend(self.own_waits(running, *phase, &mut own, inquiry));
+            }
         }
         sort_by_key(&mut waits, |wait| wait.from);
         if is_blocked {
@@ -132,6 +158,10 @@ impl Case<'_> {
             if let Some(cause) = inquiry.causes_mut().last_mut() {
                 cause.role = Some(CauseRole::Delay(own.noticing + own.connecting));
             }
+        }
+        if let Some(pause) = pause.filter(|_| !own.paused.is_zero()) {
+            inquiry.role = Some(CauseRole::Delay(own.paused));
+            inquiry.ask(&HostStopped(self.wait.host, pause));
         }
         if self.wait.new_address.is_some() {
             self.own_causes(&own, &mut waits, inquiry);
@@ -171,13 +201,25 @@ impl Case<'_> {
         let host = inquiry.name(self.wait.host);
         let length = |period: &Range<SimTime>| period.end.since(period.start);
         if phase == OutagePhase::NameResolution {
-            totals.resolving += length(&period);
-            let description =
-                format!("{host} finds no working address for {}", self.plan.server_name.text());
-            return vec![inquiry.wait(period, OLD_ADDRESS, description, [])];
-        }
-        if phase != OutagePhase::Reconnection {
-            return Vec::new();
+            let name = self.plan.server_name.text();
+            let mut waits = Vec::new();
+            for useless in self.wait.without_address() {
+                let (total, code, found) = match self.address_since(useless.start) {
+                    Some(_) => (&mut totals.resolving, OLD_ADDRESS, "no working address"),
+                    None => (&mut totals.unresolved, NO_ADDRESS, "no address"),
+                };
+                let part = useless.start.max(period.start)..useless.end.min(period.end);
+                if !part.is_empty() {
+                    *total += length(&part);
+                    waits.push(inquiry.wait(
+                        part,
+                        code,
+                        format!("{host} finds {found} for {name}"),
+                        [],
+                    ));
+                }
+            }
+            return waits;
         }
         let noticed =
             self.noticed_at().map_or(period.start, |at| at.clamp(period.start, period.end));
@@ -214,6 +256,10 @@ impl Case<'_> {
         if own.noticing > least {
             inquiry.role = Some(CauseRole::Delay(own.noticing));
             self.slow_noticing(inquiry);
+        }
+        if own.unresolved >= NOTICEABLE.max(negligible) {
+            inquiry.role = Some(CauseRole::Delay(own.unresolved));
+            self.no_address(own.unresolved, inquiry);
         }
         inquiry.role = Some(CauseRole::Delay(own.resolving));
         let known = inquiry.causes_mut().len();
@@ -277,20 +323,39 @@ impl Case<'_> {
             .suggest([format!("{key}={}", timeout.to_exact_string())]);
     }
 
-    /// Reports that the driver was given no address, or one that the server had left.
-    /// `cost` is the time that this took while the server was running.
-    fn old_address(&self, cost: SimDuration, inquiry: &mut Inquiry<'_>) {
-        let Some(last) = self.wait.without_address().pop() else { return };
-        if cost < NOTICEABLE {
-            return;
-        }
-        let answer = self.wait.answers.iter().rfind(|answer| answer.since == last.start);
+    /// Returns the first address of the answer that the driver got at the time `since`, if it had one.
+    fn address_since(&self, since: SimTime) -> Option<Ipv4Addr> {
+        self.wait.answers.iter().rfind(|answer| answer.since == since)?.addresses.first().copied()
+    }
+
+    /// Reports that the driver's lookups failed for the time `cost` while the server was running.
+    fn no_address(&self, cost: SimDuration, inquiry: &mut Inquiry<'_>) {
         let name = self.plan.server_name;
-        let address = answer.and_then(|answer| answer.addresses.first().copied());
-        let found = address.map_or("no address".into(), |address| format!("only {address}"));
+        let summary = format!(
+            "{} finds no address for {} for {}.",
+            self.subject(inquiry),
+            name.text(),
+            rounded(cost)
+        );
+        inquiry.stopped(self.wait.host, CauseKind::Event, OLD_ADDRESS, summary);
+        // The answer is based on the present state.
+        if self.wait.is_open
+            && self.wait.answers.last().is_some_and(|last| last.addresses.is_empty())
+        {
+            inquiry.ask(&UnresolvedName { client: self.wait.host, name });
+        }
+    }
+
+    /// Reports that the driver was given an address that the server had left. `cost` is the time that this
+    /// took while the server was running.
+    fn old_address(&self, cost: SimDuration, inquiry: &mut Inquiry<'_>) {
+        let mut useless = self.wait.without_address().into_iter().rev();
+        let latest = useless.find_map(|period| Some((self.address_since(period.start)?, period)));
+        let Some((address, last)) = latest.filter(|_| cost >= NOTICEABLE) else { return };
+        let name = self.plan.server_name;
         let subject = self.subject(inquiry);
         let mut summary =
-            format!("{subject} finds {found} for {} until {}.", name.text(), last.end);
+            format!("{subject} finds only {address} for {} until {}.", name.text(), last.end);
 
         let cache_life = self.plan.behavior.cache_life;
         if !cache_life.is_zero() && last.end.since(last.start) <= cache_life * 2 {
@@ -299,16 +364,10 @@ impl Case<'_> {
             inquiry
                 .stopped(self.wait.host, CauseKind::Timer, "connections.own-cache", summary)
                 .suggest([format!("{key}=0s")]);
-        } else if let Some(cause) =
-            address.and_then(|address| inquiry.ask(&CachedVirtualAddress { name, address }))
-        {
+        } else if let Some(cause) = inquiry.ask(&CachedVirtualAddress { name, address }) {
             cause.summary = format!("{summary} {}", cause.summary);
         } else {
             inquiry.stopped(self.wait.host, CauseKind::Timer, OLD_ADDRESS, summary);
-            // The answer is based on the present state.
-            if address.is_none() && self.wait.is_open {
-                inquiry.ask(&UnresolvedName { client: self.wait.host, name });
-            }
         }
     }
 
@@ -327,8 +386,10 @@ impl Case<'_> {
             AddressOrder::FirstThenParallel => "tries the first alone",
         };
         let outcome = match self.wait.last_failure {
-            Some(why) => format!("Connect calls fail, because {}", describe_failure(why)),
-            None => "An offline address delays it".into(),
+            Some(why) if why != Failure::NotResolved => {
+                format!("Connect calls fail, because {}", describe_failure(why))
+            }
+            _ => "An offline address delays it".into(),
         };
         let summary = format!(
             "{} has {} addresses. {} {tries}. {outcome}.",
@@ -344,6 +405,10 @@ impl Case<'_> {
         );
         if self.plan.preset.multi_subnet_failover.is_some() {
             cause.suggest([format!("{}=true", self.key(ConnectionsKeys::MULTI_SUBNET_FAILOVER))]);
+        }
+        if self.plan.behavior.order == AddressOrder::InTurn {
+            // That outlasts TCP's attempts on an address that is offline.
+            cause.suggest([format!("{}=1min", self.key(ConnectionsKeys::CONNECT_TIMEOUT))]);
         }
     }
 

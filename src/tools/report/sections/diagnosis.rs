@@ -78,7 +78,7 @@ pub fn why_metric_text(
         if why.findings.fix.is_empty() {
             out.paragraph("No safe change was found that improves the figure by a tenth.");
             if !result.services.is_empty() {
-                out.paragraph("`winstorm survive` also tries other designs, such as another place for the witness.");
+                out.paragraph("`winstorm survive` also tries changes to the design of the cluster and to its clients.");
             }
         }
     } else {

@@ -54,6 +54,13 @@ pub(super) fn changes(own: &RunResult, other: &RunResult) -> Vec<Change> {
     sorted_by_key(changes, |change| (change.kind(), Reverse(change.difference.after)))
 }
 
+/// Returns a clause for each main figure that is materially worse in the run `other`.
+pub(crate) fn worse_figures(own: &RunResult, other: &RunResult) -> Vec<String> {
+    let mut worse = changes(own, other);
+    worse.retain(|change| change.kind() == CaveatKind::WorseFigure);
+    worse.iter().map(Change::describe).collect()
+}
+
 /// Marks the verdicts and metrics of `result` that the `tried` alternatives of `assumptions` change. Returns
 /// a caveat for each such alternative, the most important first.
 pub(super) fn mark<Kept>(

@@ -470,6 +470,7 @@ impl<'a> Trials<'a> {
         match self.safety.cost_of(&overrides)? {
             Cost::Bearable(caveats) => {
                 let mut costs = self.safety.new_risks(&attempt.plan);
+                costs.extend(self.safety.worse_figures(&attempt.result));
                 costs.extend(self.safety.new_warnings(&attempt.plan));
                 costs.extend(self.safety.lost_margins(&attempt.plan));
                 costs.extend(caveats);

@@ -3,6 +3,7 @@
 //! The plans before and after the change are compared, so the spelling of an override does not matter.
 
 use super::failure::Diagnosis;
+use crate::studies::assumptions::figures::worse_figures;
 use crate::studies::parts::inventory;
 use crate::studies::results::survival::{Change, Effect};
 use crate::studies::runner::TrialError;
@@ -10,7 +11,7 @@ use crate::studies::survival::{SideEffects, SingleFailures, contributions};
 use winstorm_base::{ActorId, SimDuration, SortedMap, SortedSet};
 use winstorm_language::document::write_value;
 use winstorm_language::tables::ScenarioKeys;
-use winstorm_scenario::metrics::{Caveat, CaveatKind};
+use winstorm_scenario::metrics::{Caveat, CaveatKind, RunResult};
 use winstorm_scenario::{Boot, Edit, FaultPlan, Plan, keys_of};
 
 /// The number of simulation events to spend on trying fixes against the single failures. One failure is
@@ -69,6 +70,14 @@ impl<'a> Safety<'a> {
             }
         }
         caveats
+    }
+
+    /// Returns a caveat for each main figure that is worse in `changed`, the run with the change.
+    pub(super) fn worse_figures(&self, changed: &RunResult) -> Vec<Caveat> {
+        let clauses = worse_figures(self.diagnosis.result, changed).into_iter();
+        clauses
+            .map(|clause| caveat(CaveatKind::WorseFigure, format!("{clause} with this change")))
+            .collect()
     }
 
     /// Returns a caveat for each warning that the loader has only for the plan `changed`.
@@ -221,18 +230,15 @@ fn cost(SideEffects { effects, caveats: reservations }: SideEffects) -> Cost {
     if let Some(effect) = effects.iter().find(|effect| effect.change == Change::Breaks) {
         return Cost::Fatal(format!("a single failure becomes fatal: {}", describe(effect)));
     }
-    let mut caveats = Vec::new();
-    for reservation in reservations {
-        // The other reservations are about the owners, of whom the effects have the worst.
-        if reservation.caveat.kind == CaveatKind::Integrity {
-            let harm = reservation.caveat.text.trim_end_matches('.');
-            let text = format!(
-                "with this change, a single failure ({}) can damage data. {harm}",
-                reservation.cases
-            );
-            caveats.push(caveat(CaveatKind::Integrity, text));
-        }
+    // The other reservations are about the owners, of whom the effects have the worst.
+    if let Some(damage) = reservations.iter().find(|own| own.caveat.kind == CaveatKind::Integrity) {
+        let harm = damage.caveat.text.trim_end_matches('.');
+        return Cost::Fatal(format!(
+            "a single failure ({}) can then damage data. {harm}",
+            damage.cases
+        ));
     }
+    let mut caveats = Vec::new();
     if !effects.is_empty() {
         let cases = Vec::from_iter(effects.iter().map(describe)).join("; ");
         let text = format!("these single failures cause longer outages: {cases}");

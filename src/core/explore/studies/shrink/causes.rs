@@ -41,7 +41,11 @@ fn main_causes(findings: &Findings) -> Vec<&Cause> {
     let main_role = findings.causes.iter().map(|cause| cause.role).max().flatten();
     let mut causes = Vec::from_iter(&findings.causes);
     causes.retain(|cause| cause.role.is_none() || cause.role == main_role);
-    let only_names_fault = |cause: &Cause| cause.fault.is_some() && cause.settings.is_empty();
+    // If the first incident needs no fault, the further incidents of faults add nothing to the failure.
+    let needs_no_fault =
+        main_role.is_none() && causes.first().is_some_and(|first| first.fault.is_none());
+    let only_names_fault =
+        |cause: &Cause| cause.fault.is_some() && (cause.settings.is_empty() || needs_no_fault);
     if !causes.iter().all(|cause| only_names_fault(cause)) {
         causes.retain(|cause| !only_names_fault(cause));
     } else if main_role.is_some() {

@@ -15,7 +15,9 @@ use winstorm_base::{SimTime, sort_by_key};
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::{CauseKind, CauseRole, CriticalPath, Wait};
 use winstorm_scenario::{CrashedService, HostStopped, Suspect};
-use winstorm_sim::HostId;
+use winstorm_sim::{HostId, StopKind};
+
+const ABSENT: &str = "browser.host-absent";
 
 impl Case<'_, '_> {
     /// Explains the longest period in which a selected electorate had no master.
@@ -35,9 +37,29 @@ impl Case<'_, '_> {
         let former = terms.find(|(_, terms)| terms.0.iter().any(|&(_, end)| end == Some(from)));
         let former = former.map(|&(host, _)| host);
 
+        let place = describe_electorate(self.plan, &state.electorate);
+        let mut path =
+            CriticalPath::new(format!("the time without a master browser of {place}"), false);
+        let cut = self.inquiry.faults().rfind(|fault| {
+            fault.from == from && (fault.acts_on_network() || fault.unplugs_from.is_some())
+        });
+        // No election has made a difference to a vacancy that lasts exactly as long as a fault.
+        if let Some(former) = former
+            && cut.is_some_and(|fault| fault.until == Some(until))
+        {
+            self.inquiry.role = Some(CauseRole::Delay(until.since(from)));
+            self.inquiry.cut_off(former, from, ABSENT, "No other host has taken its place.");
+            let clause = format!("{} is cut off", self.inquiry.name(former));
+            path.add_period(from..until, [self.inquiry.wait(from..until, ABSENT, clause, [])]);
+            self.inquiry.set_critical_path(path);
+            return Some(Reported);
+        }
+
         let calls = self.calls_within(&state.electorate, from..until);
         let mut waits = Vec::new();
         match (calls.first(), former) {
+            // The wait for an election without a winner has cost no time.
+            (Some(&(_, call)), _) if call.at + ATTEMPT < until => {}
             (Some(&(host, call)), _) => {
                 let code = if former.is_some() {
                     "browser.master-not-missed"
@@ -75,21 +97,24 @@ impl Case<'_, '_> {
                 None,
             ));
         }
-        let place = describe_electorate(self.plan, &state.electorate);
-        let mut path =
-            CriticalPath::new(format!("the time without a master browser of {place}"), false);
         path.add_period(from..until, waits);
         self.inquiry.set_critical_path(path);
 
         if let Some(former) = former {
             self.inquiry.role = Some(CauseRole::Trigger);
             // A host that shuts down resigns first.
-            let outages = self.inquiry.view.hosts.outages_of(former);
-            match outages.filter(|own| (from..until.min(from + ATTEMPT)).contains(&own.from)).last()
-            {
-                Some(outage) => self.inquiry.ask(&HostStopped(former, outage)),
-                None => self.inquiry.ask(&CrashedService::new(former, SERVICE, (from, from))),
-            };
+            let outage = self.inquiry.view.hosts.outages_of(former).find(|own| {
+                own.from == from
+                    || own.stop == Some(StopKind::ShutDown)
+                        && (from..from + ATTEMPT).contains(&own.from)
+            });
+            match (outage, cut) {
+                (Some(outage), _) => _ = self.inquiry.ask(&HostStopped(former, outage)),
+                (None, Some(_)) => self.inquiry.cut_off(former, from, ABSENT, ""),
+                (None, None) => {
+                    _ = self.inquiry.ask(&CrashedService::new(former, SERVICE, (from, from)))
+                }
+            }
         }
         Some(Reported)
     }

@@ -212,6 +212,7 @@ impl Case<'_, '_> {
             self.explain_delay(&delay, first);
         }
         self.later_moves(last, &explained);
+        self.failures_after_pauses(&explained);
         // That two nodes were in contact at some time of a long outage tells the reader nothing.
         for cause in &mut self.inquiry.causes_mut()[first..] {
             cause.path.retain(|hop| hop.code != "host.reachable");
@@ -305,6 +306,23 @@ impl Case<'_, '_> {
             {
                 self.inquiry.role = Some(CauseRole::Delay(next.since.since(event.at)));
                 self.leaving(event);
+            }
+        }
+    }
+
+    /// Reports the resources that failed as their node resumed, and so had to be restarted.
+    fn failures_after_pauses(&mut self, parts: &[(Part, Wait)]) {
+        for (index, (part, _)) in parts.iter().enumerate() {
+            let Holdup::Node(node, Readiness::Paused) = part.holdup else { continue };
+            let mut restart = parts[index + 1..]
+                .iter()
+                .take_while(|(later, _)| later.holdup == Holdup::Resources(node));
+            let length = SimDuration(restart.clone().map(|(_, wait)| wait.length.nanos()).sum());
+            if let Some(failure) = restart.next().and_then(|(next, _)| next.work?.failure)
+                && failure.at == part.period.end
+            {
+                self.inquiry.role = Some(CauseRole::Delay(length));
+                self.failure(failure);
             }
         }
     }
@@ -498,10 +516,7 @@ impl Case<'_, '_> {
         if causes[index].fault.is_none()
             && let Some(from) = client
         {
-            let to = self.inquiry.view.plan.hosts[self.plan.host(node).index()].address;
-            let question =
-                Unreachable { from, to, port: Port::Tcp(SHARE_PORT), since: at, until: at };
-            self.inquiry.ask(&question);
+            self.inquiry.ask(&self.route_of(from, node, at));
             let causes = self.inquiry.causes_mut();
             if let Some(route) =
                 causes.split_off(index + 1).into_iter().find(|own| own.fault.is_some())
@@ -510,6 +525,12 @@ impl Case<'_, '_> {
                 causes[index].fault = route.fault;
             }
         }
+    }
+
+    /// Returns the question why `client` could not reach `node` at the time `at`.
+    pub(super) fn route_of(&self, client: HostId, node: NodeId, at: SimTime) -> Unreachable {
+        let to = self.inquiry.view.plan.hosts[self.plan.host(node).index()].address;
+        Unreachable { from: client, to, port: Port::Tcp(SHARE_PORT), since: at, until: at }
     }
 
     /// Returns a host that had `outage`, if the scenario names the clients.

@@ -52,11 +52,13 @@ pub(super) struct Reason {
     pub clause: String,
     /// The settings that govern the length, with values that would shorten it.
     pub suspects: Vec<Suspect>,
+    /// The `path=value` overrides without which those values would be unsafe.
+    precautions: Vec<String>,
 }
 
 impl Reason {
     fn new(node: NodeId, code: &'static str, clause: String) -> Reason {
-        Reason { node, code, clause, suspects: Vec::new() }
+        Reason { node, code, clause, suspects: Vec::new(), precautions: Vec::new() }
     }
 
     fn governed_by(self, suspects: impl IntoIterator<Item = Suspect>) -> Reason {
@@ -86,8 +88,13 @@ impl Part {
 impl Case<'_, '_> {
     /// Reports `reason` as the cause of waits that took `length` in all.
     pub(super) fn report_wait(&mut self, reason: Reason, length: &str) -> Option<Reported> {
-        let Reason { node, code, clause, suspects } = reason;
-        self.report(node, CauseKind::Timer, code, format!("For {length}, {clause}."), suspects)
+        let Reason { node, code, clause, suspects, precautions } = reason;
+        let reported =
+            self.report(node, CauseKind::Timer, code, format!("For {length}, {clause}."), suspects);
+        for candidate in &mut self.inquiry.causes_mut().last_mut()?.candidates {
+            candidate.extend(precautions.iter().cloned());
+        }
+        reported
     }
 
     /// Returns the reason for `part`, if one is known.
@@ -161,12 +168,17 @@ impl Case<'_, '_> {
             self.name(by),
             self.name(of)
         );
-        let fewer = if threshold > 6 { "5" } else { "3" };
+        let fewer = if threshold > 6 { 5 } else { 3 };
         let suspects = [
-            self.parameter(threshold_key, threshold, fewer),
+            self.parameter(threshold_key, threshold, &fewer.to_string()),
             self.timer(delay_key, delay, "500ms"),
         ];
-        Some(Reason::new(of, "cluster.slow-detection", clause).governed_by(suspects))
+        let leases = self.plan.leases_within(delay * fewer).into_iter();
+        let precautions = leases.map(|(path, timeout)| format!("{path}={timeout}")).collect();
+        Some(Reason {
+            precautions,
+            ..Reason::new(of, "cluster.slow-detection", clause).governed_by(suspects)
+        })
     }
 
     /// Returns the keys of the interval and of the threshold of the heartbeats on routes of `scope`.
@@ -524,8 +536,12 @@ impl Case<'_, '_> {
             }
             (.., Some(ResourceKind::PhysicalDisk { .. })) if is_start => {
                 let wait = self.plan.config.profile.data_disk_wait;
-                let detail =
-                    format!(", which reserves and mounts the disk (`data_disk_wait` is {wait})");
+                let is_repeated =
+                    !wait.is_zero() && work.until.min(self.now).since(work.start.at) >= wait * 2;
+                let attempts = if is_repeated { ", in more than one attempt" } else { "" };
+                let detail = format!(
+                    ", which reserves and mounts the disk{attempts} (`data_disk_wait` is {wait})"
+                );
                 reason("cluster.slow-disk", detail).governed_by([self.timer(
                     ClusterProfile::DATA_DISK_WAIT,
                     wait,
@@ -573,7 +589,7 @@ impl Case<'_, '_> {
             (Holdup::Node(node, Readiness::Paused), _) => {
                 let first = self.inquiry.causes_mut().len();
                 let reported = self.at(last, |case| case.unavailable(node));
-                self.failed_takeover(node, &part.period, first);
+                self.failed_takeover(node, part, first);
                 reported
             }
             (Holdup::Node(node, Readiness::Exited), _)
@@ -624,7 +640,7 @@ impl Case<'_, '_> {
                 self.cut_off(node, part.client, start, "");
                 self.cut_off(node, part.client, last, "");
                 self.inquiry.causes_mut().pop_if(|cause| cause.fault.is_none());
-                self.failed_takeover(node, &part.period, first);
+                self.failed_takeover(node, part, first);
                 Some(Reported)
             }
             (Holdup::Impaired(node), _) => {
@@ -660,18 +676,21 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Reports why another node did not replace `owner` during `period`, if one tried and halted. The causes
+    /// Reports why another node did not replace `owner` during `part`, if one tried and halted. The causes
     /// from the index `first` on say what is wrong with the owner. A halt for other faults is a coincidence.
-    fn failed_takeover(&mut self, owner: NodeId, period: &Range<SimTime>, first: usize) {
+    fn failed_takeover(&mut self, owner: NodeId, part: &Part, first: usize) {
+        let period = &part.period;
         let mut during = self.history.until(period.end).since(period.start);
         // The period may begin with the halt.
         let before = SimTime(period.start.0.saturating_sub(1));
         let was_rival =
             |node| node != owner && self.observed.stages.at(node, before).stage().is_active();
-        // A pruned node that no client can reach either would have been of no use. One that has lost a vote
-        // may be unreachable for that very reason, because an assumed client goes with the quorum.
+        // A node that no client can reach either would have been of no use. One that has lost a vote
+        // may be unreachable for that very reason, if an assumed client goes with the quorum.
+        let follows_quorum =
+            self.site.access.cohorts(part.group).iter().any(|own| own.position.follows_quorum);
         let is_of_use = |halt: &NodeEvent| {
-            if halt.exit() != Some(ExitReason::Halted(HaltReason::Pruned)) {
+            if follows_quorum && halt.exit() != Some(ExitReason::Halted(HaltReason::Pruned)) {
                 return true;
             }
             let periods = self.inquiry.view.hosts.unreachable_periods(self.plan.host(halt.node));
@@ -684,6 +703,11 @@ impl Case<'_, '_> {
         else {
             return;
         };
+        if let Some(client) = part.client
+            && self.inquiry.has_cause(&self.route_of(client, halt.node, halt.at))
+        {
+            return;
+        }
         let known = self.inquiry.causes_mut().len();
         self.departure(halt);
         let causes = self.inquiry.causes_mut();

@@ -159,6 +159,13 @@ fn margins(ClusterPlan { name, config, .. }: &ClusterPlan) -> Vec<Margin> {
             time: timing.timeout(),
         });
     }
+    for resource in &config.resources {
+        all.extend(resource.availability_group().map(|group| Margin {
+            subject: format!("the freeze that ends the lease of {}", resource.name),
+            scope: name.clone(),
+            time: group.lease(&config.profile),
+        }));
+    }
     all
 }
 

@@ -4,7 +4,7 @@
 //! A remedy is only a candidate. The survival table simulates it, and reports what it does.
 
 use crate::keys::clients::assumes_clients;
-use crate::keys::grammar::{AvailabilityKeys, ClusterKeys, PropertyKeys, VotingKeys};
+use crate::keys::grammar::{ClusterKeys, PropertyKeys, VotingKeys};
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
 use crate::machines::config::ResourceKind;
 use crate::machines::membership::{HeartbeatTiming, RouteScope};
@@ -236,19 +236,13 @@ impl Advisor<'_> {
         if edits.is_empty() {
             return;
         }
-        let mut description = "lower the heartbeat thresholds";
-        for (id, resource) in (0..).map(ResourceId).zip(&config.resources) {
-            if let Some(group) = resource.availability_group()
-                && group.lease(&config.profile) >= detection
-                && let Some(table) = self.cluster.path_of_resource(id)
-            {
-                let timeout =
-                    if config.profile.lease_lasts_half { detection } else { detection / 2 };
-                let key = AvailabilityKeys::LEASE_TIMEOUT;
-                edits.push(Edit::set(format!("{table}.{key}"), timeout.to_exact_string()));
-                description = "lower the heartbeat thresholds and the lease timeout";
-            }
-        }
+        let leases = self.cluster.leases_within(detection);
+        let description = if leases.is_empty() {
+            "lower the heartbeat thresholds"
+        } else {
+            "lower the heartbeat thresholds and the lease timeout"
+        };
+        edits.extend(leases.into_iter().map(|(path, timeout)| Edit::set(path, timeout)));
         if let Some(remedy) = self.add(description.into(), unique_in_order(edits.into_iter())) {
             remedy.drawback =
                 Some("Shorter interruptions of the network or of a node then cause a failover.");

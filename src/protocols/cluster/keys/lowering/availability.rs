@@ -4,6 +4,7 @@ use super::draft::Draft;
 use super::features::require_version;
 use super::node_list;
 use crate::keys::grammar::{AvailabilityKeys, AvailabilityMode, FailoverMode, ReplicaKeys};
+use crate::keys::plan::ClusterPlan;
 use crate::machines::availability::{AvailabilityGroup, ReplicaRecord};
 use crate::machines::membership::HeartbeatTiming;
 use crate::machines::profile::ClusterVersion;
@@ -94,6 +95,25 @@ fn read_modes(
     }
     if is_asynchronous || failover_mode.value == Some(FailoverMode::Manual) {
         group.automatic = group.automatic.without(nodes);
+    }
+}
+
+impl ClusterPlan {
+    /// Returns the path and the new value of each lease timeout that must fall if a silent node is to be
+    /// removed after `detection`.
+    pub(crate) fn leases_within(&self, detection: SimDuration) -> Vec<(String, String)> {
+        let profile = &self.config.profile;
+        let timeout = if profile.lease_lasts_half { detection } else { detection / 2 };
+        let mut changes = Vec::new();
+        for (id, resource) in (0..).map(ResourceId).zip(&self.config.resources) {
+            if resource.availability_group().is_some_and(|group| group.lease(profile) >= detection)
+                && let Some(table) = self.path_of_resource(id)
+            {
+                let path = format!("{table}.{}", AvailabilityKeys::LEASE_TIMEOUT);
+                changes.push((path, timeout.to_exact_string()));
+            }
+        }
+        changes
     }
 }
 

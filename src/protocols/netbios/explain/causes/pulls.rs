@@ -217,6 +217,12 @@ impl Case<'_, '_> {
             (_, Some(next)) if backs_off => {
                 format!("is retried after a growing delay, at {next}")
             }
+            // A pull that has happened may have followed a notification rather than the schedule.
+            (Some(every), Some(next)) if wait.until.is_some() => {
+                format!(
+                    "was not repeated until {next}; that takes a notification, or the next regular pull (every {every})"
+                )
+            }
             (Some(every), Some(next)) => {
                 format!("is retried only with the next regular pull (every {every}), at {next}")
             }
