@@ -394,7 +394,7 @@ fn the_harm_of_an_article_is_named() {
     for (article, expected) in winstorm_test_size::sample([
         ("Q139985", "to 10.1.0.11, 10.3.0.10 in"),
         ("Q140978", "middle-new changes STOCK<1C>"),
-        ("Q224999", "new-2 cluster service halts"),
+        ("Q224999", "The cluster service on new-2 halted"),
         ("Q257905", "the quorum log of new is deleted"),
     ]) {
         let file = format!("scenarios/kb/{article}.toml");

@@ -488,6 +488,15 @@ fn a_subnet_lacks_a_master_browser_until_a_host_misses_it_and_an_election_ends()
 }
 
 #[test]
+fn the_halt_of_a_node_that_the_clients_cannot_reach_either_is_no_cause() {
+    let faults = "fault=[\
+        { at = '9min', partition = ['pc', 'db-2'] }, \
+        { at = '10min', lasts = '90s', partition = [['db-1', 'cloud'], ['db-2', 'pc']] }]";
+    let why = why("rooms", &["--set", faults, "--metric", "cluster.sales.downtime"]);
+    assert!(!why.0["causes"].to_string().contains("halted"), "{:?}", why.causes());
+}
+
+#[test]
 fn two_outages_with_two_reasons_have_two_causes() {
     let faults = "fault=[\
         { label = 'short', at = '5min', lasts = '3s', partition = ['pc', 'db-*'] }, \

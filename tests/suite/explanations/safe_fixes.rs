@@ -270,7 +270,8 @@ host.b = { on = "lan", profile = "w2019", service.Shop.starts_in = "2min" }
 fault = [{ at = "4min", power_cut = "a" }]
 cluster.c.nodes = ["a", "b"]
 cluster.c.networks.lan = "all"
-cluster.c.group.app.resource.shop = { type = "generic-service", service = "Shop" }
+cluster.c.group.app.resource.ip = { type = "ip-address", address = "10.1.0.50" }
+cluster.c.group.app.resource.shop = { type = "generic-service", service = "Shop", depends_on = ["ip"] }
 "#;
 
 #[test]

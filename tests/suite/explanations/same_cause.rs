@@ -175,7 +175,7 @@ fn shrink_drops_a_pause_during_a_longer_outage() {
 fn shrink_drops_a_fault_that_only_adds_a_second_loss() {
     let (_folder, file) = temp_file("s.toml", &read_file("tests/suite/data/outages/labels.toml"));
     let small = expect_code(0, &["shrink", arg(&file), "--budget", "1h"]).stdout;
-    assert!(small.contains("was offline") && !small.contains("power_cut"), "{small}");
+    assert!(small.contains("Q174070") && !small.contains("power_cut"), "{small}");
 }
 
 /// Returns scenarios, each with a hop on the path to its cause that a careless reduction loses.

@@ -64,7 +64,10 @@ fn runs_sweeps_and_comparisons_name_a_guess_once() {
 
 #[test]
 fn a_tested_fix_has_the_caveats_of_its_own_run() {
-    let (_folder, file) = temp_file("pair.toml", PAIR);
+    // Without an address, a faster start would let both nodes run the service after a pulled cable.
+    let pair = PAIR.replace("'Shop' }", "'Shop', depends_on = ['ip'] }")
+        + "group.g.resource.ip = { type = 'ip-address', address = '10.1.0.50' }";
+    let (_folder, file) = temp_file("pair.toml", &pair);
     let text = words(0, &["why", arg(&file), "--set", "host.n2.service.Shop.starts_in=170s"]);
     assert_contains(&text, &["Tested:", ODD_VOTE]);
 }

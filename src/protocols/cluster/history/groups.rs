@@ -12,9 +12,10 @@ use crate::host::current::{
     is_path_impaired, member_service, runs_for_clients,
 };
 use crate::host::events::ClusterProtocolEvent::{Down, Observed, ResourceError};
+use crate::host::events::ExitReason;
 use crate::host::resources::codes::{LEASE_EXPIRED, PROCESS_ABORTED};
 use crate::host::site::ClusterSite;
-use crate::machines::io::{ClusterObservation, GiveUpReason, ResourceState};
+use crate::machines::io::{ClusterObservation, GiveUpReason, HaltReason, ResourceState};
 use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::distribution::Period;
@@ -49,6 +50,8 @@ pub(crate) struct GroupHistory {
     pub owners: Vec<Ownership>,
     /// The times from which the group was [crashed](GroupState::Crashed), each with the resource at fault.
     pub exits: Vec<(SimTime, ResourceId)>,
+    /// The halts of nodes that the clients could not have reached, had those nodes taken the group.
+    pub unreached_halts: Vec<(SimTime, NodeId)>,
 }
 
 /// A node's taking of a group.
@@ -193,6 +196,7 @@ impl GroupHistory {
             out_of_reach: Vec::new(),
             owners: Vec::new(),
             exits: Vec::new(),
+            unreached_halts: Vec::new(),
         }
     }
 
@@ -333,6 +337,16 @@ impl GroupHistory {
             None => group_state(self.id, now.site, now.world),
         };
         self.update_impairment(state, now);
+        if let Some(&Down(ExitReason::Halted(why))) = event.protocol_event() {
+            // A client that goes with the quorum may lose a node only because the node has lost the vote.
+            let could_reach = |cohort: &Cohort| {
+                cohort.position.follows_quorum && why != HaltReason::Pruned
+                    || now.site.access.reaches(cohort, node, now.world)
+            };
+            if !self.cohorts(now.site).iter().any(could_reach) {
+                self.unreached_halts.push((now.at, node));
+            }
+        }
         if state != before
             && let Some(server) = before.server()
             && let Some(split) = self.lost_split(server, membership, now)
@@ -412,6 +426,11 @@ impl GroupHistory {
         outage.blame = outage.blame.max(blame);
     }
 
+    /// Returns the cohorts whose experience this history follows.
+    fn cohorts<'a>(&self, site: &'a ClusterSite) -> &'a [Cohort] {
+        self.own_cohort(site).map_or(site.access.cohorts(self.id), std::slice::from_ref)
+    }
+
     fn own_cohort<'a>(&self, site: &'a ClusterSite) -> Option<&'a Cohort> {
         Some(&site.access.cohorts(self.id)[self.cohort?])
     }
@@ -440,8 +459,7 @@ impl GroupHistory {
         let ClusterStateView { site, world, .. } = *now;
         let opposite = site.access.sides.opposite_of(server);
         let split = membership.decisive_split(server, opposite, now)?;
-        let cohorts =
-            self.own_cohort(site).map_or(site.access.cohorts(self.id), std::slice::from_ref);
+        let cohorts = self.cohorts(site);
         let is_replaced = site.owner(self.id).is_some_and(|owner| opposite.contains(owner));
         let has_lost_quorum =
             world.host(now.plan.host(server)).is_running() && !has_quorum(server, site, world);

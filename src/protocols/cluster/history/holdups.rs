@@ -178,6 +178,14 @@ impl Recovery<'_> {
                 return Holdup::Node(node, stage_of(node));
             }
         }
+        // Of services that wait for their restart, the first ends the wait.
+        let restart_of = |node| Some((self.stages.next_restart(node, at)?, node));
+        if let Some((own, _)) = restart_of(node)
+            && let Some((earliest, first)) = candidates.iter().filter_map(restart_of).min()
+            && earliest < own
+        {
+            return Holdup::Node(first, Readiness::Exited);
+        }
         let state = self.stages.at(node, at);
         if state.stage() != Readiness::Member {
             return Holdup::Node(node, state.stage());

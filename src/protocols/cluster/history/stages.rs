@@ -143,6 +143,15 @@ impl NodeStates {
         since
     }
 
+    /// Returns the time at which the service of `node` is restarted, if it has ended by the time `at`.
+    pub(super) fn next_restart(&self, node: NodeId, at: SimTime) -> Option<SimTime> {
+        let states = &self.nodes[usize::from(node.0) - 1];
+        let from_now = &states[states.partition_point(|&(since, _)| since <= at) - 1..];
+        let &(since, state) =
+            from_now.iter().find(|(_, state)| state.stage() != Readiness::Exited)?;
+        (at < since && state.stage() == Readiness::Joining).then_some(since)
+    }
+
     fn entry_at(&self, node: NodeId, at: SimTime) -> (SimTime, NodeState) {
         let states = &self.nodes[usize::from(node.0) - 1];
         states[states.partition_point(|&(since, _)| since <= at) - 1]

@@ -77,8 +77,11 @@ pub fn why_metric_text(
         causes::fix(&mut out, result, why, full);
         if why.findings.fix.is_empty() {
             out.paragraph("No safe change was found that improves the figure by a tenth.");
+            for remark in why.warnings.iter().filter(|_| !shows_events) {
+                out.paragraph(format!("({remark})"));
+            }
             if !result.services.is_empty() {
-                out.paragraph("`winstorm survive` also tries changes to the design of the cluster and to its clients.");
+                out.paragraph("`winstorm survive` also tries changes to the design.");
             }
         }
     } else {

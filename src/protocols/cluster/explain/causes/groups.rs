@@ -81,13 +81,7 @@ impl Case<'_, '_> {
                 let (period, work) =
                     self.critical_work(owner, group, period, &|other| other == id).pop()?;
                 let holdup = Holdup::Resources(owner);
-                return self.cause_behind(&Part {
-                    group,
-                    client: None,
-                    period,
-                    holdup,
-                    work: Some(work),
-                });
+                return self.cause_behind(&Part { outage, period, holdup, work: Some(work) });
             }
         }
         self.explain(&[outage], Asked::State(focus))
@@ -234,7 +228,7 @@ impl Case<'_, '_> {
             (None, Some(_)) => !spec.auxiliary.contains(&id),
             (None, None) => Some(id) != spec.config.witness_resource(),
         };
-        let (group, client) = (outage.group, self.client_in(outage));
+        let group = outage.group;
         let mut parts = Vec::new();
         for (mut period, holdup) in self.observed.holdups(outage, self.now) {
             let Holdup::Resources(node) = holdup else {
@@ -242,15 +236,15 @@ impl Case<'_, '_> {
                 if let Some((at, then)) = self.turn_within(&period, holdup) {
                     let earlier = period.start..at;
                     if !earlier.is_empty() {
-                        parts.push(Part { group, client, period: earlier, holdup, work: None });
+                        parts.push(Part { outage: *outage, period: earlier, holdup, work: None });
                     }
                     (period.start, holdup) = (at, then);
                 }
-                parts.push(Part { group, client, period, holdup, work: None });
+                parts.push(Part { outage: *outage, period, holdup, work: None });
                 continue;
             };
             for (period, work) in self.critical_work(node, group, period, &matters) {
-                parts.push(Part { group, client, period, holdup, work: Some(work) });
+                parts.push(Part { outage: *outage, period, holdup, work: Some(work) });
             }
         }
         skip_interruptions(&mut parts);
@@ -534,7 +528,7 @@ impl Case<'_, '_> {
     }
 
     /// Returns a host that had `outage`, if the scenario names the clients.
-    fn client_in(&self, outage: &Outage) -> Option<HostId> {
+    pub(super) fn client_in(&self, outage: &Outage) -> Option<HostId> {
         let access = &self.site.access;
         let &first = access.cohorts(outage.group)[outage.cohort?].clients.first()?;
         let Client::Named { host, .. } = access.client_set(outage.group).clients[first] else {

@@ -4,7 +4,7 @@
 use super::case::{Case, Reported};
 use super::resources::{Activity, Work};
 use crate::history::{
-    Holdup, NodeEvent, Readiness, describe_give_up, describe_halt, describe_inaction,
+    Holdup, NodeEvent, Outage, Readiness, describe_give_up, describe_halt, describe_inaction,
     forming_time_max,
 };
 use crate::host::current::resource;
@@ -14,13 +14,12 @@ use crate::machines::config::ResourceKind;
 use crate::machines::io::{ClusterObservation, FailureReason, HaltReason};
 use crate::machines::membership::{HeartbeatTiming, RouteScope};
 use crate::machines::profile::ClusterProfile;
-use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId};
+use crate::machines::wire::{NodeId, NodeSet, ResourceId};
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::tables::ServiceKeys;
 use winstorm_scenario::metrics::{Cause, CauseKind};
 use winstorm_scenario::{Suspect, amounts};
-use winstorm_sim::HostId;
 
 /// The time beyond which a regroup has been held up by more than its own timers, in stage timeouts.
 const REGROUP_TIMEOUTS: u64 = 2;
@@ -35,9 +34,7 @@ pub(super) const IMPAIRED: &str = "Too many packets are lost or late.";
 /// A part of an outage.
 #[derive(Clone, Debug)]
 pub(super) struct Part {
-    pub group: GroupId,
-    /// A host that has the outage, if the scenario names any.
-    pub client: Option<HostId>,
+    pub outage: Outage,
     pub period: Range<SimTime>,
     pub holdup: Holdup,
     /// The resource that holds the group up, if the holdup is [`Holdup::Resources`].
@@ -374,8 +371,11 @@ impl Case<'_, '_> {
 
     /// Returns the reason that `owner` has not noticed the exit of a service.
     fn crash_reason(&self, owner: NodeId, part: &Part) -> Option<Reason> {
-        let histories =
-            self.observed.by_cohort(part.group).iter().chain([self.observed.group(part.group)]);
+        let histories = self
+            .observed
+            .by_cohort(part.outage.group)
+            .iter()
+            .chain([self.observed.group(part.outage.group)]);
         let exits = histories.flat_map(|history| &history.exits);
         let &(_, id) = exits.filter(|&&(at, _)| at <= part.period.start).max()?;
         self.poll(id, owner)
@@ -422,7 +422,7 @@ impl Case<'_, '_> {
             Activity::Declined => {
                 let decision = describe_inaction(
                     work.start.declined()?,
-                    &self.group_name(part.group),
+                    &self.group_name(part.outage.group),
                     &|id| self.resource_name(id),
                     &|node| self.name(node).into(),
                 );
@@ -637,14 +637,14 @@ impl Case<'_, '_> {
             (Holdup::Unreachable(node), _) => {
                 let first = self.inquiry.causes_mut().len();
                 // Faults may follow each other.
-                self.cut_off(node, part.client, start, "");
-                self.cut_off(node, part.client, last, "");
+                self.cut_off(node, self.client_in(&part.outage), start, "");
+                self.cut_off(node, self.client_in(&part.outage), last, "");
                 self.inquiry.causes_mut().pop_if(|cause| cause.fault.is_none());
                 self.failed_takeover(node, part, first);
                 Some(Reported)
             }
             (Holdup::Impaired(node), _) => {
-                self.cut_off(node, part.client, start, IMPAIRED);
+                self.cut_off(node, self.client_in(&part.outage), start, IMPAIRED);
                 Some(Reported)
             }
             _ => None,
@@ -685,29 +685,13 @@ impl Case<'_, '_> {
         let before = SimTime(period.start.0.saturating_sub(1));
         let was_rival =
             |node| node != owner && self.observed.stages.at(node, before).stage().is_active();
-        // A node that no client can reach either would have been of no use. One that has lost a vote
-        // may be unreachable for that very reason, if an assumed client goes with the quorum.
-        let follows_quorum =
-            self.site.access.cohorts(part.group).iter().any(|own| own.position.follows_quorum);
-        let is_of_use = |halt: &NodeEvent| {
-            if follows_quorum && halt.exit() != Some(ExitReason::Halted(HaltReason::Pruned)) {
-                return true;
-            }
-            let periods = self.inquiry.view.hosts.unreachable_periods(self.plan.host(halt.node));
-            !periods
-                .iter()
-                .any(|&(from, until)| from < halt.at && until.is_none_or(|until| halt.at <= until))
-        };
+        let useless = &self.observed.history_of(&part.outage).unreached_halts;
+        let is_of_use = |halt: &NodeEvent| !useless.contains(&(halt.at, halt.node));
         let Some(halt) =
             during.find(|event| event.is_halt() && was_rival(event.node) && is_of_use(event))
         else {
             return;
         };
-        if let Some(client) = part.client
-            && self.inquiry.has_cause(&self.route_of(client, halt.node, halt.at))
-        {
-            return;
-        }
         let known = self.inquiry.causes_mut().len();
         self.departure(halt);
         let causes = self.inquiry.causes_mut();
@@ -746,7 +730,12 @@ impl Case<'_, '_> {
         })?;
         let ClusterObservation::Members(left) = next.kind.observed()? else { return None };
         let before = self.observed.stages.at(node, SimTime(regroup.at.0 - 1)).view;
-        Some((node, before.without(left), regroup.at..next.at))
+        // The loss that started a regroup before the outage has not added that regroup to it.
+        let is_later = |&peer: &NodeId| {
+            part.outage.from <= regroup.at
+                || self.observed.stages.at(peer, regroup.at).stage().sends_heartbeats()
+        };
+        Some((node, before.without(left).iter().filter(is_later).collect(), regroup.at..next.at))
     }
 
     /// Returns `node`, and the nodes that no fault kept off together with it until it booted at the end of
