@@ -489,10 +489,7 @@ fn a_subnet_lacks_a_master_browser_until_a_host_misses_it_and_an_election_ends()
 
 #[test]
 fn the_halt_of_a_node_that_the_clients_cannot_reach_either_is_no_cause() {
-    let faults = "fault=[\
-        { at = '9min', partition = ['pc', 'db-2'] }, \
-        { at = '10min', lasts = '90s', partition = [['db-1', 'cloud'], ['db-2', 'pc']] }]";
-    let why = why("rooms", &["--set", faults, "--metric", "cluster.sales.downtime"]);
+    let why = why("dead-link", &["--metric", "cluster.sales.downtime"]);
     assert!(!why.0["causes"].to_string().contains("halted"), "{:?}", why.causes());
 }
 
