@@ -10,7 +10,7 @@
 //! This module never changes a record: `apply` carries out the decisions and `merge` combines
 //! special groups.
 
-use crate::machines::wins::profile::WinsProfile;
+use crate::machines::wins::profile::{WinsProfile, WinsVersion};
 use crate::machines::wins::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState};
 use std::net::Ipv4Addr;
 use winstorm_wire::Suffix;
@@ -82,6 +82,9 @@ pub struct ConflictRules {
     /// Otherwise, only one record is kept. Versions 3.5x merge, and so does 4.0 SP4 because of a
     /// bug (Q219295).
     pub static_1c_merges: bool,
+    /// Whether a static `<1C>` replica replaces a dynamic record in spite of `static_1c_merges`. The bug of
+    /// 4.0 SP4 affects only a static record that is already stored (Q199159).
+    pub static_1c_replaces: bool,
     /// Whether a server that merges two group records becomes the owner of the result and gives it
     /// a new version ID (4.0 SP4 and later, Q168076). Otherwise, the record keeps its owner and
     /// version, and the merged list does not replicate.
@@ -219,6 +222,7 @@ impl ConflictRules {
                 (false, false) => &OWN_SILENT,
             },
             static_1c_merges: profile.static_1c_merges,
+            static_1c_replaces: profile.version >= WinsVersion::Nt40,
             merge_takes_over: profile.merge_takes_ownership,
             demand_after_silence: profile.demand_after_silence,
             asks_all_holders: profile.replica_challenge_joins,
@@ -285,6 +289,7 @@ fn decide_static(
     let mergeable = both_special && is_1c(stored) && stored.is_active() && incoming.is_active();
     match (stored.origin, incoming.origin) {
         (Origin::Dynamic, Origin::Dynamic) => None,
+        (Origin::Dynamic, Origin::Static) if rules.static_1c_replaces => Some(Decision::Replace),
         (a, b) if a != b && mergeable && rules.static_1c_merges => Some(Decision::Merge),
         (Origin::Dynamic, Origin::Static) => Some(Decision::Replace),
         (Origin::Static, Origin::Static) => Some(Decision::KeepStatic),

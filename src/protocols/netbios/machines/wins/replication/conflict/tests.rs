@@ -2,7 +2,6 @@
 
 use super::*;
 use crate::machines::wins::members::Members;
-use crate::machines::wins::profile::WinsVersion;
 use crate::machines::wins::record::Member;
 use crate::machines::wins::replication::merge::{Merge, MergedOwner, merge};
 use crate::machines::wins::tests::{host, unique_record};
