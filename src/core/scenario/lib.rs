@@ -128,7 +128,8 @@ pub use wording::amounts;
 pub use wording::describer::{Describer, describe_hosts, hosts_by_name};
 pub use wording::values::{data_of, value_name};
 pub use world::failover::{
-    FailoverSet, NodesAndWitness, VirtualServer, VirtualServerRef, VirtualServerState,
+    FailoverSet, NodesAndWitness, PlannedFailover, ServingEnded, VirtualServer, VirtualServerRef,
+    VirtualServerState,
 };
 pub use world::failure_domain::{FailureDomain, FailureDomainKind, FailureDomains};
 pub use world::later_windows::LaterWindows;

@@ -5,7 +5,7 @@
 //!
 //! | folder | contents |
 //! | --- | --- |
-//! | `machines` | [`ClusterNode`], the service on one node, as a sans-IO state machine |
+//! | `machines` | sans-IO state machines: [`ClusterNode`], the service on one node, and SQL Server |
 //! | `host` | the service on a simulated node, with its disks, its registry and the code of its resources |
 //! | `keys` | scenario keys, faults and steps, and the plan that is read from them |
 //! | `history` | what happened in a run, and the metrics, conditions and invariants that judge it |
@@ -36,10 +36,13 @@ mod machines;
 #[cfg(feature = "simulator")]
 mod plugin;
 
-pub use machines::availability::{AvailabilityGroup, ReplicaRecord, ReplicaState};
+pub use machines::availability::{
+    AvailabilityGroup, Disconnection, ReplicaEvent, ReplicaRecord, ReplicaState, SessionStage,
+};
 pub use machines::config::{
     ClusterConfig, DiskConfig, Failback, GroupConfig, HostRecord, NetworkConfig, NetworkRole,
-    NodeConfig, QuorumKind, ResourceConfig, ResourceKind, RestartAction, Voting, WitnessKind,
+    NodeConfig, QuorumKind, QuorumSettings, ResourceConfig, ResourceKind, RestartAction, Voting,
+    WitnessKind,
 };
 pub use machines::database::{Database, RegistryCheckpoint};
 pub use machines::events::ClusterEvent;

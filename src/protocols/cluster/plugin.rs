@@ -17,7 +17,10 @@ pub fn plugin() -> &'static Plugin {
 }
 
 const CLUSTER: Plugin = Plugin {
-    ports: &[Port::Udp(crate::machines::node::PORT)],
+    ports: &[
+        Port::Udp(crate::machines::node::PORT),
+        Port::Tcp(crate::machines::wire::ENDPOINT_PORT),
+    ],
     keywords: Keywords {
         faults: faults::FAULTS,
         steps: steps::STEPS,
@@ -89,6 +92,7 @@ const CLUSTER: Plugin = Plugin {
         answer: causes::answer,
         documented_causes: &[
             "cluster.behind-witness",
+            "cluster.commits-wait",
             "cluster.failover-threshold",
             "cluster.fixed-votes",
             "cluster.group-not-affected",
@@ -132,6 +136,7 @@ const CLUSTER: Plugin = Plugin {
             "cluster.service-hung",
             "cluster.service-stopped",
             "cluster.slow-storage",
+            "cluster.sql-server-down",
             "cluster.witness-failed",
             "cluster.witness-unreachable",
         ],
@@ -139,11 +144,23 @@ const CLUSTER: Plugin = Plugin {
     },
     reporting: Reporting {
         ranks: &[("cluster.", Rank::First(30))],
-        charts: &[Caption {
-            id: "owners-",
-            title: "Group owners in cluster ",
-            axis: ValueAxis::Role { kind: "group", role: "owner" },
-        }],
+        charts: &[
+            Caption {
+                id: "owners-",
+                title: "Group owners in cluster ",
+                axis: ValueAxis::Role { kind: "group", role: "owner" },
+            },
+            Caption {
+                id: "replica-lag-",
+                title: "Lag of the replicas in cluster ",
+                axis: ValueAxis::Quantity("writes not yet received"),
+            },
+            Caption {
+                id: "lost-data-",
+                title: "Data lost in the failovers of cluster ",
+                axis: ValueAxis::Quantity("confirmed writes lost"),
+            },
+        ],
         state: state::state,
         name_reader: key_history::name_reader,
         lane: state::lane,

@@ -81,10 +81,102 @@ fn a_cold_start_returns_the_group_to_its_last_primary() {
 #[test]
 fn a_silent_secondary_is_disconnected_and_catches_up_later() {
     let case = run(&["fault=[{ at = '180.01s', pause = 'n2', lasts = '14s' }]"]);
-    assert_eq!(seconds_of(&case, "is disconnected"), [190]);
-    let reconnected = seconds_of(&case, "n2 is synchronizing")[1];
-    assert_eq!(seconds_of(&case, "n2 is synchronized")[1], reconnected + 10);
+    assert_eq!(seconds_of(&case, "is disconnected"), [189]);
+    assert_eq!(seconds_of(&case, "n2 is synchronized")[1], 194);
     assert_eq!(primaries(&case), ["n1"]);
+}
+
+/// The ways in which the secondary n2 can fall silent.
+const SILENCES: [&str; 6] = [
+    "power_cut = 'n2'",
+    "pause = 'n2'",
+    "cut_network = { network = 'lan', nodes = 'n2' }",
+    "partition = ['n2', ['n1', 'n3']]",
+    "block = { to = 'n2', ports = [5022] }",
+    "sql_server_hangs = 'n2'",
+];
+const NO_DOWNTIME: &str = "expect=[{ always = 'up', downtime = { group = 'g', at_most = '0s' } }]";
+
+#[test]
+fn commits_wait_for_a_silent_synchronous_secondary_until_the_session_times_out() {
+    for silence in SILENCES {
+        let fault = format!("fault=[{{ label = 'silence', at = '3min', {silence} }}]");
+        for timeout in [6.0, 15.0] {
+            let setting = format!("cluster.c.group.g.resource.ag.session_timeout={timeout}s");
+            let case = run(&[&fault, &setting, NO_DOWNTIME]);
+            let stall = case.figure("cluster.g.total_downtime");
+            assert!((timeout - 1.0..=timeout).contains(&stall), "{silence}: {stall}");
+            let causes = case.causes();
+            assert_eq!(causes[0].code, "cluster.commits-wait");
+            assert_eq!(causes[1].fault.as_deref(), Some("silence"), "{silence}");
+        }
+        run(&[&fault, ASYNCHRONOUS, NO_DOWNTIME]).assert_passes();
+    }
+}
+
+#[test]
+fn commits_may_be_set_to_wait_until_the_cluster_has_removed_the_node() {
+    let fault = "fault=[{ at = '3min', power_cut = 'n2' }]";
+    let case = run(&[fault, "cluster.c.commits_await_removal=true", NO_DOWNTIME]);
+    assert!(case.figure("cluster.g.downtime") > 20.0);
+    assert!(case.cause().summary.contains("until the cluster has recorded"));
+}
+
+#[test]
+fn commits_do_not_wait_for_a_secondary_that_closes_its_connection() {
+    for step in ["stop_sql_server = 'n2'", "shut_down = 'n2'", "stop_cluster_service = 'n2'"] {
+        let case = run(&[&format!("step=[{{ at = '3min', {step} }}]"), NO_DOWNTIME]);
+        case.assert_passes();
+        assert_eq!(seconds_of(&case, "n2 is disconnected").len(), 1, "{step}");
+    }
+}
+
+#[test]
+fn a_secondary_that_was_bypassed_does_not_take_over_although_it_is_still_listed() {
+    // The primary dies after the session timeout, and before the cluster could record anything.
+    let faults = "fault=[{ at = '180s', lasts = '15s', pause = 'n2' }, \
+        { at = '193s', power_cut = 'n1' }]";
+    let manual = "cluster.c.group.g.resource.ag.replica.n3.failover_mode=manual";
+    assert_eq!(primaries(&run(&[faults, manual])), ["n1"]);
+}
+
+#[test]
+fn the_group_fails_over_however_sql_server_is_lost_on_the_primary() {
+    let crash = "fault=[{ at = '3min', service_crash = { on = 'n1', service = 'MSSQLSERVER' } }]";
+    let hang = "fault=[{ at = '3min', sql_server_hangs = 'n1' }]";
+    for loss in [crash, hang, "step=[{ at = '3min', stop_sql_server = 'n1' }]"] {
+        for definition in ["title=built-in", "host.n1.service.MSSQLSERVER.automatic=true"] {
+            let case = run(&[loss, definition, RECOVERS]);
+            case.assert_passes();
+            assert!(
+                primaries(&case)[1] != "n1" && case.figure("cluster.g.downtime") < 30.0,
+                "{loss}"
+            );
+        }
+    }
+}
+
+#[test]
+fn a_replica_that_cannot_start_is_passed_over() {
+    for (broken, next) in [("n2", "n3"), ("n3", "n2")] {
+        for defect in [
+            format!("cluster.c.group.g.resource.ag.replica.{broken}.start_fails=true"),
+            format!(
+                "host.{broken}.service.MSSQLSERVER={{ automatic = true, start_fails = '100%' }}"
+            ),
+        ] {
+            assert_eq!(primaries(&run(&[PRIMARY_DIES, &defect])), ["n1", next], "{defect}");
+        }
+    }
+}
+
+#[test]
+fn why_names_the_fault_that_has_left_the_secondaries_behind() {
+    let faults = "fault=[{ label = 'firewall', at = '2min', block = { to = 'n*', ports = [5022] } }, \
+        { at = '3min', power_cut = 'n1' }]";
+    let causes = run(&[faults, RECOVERS]).causes();
+    assert_eq!(causes[0].code, "cluster.replica-not-synchronized");
+    assert!(causes.iter().any(|cause| cause.fault.as_deref() == Some("firewall")), "{causes:#?}");
 }
 
 #[test]

@@ -272,7 +272,8 @@ impl Lab {
         }
         let disks = config.disks.iter().map(|d| SharedDiskSpec::new(Signature(d.signature)));
         let spec = ClusterSpec {
-            witness: None,
+            with_sql_program: Default::default(),
+            witnesses: Vec::new(),
             auxiliary: Default::default(),
             code_page: Default::default(),
             disks: disks.collect(),

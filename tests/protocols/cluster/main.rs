@@ -13,6 +13,8 @@ mod history;
 mod key_history;
 mod packet_fields;
 mod placement;
+mod procedures;
+mod replication;
 mod resilience;
 mod soundness;
 mod stores;

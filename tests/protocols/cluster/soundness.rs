@@ -245,3 +245,20 @@ fn an_earlier_fault_that_keeps_a_group_offline_shares_the_outage() {
         assert_eq!(Vec::from_iter(result.faults.iter().map(charged)), [outages, 1], "{lasts}");
     }
 }
+
+#[test]
+fn a_restore_excuses_what_follows_from_each_change_of_history() {
+    for name in ["restored-node-takes-newer-database", "all-nodes-restored"] {
+        let case = Case::run_in("tests/protocols/cluster/data", name, &["expect=[]"]);
+        for violation in case.result.expectations.iter().filter_map(|own| own.violation.as_ref()) {
+            assert!(violation.excuse.is_some(), "{name}: {violation:?}");
+        }
+    }
+}
+
+#[test]
+fn a_wiped_witness_is_named_although_another_node_has_halted_first() {
+    let causes =
+        Case::run_in("tests/protocols/cluster/data", "wiped-witness-is-needed", &[]).causes();
+    assert!(causes.iter().any(|cause| cause.code == "cluster.witness-empty"), "{causes:?}");
+}

@@ -130,6 +130,61 @@ fn each_preset_gives_up_as_measured_if_both_addresses_are_silent() {
 }
 
 #[test]
+fn jdbc_connects_and_gives_up_as_measured() {
+    let result = lab::run(&scenario(&["jdbc", "jdbc+"], &[OFFLINE, ONLINE], "silent", ONE_CALL));
+    let tenths = |workload| {
+        (lab::figure(&result, &format!("connections.{workload}.connect_time")) * 10.0).round()
+    };
+    assert_eq!([tenths("w0"), tenths("w1")], [6.0, 0.0]);
+    check(
+        &[("jdbc", Fails(30.0)), ("jdbc+", Fails(30.0))],
+        &[OFFLINE, "10.2.0.11"],
+        "silent",
+        ONE_CALL,
+    );
+}
+
+#[test]
+fn the_rounds_of_jdbc_start_as_measured() {
+    for round in [2.5, 7.5, 15.0, 25.5] {
+        // The server comes up just before the round, after the last retransmission of the previous one.
+        let boot = format!(
+            "host.server = {{ boot = '{}ms', boot_takes = '1s',",
+            (START + round) * 1000.0 - 1100.0
+        );
+        let text = scenario(&["jdbc+"], &[OFFLINE, ONLINE], "silent", ONE_CALL);
+        let result = lab::run(&text.replace("host.server = {", &boot));
+        let took = lab::figure(&result, "connections.w0.connect_time");
+        assert!((took - round).abs() < 0.2, "{took} s, but measured {round} s");
+    }
+}
+
+#[test]
+fn the_recipes_for_named_instances_give_the_measured_outcomes() {
+    let recipe = |keys: &str, expected: &[(&str, Outcome)]| {
+        let keys = format!("{keys} {ONE_CALL}");
+        check(expected, &[OFFLINE, ONLINE], "silent", &keys);
+        let at_once = Vec::from_iter(expected.iter().map(|&(client, _)| (client, Connects(0.0))));
+        check(&at_once, &[ONLINE, OFFLINE], "silent", &keys);
+    };
+    recipe(
+        "order = 'first', retries = 'none', address_timeout = '0s',",
+        &[
+            ("jdbc", Fails(30.0)),
+            ("python-tds", Fails(15.0)),
+            ("sqlcmd", Fails(15.0)),
+            ("sqlclient+", Fails(15.0)),
+        ],
+    );
+    recipe(
+        "order = 'in-turn', address_timeout = '16s',",
+        &[("freetds", Connects(16.0)), ("pymssql", Connects(16.0))],
+    );
+    recipe("", &[("odbc", Fails(15.0)), ("tedious", Fails(15.0)), ("jtds", Fails(141.0))]);
+    recipe("", &["odbc+", "tedious+", "jdbc+"].map(|client| (client, Connects(0.0))));
+}
+
+#[test]
 fn sqlclient_fails_if_the_last_address_is_silent() {
     check(
         &[("sqlclient", Fails(15.0)), ("odbc", Connects(0.0))],
@@ -211,6 +266,7 @@ fn a_program_that_awaits_an_answer_notices_a_dead_server_as_measured() {
         ("tedious", Some(20.0)),
         ("sqlclient", Some(36.0)),
         ("odbc", Some(41.0)),
+        ("jdbc", Some(40.0)),
         ("pymssql", Some(59.0)),
         ("python-tds", None),
         ("sqlcmd", None),

@@ -1,7 +1,7 @@
 //! The outages of clients in a failover, and their phases.
 
 use crate::lab;
-use crate::support::{DNS, noted_at, outage, seconds_in};
+use crate::support::{DNS, is_close, noted_at, outage, seconds_in};
 use winstorm_scenario::Edit;
 use winstorm_scenario::metrics::OutagePhase::{
     Detection, NameResolution, Quorum, Reconnection, Start,
@@ -157,4 +157,98 @@ fn without_dns_open_connections_go_on_and_new_ones_fail() {
         assert!(outages_after("150s", &all).is_empty());
         assert_eq!(outages_after("5min", &all), [true; 3]);
     }
+}
+
+const MOVE: &str = "step = [{ at = '3min', move_group = { group = 'sales' } }]";
+const LEFT_OPEN: &str = "cluster.prod.planned_failover_resets=false";
+
+/// Runs the scenario with `event` for 20 minutes, with a single program on Linux that has the further `keys`.
+fn run_program(event: &str, keys: &str, overrides: &[&str]) -> RunResult {
+    let text = scenario(&format!("{event}\nPROGRAM"));
+    let others = Vec::from_iter(text.lines().filter(|line| !line.starts_with("workload.")));
+    let program = format!("workload.app.connections = {{ hosts = 'linux', to = 'SALES', {keys} }}");
+    let text = others.join("\n").replace("PROGRAM", &program).replace("\"9min\"", "'20min'");
+    lab::run_default(&lab::try_load(&text, overrides).unwrap())
+}
+
+fn seconds_out(result: &RunResult) -> f64 {
+    outage(result, "app").length().as_secs_f64()
+}
+
+#[test]
+fn the_reset_is_an_assumption_only_if_a_planned_failover_meets_a_connection() {
+    let is_consulted = |event, keys, overrides: &[&str]| {
+        let result = run_program(event, keys, overrides);
+        result.assumptions.iter().any(|own| own.subject == "`planned_failover_resets`")
+    };
+    let jdbc = "client = 'jdbc'";
+    assert!(is_consulted(MOVE, jdbc, &[]));
+    assert!(!is_consulted(MOVE, jdbc, &["cluster.prod.planned_failover_resets=true"]));
+    assert!(!is_consulted(MOVE, "client = 'jdbc', keeps_connection = false", &[]));
+    for event in [
+        "fault = [{ at = '3min', power_cut = 'node-1' }]",
+        "step = [{ at = '3min', stop_sql_server = 'node-1' }]",
+        "step = [{ at = '3min', offline_group = 'sales' }]",
+    ] {
+        assert!(!is_consulted(event, jdbc, &[]), "{event}");
+    }
+}
+
+#[test]
+fn a_connection_that_is_left_open_lasts_until_tcp_gives_up_or_the_address_returns() {
+    for keys in ["client = 'jdbc'", "client = 'jdbc', every = '100ms'"] {
+        assert_near(seconds_out(&run_program(MOVE, keys, &[LEFT_OPEN])), 940.0, 10.0);
+    }
+    let and_back = MOVE.replace("}]", "}, { at = '5min', move_group = { group = 'sales' } }]");
+    let result = run_program(&and_back, "client = 'jdbc'", &[LEFT_OPEN]);
+    assert_near(noted_at(&result, "app loses its connection").unwrap(), 303.0, 2.0);
+}
+
+#[test]
+fn the_end_of_a_primary_resets_a_waiting_request_at_once() {
+    for (event, ends_at, tolerance) in [
+        ("step = [{ at = '3min', stop_sql_server = 'node-1' }]", 180.0, 0.05),
+        (
+            "fault = [{ at = '3min', service_crash = { on = 'node-1', service = 'MSSQLSERVER' } }]",
+            180.0,
+            0.05,
+        ),
+        ("step = [{ at = '3min', fail_resource = 'ag' }]", 180.0, 0.05),
+        // The lease was renewed for 10 s within the last second.
+        ("fault = [{ at = '3min', sql_server_hangs = 'node-1' }]", 189.5, 0.55),
+    ] {
+        let result = run_program(event, "client = 'jdbc', request_takes = '10min'", &[LEFT_OPEN]);
+        let reset = noted_at(&result, "app loses its connection to SALES: the connection is reset");
+        assert_near(reset.expect(event), ends_at, tolerance);
+    }
+}
+
+#[test]
+fn the_recipes_for_pools_give_the_measured_outages() {
+    for (keys, measured) in [
+        ("client = 'pymssql'", 941.0),
+        ("client = 'jdbc'", 941.0),
+        ("client = 'jdbc', request_timeout = '36s'", 38.0),
+        ("client = 'sqlclient'", 39.0),
+        ("client = 'odbc', request_timeout = '45s'", 47.0),
+        ("client = 'tedious', request_timeout = '31s'", 33.0),
+    ] {
+        // As in the measurement, the old address is silent, and the new server is ready in time.
+        let simulated = seconds_out(&run_program(MOVE, keys, &[LEFT_OPEN]));
+        assert!(is_close(simulated, measured), "{keys}: {simulated} s, but measured {measured} s");
+    }
+}
+
+#[test]
+fn keepalive_ends_an_idle_connection_before_the_next_request() {
+    let result = run_program(MOVE, "client = 'jdbc', every = '4min'", &[LEFT_OPEN]);
+    assert_near(seconds_out(&result), 1.0, 0.1);
+}
+
+#[test]
+fn a_block_of_the_replicas_port_gets_a_warning_only_without_an_availability_group() {
+    let text = scenario("fault = [{ at = '3min', block = { to = 'node-*', ports = [5022] } }]");
+    let is_warned = |text: &str| lab::run(text).warnings.concat().contains("touched nothing");
+    assert!(!is_warned(&text));
+    assert!(is_warned(&text.replace("\nag =", "\n# ag =")));
 }

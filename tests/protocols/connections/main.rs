@@ -15,6 +15,7 @@ winstorm_test_support::lab!(
         winstorm_scenario::actions::common_plugin(),
         winstorm_scenario::actions::registries_plugin(),
         winstorm_cluster::plugin(),
+        winstorm_cluster::repairs_plugin(),
         winstorm_dns::plugin(),
         winstorm_connections::plugin(),
     ])

@@ -264,7 +264,11 @@ impl PlanBuilder<'_> {
         } else if first_user != host {
             let other = self.plan.name_of(first_user);
             let message = format!("the computer name {computer} is already used by host `{other}`");
-            let hint = if count > 1 { "include {n} in the name" } else { "choose another name" };
+            let hint = if count > 1 {
+                "include {n} in the name"
+            } else {
+                "choose another name; to cause a conflict, add this one to `names`"
+            };
             self.out.refuse(span, message, hint);
         }
 

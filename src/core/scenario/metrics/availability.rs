@@ -31,6 +31,11 @@ pub struct ClusteredService {
     pub served_by: Option<HostId>,
     /// Whether the service was the first of its cluster to run on two nodes at once.
     pub ran_twice: bool,
+    /// The span of the confirmed writes that all failovers together have lost, or `None` if the service has
+    /// no replicas.
+    pub lost_data: Option<SimDuration>,
+    /// A sentence for each reason why more may be lost, in a longer run or after a later failure.
+    pub lost_data_caveats: Vec<String>,
     /// The name of the metric that has the lengths of `outages`.
     pub downtime_metric: String,
     /// The outages of the clients that fared worst, in order of their start. None lies within another,

@@ -6,7 +6,7 @@
 use super::world_plan::WorldPlan;
 use std::net::Ipv4Addr;
 use winstorm_base::index_type;
-use winstorm_sim::{Host, HostId, World};
+use winstorm_sim::{Host, HostId, ProtocolEvent, World};
 use winstorm_wire::NetbiosName;
 
 /// A cluster of hosts that can take over each other's services and addresses.
@@ -51,6 +51,9 @@ pub struct VirtualServer {
     pub state_now: fn(u32, &World) -> VirtualServerState,
     /// Returns whether a node has the given virtual address, and runs the whole service behind it.
     pub serves_at: fn(&Host, Ipv4Addr) -> bool,
+    /// Returns whether that service keeps requests waiting for now, as a database does while it cannot
+    /// commit.
+    pub delays_requests_at: fn(&Host, Ipv4Addr) -> bool,
 }
 
 // The plan digest hashes this text, so it must not contain the address of `state_now`.
@@ -68,6 +71,23 @@ pub struct VirtualServerState {
     /// The address with which the name was started, or `None` if no node has started it.
     pub address: Option<Ipv4Addr>,
 }
+
+/// The notice to a node's services that [`VirtualServer::serves_at`] may have become `false`, although no
+/// program has ended and no address has gone.
+#[derive(Copy, Clone, Debug)]
+pub struct ServingEnded;
+
+/// The notice to a node's services that a planned failover ends the service at a virtual address. A service
+/// that has connections there emits it as an event, to show that `resets_connections` has had a say.
+#[derive(Copy, Clone, Debug)]
+pub struct PlannedFailover {
+    /// The virtual address.
+    pub address: Ipv4Addr,
+    /// Whether the connections are reset before the address goes offline.
+    pub resets_connections: bool,
+}
+
+impl ProtocolEvent for PlannedFailover {}
 
 impl WorldPlan {
     /// Returns the clusters of the scenario.

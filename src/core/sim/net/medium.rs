@@ -7,6 +7,7 @@
 
 use super::capture::FrameLocation;
 use super::counters::{DropCause, MediumCounters};
+use super::network::bulk::BulkLoad;
 use super::topology::MediumConfig;
 use crate::cloning::{Cloner, Handle};
 use winstorm_base::{ChannelId, RngFactory, RngStream, SimDuration, SimTime};
@@ -32,6 +33,8 @@ pub(super) struct Medium {
     pub(super) place: FrameLocation,
     /// The time at which the last queued packet finishes transmission.
     busy_until: SimTime,
+    /// The load of [bulk transfers](super::Network::reserve_bulk), once there has been one.
+    pub(super) bulk: Option<Box<BulkLoad>>,
     /// The arrival time of the most recently sent packet. The next packet may not arrive earlier
     /// than this, so that jitter cannot reorder packets.
     last_arrival: SimTime,
@@ -120,6 +123,7 @@ impl Medium {
             config,
             place,
             busy_until: SimTime::ZERO,
+            bulk: None,
             last_arrival: SimTime::ZERO,
             rngs,
         }

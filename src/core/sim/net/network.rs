@@ -25,6 +25,7 @@
 //! - Sending and receiving are the simulator's hottest code, and inlining depends on module
 //!   boundaries. Measure before moving or splitting those functions.
 
+pub(super) mod bulk;
 mod neighbors;
 mod quality;
 mod routing;

@@ -67,6 +67,12 @@ impl HostContext<'_> {
         &self.world.hosts[self.h]
     }
 
+    /// Returns the whole world, which no real service could see. Use it only where a documented behavior
+    /// has no published mechanism, or in place of name resolution.
+    pub fn world(&self) -> &World {
+        self.world
+    }
+
     /// Returns the host's power state.
     #[inline]
     pub fn host_state(&self) -> HostState {
@@ -274,6 +280,17 @@ impl HostContext<'_> {
     #[inline]
     pub fn adapter_toward(&self, to: Ipv4Addr) -> Adapter {
         self.world.adapter_toward(self.h, to)
+    }
+
+    /// Takes up to `bits` from the bandwidth of the route to `to`.
+    /// See [`Network::reserve_bulk`](crate::net::Network::reserve_bulk).
+    pub fn reserve_bulk(&mut self, to: Ipv4Addr, bits: u64, is_urgent: bool) -> u64 {
+        let now = self.sim_time();
+        let (_, from, _) = self.adapter_toward(to);
+        let net = &mut self.world.net;
+        let Some(interface) = net.interface_at(to) else { return bits };
+        let (to, ..) = net.interface(interface);
+        net.reserve_bulk(from, to, bits, is_urgent, now)
     }
 
     /// Returns the host's network mask on `subnet`.

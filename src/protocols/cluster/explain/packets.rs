@@ -11,10 +11,10 @@ use crate::keys::plan::ClusterPlanExt;
 use crate::machines::config::QuorumStore;
 use crate::machines::node::PORT;
 use crate::machines::wire::{
-    Ballot, CLOUD_PORT, ClusterBody, DbChange, DbRequest, EpochMessage, EpochStep, FailoverMessage,
-    FileMessage, JoinMessage, KIND_JOIN, NodeSet, OFFER_BUSY, OFFER_OPENING, OFFER_READY, Packet,
-    QuorumFileOperation, QuorumFileResult, RpcKind, SHARE_PORT, Segment, Update, UpdateMessage,
-    Wire,
+    Ballot, CLOUD_PORT, ClusterBody, DbChange, DbRequest, ENDPOINT_PORT, EpochMessage, EpochStep,
+    FailoverMessage, FileMessage, JoinMessage, KIND_JOIN, NodeSet, OFFER_BUSY, OFFER_OPENING,
+    OFFER_READY, Packet, QuorumFileOperation, QuorumFileResult, RpcKind, SHARE_PORT, Segment,
+    Update, UpdateMessage, Wire,
 };
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::metrics::{PacketDescription, PacketFields};
@@ -67,6 +67,8 @@ const KINDS: &[&str] = &[
     "share response",
     "connection reset",
     "epoch",
+    "replica log",
+    "replica reply",
 ];
 
 /// Describes a packet, or returns `None` if it is no cluster packet that can be decoded.
@@ -77,6 +79,12 @@ fn describe_packet(
 ) -> Option<PacketDescription> {
     if header.has_port(SHARE_PORT) || header.has_port(CLOUD_PORT) {
         return describe_share_segment(plan, header, payload);
+    }
+    if header.has_port(ENDPOINT_PORT) && !payload.is_empty() {
+        return Some(match header.destination.port() {
+            ENDPOINT_PORT => PacketDescription::routine("replica log", "the log of its primaries"),
+            _ => PacketDescription::routine("replica reply", "the positions of its secondaries"),
+        });
     }
     if !header.has_port(PORT) {
         return None;
@@ -151,7 +159,7 @@ fn describe_share_segment(
 ) -> Option<PacketDescription> {
     let mut clusters = plan.clusters().iter();
     let has_shares = clusters.any(|cluster| {
-        cluster.config.store() == QuorumStore::Replicas || cluster.witness.is_some()
+        cluster.config.store() == QuorumStore::Replicas || !cluster.witness_servers.is_empty()
     });
     if payload.is_empty() || !has_shares {
         return None;
@@ -293,6 +301,9 @@ fn describe_update(update: &Update) -> String {
         }
         Update::Request(DbRequest::EvictNode(node)) => format!("evict node {}", node.0),
         Update::Request(DbRequest::SaveCheckpoint { .. }) => "save a checkpoint".into(),
+        Update::Request(DbRequest::SetNodeWeight { .. }) => "set node weights".into(),
+        Update::Request(DbRequest::SetWitness(_)) => "change the witness".into(),
+        Update::Request(DbRequest::SetReplica { .. }) => "change the modes of a replica".into(),
         Update::Barrier => "no change".into(),
         Update::Votes(change) => {
             format!("the voting nodes become {}", nodes(change.to.target.nodes.bits()))
@@ -333,6 +344,11 @@ fn describe_file_message(message: FileMessage) -> PacketDescription {
 fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
     if header.has_port(SHARE_PORT) || header.has_port(CLOUD_PORT) {
         out.heading(0, "Quorum share (winstorm's own wire format, not SMB)")
+            .length("Length", payload.len());
+        return;
+    }
+    if header.has_port(ENDPOINT_PORT) {
+        out.heading(0, "Availability replicas (winstorm's own wire format, not Microsoft's)")
             .length("Length", payload.len());
         return;
     }

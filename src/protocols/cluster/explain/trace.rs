@@ -115,6 +115,7 @@ impl ObservedCluster {
             ClusterProtocolEvent::Down(_)
             | ClusterProtocolEvent::StopRequested
             | ClusterProtocolEvent::Answer { .. }
+            | ClusterProtocolEvent::SqlServer(_)
             | ClusterProtocolEvent::Replica { .. } => None,
         }
     }
@@ -308,6 +309,7 @@ impl ObservedCluster {
             ClusterObservation::TagAdvanced { .. }
             | ClusterObservation::RandomOwner { .. }
             | ClusterObservation::VotesKept { .. }
+            | ClusterObservation::QuorumConfigured(_)
             | ClusterObservation::QuorumPrevented
             | ClusterObservation::GroupClaimed(_)
             | ClusterObservation::StopBegan

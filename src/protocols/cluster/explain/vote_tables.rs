@@ -1,11 +1,12 @@
 //! The state tables of a failover cluster: the votes of its nodes and of its witness.
 
 use crate::host::current::{
-    is_quarantined, member_service, owner_host_of, service, state_of, stored_database, votes,
+    is_quarantined, member_service, owner_host_of, quorum_settings, service, state_of,
+    stored_database, votes,
 };
 use crate::host::site::ClusterSite;
 use crate::keys::describe::witness_noun;
-use crate::machines::config::Witness;
+use crate::machines::config::{Witness, WitnessKind};
 use winstorm_base::keyword_of;
 use winstorm_scenario::HostView;
 use winstorm_scenario::metrics::{StateTableHeader, StateTables};
@@ -54,22 +55,29 @@ pub(crate) fn node_row(view: &HostView<'_>, site: &ClusterSite, out: &mut StateT
         None => votes(site, view.world).voters,
     };
     let place = config.node(node).and_then(|node| node.site.as_deref()).unwrap_or("-");
-    let weight = u8::from(!config.unweighted_nodes().contains(node));
+    let weight = u8::from(!quorum_settings(site, view.world).unweighted.contains(node));
     let tag = record.map_or("-".into(), |record| record.tag.to_string());
     out.row(NODES, &[&state, &members, &place, &weight, &u8::from(voters.contains(node)), &tag]);
 }
 
-/// Adds the row of the witness, if the host is its server or a node, and the row is not there yet.
+/// Adds the row of the witness, if the host is one of its servers or a node, and the row is not there yet.
 pub(crate) fn witness_row(view: &HostView<'_>, site: &ClusterSite, out: &mut StateTables) {
     let spec = site.spec();
     let config = &spec.config;
-    let Some((id, kind)) = config.witness_resource().zip(config.witness_kind()) else { return };
-    let server = spec.witness.as_ref().map(|server| server.host);
+    let Some(id) = config.witness_resource() else { return };
+    if !spec.hosts.contains(&view.me) && spec.witnesses.iter().all(|server| server.host != view.me)
+    {
+        return;
+    }
+    let (server, kind) =
+        match (spec.server_of(quorum_settings(site, view.world).witness), config.witness_disk()) {
+            (Some(server), _) => (Some(server.host), server.kind),
+            (None, Some(disk)) => (None, WitnessKind::Disk(disk)),
+            (None, None) => return,
+        };
     let mut rows =
         out.tables.iter().filter(|table| table.head == WITNESS).flat_map(|table| &table.rows);
-    if server != Some(view.me) && !spec.hosts.contains(&view.me)
-        || rows.any(|row| row[1] == config.name)
-    {
+    if rows.any(|row| row[1] == config.name) {
         return;
     }
     let state = keyword_of(state_of(id, site, view.world).unwrap_or_default());

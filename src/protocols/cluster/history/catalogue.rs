@@ -4,9 +4,11 @@
 //! lower case with dashes.
 
 use crate::host::events::ClusterProtocolEvent::Observed;
+use crate::keys::plan::ClusterPlanExt;
 use crate::machines::io::{ClusterObservation, ResourceState};
 use winstorm_scenario::metrics::Counts;
 use winstorm_scenario::metrics::definition::{MetricDefinition, metrics};
+use winstorm_scenario::{FaultPlan, Plan};
 use winstorm_sim::HostEventKind;
 
 metrics! {
@@ -23,6 +25,15 @@ metrics! {
     DOWNTIME_SHARE = latest "cluster.CLUSTER?.GROUP.downtime_share", "Share of the run without group \"{GROUP}\"",
         "%", Less, always,
         "The total downtime of the group, as a percentage of the length of the run.";
+    CATCH_UP_TIME = each incident "cluster.CLUSTER?.GROUP.catch_up_time",
+        "Catch-up time of group \"{GROUP}\"", "s", Less, has_replicas, Cost,
+        "The time from when a secondary replica of an availability group reconnected or fell behind until \
+         it had the whole log. A lower bound if it was promoted first, or the run ended. An undisturbed \
+         first synchronization has no value.";
+    LOST_DATA = each incident "cluster.CLUSTER?.GROUP.lost_data", "Lost data of group \"{GROUP}\"",
+        "s", Less, has_replicas, Cost,
+        "The time span of the confirmed writes that each failover of an availability group lost, to within \
+         a second. It includes what the former primary confirmed afterward, or on its side of a partition.";
     DOWNTIME = each incident "cluster.CLUSTER?.downtime", "Downtime of any group", "s", Less, always,
         "The length of each period of downtime of any group of the cluster.";
     DETECT = each "cluster.CLUSTER?.detection_time", "Time to detect a node failure",
@@ -94,6 +105,11 @@ metrics! {
 /// The metrics that are computed from the downtime of one group.
 pub(crate) const OF_GROUP_DOWNTIME: [&MetricDefinition; 3] =
     [&GROUP_DOWNTIME, &TOTAL_DOWNTIME, &DOWNTIME_SHARE];
+
+fn has_replicas(plan: &Plan, _: &[&FaultPlan]) -> Option<&'static str> {
+    let has_any = plan.clusters().iter().any(|cluster| cluster.config.has_availability_group());
+    (!has_any).then_some("the scenario has no availability group")
+}
 
 /// Returns the counters of a cluster as a whole, all zero.
 pub(crate) fn counts() -> Counts {

@@ -11,20 +11,24 @@ use super::lanes::mark_lanes;
 use super::membership::Membership;
 use super::node_events::{NodeEvent, NodeEvents};
 use super::owners::Owners;
+use super::replicas::ReplicaHistory;
 use super::stages::NodeStates;
-use crate::host::current::{is_service_exit, name_of, online_nodes, resource};
-use crate::host::events::ClusterProtocolEvent::{Down, Observed, Replica, ResourceError};
-use crate::host::events::ExitReason;
+use crate::host::current::{GroupState, is_service_exit, name_of, online_nodes, resource};
+use crate::host::events::ClusterProtocolEvent::{
+    Down, Observed, Replica, ResourceError, SqlServer,
+};
+use crate::host::events::{ExitReason, SqlServerChange};
 use crate::host::resources::codes;
 use crate::keys::describe::describe_votes;
 use crate::keys::plan::ClusterPlan;
+use crate::machines::availability::{ReplicaEvent, TICK};
 use crate::machines::io::{ClusterObservation, ResourceState};
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap, keyword_of};
 use winstorm_scenario::metrics::Counts;
 use winstorm_scenario::observation::serving::{BootAborted, endpoint, is_silent_change};
-use winstorm_scenario::{Detail, Recording};
+use winstorm_scenario::{Detail, PlannedFailover, Recording};
 use winstorm_sim::shared::BusViolation;
 use winstorm_sim::{HostEvent, HostEventKind};
 
@@ -35,6 +39,8 @@ pub(crate) struct ObservedCluster {
     pub groups: Vec<GroupHistory>,
     /// The same groups as their clients experience them, indexed by group and cohort.
     by_cohort: Vec<Vec<GroupHistory>>,
+    /// The availability groups, indexed by the group that the scenario declares them in.
+    pub replicas: Vec<Vec<ReplicaHistory>>,
     pub membership: Membership,
     pub stages: NodeStates,
     pub guesses: Guesses,
@@ -43,6 +49,8 @@ pub(crate) struct ObservedCluster {
     pub overlap: Option<Overlap>,
     /// The first halt of a node of a failover cluster that was cut off from a peer, but not from its clients.
     pub halt_while_serving: Option<HaltWhileServing>,
+    /// The time at which the cluster first refused to run a group where an administrator wanted it.
+    pub refused_move: Option<SimTime>,
     pub keys: KeyTracker,
     /// The number of events of each kind that a metric counts.
     pub counts: Counts,
@@ -74,12 +82,14 @@ impl ObservedCluster {
         ObservedCluster {
             groups: groups.clone().map(|id| GroupHistory::new(id, None)).collect(),
             by_cohort: groups.map(|id| vec![GroupHistory::new(id, Some(0))]).collect(),
+            replicas: ReplicaHistory::of_groups(plan),
             membership: Membership::default(),
             stages: NodeStates::new(plan.config.nodes.len()),
             guesses: Guesses::new(&plan.config),
             owners: Owners::default(),
             overlap: None,
             halt_while_serving: None,
+            refused_move: None,
             keys: KeyTracker::new(&plan.config),
             counts: catalogue::counts(),
             events: Vec::new(),
@@ -141,6 +151,8 @@ impl ObservedCluster {
         {
             self.guesses.record(own, node, now);
             mark_lanes(own, node, now, run);
+        } else if let Some(PlannedFailover { .. }) = event.kind.protocol_event() {
+            self.guesses.connection_failed_over();
         }
         self.record_groups(event, node, now, run);
         if now.plan.config.is_failover_cluster()
@@ -222,6 +234,18 @@ impl ObservedCluster {
                     self.histories_mut(group).for_each(|history| history.gave_up(decision));
                 }
             }
+            Some(&Replica { resource, event: ReplicaEvent::Resumed }) => {
+                self.update_groups(group_of(resource), event, node, now, run);
+            }
+            Some(&Replica { resource, event: ReplicaEvent::Stalled { node: awaited, waited } }) => {
+                let Some(group) = group_of(resource) else { return };
+                self.update_groups([group], event, node, now, run);
+                // The log is sent at intervals, but real commits wait from the moment that the node is lost.
+                let sent = SimTime(now.at.0.saturating_sub(waited.0));
+                let lost = self.stages.since(awaited, sent);
+                let since = if awaited != node && sent <= lost + TICK { lost } else { sent };
+                self.histories_mut(group).for_each(|history| history.stalled_since(since, now.at));
+            }
             _ if concerns_all_groups(kind) => {
                 let all = (0..self.groups.len() as u16).map(GroupId);
                 self.update_groups(all, event, node, now, run);
@@ -285,7 +309,10 @@ impl ObservedCluster {
                 changed.push(index);
             }
         }
-        let is_any_served = histories.iter().any(|history| history.state().server().is_some());
+        // A stall does not show which site is lost, because both still believe that they have quorum.
+        let is_any_served = histories.iter().any(|history| {
+            matches!(history.state(), GroupState::Serving(_) | GroupState::Stalled(_))
+        });
         for history in histories {
             history.assign_blame(is_any_served, now);
         }
@@ -359,13 +386,22 @@ fn timeline_entry(event: HostEventKind, now: &ClusterStateView) -> Option<String
         (_, Some(&Down(ExitReason::Halted(why)))) => {
             format!("cluster service halts: {}", describe_halt(why))
         }
+        (_, Some(Down(ExitReason::HangTimedOut))) if now.plan.config.profile.hang_stops_host() => {
+            "stops with bug check 0x9E, because its cluster service hangs".into()
+        }
         (_, Some(Down(ExitReason::HangTimedOut))) => "ends its hung cluster service".into(),
-        (_, Some(&Replica { resource, node, state })) => format!(
+        (_, Some(&Replica { resource, event: ReplicaEvent::State { node, state } })) => format!(
             "the replica of {} on {} is {}",
             name(resource),
             now.node(node),
             keyword_of(state)
         ),
+        (_, Some(&Replica { resource, event: ReplicaEvent::Stalled { node, waited } }))
+            if !waited.is_zero() =>
+        {
+            format!("the commits of {} have waited {waited} for {}", name(resource), now.node(node))
+        }
+        (_, Some(SqlServer(SqlServerChange::Stopped))) => "SQL Server stops".into(),
         (_, Some(&ResourceError { resource, error: codes::LEASE_EXPIRED })) => {
             format!("the lease of {} has expired", name(resource))
         }

@@ -88,6 +88,7 @@ pub(crate) fn describe_outage_cause(
         OutageCause::ServiceExited(id) => {
             format!("the service of {} exits on {node}", resource(id))
         }
+        OutageCause::CommitsStalled => format!("commits on {node} begin to wait"),
         OutageCause::LeaseExpired(id) => format!("the lease of {} expires on {node}", resource(id)),
         OutageCause::ResourceFailed(id) => format!("{} fails on {node}", resource(id)),
         OutageCause::ResourceOffline(id) => format!("{} goes offline on {node}", resource(id)),

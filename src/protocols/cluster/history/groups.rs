@@ -13,7 +13,7 @@ use crate::host::current::{
 };
 use crate::host::events::ClusterProtocolEvent::{Down, Observed, ResourceError};
 use crate::host::events::ExitReason;
-use crate::host::resources::codes::{LEASE_EXPIRED, PROCESS_ABORTED};
+use crate::host::resources::codes::{LEASE_EXPIRED, PROCESS_ABORTED, SERVICE_NOT_ACTIVE};
 use crate::host::site::ClusterSite;
 use crate::machines::io::{ClusterObservation, GiveUpReason, HaltReason, ResourceState};
 use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId};
@@ -130,6 +130,8 @@ pub(crate) enum OutageCause {
     ServiceExited(ResourceId),
     /// The lease of this availability group has expired.
     LeaseExpired(ResourceId),
+    /// The commits of an availability group began to wait.
+    CommitsStalled,
     ResourceFailed(ResourceId),
     ResourceOffline(ResourceId),
     HandedOver,
@@ -320,6 +322,29 @@ impl GroupHistory {
             && outage.served_before.is_none_or(|server| server == node)
         {
             (outage.cause, outage.node) = (OutageCause::HostStopped(how), node);
+        }
+    }
+
+    /// Moves the start of a stall that has been noticed `now` back to the time `since`.
+    pub(super) fn stalled_since(&mut self, since: SimTime, now: SimTime) {
+        if let [.., previous, last] = &mut self.changes[..]
+            && last.at == now
+            && matches!(
+                (previous.state, last.state),
+                (GroupState::Serving(_), GroupState::Stalled(_))
+            )
+        {
+            last.at = since.max(previous.at);
+            let from = last.at;
+            // The service between two stalls may now be too short to count.
+            if let [.., earlier, _] = &mut self.outages[..]
+                && from < earlier.end() + SERVICE_MIN
+            {
+                (earlier.until, earlier.served_after) = (None, None);
+                self.outages.pop();
+            } else if let Some(outage) = self.open_outage_mut() {
+                outage.from = outage.from.min(from);
+            }
         }
     }
 
@@ -539,6 +564,10 @@ impl GroupHistory {
         if let Some(&ResourceError { resource, error: PROCESS_ABORTED }) = event.protocol_event() {
             return (OutageCause::ServiceExited(resource), node);
         }
+        if let Some(&ResourceError { resource, error: SERVICE_NOT_ACTIVE }) = event.protocol_event()
+        {
+            return (OutageCause::ResourceFailed(resource), node);
+        }
         // One fault can hit several nodes, and the world already shows its whole effect when the
         // first of them reports it. The state therefore says more than the event.
         let state = self.state();
@@ -547,6 +576,7 @@ impl GroupHistory {
         }
         match state {
             GroupState::Paused(owner) => return (OutageCause::HostPaused, owner),
+            GroupState::Stalled(owner) => return (OutageCause::CommitsStalled, owner),
             GroupState::AddressTaken(owner) => return (OutageCause::AddressTaken, owner),
             GroupState::Unreachable(owner) if is_silent_change(&event) => {
                 return (OutageCause::CutOff, owner);

@@ -6,10 +6,11 @@
 use super::inspector::{ClusterInspector, ClusterStateView};
 use super::questions::{ClusterCheck, Subject};
 use crate::host::events::ClusterProtocolEvent;
-use crate::host::events::ClusterProtocolEvent::{Down, Observed, ResourceError};
+use crate::host::events::ClusterProtocolEvent::{Down, Observed, Replica, ResourceError};
 use crate::host::events::ExitReason::{Halted, HangTimedOut};
 use crate::host::resources::codes::LEASE_EXPIRED;
 use crate::keys::plan::ClusterPlan;
+use crate::machines::availability::ReplicaEvent;
 use crate::machines::config::{ClusterConfig, WitnessKind};
 use crate::machines::io::{ClusterObservation, HaltReason, ResourceState};
 use crate::machines::membership::HeartbeatTiming;
@@ -52,6 +53,7 @@ enum Guess {
     CloudArbitration,
     SameSite,
     Lease,
+    CommitsAwaitRemoval,
     DeletedKey,
     HangTimeout,
     StalledMember,
@@ -59,6 +61,7 @@ enum Guess {
     RestartPeriod,
     ServiceRestart,
     SaveDelay,
+    PlannedReset,
 }
 
 #[derive(Copy, Clone, Debug)]
@@ -157,6 +160,9 @@ impl Guesses {
             ResourceError { error: LEASE_EXPIRED, .. } => {
                 self.used.insert(Guess::Lease);
             }
+            Replica { event: ReplicaEvent::Bypassed { .. }, .. } => {
+                self.used.insert(Guess::CommitsAwaitRemoval);
+            }
             Observed(CheckpointSkipped { .. }) => {
                 self.used.insert(Guess::DeletedKey);
             }
@@ -175,6 +181,11 @@ impl Guesses {
     /// Records that a change to a checkpointed key has been lost.
     pub(super) fn change_lost(&mut self) {
         self.used.insert(Guess::SaveDelay);
+    }
+
+    /// Records that a planned failover has met an open connection.
+    pub(super) fn connection_failed_over(&mut self) {
+        self.used.insert(Guess::PlannedReset);
     }
 
     fn resource_failed(&mut self, resource: ResourceId, now: &ClusterStateView) {
@@ -218,7 +229,8 @@ impl Guesses {
 
     fn arbitration_began(&mut self, is_challenge: bool, node: NodeId, now: &ClusterStateView) {
         let config = &now.plan.config;
-        if is_challenge && config.witness_kind() == Some(WitnessKind::Cloud) {
+        let witness = now.database(node).and_then(|database| now.site.spec().witness_in(database));
+        if is_challenge && witness.is_some_and(|server| server.kind == WitnessKind::Cloud) {
             self.used.insert(Guess::CloudArbitration);
         }
         let Some(service) = now.service(node) else { return };
@@ -310,6 +322,11 @@ impl Guess {
             Guess::SaveDelay => {
                 set(ClusterProfile::CHECKPOINT_SAVE_DELAY, "0s", "a changed key is saved at once")
             }
+            Guess::PlannedReset => set(
+                ClusterProfile::PLANNED_FAILOVER_RESETS,
+                "false",
+                "a planned failover leaves the connections open",
+            ),
             Guess::TriesFailedWitness => {
                 set(ClusterProfile::TRIES_FAILED_WITNESS, "false", "a failed witness is not tried")
             }
@@ -334,6 +351,11 @@ impl Guess {
             Guess::Lease => {
                 set(ClusterProfile::LEASE_LASTS_HALF, "false", "the lease lasts its whole timeout")
             }
+            Guess::CommitsAwaitRemoval => set(
+                ClusterProfile::COMMITS_AWAIT_REMOVAL,
+                "true",
+                "commits wait until the lost node is removed",
+            ),
             Guess::DeletedKey => set(
                 ClusterProfile::DELETED_KEY_ENDS_SAVING,
                 "false",

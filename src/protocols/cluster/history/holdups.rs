@@ -26,6 +26,8 @@ pub(crate) enum Holdup {
     Resources(NodeId),
     /// A service has exited, and the owner has not noticed.
     Crashed(NodeId),
+    /// The primary of an availability group cannot commit.
+    Stalled(NodeId),
     /// The group runs, but faults separate the clients from the owner.
     Unreachable(NodeId),
     /// The group runs, but loss or delay stops a client's program.
@@ -42,6 +44,7 @@ impl Holdup {
         match self {
             Holdup::Detection { .. }
             | Holdup::Crashed(_)
+            | Holdup::Stalled(_)
             | Holdup::Node(_, Readiness::Paused | Readiness::Hung) => OutagePhase::Detection,
             Holdup::Node(..) | Holdup::Handover(_) => OutagePhase::Quorum,
             Holdup::Resources(_) | Holdup::AddressTaken(_) | Holdup::Serving(_) => {
@@ -142,6 +145,7 @@ impl Recovery<'_> {
                 Holdup::Unreachable(owner)
             }
             _ if !stage.is_active() => Holdup::Node(owner, stage),
+            GroupState::Stalled(_) => Holdup::Stalled(owner),
             GroupState::Crashed(_) => Holdup::Crashed(owner),
             _ => Holdup::Resources(owner),
         }

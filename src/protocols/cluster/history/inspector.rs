@@ -325,7 +325,12 @@ impl ClusterInspector for ClusterStateView<'_> {
     }
 
     fn witness_restored_at(&self) -> Option<SimTime> {
-        self.hosts.latest_restore(self.plan.witness?)
+        // A node with an old database may still turn to a former witness.
+        self.plan
+            .witness_servers
+            .iter()
+            .filter_map(|&(host, _)| self.hosts.latest_restore(host))
+            .max()
     }
 
     fn switches(&self, node: NodeId) -> crate::machines::io::StartSwitches {

@@ -263,6 +263,7 @@ impl Invariants {
             }
             _ if event.protocol_event::<DiskRestored>().is_some() => {
                 self.restored.insert(node);
+                self.epochs.leave_history(node);
                 // With a local quorum, the log and the checkpoints are on the restored disk.
                 if plan.config.store() == QuorumStore::OwnDisk {
                     self.committed.clear();
@@ -280,6 +281,11 @@ impl Invariants {
         {
             self.watch_quorum(cx);
         }
+    }
+
+    /// Returns the reason why one of `nodes` may have another history of the cluster database, if any.
+    pub(super) fn other_history(&self, nodes: NodeSet) -> Option<Excuse> {
+        self.epochs.excuse(nodes)
     }
 
     /// Reports that the second of `nodes` has written to `disk` over the writes of the first.
@@ -446,6 +452,10 @@ impl Invariants {
     /// Handles the end of a node's service. `why` is the reason if the service halted.
     fn on_down(&mut self, cx: &mut CheckContext, why: ExitReason) {
         let node = cx.node;
+        // The node takes the newer database at its next start, even without quorum.
+        if why == ExitReason::Halted(HaltReason::NewerDatabase) {
+            self.epochs.leave_history(node);
+        }
         if why == ExitReason::Halted(HaltReason::UpdateFailed) {
             let action = "cannot apply an update that other nodes have applied";
             let mut violation = cx.blame(invariant::UPDATE_ORDER, action);
@@ -466,8 +476,9 @@ impl Invariants {
         self.without_quorum.remove(&node);
         self.resets.remove(&node);
         self.reused.retain(|reuse| reuse.node != node);
-        // If the node is removed again, it gets a new time to find out.
-        self.release_deadlines.retain(|deadline| deadline.removed != node);
+        // If the node is removed again, or takes the group again, there is a new time to find out.
+        self.release_deadlines
+            .retain(|deadline| deadline.removed != node && deadline.owner != node);
         let mounts = self.mounted.values_mut().chain(self.stale_mounts.values_mut());
         for nodes in self.watchers.values_mut().chain(mounts) {
             nodes.remove(node);

@@ -79,7 +79,10 @@ fn mark_witness(
     now: &ClusterStateView,
     run: &mut Recording<'_>,
 ) {
-    let Some(host) = now.plan.witness else { return };
+    let spec = now.site.spec();
+    if spec.witnesses.is_empty() {
+        return;
+    }
     // A node on the losing side of a partition cannot reach a witness that serves the winner well.
     if !has_quorum(node, now.site, now.world)
         && now.plan.config.node_ids().any(|other| has_quorum(other, now.site, now.world))
@@ -96,7 +99,19 @@ fn mark_witness(
         }) if now.plan.config.witness_resource() == Some(resource) => {
             state == ResourceState::Failed
         }
+        Observed(ClusterObservation::QuorumConfigured(settings))
+            if has_quorum(node, now.site, now.world) =>
+        {
+            let current = spec.server_of(settings.witness).map(|server| server.host);
+            for former in spec.witnesses.iter().filter(|server| Some(server.host) != current) {
+                run.set_lane_state(former.host, "witness", None);
+            }
+            return;
+        }
         _ => return,
+    };
+    let Some(server) = now.database(node).and_then(|database| spec.witness_in(database)) else {
+        return;
     };
     let (tone, label) = if is_failed {
         (LaneTone::Troubled, "failed witness")
@@ -105,5 +120,5 @@ fn mark_witness(
     } else {
         (LaneTone::Serving, "witness without a vote")
     };
-    run.set_lane_state(host, "witness", Some((tone, label.into())));
+    run.set_lane_state(server.host, "witness", Some((tone, label.into())));
 }

@@ -51,13 +51,17 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
             let own_servers = virtual_servers.remove(&group.id).unwrap_or_default();
             out.services.push(measurement.service(group, own_servers));
             measurement.failovers(group, out);
-            measurement.owner_chart(group, out);
             out.resource_lanes.push(measurement.lane(group, ""));
             out.resource_lanes.extend(measurement.client_lanes(group));
         }
         measurement.totals(out);
         measurement.mark_examined(out);
         measurement.headlines(out);
+        measurement.replication(out);
+        // A report has room for only the first charts, and its overview shows the owners too.
+        for group in &observed.groups {
+            measurement.owner_chart(group, out);
+        }
         measurement.track_value(out);
         measurement.assumptions(out);
     }
@@ -123,16 +127,16 @@ fn name_in_metrics<'a>(plan: &Plan, cluster: &'a ClusterPlan) -> &'a str {
 }
 
 /// One cluster at the end of a run.
-struct Measurement<'a> {
+pub(super) struct Measurement<'a> {
     cluster: ClusterRef,
-    plan: &'a ClusterPlan,
+    pub plan: &'a ClusterPlan,
     /// The cluster's part of metric names.
-    name: &'a str,
-    observed: &'a ObservedCluster,
+    pub name: &'a str,
+    pub observed: &'a ObservedCluster,
     /// Indexed by group.
     downtimes: Vec<Downtime<'a>>,
-    end: SimTime,
-    view: &'a View<'a>,
+    pub end: SimTime,
+    pub view: &'a View<'a>,
 }
 
 impl Measurement<'_> {
@@ -205,6 +209,8 @@ impl Measurement<'_> {
             first_served: downtime.first_served(),
             served_by: server.map(|node| self.plan.host(node)),
             ran_twice: self.observed.overlap.is_some_and(|overlap| overlap.group == group.id),
+            lost_data: self.lost_data(group),
+            lost_data_caveats: self.lost_data_caveats(group),
             downtime_metric: GROUP_DOWNTIME.named(&[self.name, &slug(self.group_name(group))]),
             outages: outages.iter().map(|outage| self.observed.without_phases(outage)).collect(),
             outages_by_host,
@@ -449,7 +455,8 @@ impl Measurement<'_> {
             (partly_online, "ended the run partly online, with all that clients need"),
             (
                 lossy,
-                "served through packet loss or delay, which is downtime only if it stops a workload of connections",
+                "served through packet loss or delay, which is downtime only if it stops a workload \
+                 of connections",
             ),
         ] {
             if !names.is_empty() {
@@ -479,6 +486,17 @@ impl Measurement<'_> {
                 halt.at
             ));
         }
+        if let Some(at) = self.observed.refused_move {
+            let needs = if self.plan.config.has_availability_group() {
+                " with a synchronized replica"
+            } else {
+                ""
+            };
+            clauses.push(format!(
+                "the step at {at} was refused, because it needs a possible owner{needs}"
+            ));
+        }
+        clauses.extend(self.replica_warnings());
         if clauses.is_empty() {
             return;
         }
@@ -500,11 +518,11 @@ impl Measurement<'_> {
         }
     }
 
-    fn downtime_of(&self, group: &GroupHistory) -> &Downtime<'_> {
+    pub(super) fn downtime_of(&self, group: &GroupHistory) -> &Downtime<'_> {
         &self.downtimes[usize::from(group.id.0)]
     }
 
-    fn group_name(&self, group: &GroupHistory) -> &str {
+    pub(super) fn group_name(&self, group: &GroupHistory) -> &str {
         &self.plan.config.groups[usize::from(group.id.0)].name
     }
 

@@ -13,6 +13,7 @@
 //! | [`guesses`] | the guessed parameters that have had a say |
 //! | [`owners`] | the owners that the scenario leaves open |
 //! | [`checkpoints`] | changes to checkpointed registry keys, and their losses |
+//! | [`replicas`] | the lag of the replicas of each availability group, and what its failovers lose |
 //! | [`invariants`] | what the invariants need to remember |
 //! | [`node_events`] | the events of the nodes, only while a run is traced or explained |
 //!
@@ -36,6 +37,7 @@ pub(crate) mod node_events;
 mod owners;
 pub(crate) mod questions;
 pub(crate) mod recorder;
+pub(crate) mod replicas;
 mod stages;
 
 pub(crate) use checkpoints::tracker::KeyLoss;

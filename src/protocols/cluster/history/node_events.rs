@@ -67,7 +67,12 @@ impl NodeEvent {
             (_, Some(&event)) => NodeEventKind::Service(event),
             _ => return None,
         };
-        let mut group = None;
+        let mut group = match kind {
+            NodeEventKind::Service(ClusterProtocolEvent::Replica { resource: id, .. }) => {
+                resource(id, site, world).map(|config| config.group)
+            }
+            _ => None,
+        };
         let mut disk = site.spec().config.quorum_disk().or(site.spec().config.witness_disk());
         let mut is_interface_failed = false;
         match kind.observed() {

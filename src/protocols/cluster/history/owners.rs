@@ -184,7 +184,7 @@ impl OpenGroup<'_> {
 
 /// Names the Cluster Group by what matters most in it.
 fn core_title(config: &ClusterConfig) -> &'static str {
-    if config.witness_resource().is_some() {
+    if config.witness_kind().is_some() {
         "the witness"
     } else if config.quorum_resource().is_some_and(|disk| disk.group == GroupId(0)) {
         "the quorum disk"

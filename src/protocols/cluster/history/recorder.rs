@@ -8,6 +8,7 @@ use crate::host::admin::ClusterWorld;
 use crate::host::events::ClusterProtocolEvent;
 use crate::keys::facts::ExpectedQuirks;
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
+use crate::machines::wire::errors::CANT_HOST;
 use crate::machines::wire::{ClusterError, NodeId};
 use std::sync::Arc;
 use winstorm_base::SimTime;
@@ -52,12 +53,32 @@ impl History for ClusterHistory {
             run.request_completed(request, &|| {
                 Some(describe::failed_request(ClusterError(error?)))
             });
+            if error.map(ClusterError) == Some(CANT_HOST) {
+                let at = state_of(&self.plans, cluster, run).at;
+                self.clusters[cluster.index()].refused_move.get_or_insert(at);
+            }
         }
         self.check(cluster, run, |invariants, checks| {
             invariants.on_event(event.kind, &mut checks.of(node));
         });
         let now = state_of(&self.plans, cluster, run);
-        self.clusters[cluster.index()].record(event, node, &now, run);
+        let observed = &mut self.clusters[cluster.index()];
+        observed.record(event, node, &now, run);
+        if let Some(&ClusterProtocolEvent::Replica { resource, event }) =
+            event.kind.protocol_event()
+            && let Some(config) = now.plan.config.resources.get(usize::from(resource.0))
+            && let Some(history) = observed.replicas[usize::from(config.group.0)]
+                .iter_mut()
+                .find(|own| own.id == resource)
+        {
+            history.record(
+                event,
+                node,
+                &observed.invariants,
+                &now,
+                &mut RunFindings { cluster, run },
+            );
+        }
     }
 
     fn settle(&mut self, _: Option<HostId>, run: &mut Recording<'_>) {
@@ -83,7 +104,13 @@ impl History for ClusterHistory {
     fn end(&mut self, run: &mut Recording<'_>) {
         for cluster in (0..self.clusters.len() as u32).map(ClusterRef) {
             self.check(cluster, run, Invariants::end);
-            self.clusters[cluster.index()].keys.end(&state_of(&self.plans, cluster, run));
+            let now = state_of(&self.plans, cluster, run);
+            let observed = &mut self.clusters[cluster.index()];
+            observed.keys.end(&now);
+            for history in observed.replicas.iter_mut().flatten() {
+                history.sample_lags(&now);
+                history.check(&now, &mut RunFindings { cluster, run });
+            }
         }
     }
 }

@@ -5,12 +5,14 @@
 
 use super::admin::{ClusterWorld, ClusteredHost};
 use super::events::ClusterProtocolEvent::ResourceError;
-use super::resources::codes::{LEASE_EXPIRED, PROCESS_ABORTED};
+use super::resources::codes::{LEASE_EXPIRED, PROCESS_ABORTED, SERVICE_NOT_ACTIVE};
 use super::service::ClusterHost;
 use super::site::ClusterSite;
+use super::sql_server::sql_server;
 use super::storage::own_path;
 use crate::host::access::{Cohort, Path};
-use crate::machines::config::{ResourceConfig, ResourceKind};
+use crate::machines::availability::Primary;
+use crate::machines::config::{QuorumSettings, ResourceConfig, ResourceKind};
 use crate::machines::database::Database;
 use crate::machines::io::{CLUSDB, ResourceState};
 use crate::machines::node::ClusterNode;
@@ -46,6 +48,15 @@ pub(crate) fn votes(site: &ClusterSite, world: &World) -> Votes {
         return service.votes();
     }
     newest_stored_database(site, world).votes(&site.spec().config, site.spec().switches)
+}
+
+/// Returns the node weights and the witness, from the same source as [`votes`].
+pub(crate) fn quorum_settings(site: &ClusterSite, world: &World) -> QuorumSettings {
+    let config = &site.spec().config;
+    match member_service(site, world) {
+        Some(service) => service.database().quorum_settings(config),
+        None => newest_stored_database(site, world).quorum_settings(config),
+    }
 }
 
 /// Returns the newest database on a node's disk, or else the initial one.
@@ -170,6 +181,22 @@ pub(crate) fn serves_at(host: &Host, address: Ipv4Addr) -> bool {
     node.group_with_address(address).is_some_and(|group| runs_needed(group, node))
 }
 
+/// Returns `true` if the group behind `address` on `host` cannot complete a request for the time being.
+pub(crate) fn delays_requests_at(host: &Host, address: Ipv4Addr) -> bool {
+    let group = host.cluster().and_then(|node| node.group_with_address(address));
+    group.is_some_and(|group| has_primary(group, host, Primary::delays_commits))
+}
+
+/// Returns `true` if `host` runs the primary of an availability group in `group` that passes `test`.
+fn has_primary(group: GroupId, host: &Host, test: impl Fn(&Primary) -> bool) -> bool {
+    let Some((server, service)) =
+        sql_server(host).zip(host.cluster().and_then(ClusterHost::service))
+    else {
+        return false;
+    };
+    service.resources_of(group).filter_map(|id| server.primary(id)).any(test)
+}
+
 /// Returns `true` if the owner of a group runs all that clients need, whether or not they can reach it.
 pub(crate) fn runs_for_clients(group: GroupId, site: &ClusterSite, world: &World) -> bool {
     let owner = site.owner_host(group).and_then(|host| world.host(host).cluster());
@@ -203,7 +230,11 @@ fn has_online(group: GroupId, node: &ClusterHost, matters: impl Fn(ResourceId) -
     let Some(service) = node.service() else { return false };
     // The last resource tends to be the last to go online and the first to go offline.
     let mut resources = service.resources_of(group).rev().peekable();
-    resources.peek().is_some()
+    // Removing the witness can leave the Cluster Group empty, which is no more downtime than its failure.
+    let spares_witness = || {
+        group == GroupId(0) && node.spec.config.witness_resource().is_some_and(|id| !matters(id))
+    };
+    (resources.peek().is_some() || spares_witness())
         && resources.all(|id| {
             node.state(id) == ResourceState::Online || is_replaced(id, node) || !matters(id)
         })
@@ -232,6 +263,8 @@ pub(crate) enum GroupState {
     AddressTaken(NodeId),
     /// The group is online, but one of its services has exited.
     Crashed(NodeId),
+    /// The group is online, but the commits of its availability group wait.
+    Stalled(NodeId),
     /// Clients can use the group.
     Serving(NodeId),
 }
@@ -246,6 +279,7 @@ impl GroupState {
             | GroupState::Unreachable(node)
             | GroupState::AddressTaken(node)
             | GroupState::Crashed(node)
+            | GroupState::Stalled(node)
             | GroupState::Serving(node) => Some(node),
         }
     }
@@ -262,6 +296,7 @@ impl GroupState {
     pub(crate) fn impediment(self) -> Option<&'static str> {
         match self {
             GroupState::Paused(_) => Some("paused"),
+            GroupState::Stalled(_) => Some("stalled"),
             GroupState::Unreachable(_) | GroupState::AddressTaken(_) => Some("unreachable"),
             _ => None,
         }
@@ -389,6 +424,10 @@ fn state_on(
         GroupState::NotOnline(node)
     } else if has_crashed(group, own, matters) {
         GroupState::Crashed(node)
+    } else if matches!(scope, Scope::Needed)
+        && has_primary(group, host, |primary| primary.is_stalled)
+    {
+        GroupState::Stalled(node)
     } else {
         GroupState::Serving(node)
     }
@@ -440,7 +479,7 @@ pub(crate) fn is_service_exit(event: &HostEventKind<'_>) -> bool {
         || matches!(event.protocol_event(), Some(ServiceControlEvent { runs: false, .. }))
         || matches!(
             event.protocol_event(),
-            Some(ResourceError { error: LEASE_EXPIRED | PROCESS_ABORTED, .. })
+            Some(ResourceError { error: LEASE_EXPIRED | PROCESS_ABORTED | SERVICE_NOT_ACTIVE, .. })
         )
 }
 

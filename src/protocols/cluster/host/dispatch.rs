@@ -2,6 +2,7 @@
 
 use super::events::{ClusterProtocolEvent, entry};
 use super::service::{ClusterHost, OWN_REQUEST, ScheduledWork};
+use crate::machines::availability::ClusterCall;
 use crate::machines::events::ClusterEvent;
 use crate::machines::io::{ClusterInput, ClusterObservation, ClusterOutput, Part, ResourceCall};
 use crate::machines::node::PORT;
@@ -84,7 +85,7 @@ impl ClusterHost {
                 ClusterOutput::Answer { request, result } => {
                     let error = result.err().map(|error| error.0);
                     if request != OWN_REQUEST
-                        && !self.replicas.take_answer(request, result.is_ok(), cx.time())
+                        && !self.take_record_answer(request, result.is_ok(), cx)
                     {
                         self.open_requests.remove(&request);
                         cx.emit_event(ClusterProtocolEvent::Answer { request, error });
@@ -117,7 +118,7 @@ impl ClusterHost {
                 if self.spec.config.is_failover_cluster() =>
             {
                 let members = self.service().map(|service| service.members()).unwrap_or_default();
-                self.replicas.set_members(members, cx.time());
+                cx.notify(ClusterCall::Members(members));
             }
             ClusterObservation::Applied { digest, .. } => cx.fold(digest),
             _ => {}

@@ -1,9 +1,9 @@
 //! The protocol events and event log entries that a simulated cluster service emits.
 
-use crate::machines::availability::ReplicaState;
+use crate::machines::availability::ReplicaEvent;
 use crate::machines::events::ClusterEvent;
 use crate::machines::io::{ClusterObservation, HaltReason};
-use crate::machines::wire::{NodeId, ResourceId};
+use crate::machines::wire::ResourceId;
 use winstorm_registry::KeyPath;
 use winstorm_sim::{LogEntry, ProtocolEvent};
 
@@ -62,15 +62,30 @@ pub enum ClusterProtocolEvent {
         /// The digest of the key's subtree after the event.
         digest: u64,
     },
-    /// The primary of an availability group sees a secondary in a new state.
+    /// An event on the primary of an availability group.
     Replica {
         /// The availability group.
         resource: ResourceId,
-        /// The node of the secondary.
-        node: NodeId,
-        /// The new state.
-        state: ReplicaState,
+        /// What has happened.
+        event: ReplicaEvent,
     },
+    /// The node's SQL Server has changed its state.
+    SqlServer(SqlServerChange),
+}
+
+/// A change of the state of a SQL Server service.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum SqlServerChange {
+    /// The service has started, or responds again.
+    Running,
+    /// A fault has made the service hang.
+    Hung,
+    /// An administrator has stopped the service.
+    Stopped,
+    /// The process has crashed.
+    Crashed,
+    /// The host is shutting down or has stopped.
+    HostStopped,
 }
 
 /// The reason that the process of a cluster service has ended.

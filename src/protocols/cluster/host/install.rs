@@ -5,6 +5,7 @@ use super::registry::CALLER;
 use super::service::{CLUSTER_KEY, Card, ClusterHost};
 use super::shares::ShareServer;
 use super::site::{ClusterSite, ClusterSpec, Clusters, GroupChanges};
+use super::sql_server::SqlHost;
 use super::storage::own_path;
 use crate::host::access::Access;
 use crate::machines::config::QuorumStore;
@@ -14,7 +15,7 @@ use crate::machines::wire::{NodeId, NodeSet, Wire, WitnessRecord};
 use crate::machines::witness;
 use std::io;
 use std::sync::Arc;
-use winstorm_base::{ActorId, SortedSet};
+use winstorm_base::{ActorId, SortedMap, SortedSet};
 use winstorm_sim::disk::Disk;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::net::TcpConfig;
@@ -45,8 +46,13 @@ pub(super) fn set_up(
     for (&host, node) in spec.hosts.iter().zip(1..) {
         if spec.config.store() == QuorumStore::Replicas {
             add_share_server(world, host);
-        } else if spec.witness.is_some() {
+        } else if !spec.witnesses.is_empty() {
             world.add_streams(host, TcpConfig::W2K);
+        }
+        // Services stop in reverse order, so SQL Server runs until the node has handed over its groups.
+        if spec.config.has_availability_group() {
+            world.add_streams(host, TcpConfig::W2K);
+            world.add_service(host, Box::new(SqlHost::new(site, NodeId(node), spec.clone())));
         }
         let service = ClusterHost::new(site, NodeId(node), spec.clone(), cards.clone());
         world.add_service(host, Box::new(service));
@@ -66,6 +72,8 @@ pub(super) fn set_up(
         claimants: vec![NodeSet::EMPTY; spec.config.groups.len()],
         contested: SortedSet::new(),
         changes: GroupChanges::default(),
+        bypassed_replicas: SortedMap::new(),
+        latest_primaries: SortedMap::new(),
         access: Access::default(),
         spec: spec.clone(),
     });
@@ -101,11 +109,13 @@ fn initial_database(world: &World, spec: &ClusterSpec) -> (Database, Vec<FirstCh
 /// Writes the initial record to the witness share or disk, if the cluster has one.
 fn install_witness(world: &mut World, spec: &ClusterSpec, bus: usize, sched: &mut Kernel) {
     let witness_record = WitnessRecord::default().to_bytes();
-    if let Some(server) = spec.witness {
+    // A future witness is like one that has not been needed yet.
+    for server in &spec.witnesses {
         add_share_server(world, server.host);
         let path = own_path(&witness::share_file(&spec.config.name));
         install_file(world, server.host, |disk| disk.replace_file(&path, &witness_record));
-    } else if let Some(disk) = spec.config.witness_disk() {
+    }
+    if let Some(disk) = spec.config.witness_disk() {
         let signature = spec.disks[usize::from(disk.0)].signature;
         let write = |_| Some(witness_record);
         world.with_bus(bus, |bus, _| bus.tamper(signature, witness::DISK_FILE, write), sched);

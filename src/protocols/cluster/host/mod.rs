@@ -23,4 +23,5 @@ pub(crate) mod resources;
 pub(crate) mod service;
 mod shares;
 pub mod site;
+pub(crate) mod sql_server;
 pub(crate) mod storage;

@@ -16,10 +16,12 @@
 
 use super::events::{ClusterProtocolEvent, ENDED_WITH_ERROR, ExitReason};
 use super::key_watches::KeyWatches;
-use super::resources::{Dll, HeldAddress, Replicas, Topic};
+use super::resources::{Dll, HeldAddress, RecordWrites, Topic};
 use super::shares::ShareSession;
 use super::site::{ClusterSite, ClusterSpec, Clusters};
+use super::sql_server::SqlNotice;
 use super::storage::own_path;
+use crate::machines::availability::ClusterCall;
 use crate::machines::config::ResourceConfig;
 use crate::machines::database::HiveWriter;
 use crate::machines::io::{
@@ -28,7 +30,7 @@ use crate::machines::io::{
 };
 use crate::machines::node::{ClusterNode, PORT};
 use crate::machines::wire::errors::CALL_FAILED;
-use crate::machines::wire::{DbChange, DiskId, GroupId, NetworkId, NodeId, ResourceId};
+use crate::machines::wire::{DbChange, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
 use std::any::Any;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
@@ -92,6 +94,8 @@ pub struct ClusterHost {
     pub(crate) hung: bool,
     /// The time at which the cluster driver ends the hung service of a failover cluster.
     hang_limit: Option<SimTime>,
+    /// The simulation time at which the driver stops the host instead, in the versions that do so.
+    pub(crate) bug_check_at: Option<SimTime>,
     /// The networks on which the service counts this node's interface as failed.
     pub(crate) failed_interfaces: SortedSet<NetworkId>,
     /// Whether a fault has crashed the service, and nothing has started the service since.
@@ -120,7 +124,7 @@ pub struct ClusterHost {
     /// The connections to the quorum shares of other nodes, and to the witness.
     pub(crate) sessions: SortedMap<ShareHost, ShareSession>,
     pub(crate) watches: KeyWatches,
-    pub(crate) replicas: Replicas,
+    pub(crate) record_writes: RecordWrites,
     pub(super) hive_writer: HiveWriter,
     /// The code of each resource, indexed by resource.
     pub(super) dlls: Vec<Dll>,
@@ -160,6 +164,7 @@ impl ClusterHost {
             out: SpareOutbox::default(),
             hung: false,
             hang_limit: None,
+            bug_check_at: None,
             failed_interfaces: SortedSet::new(),
             has_crashed: false,
             resumed_at: None,
@@ -175,7 +180,7 @@ impl ClusterHost {
             next_due: None,
             sessions: SortedMap::new(),
             watches: KeyWatches::default(),
-            replicas: Replicas::default(),
+            record_writes: RecordWrites::default(),
             hive_writer: HiveWriter::default(),
             dlls: config.resources.iter().cloned().map(Dll::new).collect(),
             running: SortedSet::new(),
@@ -419,7 +424,10 @@ impl ClusterHost {
         machine.hang(hung);
         self.hung = hung;
         let config = &self.spec.config;
-        self.hang_limit = (hung && config.is_failover_cluster())
+        let stops_host = config.profile.hang_stops_host();
+        self.bug_check_at =
+            (hung && stops_host).then(|| cx.sim_time() + config.profile.clus_svc_hang_timeout);
+        self.hang_limit = (hung && config.is_failover_cluster() && !stops_host)
             .then(|| cx.time() + config.profile.clus_svc_hang_timeout);
         cx.emit_event(Hung(hung));
         if !hung {
@@ -481,7 +489,7 @@ impl ClusterHost {
             return;
         }
         self.hung = false;
-        self.hang_limit = None;
+        (self.hang_limit, self.bug_check_at) = (None, None);
         self.failed_interfaces.clear();
         self.answers.clear();
         self.due.clear();
@@ -498,7 +506,9 @@ impl ClusterHost {
             self.watches.clear(registry);
         }
         self.end_all_resources(cx);
-        self.replicas = Replicas::default();
+        if self.spec.config.is_failover_cluster() {
+            cx.notify(ClusterCall::Members(NodeSet::EMPTY));
+        }
         cx.on_bus(|bus, me, now| {
             for disk in &self.spec.disks {
                 bus.abandon_mount(me, disk.signature, now);
@@ -576,16 +586,7 @@ impl Service for ClusterHost {
         } else {
             self.sessions.values().filter_map(|session| session.deadline).min()
         };
-        let replicas = self.replicas.next_deadline(self.hung);
-        earliest(&[
-            machine,
-            replicas,
-            self.next_due,
-            sessions,
-            self.start_at,
-            self.stop_by,
-            self.hang_limit,
-        ])
+        earliest(&[machine, self.next_due, sessions, self.start_at, self.stop_by, self.hang_limit])
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
@@ -599,9 +600,6 @@ impl Service for ClusterHost {
         if !self.sessions.is_empty() {
             self.time_out_sessions(cx);
             self.drain(cx);
-        }
-        if is_due(self.replicas.next_deadline(self.hung)) {
-            self.run_primaries(cx);
         }
         if is_due(self.hang_limit) {
             self.kill(ExitReason::HangTimedOut, cx);
@@ -640,17 +638,16 @@ impl Service for ClusterHost {
         self.machine.is_none()
     }
 
-    fn on_host_down(&mut self, _how: StopKind, cx: &mut HostContext<'_>) {
-        self.on_process_exit(ExitReason::HostStopped, cx);
+    fn on_host_down(&mut self, how: StopKind, cx: &mut HostContext<'_>) {
+        let is_bug_check =
+            how == StopKind::Crash && self.bug_check_at.is_some_and(|at| at <= cx.sim_time());
+        let why = if is_bug_check { ExitReason::HangTimedOut } else { ExitReason::HostStopped };
+        self.on_process_exit(why, cx);
         (self.start_at, self.stop_by, self.has_crashed) = (None, None, false);
     }
 
     fn resumed(&mut self, cx: &mut HostContext<'_>) {
         self.resumed_at = Some(cx.sim_time());
-        // A primary whose lease has expired must not serve for even an instant.
-        if self.replicas.next_deadline(self.hung).is_some() {
-            self.run_primaries(cx);
-        }
     }
 
     fn registry_changed(&mut self, key: Option<&KeyPath>, cx: &mut HostContext<'_>) {
@@ -664,6 +661,8 @@ impl Service for ClusterHost {
             self.on_name_state(number, name, state, cx);
         } else if let Some(&HostRecordFailed(name)) = notice.downcast_ref() {
             self.on_host_record_failed(name);
+        } else if let Some(&SqlNotice(resource, report)) = notice.downcast_ref() {
+            self.on_sql_report(resource, report, cx);
         }
         match notice.downcast_ref() {
             Some(HostNotice::Running(name)) => self.on_program_state(name, true, cx),

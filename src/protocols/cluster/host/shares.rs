@@ -1,6 +1,7 @@
 //! Carries the requests to quorum shares and witnesses over TCP: the file server, and its client side.
 
 use super::service::{ClusterHost, ScheduledWork};
+use super::site::WitnessServer;
 use super::storage::on_own_disk;
 use crate::machines::io::{ClusterInput, ShareHost};
 use crate::machines::quorum::share;
@@ -140,17 +141,17 @@ impl ClusterHost {
             _ => false,
         };
         self.answers.retain(|answer| !is_obsolete(answer));
-        if self.is_own_share(host) {
-            self.due.retain(
-                |(_, work)| !matches!(work, ScheduledWork::Answer(answer) if is_obsolete(answer)),
-            );
-            let Served { response, at } = serve(request, cx);
-            let answer = ClusterInput::Share { host, response: Box::new(response) };
-            return self.later(at, ScheduledWork::Answer(answer), cx);
-        }
+        self.due.retain(
+            |(_, work)| !matches!(work, ScheduledWork::Answer(answer) if is_obsolete(answer)),
+        );
         let mut session = self.sessions.remove(&host).unwrap_or_default();
         if session.deadline.is_some() {
             std::mem::take(&mut session).close(cx);
+        }
+        if self.is_own_share(host) {
+            let Served { response, at } = serve(request, cx);
+            let answer = ClusterInput::Share { host, response: Box::new(response) };
+            return self.later(at, ScheduledWork::Answer(answer), cx);
         }
         session.deadline = Some(cx.time() + RESPONSE_TIMEOUT);
         let is_under_way = if let Some(&stream) = session.streams.first() {
@@ -225,12 +226,15 @@ impl ClusterHost {
         session.close(cx);
     }
 
+    fn witness(&self) -> Option<WitnessServer> {
+        self.spec.witness_in(self.service()?.database())
+    }
+
     fn is_own_share(&self, host: ShareHost) -> bool {
         match host {
             ShareHost::Node(node) => node == self.node,
             ShareHost::Witness => self
-                .spec
-                .witness
+                .witness()
                 .is_some_and(|server| server.host == self.spec.hosts[usize::from(self.node.0) - 1]),
         }
     }
@@ -242,7 +246,7 @@ impl ClusterHost {
             let server = match host {
                 ShareHost::Node(node) => self.cards_of(node)[network]
                     .map(|(_, address)| SocketAddrV4::new(address, SHARE_PORT)),
-                ShareHost::Witness => self.spec.witness.map(|server| server.address),
+                ShareHost::Witness => self.witness().map(|server| server.address),
             };
             if let (&Some((_, own)), Some(server)) = (card, server) {
                 streams.extend(cx.connect(own, server));

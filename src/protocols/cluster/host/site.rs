@@ -1,9 +1,10 @@
 //! A cluster's specification, and the state that its nodes share apart from the bus.
 
 use crate::host::access::Access;
-use crate::machines::config::ClusterConfig;
+use crate::machines::config::{ClusterConfig, WitnessKind};
+use crate::machines::database::Database;
 use crate::machines::io::StartSwitches;
-use crate::machines::wire::{DiskId, GroupId, NodeId, NodeSet, ResourceId};
+use crate::machines::wire::{DiskId, GroupId, NodeId, NodeSet, ResourceId, WitnessChoice};
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
@@ -22,10 +23,12 @@ pub struct ClusterSpec {
     /// The host of each node, indexed by node number minus one. Each host has a
     /// [`SystemSpec`](winstorm_sim::SystemSpec) with its additional adapters.
     pub hosts: Vec<HostId>,
-    /// The host of the file share or cloud witness, and its address.
-    pub witness: Option<WitnessServer>,
+    /// The servers that have the witness at some time, by their number in a [`WitnessChoice`].
+    pub witnesses: Vec<WitnessServer>,
     /// The resources that clients do not need.
     pub auxiliary: SortedSet<ResourceId>,
+    /// The nodes for which the scenario defines an automatic service with the name of SQL Server's.
+    pub with_sql_program: NodeSet,
     /// The subnet of each network.
     pub subnets: Vec<SubnetId>,
     /// The parameters of the shared bus.
@@ -46,6 +49,7 @@ pub struct ClusterSpec {
 #[derive(Copy, Clone, Debug)]
 pub struct WitnessServer {
     pub host: HostId,
+    pub kind: WitnessKind,
     pub address: SocketAddrV4,
 }
 
@@ -68,7 +72,12 @@ pub struct ClusterSite {
     /// The groups that have several claimants.
     pub(crate) contested: SortedSet<GroupId>,
     pub(crate) changes: GroupChanges,
-    /// Only observers read this.
+    /// The secondaries for which the primary has stopped waiting before the cluster database could record
+    /// that. See [`ClusterProfile::commits_await_removal`](crate::ClusterProfile::commits_await_removal).
+    pub(crate) bypassed_replicas: SortedMap<ResourceId, NodeSet>,
+    /// The node that has last begun to promote its replica. No earlier primary may bypass a secondary.
+    pub(crate) latest_primaries: SortedMap<ResourceId, NodeId>,
+    /// Only observers and SQL Server read this.
     pub(crate) access: Access,
 }
 
@@ -183,6 +192,19 @@ impl ClusterSite {
 }
 
 impl ClusterSpec {
+    /// Returns the server of `witness`, if that is a file share or cloud witness.
+    pub(crate) fn server_of(&self, witness: WitnessChoice) -> Option<WitnessServer> {
+        let (WitnessChoice::FileShare(index) | WitnessChoice::Cloud(index)) = witness else {
+            return None;
+        };
+        self.witnesses.get(usize::from(index)).copied()
+    }
+
+    /// Returns the server of the witness that `database` names.
+    pub(crate) fn witness_in(&self, database: &Database) -> Option<WitnessServer> {
+        self.server_of(database.quorum_settings(&self.config).witness)
+    }
+
     /// Returns a disk's configured signature.
     #[inline]
     pub(crate) fn signature(&self, disk: DiskId) -> Option<Signature> {

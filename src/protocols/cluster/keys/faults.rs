@@ -142,6 +142,7 @@ pub(crate) const FAULTS: &[Keyword<Fault>] = &[
             Some(fault.instantaneous().with_facts(vec![Effect::MonitorDies]))
         },
     ),
+    super::sql_server::SQL_SERVER_HANGS,
     keyword(
         key(
             "health_check_hangs",
@@ -364,6 +365,7 @@ pub(crate) struct AffectedDisk(pub ClusterRef, pub DiskId);
 /// Records in the plan what a fault does to the nodes that it hits, or to its [`AffectedDisk`]s.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(crate) enum Effect {
+    SqlServerHang,
     Disk(DiskDefect),
     DirtyVolume,
     MonitorDies,

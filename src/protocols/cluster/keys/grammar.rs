@@ -57,8 +57,8 @@ pub(crate) struct ClusterKeys<'a> {
     #[key(required, kind = Named("network", &NetworkRole::KIND))]
     pub networks: Option<&'a Item>,
     /// The quorum resource, which decides which nodes form the cluster: the name of a shared disk,
-    /// "local" or "majority-node-set". Required up to Server 2003. Default: "node-majority", with the witness if
-    /// there is one.
+    /// "local" or "majority-node-set". Required up to Server 2003. Default: "node-majority", with the
+    /// witness if there is one.
     pub quorum: Spanned<'a, Option<&'a str>>,
     #[key(flatten)]
     pub voting: VotingKeys<'a>,
@@ -335,10 +335,14 @@ pub(crate) struct AvailabilityKeys<'a> {
     /// The time that an `availability-group` takes to come online. It depends on the installation.
     #[key(default = "5s")]
     pub starts_in: Spanned<'a, SimDuration>,
-    /// The time that a secondary of an `availability-group` takes to catch up after it has reconnected. It
-    /// depends on the installation.
+    /// The time from the start or the rejoining of a secondary of an `availability-group` until it begins to
+    /// catch up. It depends on the installation.
     #[key(default = "10s")]
     pub synchronizes_in: Spanned<'a, SimDuration>,
+    /// The rate at which the log of an `availability-group` grows, such as `8Mbit/s` for a megabyte per
+    /// second. Default: too low to fill any link.
+    #[key(kind = Bandwidth)]
+    pub write_rate: Spanned<'a, Option<u64>>,
     /// The modes of the replicas of an `availability-group`, by node. Every possible owner has a replica.
     /// Default: synchronous commit and automatic failover.
     #[key(kind = Named("host", &Table(ReplicaKeys::SPEC)))]
@@ -355,6 +359,10 @@ pub(super) struct ReplicaKeys<'a> {
     /// Whether the cluster may fail over to and from this replica by itself. Default: "automatic" with
     /// synchronous commit, otherwise "manual".
     pub failover_mode: Spanned<'a, Option<FailoverMode>>,
+    /// Whether the group fails to come online on this replica, as it does if the cluster cannot log in to its
+    /// SQL Server. The replica still works as a secondary.
+    #[key(default = false)]
+    pub start_fails: bool,
 }
 
 #[derive(Copy, Clone, PartialEq)]

@@ -15,6 +15,7 @@ pub(crate) const ALL: &[Invariant] = &[
     ONE_WRITER,
     UPDATE_ORDER,
     NOTHING_COMMITTED_LOST,
+    NO_CONFIRMED_COMMIT_LOST,
     SAVED_IS_RESTORED,
     RESTORED_WAS_SAVED,
     NEWEST_IS_RESTORED,
@@ -60,6 +61,11 @@ pub(crate) const UPDATE_ORDER: Invariant = Invariant {
 pub(crate) const NOTHING_COMMITTED_LOST: Invariant = Invariant {
     name: "nothing-committed-lost",
     description: "no confirmed change to the cluster database is lost",
+};
+
+pub(crate) const NO_CONFIRMED_COMMIT_LOST: Invariant = Invariant {
+    name: "no-confirmed-commit-lost",
+    description: "an availability group loses no confirmed commit, unless its failover is forced",
 };
 
 pub(crate) const SAVED_IS_RESTORED: Invariant = Invariant {

@@ -29,7 +29,7 @@ keyword_enum! { SurvivalRule {
 } }
 
 /// The names of the bugs that can be injected, in the order of [`ClusterInjectedBugs::switches`].
-const INJECTED_BUGS: [&str; 10] = [
+const INJECTED_BUGS: [&str; 11] = [
     "late-rearm",
     "restore-after-online",
     "keeps-earlier-record",
@@ -40,6 +40,7 @@ const INJECTED_BUGS: [&str; 10] = [
     "lazy-database-write",
     "assumes-witness-vote",
     "forms-without-majority",
+    "commits-before-record",
 ];
 
 impl ClusterInjectedBugs {
@@ -55,6 +56,7 @@ impl ClusterInjectedBugs {
             &mut self.lazy_database_write,
             &mut self.assumes_witness_vote,
             &mut self.forms_without_majority,
+            &mut self.commits_before_record,
         ]
     }
 }

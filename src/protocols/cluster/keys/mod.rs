@@ -23,4 +23,5 @@ pub(crate) mod lowering;
 pub mod plan;
 mod publish;
 pub(crate) mod setup;
+mod sql_server;
 pub(crate) mod steps;

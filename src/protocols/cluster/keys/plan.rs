@@ -7,7 +7,7 @@
 
 use super::grammar::GroupKeys;
 use crate::machines::config::{
-    ClusterConfig, GroupConfig, ResourceConfig, ResourceKind, dependency_closure,
+    ClusterConfig, GroupConfig, ResourceConfig, ResourceKind, WitnessKind, dependency_closure,
 };
 use crate::machines::io::StartSwitches;
 use crate::machines::wire::{NodeId, ResourceId};
@@ -37,8 +37,10 @@ pub struct ClusterPlan {
     pub config: ClusterConfig,
     /// The host of each node, indexed by node number minus one.
     pub hosts: Vec<HostId>,
-    /// The host of the file share or cloud witness.
+    /// The host of the file share or cloud witness at the start.
     pub witness: Option<HostId>,
+    /// That host, followed by the hosts to which steps move the witness.
+    pub witness_servers: Vec<(HostId, WitnessKind)>,
     /// The subnet of each network, indexed by network number.
     pub subnets: Vec<SubnetId>,
     /// The disk properties that `config` does not hold, indexed by disk number.

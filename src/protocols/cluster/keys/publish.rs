@@ -2,14 +2,16 @@
 
 use super::plan::{ClusterPlan, ClusterPlanExt};
 use crate::host::admin::ClusterWorld;
-use crate::host::current::{address_of, serves_at, state_of};
+use crate::host::current::{address_of, delays_requests_at, serves_at, state_of};
+use crate::host::sql_server::SQL_SERVICE;
 use crate::machines::config::{ResourceKind, WitnessKind};
 use crate::machines::io::ResourceState;
 use crate::machines::wire::ResourceId;
 use winstorm_netbios::keys::wins::plan::{ClusteredWins, WinsPlan};
 use winstorm_registry::services::dhcp;
 use winstorm_scenario::{
-    CloudService, FailoverSet, NodesAndWitness, VirtualServer, VirtualServerState, WorldPlan,
+    CloudService, FailoverSet, NodesAndWitness, ServiceDescription, VirtualServer,
+    VirtualServerState, WorldPlan,
 };
 use winstorm_sim::World;
 
@@ -23,6 +25,15 @@ pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Opt
             ResourceKind::IpAddress { address, .. } => addresses.push(address),
             ResourceKind::Dhcp { .. } => services.push(dhcp::SERVICE),
             _ => {}
+        }
+    }
+    if cluster.config.has_availability_group() {
+        for &host in &cluster.hosts {
+            let process_name = Some(SQL_SERVICE);
+            plan.add_service_to_host(
+                host,
+                ServiceDescription { process_name, ..ServiceDescription::default() },
+            );
         }
     }
     let name = cluster.name.clone();
@@ -54,6 +65,7 @@ pub(super) fn publish(plan: &mut WorldPlan, cluster: &mut ClusterPlan, wins: Opt
             id,
             state_now,
             serves_at,
+            delays_requests_at,
         });
     }
 

@@ -6,6 +6,7 @@ use super::lowering::refs::{cluster_named, dynamic_node_target};
 use super::lowering::servers::{check_ineffective_cluster_settings, clustered_servers};
 use super::lowering::{read_clusters, reserve_virtual_addresses};
 use super::plan::{ClusterPlan, ClusterPlanExt};
+use super::sql_server::with_sql_program;
 use super::{describe, faults, grammar, invariant};
 use crate::host::admin::ClusterWorld;
 use crate::host::site::{ClusterSpec, WitnessServer};
@@ -147,8 +148,9 @@ impl Setup for ClusterSetup {
                 code_page: cluster.code_page,
                 config: Arc::new(cluster.config.clone()),
                 hosts: cluster.hosts.clone(),
-                witness: witness_server(plan, cluster),
+                witnesses: witness_servers(plan, cluster),
                 auxiliary: auxiliary_resources(&cluster.config),
+                with_sql_program: with_sql_program(plan, cluster),
                 subnets: cluster.subnets.clone(),
                 bus: bus(cluster),
                 disks: disks(cluster),
@@ -188,11 +190,14 @@ fn name_shared_disks(builder: &mut PlanBuilder<'_>) {
     }
 }
 
-fn witness_server(plan: &WorldPlan, cluster: &ClusterPlan) -> Option<WitnessServer> {
-    let host = cluster.witness?;
-    let port =
-        if cluster.config.witness_kind()? == WitnessKind::Cloud { CLOUD_PORT } else { SHARE_PORT };
-    Some(WitnessServer { host, address: SocketAddrV4::new(plan.hosts[host.index()].address, port) })
+fn witness_servers(plan: &WorldPlan, cluster: &ClusterPlan) -> Vec<WitnessServer> {
+    let mut servers = Vec::new();
+    for &(host, kind) in &cluster.witness_servers {
+        let port = if kind == WitnessKind::Cloud { CLOUD_PORT } else { SHARE_PORT };
+        let address = SocketAddrV4::new(plan.hosts[host.index()].address, port);
+        servers.push(WitnessServer { host, kind, address });
+    }
+    servers
 }
 
 fn disks(cluster: &ClusterPlan) -> Vec<SharedDiskSpec> {

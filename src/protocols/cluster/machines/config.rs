@@ -5,7 +5,7 @@
 
 use super::availability::ReplicaRefusal;
 use super::profile::{ClusterProfile, ClusterVersion};
-use super::wire::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId};
+use super::wire::{DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId, WitnessChoice};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedSet};
 
@@ -99,8 +99,21 @@ pub struct Voting {
     pub weighted: NodeSet,
     /// The nodes in the `PreferredSite`. Empty if there is none.
     pub preferred: NodeSet,
-    /// The witness resource, which is in the Cluster Group.
+    /// The witness resource, which is in the Cluster Group. If only a step adds a witness, this is the first
+    /// ID after those of [`ClusterConfig::resources`], which is reserved for it.
     pub witness: Option<ResourceId>,
+}
+
+/// The name of the witness resource.
+pub(crate) const WITNESS: &str = "witness";
+
+/// The choices about the votes that an administrator can change while the cluster runs.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct QuorumSettings {
+    /// The nodes whose `NodeWeight` is 0.
+    pub unweighted: NodeSet,
+    /// The witness, whether or not it has a vote.
+    pub witness: WitnessChoice,
 }
 
 /// The kind of witness of a failover cluster.
@@ -427,6 +440,11 @@ impl ResourceConfig {
 }
 
 impl ClusterConfig {
+    /// Returns `true` if the cluster has an availability group, and so runs SQL Server on its nodes.
+    pub(crate) fn has_availability_group(&self) -> bool {
+        self.resources.iter().any(|resource| resource.availability_group().is_some())
+    }
+
     /// Returns the networks that carry client traffic, or all networks if none has that role.
     pub fn client_networks(&self) -> Vec<NetworkId> {
         let is_public = |network: &NetworkConfig| {
@@ -465,14 +483,25 @@ impl ClusterConfig {
         self.node_ids().collect::<NodeSet>().without(voting.weighted)
     }
 
+    /// Returns the node weights and the witness at the start.
+    pub(crate) fn quorum_settings(&self) -> QuorumSettings {
+        let witness = match self.witness_kind() {
+            None => WitnessChoice::None,
+            Some(WitnessKind::Disk(_)) => WitnessChoice::Disk,
+            Some(WitnessKind::FileShare) => WitnessChoice::FileShare(0),
+            Some(WitnessKind::Cloud) => WitnessChoice::Cloud(0),
+        };
+        QuorumSettings { unweighted: self.unweighted_nodes(), witness }
+    }
+
     /// Returns the witness resource of a failover cluster.
     pub(crate) fn witness_resource(&self) -> Option<ResourceId> {
         self.voting()?.witness
     }
 
-    /// Returns the kind of witness that a failover cluster has.
+    /// Returns the kind of witness that a failover cluster has at the start.
     pub fn witness_kind(&self) -> Option<WitnessKind> {
-        let resource = &self.resources[usize::from(self.witness_resource()?.0)];
+        let resource = self.resources.get(usize::from(self.witness_resource()?.0))?;
         let ResourceKind::Witness(kind) = resource.kind else { return None };
         Some(kind)
     }

@@ -9,8 +9,8 @@ use super::availability::ReplicaRefusal;
 use super::events::ClusterEvent;
 use super::votes::VoteRule;
 use super::wire::{
-    ClusterError, DbChange, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId, ShareRequest,
-    ShareResponse, Weights,
+    ClusterError, DbChange, DbRequest, DiskId, GroupId, NetworkId, NodeId, NodeSet, ResourceId,
+    ShareRequest, ShareResponse, Weights,
 };
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -483,6 +483,8 @@ pub enum Control {
     FailBackNode(NodeId),
     /// Removes a node from the cluster permanently (EvictClusterNode).
     EvictNode(NodeId),
+    /// Changes a node weight, the witness or the modes of a replica.
+    Configure(DbRequest),
     /// Adds a registry key to a resource's checkpoints. Corresponds to
     /// CLUSCTL_RESOURCE_ADD_REGISTRY_CHECKPOINT and to the "Registry Replication" property page.
     AddCheckpoint {
@@ -713,6 +715,8 @@ pub enum ClusterObservation {
         /// The reason, or `None` if the votes are left from earlier members.
         rule: Option<VoteRule>,
     },
+    /// The node's database has these settings. Until a service reports this, it has the initial ones.
+    QuorumConfigured(super::config::QuorumSettings),
     /// The node has reviewed the votes, as after a change of the members, and they stay `weights`.
     VotesKept {
         /// The parties with a vote.

@@ -252,6 +252,20 @@ profile! {
     #[key(advanced)]
     lease_lasts_half: bool = true;
 
+    /// Whether the commits of an availability group wait until the cluster has removed the node of a lost
+    /// synchronous secondary, even if that takes longer than `session_timeout`.
+    ///
+    /// The default is a guess: Microsoft documents only the session timeout.
+    #[key(advanced)]
+    commits_await_removal: bool = false;
+
+    /// Whether a planned failover of an availability group resets the clients' connections before the
+    /// listener's address goes offline.
+    ///
+    /// The default is a guess: users report connections that stay open (microsoft/mssql-jdbc, issue 1461).
+    #[key(advanced)]
+    planned_failover_resets: bool = true;
+
     /// Whether WINS and DHCP are available as resource types (Q174956).
     #[key(advanced)]
     clusters_wins_and_dhcp: bool = from(W2k, 0);
@@ -472,7 +486,8 @@ profile! {
     /// The delay after which Windows restarts a cluster service that has halted or crashed.
     #[key(advanced, kind = Interval)]
     service_restart_delay: SimDuration = SimDuration::from_secs(if version >= W2025 { 15 } else { 60 });
-    /// The time after which a hung cluster service is ended; the value from Server 2016 on is recalled.
+    /// The time after which a hung cluster service is ended or, up to Server 2012 R2, stops its host. The
+    /// value from Server 2016 on is recalled.
     #[key(kind = Interval)]
     clus_svc_hang_timeout: SimDuration = SimDuration::from_secs(if version >= W2016 { 135 } else { 60 });
     /// The time for which a member whose disk has stalled may hold up an update before it leaves the cluster.
@@ -557,9 +572,16 @@ pub(crate) struct ClusterInjectedBugs {
     pub assumes_witness_vote: bool,
     /// Starting nodes that lack one vote form a failover cluster without asking the witness.
     pub forms_without_majority: bool,
+    /// A primary stops waiting for a secondary that the cluster database still lists as synchronized.
+    pub commits_before_record: bool,
 }
 
 impl ClusterProfile {
+    /// Returns `true` if the default `HangRecoveryAction` stops the host with bug check 0x9E (SDK).
+    pub(crate) fn hang_stops_host(&self) -> bool {
+        (ClusterVersion::W2008R2..=ClusterVersion::W2012R2).contains(&self.version)
+    }
+
     /// Returns how long a node regroups before it gives up: the stages of two regroups, and one
     /// arbitration. No real limit is published.
     pub(crate) fn regroup_max(&self) -> SimDuration {

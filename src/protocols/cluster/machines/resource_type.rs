@@ -86,7 +86,7 @@ resource_types! {
     AvailabilityGroup("SQL Server Availability Group", "availability-group") {
         optional: &[
             "lease_timeout", "health_check_timeout", "session_timeout",
-            "starts_in", "synchronizes_in", "replica",
+            "starts_in", "synchronizes_in", "write_rate", "replica",
         ],
         display_name: "Availability Group",
         has_dll_entry: false,

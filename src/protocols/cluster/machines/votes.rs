@@ -115,6 +115,11 @@ impl Weights {
 }
 
 impl DynamicVotes {
+    /// Returns `true` if the witness has a vote, or is getting or losing one.
+    pub(crate) fn includes_witness(self) -> bool {
+        self.current.witness || self.target.witness
+    }
+
     /// Returns the votes by which `nodes` are judged. During a change, these are the less favorable ones.
     pub(crate) fn binding(self, nodes: NodeSet) -> Weights {
         if self.target.decide(nodes) > self.current.decide(nodes) {

@@ -28,6 +28,11 @@ use winstorm_scenario::{
     Unreachable, amounts,
 };
 
+/// The sentence that goes with any advice to set `MultiSubnetFailover`. Both exceptions were measured with
+/// System.Data.SqlClient 4.9.1 on Linux, and neither is simulated.
+pub(super) const MULTI_SUBNET_EXCEPTIONS: &str = "With MultiSubnetFailover, SqlClient fails if a login \
+    takes 4 s or more, or if it connects to NAME\\INSTANCE and the offline address comes first.";
+
 /// The code of a wait for name resolution, unless a cache is known to be behind it.
 const OLD_ADDRESS: &str = "connections.old-address";
 /// The code of a wait in which the lookups fail.
@@ -404,6 +409,7 @@ impl Case<'_> {
             summary,
         );
         if self.plan.preset.multi_subnet_failover.is_some() {
+            cause.summary += &format!(" {MULTI_SUBNET_EXCEPTIONS}");
             cause.suggest([format!("{}=true", self.key(ConnectionsKeys::MULTI_SUBNET_FAILOVER))]);
         }
         if self.plan.behavior.order == AddressOrder::InTurn {

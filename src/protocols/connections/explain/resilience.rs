@@ -1,6 +1,7 @@
 //! The programs' part in a survival table: their delays, their new connections, and the option
 //! `MultiSubnetFailover` as a remedy.
 
+use super::causes::MULTI_SUBNET_EXCEPTIONS;
 use crate::keys::keywords::{CONNECTIONS, ConnectionsKeys};
 use crate::keys::plan::{ConnectionsPlan, Server, workloads};
 use winstorm_base::SimDuration;
@@ -51,7 +52,7 @@ pub(crate) fn resilience(plan: &Plan) -> Resilience {
                 format!("set MultiSubnetFailover in {names}"),
                 paths.map(|path| Edit::set(path, true)),
             ),
-            drawback: None,
+            drawback: Some(MULTI_SUBNET_EXCEPTIONS),
             is_for_clients: true,
             is_partial: true,
         });

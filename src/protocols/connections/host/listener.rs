@@ -4,7 +4,8 @@ use super::requests::decode_request;
 use crate::machines::client::PORT;
 use std::any::Any;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
+use winstorm_scenario::{PlannedFailover, ServingEnded};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{StreamEvent, TcpStreamId};
 use winstorm_sim::{Cloner, Host, HostContext, HostNotice, Received, Service, StopKind};
@@ -13,6 +14,9 @@ use winstorm_sim::{Cloner, Host, HostContext, HostNotice, Received, Service, Sto
 /// a connection from each, and for one that each has abandoned.
 pub(crate) const CONNECTIONS_MAX: usize = 500;
 
+/// The interval at which the server looks whether it can complete a request that it keeps waiting.
+const RETRY_INTERVAL: SimDuration = SimDuration::from_millis(50);
+
 /// The listener of one host.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Listener {
@@ -20,10 +24,15 @@ pub(crate) struct Listener {
     pub serves_own_name: bool,
     /// Returns whether a cluster node answers at a virtual address. `None` on other hosts.
     pub serves_at: Option<fn(&Host, Ipv4Addr) -> bool>,
+    /// Returns whether a cluster node keeps the requests to a virtual address waiting.
+    pub delays_requests_at: Option<fn(&Host, Ipv4Addr) -> bool>,
     /// The local address of each connection.
     streams: SortedMap<TcpStreamId, Ipv4Addr>,
     /// The requests that the server is working on. A connection has at most one.
     requests: SortedMap<TcpStreamId, PendingRequest>,
+    /// The addresses whose connections a planned failover has left open. These are served for the moment
+    /// until the address goes offline, so that the result does not depend on the phase of the requests.
+    left_open: SortedSet<Ipv4Addr>,
 }
 
 #[derive(Clone, Debug)]
@@ -43,10 +52,20 @@ impl Listener {
         self.serves_at.is_none() || address == host.address()
     }
 
+    /// Returns `true` unless the connections to `address` are to be reset.
+    fn keeps_connections(&mut self, address: Ipv4Addr, host: &Host) -> bool {
+        if self.answers_at(address, host) {
+            // Any failover has been called off.
+            self.left_open.remove(&address);
+            return true;
+        }
+        self.left_open.contains(&address)
+    }
+
     /// Resets the connections of the services that have stopped, as the end of a process does.
     fn reset_orphans(&mut self, cx: &mut HostContext<'_>) {
         for (stream, address) in self.streams.clone() {
-            if !self.answers_at(address, cx.own_host()) {
+            if !self.keeps_connections(address, cx.own_host()) {
                 self.reset(stream, cx);
             }
         }
@@ -64,7 +83,14 @@ impl Listener {
 
     fn answer(&mut self, stream: TcpStreamId, request: &[u8], cx: &mut HostContext<'_>) {
         let address = self.streams[&stream];
-        if !self.answers_at(address, cx.own_host()) || !cx.stream_send(stream, request) {
+        if self.delays_requests_at.is_some_and(|delays| delays(cx.own_host(), address)) {
+            self.requests.insert(
+                stream,
+                PendingRequest { due: cx.time() + RETRY_INTERVAL, bytes: request.into() },
+            );
+        } else if !self.keeps_connections(address, cx.own_host())
+            || !cx.stream_send(stream, request)
+        {
             self.reset(stream, cx);
         }
     }
@@ -140,12 +166,34 @@ impl Service for Listener {
     fn on_host_down(&mut self, _: StopKind, _: &mut HostContext<'_>) {
         self.streams.clear();
         self.requests.clear();
+        self.left_open.clear();
     }
 
     fn notice(&mut self, notice: &dyn Any, cx: &mut HostContext<'_>) {
+        if let Some(&failover) = notice.downcast_ref::<PlannedFailover>()
+            && self.streams.values().any(|&address| address == failover.address)
+        {
+            cx.emit_event(failover);
+            if !failover.resets_connections {
+                self.left_open.insert(failover.address);
+            }
+        }
+        match notice.downcast_ref() {
+            Some(&HostNotice::AddressDown { interface, .. }) => {
+                let (_, address, _) = cx.world().net.interface(interface);
+                self.requests.retain(|stream, _| self.streams[stream] != address);
+            }
+            // A connection that was left open does not come back to life with its address.
+            Some(&HostNotice::AddressUp { interface, .. }) => {
+                let (_, address, _) = cx.world().net.interface(interface);
+                self.left_open.remove(&address);
+            }
+            _ => {}
+        }
         // An address is still usable while the notice of its end is delivered, so the resets get out.
         // A host that has lost power sends nothing, although its services still clean up.
-        if notice.is::<HostNotice>() && cx.own_host().is_running() {
+        if (notice.is::<HostNotice>() || notice.is::<ServingEnded>()) && cx.own_host().is_running()
+        {
             self.reset_orphans(cx);
         }
     }

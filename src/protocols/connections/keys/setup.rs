@@ -46,7 +46,9 @@ impl Setup for ConnectionsSetup {
                 Server::Clustered(server) => {
                     let server = &plan.virtual_servers()[server.index()];
                     for &node in &server.nodes {
-                        listeners.entry(node).or_default().serves_at = Some(server.serves_at);
+                        let listener = listeners.entry(node).or_default();
+                        listener.serves_at = Some(server.serves_at);
+                        listener.delays_requests_at = Some(server.delays_requests_at);
                     }
                 }
             }

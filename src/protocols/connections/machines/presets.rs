@@ -17,6 +17,7 @@ pub enum Driver {
     SqlClient,
     Tedious,
     Sqlcmd,
+    Jdbc,
     Jtds,
     Smbclient,
     Smbprotocol,
@@ -37,6 +38,7 @@ enum_names! { Driver {
     "sqlclient" => SqlClient,
     "tedious" => Tedious,
     "sqlcmd" => Sqlcmd,
+    "jdbc" => Jdbc,
     "jtds" => Jtds,
     "smbclient" => Smbclient,
     "smbprotocol" => Smbprotocol,
@@ -130,6 +132,14 @@ const SQLCLIENT: Behavior = Behavior {
     ..ODBC
 };
 
+const JDBC: Behavior = Behavior {
+    cache_life: JAVA.cache_life,
+    // The first attempt of 0.5 s, and the pause after it.
+    address_timeout: Some(SimDuration::from_millis(600)),
+    connect_timeout: seconds(30),
+    ..ODBC
+};
+
 const TEDIOUS: Behavior = Behavior {
     order: AddressOrder::InTurn,
     // The request timeout of 15 s, and 5 s for the cancellation.
@@ -187,6 +197,9 @@ impl Driver {
             Driver::Sqlcmd => {
                 let keepalive = keepalive(30, LINUX_PROBE_INTERVAL_S);
                 preset("sqlcmd", Measured("1.10.0"), Behavior { order: Parallel, keepalive, ..SQL })
+            }
+            Driver::Jdbc => {
+                preset("Microsoft JDBC Driver", Measured("12.6.1"), JDBC).with_parallel_rounds()
             }
             Driver::Jtds => preset("jTDS", Measured("1.3.1"), JAVA),
             Driver::Smbclient => {

@@ -93,6 +93,10 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
         }
         Subject::Convergence => (longest, Some("after the fault ended".into())),
         Subject::Failover if metric.n > 2 => (longest, Some(spread("failover"))),
+        // Lost data has a value for each failover, and is no period of the run.
+        Subject::Availability if metric.n > 2 && headline.period.is_none() => {
+            (longest, Some(spread("failover")))
+        }
         Subject::Availability if metric.n > 2 => (longest, Some(spread("outage"))),
         Subject::Failover | Subject::Availability => (brief(metric), None),
     };

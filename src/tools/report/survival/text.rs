@@ -11,7 +11,7 @@ use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{sorted_by_key, unique_in_order};
 use winstorm_explore::studies::comparison::Outage;
 use winstorm_explore::studies::results::survival::{
-    CaseResult, Change, ColumnKind, Outcome, RowCaveat, Section, Survival, SurvivalRow,
+    CaseResult, Change, ColumnKind, LOST_DATA, Outcome, RowCaveat, Section, Survival, SurvivalRow,
     SurvivalTable,
 };
 
@@ -208,6 +208,12 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
         };
         sentences.push(format!("\"{}\" is {meaning} {}.", column.name, column.description));
     }
+    if measures_lost_data(table) {
+        sentences.push(format!(
+            "\"{LOST_DATA}\" is the span of the confirmed writes that failovers lose, including the \
+             operator's, to within a second. A primary is assumed to have writers on its own subnet."
+        ));
+    }
     if of_kind(ColumnKind::Lookups).next().is_some() {
         sentences.push("A lookup succeeds even if the host that it finds is out of reach.".into());
     }
@@ -246,7 +252,14 @@ pub(super) fn cells<'a>(table: &'a SurvivalTable, outcome: &Outcome) -> Vec<(&'a
         }
         previous = shared;
     }
+    if measures_lost_data(table) {
+        cells.push((LOST_DATA, outcome.lost_data()));
+    }
     cells
+}
+
+fn measures_lost_data(table: &SurvivalTable) -> bool {
+    table.rows.iter().any(|row| row.worst().outcome.lost_data_ns.is_some())
 }
 
 /// Returns the lines below `row`.

@@ -11,10 +11,12 @@ use winstorm_sim::{HostEvent, HostEventKind};
 
 /// Describes a packet in the terms of its protocol.
 pub fn describe_packet(plan: &Plan, header: &PacketHeader, payload: &[u8]) -> PacketDescription {
-    let port = header.source.port().min(header.destination.port());
+    let declared = declared_tcp_port(plan, header);
+    let lower = header.source.port().min(header.destination.port());
+    let port = declared.map_or(lower, |(port, _)| port);
     let known = recognize(plan, header, payload);
     let owner = known.as_ref().map(|(plugin, _)| plugin.name);
-    let protocol = owner.or_else(|| tcp_port_owner(plan, header)).unwrap_or("other");
+    let protocol = owner.or(declared.map(|(_, plugin)| plugin)).unwrap_or("other");
     let of_protocol = || {
         let known = known.map(|(_, described)| described);
         let mut described = known.unwrap_or_else(|| {
@@ -93,13 +95,17 @@ fn recognize(
     })
 }
 
-/// Returns the name of the plugin that declares either port of a TCP segment.
-fn tcp_port_owner(plan: &Plan, header: &PacketHeader) -> Option<&'static str> {
+/// Returns the port of a TCP segment that a plugin declares, and the name of that plugin.
+fn declared_tcp_port(plan: &Plan, header: &PacketHeader) -> Option<(u16, &'static str)> {
     let Transport::Tcp(_) = header.transport else { return None };
-    let ends = [header.source, header.destination].map(|end| Port::Tcp(end.port()));
-    let owner =
-        plan.plugins.iter().find(|plugin| plugin.ports.iter().any(|port| ends.contains(port)));
-    owner.map(|plugin| plugin.name)
+    for plugin in plan.plugins.iter() {
+        for port in [header.destination.port(), header.source.port()] {
+            if plugin.ports.contains(&Port::Tcp(port)) {
+                return Some((port, plugin.name));
+            }
+        }
+    }
+    None
 }
 
 /// Describes an event that belongs to no protocol, unless the timeline already shows it.

@@ -4,9 +4,12 @@
 use crate::studies::comparison::{Difference, Figure, Figures, MATERIAL_DIVISOR, Outage, compare};
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
-use winstorm_base::{SortedMap, sort_by_key, sorted_by_key};
+use winstorm_base::{SimDuration, SortedMap, sort_by_key, sorted_by_key};
 use winstorm_scenario::Variation;
 use winstorm_scenario::metrics::CaveatKind;
+
+/// The heading of [`Outcome::lost_data`].
+pub const LOST_DATA: &str = "lost data";
 
 /// The results of all cases that were tried. Times are in nanoseconds.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -142,6 +145,9 @@ pub struct Outcome {
     pub verdict: Survival,
     /// The longest outage in each column, without the help of an operator.
     pub outages: Vec<Outage>,
+    /// The span of the confirmed writes that the worst service loses, including by the operator's failover.
+    /// `None` if no service has replicas, or if one of them stays down and nothing is known to be lost.
+    pub lost_data_ns: Option<u64>,
     /// The number of hosts that lose a name for good.
     pub hosts_without_names: u64,
     /// Clauses about the harm to lookups, to other services, and to the clients that are cut off.
@@ -246,13 +252,13 @@ pub struct Effect {
 pub enum Change {
     /// The verdict is worse, or more is lost for good.
     Breaks,
-    /// An outage is materially longer.
+    /// An outage, or the span of the lost data, is materially longer.
     Lengthens,
     /// The case is now survived.
     Cures,
     /// The case is still not survived, but less is lost for good.
     Eases,
-    /// An outage is materially shorter.
+    /// An outage, or the span of the lost data, is materially shorter.
     Shortens,
 }
 
@@ -439,12 +445,21 @@ impl Survival {
 impl Outcome {
     /// Returns the outcome in which nothing happens.
     pub(crate) fn harmless(columns: &[Column]) -> Outcome {
-        Outcome { outages: vec![Outage::None; columns.len()], ..Outcome::default() }
+        Outcome {
+            outages: vec![Outage::None; columns.len()],
+            lost_data_ns: Some(0),
+            ..Outcome::default()
+        }
     }
 
     /// Returns the longest of all outages.
     pub fn longest_outage(&self) -> Outage {
         self.outages.iter().copied().max().unwrap_or(Outage::None)
+    }
+
+    /// Returns [`Outcome::lost_data_ns`] as a figure that is printed and compared like an outage.
+    pub fn lost_data(&self) -> Outage {
+        self.lost_data_ns.map_or(Outage::NotMeasured, |nanos| Outage::of(SimDuration(nanos)))
     }
 
     /// Returns whether a caveat says that the verdict may be worse.
@@ -459,13 +474,23 @@ impl Outcome {
     }
 
     /// Returns a key by which a worse outcome is greater.
-    pub(crate) fn severity(&self) -> (Survival, u64, Vec<Outage>) {
+    pub(crate) fn severity(&self) -> (Survival, u64, Vec<Outage>, Option<u64>) {
         let worst_first = sorted_by_key(self.outages.iter().copied(), |&outage| Reverse(outage));
-        (self.verdict, self.hosts_without_names, worst_first)
+        (self.verdict, self.hosts_without_names, worst_first, self.lost_data_ns)
     }
 
     /// Returns whether anything is materially worse than in `other`. Each of two outcomes can be.
     pub(crate) fn is_worse_than(&self, other: &Outcome) -> bool {
+        self.is_less_available_than(other) || self.loses_more_data_than(other)
+    }
+
+    /// Returns whether materially more data is lost than in `other`. Any loss is worse than none.
+    pub(crate) fn loses_more_data_than(&self, other: &Outcome) -> bool {
+        let (own, other) = (self.lost_data(), other.lost_data());
+        own.exceeds(other) || (other == Outage::None && own > other)
+    }
+
+    fn is_less_available_than(&self, other: &Outcome) -> bool {
         self.verdict > other.verdict
             || self.loses_more_names_than(other)
             || self.longer_outage(other).is_some()
@@ -490,7 +515,21 @@ impl Outcome {
     ) -> Vec<Effect> {
         let mut effects = Vec::new();
         for (is_harm, worse, better) in [(true, self, before), (false, before, self)] {
-            if !worse.is_worse_than(better) {
+            if worse.loses_more_data_than(better) {
+                effects.push(Effect {
+                    change: if is_harm { Change::Lengthens } else { Change::Shortens },
+                    row,
+                    case: title.into(),
+                    of: Some(LOST_DATA.into()),
+                    before: before.lost_data().to_string(),
+                    after: self.lost_data().to_string(),
+                    difference_ns: worse
+                        .lost_data_ns
+                        .zip(better.lost_data_ns)
+                        .map(|(more, less)| more - less),
+                });
+            }
+            if !worse.is_less_available_than(better) {
                 continue;
             }
             let column = worse.longer_outage(better);

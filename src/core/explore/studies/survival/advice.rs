@@ -26,7 +26,7 @@ const BATCH_SIZE: usize = 32;
 /// A change that is worth trying.
 struct Candidate {
     variation: Variation,
-    drawback: Option<&'static str>,
+    drawback: Option<String>,
     /// Whether the change ends a defect.
     is_repair: bool,
 }
@@ -65,7 +65,7 @@ pub(super) fn try_remedies(
         let mut advice = Advice {
             overrides: overrides_in(original, &variation),
             description: variation.label,
-            drawback: drawback.map(String::from),
+            drawback,
             restores: Vec::new(),
             caveats: Vec::new(),
             effects: Vec::new(),
@@ -139,14 +139,16 @@ fn candidates(quiet: &Plan, bench: &Bench) -> Vec<Candidate> {
         Vec::from_iter(contributions(quiet).into_iter().flat_map(|all| all.remedies));
     remedies.retain(|remedy| !remedy.is_for_clients || !bench.setting.clients.is_empty());
     for Remedy { variation, drawback, .. } in remedies.iter().cloned() {
-        all.push(Candidate { variation, drawback, is_repair: false });
+        all.push(Candidate { variation, drawback: drawback.map(String::from), is_repair: false });
     }
 
     remedies.retain(|remedy| remedy.is_partial);
     if remedies.len() > 1 {
         let labels = Vec::from_iter(remedies.iter().map(|remedy| &*remedy.variation.label));
         let edits = remedies.iter().flat_map(|remedy| remedy.variation.edits.clone());
-        let drawback = remedies.iter().find_map(|remedy| remedy.drawback);
+        let drawbacks =
+            winstorm_base::unique_in_order(remedies.iter().filter_map(|remedy| remedy.drawback));
+        let drawback = (!drawbacks.is_empty()).then(|| drawbacks.join(" "));
         all.push(Candidate {
             variation: Variation::new(labels.join(", and "), edits),
             drawback,

@@ -386,6 +386,7 @@ impl Bench {
         let outcome = &mut trial.outcome;
         outcome.verdict = Survival::NeedsOperator;
         outcome.operator = unique_in_order(procedure.actions.into_iter().map(String::from));
+        outcome.lost_data_ns = helped.outcome.lost_data_ns;
         outcome.has_bug |= helped.outcome.has_bug;
         let mut caveats = helped.outcome.caveats;
         if helped.has_cut_off_clients {

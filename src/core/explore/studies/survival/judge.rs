@@ -254,6 +254,12 @@ impl<'a> Judge<'a> {
             return other.verdict.words().into();
         }
         let Some(column) = column else {
+            if other.loses_more_data_than(shown) || shown.loses_more_data_than(other) {
+                return match other.lost_data() {
+                    Outage::None => "no lost data".into(),
+                    lost => format!("{lost} of lost data"),
+                };
+            }
             return format!("{} hosts lose names", other.hosts_without_names);
         };
         let title = self.bench.setting.columns[column].title();

@@ -114,7 +114,7 @@ pub(super) fn observe(
     }
 
     let reason = main_reason(&outages, &clients, &investigation, setting, plan);
-    let mut outcome = Outcome { reason, ..Outcome::default() };
+    let mut outcome = Outcome { reason, lost_data_ns: lost_data(&services), ..Outcome::default() };
     outages.extend(clients.iter().map(|state| state.outage));
     for column in &setting.columns[outages.len()..] {
         outages.push(match (column.kind, reference) {
@@ -135,6 +135,9 @@ pub(super) fn observe(
 
     add_violations(&mut outcome, &result, setting);
     outcome.caveats.extend(not_simulated(&services));
+    for text in unique_in_order(services.iter().flat_map(|service| &service.lost_data_caveats)) {
+        outcome.caveats.push(RowCaveat { kind: CaveatKind::Integrity, text: text.clone() });
+    }
     Ok(Observation {
         outcome,
         ended,
@@ -145,6 +148,14 @@ pub(super) fn observe(
         can_connect,
         assumptions: result.assumptions,
     })
+}
+
+/// Returns [`Outcome::lost_data_ns`].
+fn lost_data(services: &[&ClusteredService]) -> Option<u64> {
+    let largest = services.iter().filter_map(|service| service.lost_data).max()?;
+    // The loss of a service that is down depends on the replica with which it comes back.
+    let is_open = services.iter().any(|own| own.lost_data.is_some() && own.served_by.is_none());
+    (!is_open || !largest.is_zero()).then_some(largest.nanos())
 }
 
 /// Returns the reason for the longest outage. `outages` and `investigation` have an entry per service.

@@ -51,6 +51,11 @@ impl Network {
     /// Returns the subnets and links that a packet now passes from the subnet `from` to the subnet `to`,
     /// including those two, or `None` if there is no route.
     pub(super) fn route(&self, from: SubnetId, to: SubnetId) -> Option<Vec<&Medium>> {
+        Some(self.route_indices(from, to)?.into_iter().map(|index| &self.media[index]).collect())
+    }
+
+    /// Like [`Network::route`], but returns indices into `media`.
+    pub(super) fn route_indices(&self, from: SubnetId, to: SubnetId) -> Option<Vec<usize>> {
         let mut route = Vec::new();
         let mut node = from.index();
         while node != to.index() {
@@ -58,12 +63,12 @@ impl Network {
                 Hop::Unreachable => return None,
                 Hop::Deliver => break,
                 Hop::Router { medium, router, .. } => {
-                    route.push(&self.media[medium as usize]);
+                    route.push(medium as usize);
                     node = self.routes.node_of(router);
                 }
             }
         }
-        route.push(&self.media[self.subnets[to.index()].medium as usize]);
+        route.push(self.subnets[to.index()].medium as usize);
         Some(route)
     }
 

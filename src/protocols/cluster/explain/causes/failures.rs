@@ -132,6 +132,9 @@ impl Case<'_, '_> {
                     fault.unplugs_from == Some(subnet) && fault.hosts.contains(&host)
                 }));
             }
+            if matches!(error, Some(codes::SERVICE_NOT_ACTIVE | codes::LEASE_EXPIRED)) {
+                self.sql_server_down(node, at);
+            }
             return Some(Reported);
         }
         let question = FailedService {
@@ -246,6 +249,16 @@ impl Case<'_, '_> {
                     format!("it sent no health report for {timeout} (`health_check_timeout`)"),
                 )
             }
+            (_, Some(codes::SERVICE_NOT_ACTIVE)) => {
+                ("cluster.sql-server-down", "SQL Server is not running there".into())
+            }
+            (_, Some(codes::GROUP_NOT_STARTED)) => {
+                ("cluster.application-failed", "the replica has `start_fails` (error 41131)".into())
+            }
+            (_, Some(codes::NOT_SYNCHRONIZED)) => (
+                "cluster.replica-not-synchronized",
+                "the replica is no longer synchronized (error 41142)".into(),
+            ),
             (_, Some(codes::MODULE_NOT_FOUND)) => {
                 ("cluster.dll-missing", "the node cannot find its resource DLL (Q176522)".into())
             }

@@ -233,7 +233,7 @@ impl Case<'_, '_> {
         for (mut period, holdup) in self.observed.holdups(outage, self.now) {
             let Holdup::Resources(node) = holdup else {
                 let mut holdup = holdup;
-                if let Some((at, then)) = self.turn_within(&period, holdup) {
+                if let Some((at, then)) = self.turn_within(group, &period, holdup) {
                     let earlier = period.start..at;
                     if !earlier.is_empty() {
                         parts.push(Part { outage: *outage, period: earlier, holdup, work: None });
@@ -252,10 +252,17 @@ impl Case<'_, '_> {
     }
 
     /// Returns the time in `period` from which `holdup` has another reason, and the holdup from then on.
-    fn turn_within(&self, period: &Range<SimTime>, holdup: Holdup) -> Option<(SimTime, Holdup)> {
+    fn turn_within(
+        &self,
+        group: GroupId,
+        period: &Range<SimTime>,
+        holdup: Holdup,
+    ) -> Option<(SimTime, Holdup)> {
         use ClusterObservation::{ArbitrationBegan, ArbitrationEnded};
         let last = SimTime(period.end.0 - 1);
         let (event, then) = match holdup {
+            // The wait for the secondary is followed by that for the cluster database.
+            Holdup::Stalled(node) => (self.stall_at(group, node, period.start)?.given_up?, holdup),
             // A request to stop the service ends the wait for its start.
             Holdup::Node(node, Readiness::Exited | Readiness::Booted) => {
                 (self.stop_request(node, last)?, holdup)
@@ -373,6 +380,11 @@ impl Case<'_, '_> {
                 self.name_faults(work.start, Effect::DirtyVolume);
             }
             self.interruption(delay.part, first);
+            if let Holdup::Stalled(node) = delay.part.holdup
+                && delay.part.outage.cause != OutageCause::CommitsStalled
+            {
+                self.stall_cause(delay.part.outage.group, node, delay.part.period.start);
+            }
         }
     }
 
@@ -440,6 +452,9 @@ impl Case<'_, '_> {
                 );
                 self.event(node, "cluster.group-unusable", summary)
             }
+            OutageCause::CommitsStalled => self
+                .stall_cause(group, node, at)
+                .or_else(|| self.event(node, "cluster.group-unusable", plain)),
             OutageCause::LeaseExpired(_) => self.event(node, "cluster.lease-expired", plain),
             OutageCause::ServiceExited(_) => self.event(node, "cluster.group-unusable", plain),
             OutageCause::AddressTaken | OutageCause::TakenOver => {

@@ -17,6 +17,7 @@ mod nodes;
 mod owners;
 mod quorum;
 mod replicas;
+mod replication;
 mod resources;
 mod waits;
 
@@ -93,6 +94,10 @@ impl Case<'_, '_> {
             let excuse = self.inquiry.violation.as_ref().and_then(|failed| failed.excuse.as_ref());
             if is_own && excuse == Some(&invariant::FORCED_QUORUM) {
                 return self.quorum_forced();
+            }
+            if is_own && *name == invariant::NO_CONFIRMED_COMMIT_LOST.name {
+                return self
+                    .largest_loss(self.observed.replicas.iter().flatten(), |own| !own.is_forced);
             }
             if is_own && is_split { self.split_brain() } else { None }
         } else {
@@ -284,6 +289,13 @@ impl Case<'_, '_> {
             for (group, config) in (0..).map(GroupId).zip(&self.plan.config.groups) {
                 let is_of_group =
                     |metric: &MetricDefinition| metric.named(&[own, &slug(&config.name)]) == name;
+                let replicas = &self.observed.replicas[usize::from(group.0)];
+                if is_of_group(&catalogue::CATCH_UP_TIME) {
+                    return self.slowest_catch_up(replicas);
+                }
+                if is_of_group(&catalogue::LOST_DATA) {
+                    return self.largest_loss(replicas, |_| true);
+                }
                 if is_of_group(&catalogue::TOTAL_DOWNTIME)
                     || is_of_group(&catalogue::DOWNTIME_SHARE)
                 {

@@ -60,6 +60,15 @@ impl Case<'_, '_> {
         let halted = running.clone().find(|&node| self.has_halted(node));
         if let Some(node) = halted.or(running.next()) {
             let reported = self.unavailable(node);
+            // The nodes take turns at the witness, so it may be another that has reported its failure.
+            let no_witness = ClusterObservation::FormingFailed(HaltReason::WitnessUnavailable);
+            if let Some(attempt) = self.history.events().rfind(|event| event.is(no_witness))
+                && attempt.node != node
+                && !self.has_member()
+                && !self.has_formed_since(attempt)
+            {
+                self.not_formed(attempt);
+            }
             let other = self.voter_without_database().filter(|&other| other != node);
             return other.and_then(|other| self.unavailable(other)).or(reported);
         }
@@ -318,6 +327,13 @@ impl Case<'_, '_> {
     /// Explains the stop or pause of a host that `event` reports or precedes.
     fn host_outage(&mut self, event: NodeEvent) -> Option<Reported> {
         let node = event.node;
+        let exit = self.history.until(event.at).on(node).rfind(|own| own.ends_service());
+        if let Some(exit) = exit
+            && exit.at == event.at
+            && exit.exit() == Some(ExitReason::HangTimedOut)
+        {
+            return self.departure(exit);
+        }
         let host = self.plan.host(node);
         let later =
             self.inquiry.view.hosts.outages_of(host).take_while(|outage| event.at <= outage.from);

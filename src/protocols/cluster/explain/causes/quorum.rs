@@ -4,22 +4,23 @@
 use super::WHOLE_CLUSTER;
 use super::case::{Case, Reported};
 use crate::history::{NodeEvent, NodeEventKind, Readiness, describe_count};
-use crate::host::current::member_service;
+use crate::host::current::{member_service, quorum_settings};
 use crate::host::events::ClusterProtocolEvent::Up;
 use crate::host::events::ExitReason;
 use crate::host::storage::own_path;
 use crate::keys::describe::{describe_vote_rule, describe_votes};
 use crate::keys::faults::Effect;
 use crate::keys::grammar::VotingKeys;
+use crate::machines::config::QuorumSettings;
 use crate::machines::events::ClusterEvent;
 use crate::machines::io::ClusterObservation::{
-    ArbitrationBegan, ArbitrationEnded, FormingFailed, Joined, QuorumAchieved, QuorumForced,
-    RegroupBegan, VotesAssigned, VotesCounted, VotesKept,
+    ArbitrationBegan, ArbitrationEnded, FormingFailed, Joined, QuorumAchieved, QuorumConfigured,
+    QuorumForced, RegroupBegan, VotesAssigned, VotesCounted, VotesKept,
 };
-use crate::machines::io::HaltReason;
+use crate::machines::io::{HaltReason, ResourceState};
 use crate::machines::profile::{ClusterProfile, ClusterVersion};
 use crate::machines::votes::{Electorate, Verdict, VoteRule};
-use crate::machines::wire::{NodeId, NodeSet, Weights};
+use crate::machines::wire::{NodeId, NodeSet, Weights, WitnessChoice};
 use crate::machines::witness::share_file;
 use std::ops::Range;
 use winstorm_base::SimTime;
@@ -174,7 +175,7 @@ impl Case<'_, '_> {
             summary += " The witness has failed.";
         }
         let all: NodeSet = self.plan.config.node_ids().collect();
-        summary += &self.describe_unweighted(all);
+        summary += &self.describe_unweighted(all, quorum_settings(self.site, self.world));
         summary += &self.describe_absent(all.without(member.members()), self.now);
         self.event(WHOLE_CLUSTER, "cluster.votes-assigned", summary)
     }
@@ -188,7 +189,7 @@ impl Case<'_, '_> {
         effect: &str,
     ) -> Option<Reported> {
         let node = event.node;
-        let Some(server) = &self.site.spec().witness else {
+        let Some(server) = self.site.spec().server_of(self.settings_at(event).witness) else {
             let problem =
                 event.defect.map_or("cannot be reserved or mounted", |defect| defect.description());
             let summary = format!("{effect} The witness disk {problem}.");
@@ -295,9 +296,12 @@ impl Case<'_, '_> {
                 | VoteRule::LowerPriority(loser)
                 | VoteRule::OutsidePreferredSite(loser)),
             ) if is_one_short && count.nodes.contains(loser) => {
-                summary += match config.witness_kind() {
-                    Some(_) => " The witness would break the tie, but it had failed.",
-                    None => " A witness would break the tie.",
+                summary += match self.settings_at(count.event).witness {
+                    WitnessChoice::None => " A witness would break the tie.",
+                    _ if self.is_witness_new(count.event) => {
+                        " The new witness would break the tie, but it had no vote yet."
+                    }
+                    _ => " The witness would break the tie, but it had failed.",
                 };
                 if matches!(rule, VoteRule::OddVote(_)) {
                     summary += " In a real cluster, another node may be the one without a vote.";
@@ -413,6 +417,29 @@ impl Case<'_, '_> {
         (initial.weights == wanted).then_some(initial.rule)
     }
 
+    /// Returns the node weights and the witness that the node of `event` knew at that event.
+    fn settings_at(&self, event: NodeEvent) -> QuorumSettings {
+        for earlier in self.history.up_to(event).on(event.node).rev() {
+            if let Some(QuorumConfigured(settings)) = earlier.kind.observed() {
+                return settings;
+            }
+            if earlier.kind == NodeEventKind::Service(Up) {
+                break;
+            }
+        }
+        self.plan.config.quorum_settings()
+    }
+
+    /// Returns `true` if the witness had been replaced before `event`, and had not failed since.
+    fn is_witness_new(&self, event: NodeEvent) -> bool {
+        let witness = self.settings_at(event).witness;
+        let failure = self.plan.config.witness_resource().map(|id| (id, ResourceState::Failed));
+        let mut failures =
+            self.history.up_to(event).events().filter(|earlier| earlier.state() == failure);
+        witness != self.plan.config.quorum_settings().witness
+            && failures.all(|failed| self.settings_at(failed).witness != witness)
+    }
+
     /// Returns a suspect that gives the cluster a witness, if it has none and a host could be one.
     fn missing_witness(&self) -> Option<Suspect> {
         if self.plan.config.witness_kind().is_some() {
@@ -438,13 +465,13 @@ impl Case<'_, '_> {
             text += &format!("; {reason}");
         }
         text + "."
-            + &self.describe_unweighted(count.nodes)
+            + &self.describe_unweighted(count.nodes, self.settings_at(count.event))
             + &self.describe_absent(count.absent(), count.event.at)
     }
 
     /// Returns a space and a sentence about those of `nodes` that may not vote, or nothing.
-    fn describe_unweighted(&self, nodes: NodeSet) -> String {
-        match nodes.intersection(self.plan.config.unweighted_nodes()) {
+    fn describe_unweighted(&self, nodes: NodeSet, settings: QuorumSettings) -> String {
+        match nodes.intersection(settings.unweighted) {
             NodeSet::EMPTY => String::new(),
             nodes => format!(" The `node_weight` of {} is 0.", self.names(nodes)),
         }

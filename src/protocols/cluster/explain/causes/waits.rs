@@ -54,11 +54,11 @@ pub(super) struct Reason {
 }
 
 impl Reason {
-    fn new(node: NodeId, code: &'static str, clause: String) -> Reason {
+    pub(super) fn new(node: NodeId, code: &'static str, clause: String) -> Reason {
         Reason { node, code, clause, suspects: Vec::new(), precautions: Vec::new() }
     }
 
-    fn governed_by(self, suspects: impl IntoIterator<Item = Suspect>) -> Reason {
+    pub(super) fn governed_by(self, suspects: impl IntoIterator<Item = Suspect>) -> Reason {
         Reason { suspects: suspects.into_iter().collect(), ..self }
     }
 }
@@ -115,6 +115,7 @@ impl Case<'_, '_> {
                 "waits for the members to record the new owner",
             ),
             Holdup::Resources(node) => self.work_reason(node, part, part.work?),
+            Holdup::Stalled(node) => self.stall_reason(node, part),
             Holdup::Crashed(node) => self.crash_reason(node, part),
             Holdup::Unreachable(node) => simple(
                 node,
@@ -299,7 +300,12 @@ impl Case<'_, '_> {
         }
         let key = ClusterProfile::CLUS_SVC_HANG_TIMEOUT;
         let timeout = self.plan.config.profile.clus_svc_hang_timeout;
-        let clause = format!("{hangs}, and is ended only after {timeout} (`{key}`)");
+        let end = if self.plan.config.profile.hang_stops_host() {
+            "stops its host with bug check 0x9E"
+        } else {
+            "is ended"
+        };
+        let clause = format!("{hangs}, and {end} only after {timeout} (`{key}`)");
         Reason::new(node, "cluster.hung-service", clause)
             .governed_by([self.timer(key, timeout, "30s")])
     }
@@ -527,6 +533,19 @@ impl Case<'_, '_> {
             }
             (.., Some(ResourceKind::AvailabilityGroup(group))) if is_start => {
                 let (key, takes) = (AvailabilityKeys::STARTS_IN, group.starts_in);
+                if work.until.min(self.now).since(work.start.at) > takes && work.failure.is_some() {
+                    let (key, timeout) = (AvailabilityKeys::LEASE_TIMEOUT, group.lease_timeout);
+                    return reason(
+                        "cluster.slow-start",
+                        ": SQL Server does not become the primary".into(),
+                    )
+                    .governed_by(self.resource_key(
+                        id,
+                        key,
+                        timeout.to_exact_string(),
+                        "10s",
+                    ));
+                }
                 reason("cluster.slow-start", format!(": its `{key}` is {takes}"))
                     .governed_by(self.resource_key(id, key, takes.to_exact_string(), "1s"))
             }

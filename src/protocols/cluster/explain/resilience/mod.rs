@@ -86,6 +86,10 @@ const REASONS: &[(&str, &str)] = &[
     ("cluster.failover-threshold", "The group has used up its failovers, and is left failed."),
     ("cluster.no-other-node", "The resource keeps failing, and no other node can take its group."),
     (
+        "cluster.commits-wait",
+        "Writes wait until the primary has given up its synchronous secondary.",
+    ),
+    (
         "cluster.slow-detection",
         "The group fails over; most of the time goes to noticing missed heartbeats.",
     ),
@@ -190,6 +194,10 @@ fn safeguards(cluster: &ClusterPlan) -> Vec<String> {
     }
     for resource in &config.resources {
         all.push(format!("resource of {name}"));
+        // Likewise, replicas would only seem to keep up if the application wrote less.
+        if let Some(group) = resource.availability_group().filter(|group| group.write_rate > 0) {
+            all.push(format!("write rate {} of {name}/{}", group.write_rate, resource.name));
+        }
         for _ in &resource.checkpoints {
             all.push(format!("checkpoint of {name}/{}", resource.name));
         }

@@ -3,6 +3,7 @@
 //!
 //! A remedy is only a candidate. The survival table simulates it, and reports what it does.
 
+use crate::history::replicas::describe_rate;
 use crate::keys::clients::assumes_clients;
 use crate::keys::grammar::{ClusterKeys, PropertyKeys, VotingKeys};
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
@@ -129,9 +130,18 @@ impl Advisor<'_> {
             keys = format!("{{ network = \"{prefix}\", {} = false }}", SubnetKeys::ASSUMED_CLIENTS);
         }
         let mut edits = vec![Edit::set(format!("subnet.{name}"), keys)];
+        // Better links would take over the traffic between the sites, and the witness would get the credit.
+        let media = || self.plan.links.iter().map(|link| &link.medium);
+        let mut quality = String::new();
+        if let Some(delay) = media().map(|medium| medium.delay.1).max() {
+            quality += &format!(", delay = {}", quoted(&delay.to_exact_string()));
+        }
+        if let Some(rate) = media().filter_map(|medium| medium.bandwidth_bits_per_s).min() {
+            quality += &format!(", bandwidth = {}", quoted(&describe_rate(rate)));
+        }
         for end in unique_in_order(ends.into_iter()) {
             let link = quoted_key(&format!("{name}-to-{end}"));
-            let keys = format!("{{ joins = {} }}", quoted_list([name, end]));
+            let keys = format!("{{ joins = {}{quality} }}", quoted_list([name, end]));
             edits.push(Edit::set(format!("link.{link}"), keys));
         }
         Some(edits)

@@ -2,9 +2,9 @@
 
 use super::on_state;
 use crate::history::questions::Subject;
-use crate::host::admin::ClusteredHost;
 use crate::host::current::owner_host_of;
 use crate::host::site::ClusterSite;
+use crate::host::sql_server::sql_server;
 use crate::keys::describe::{describe_resource, node_names};
 use crate::keys::lowering::refs::{read_member, resource_named};
 use crate::keys::plan::ClusterPlanExt;
@@ -85,6 +85,6 @@ pub(crate) fn state_of(
     let owner = owner_host_of(id, site, world).map(|host| world.host(host));
     let awake = owner.filter(|host| host.state() != HostState::Paused);
     awake
-        .and_then(|host| host.cluster()?.replicas.state_of(id, node))
+        .and_then(|host| Some(sql_server(host)?.primary(id)?.state_of(node)))
         .unwrap_or(ReplicaState::Resolving)
 }

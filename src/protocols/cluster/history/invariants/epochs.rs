@@ -48,6 +48,14 @@ impl Epochs {
         (!fork.united.is_superset(nodes)).then(|| fork.excuse.clone())
     }
 
+    /// Records that `node` may no longer have the history that is being checked.
+    pub(super) fn leave_history(&mut self, node: NodeId) {
+        self.members.remove(node);
+        if let Some(fork) = &mut self.fork {
+            fork.united.remove(node);
+        }
+    }
+
     fn set_members(&mut self, cx: &CheckContext, members: NodeSet) {
         self.members = members;
         // No node is left that an outdated witness could help to form from an old database.

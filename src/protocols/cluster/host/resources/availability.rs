@@ -1,158 +1,118 @@
-//! The availability group resource, which connects a [`Primary`] to its node's cluster service and disk.
+//! The availability group resource, which has the node's SQL Server promote its replica, and stores that
+//! primary's records in the cluster database.
 
-use super::{ResourceFailure, codes};
-use crate::host::events::ClusterProtocolEvent;
+use super::{DllPhase, ResourceFailure, codes};
 use crate::host::service::ClusterHost;
-use crate::host::storage::own_path;
-use crate::machines::availability::{Contact, Primary, PrimaryOutput, ReplicaState};
-use crate::machines::io::{CLUSDB, ClusterInput, Control};
-use crate::machines::wire::{NodeId, NodeSet, ResourceId};
-use winstorm_base::{SimTime, SortedMap, earliest};
+use crate::machines::availability::{ClusterCall, PrimaryFailure, ReplicaRefusal, ResourceReport};
+use crate::machines::io::{ClusterInput, Control};
+use crate::machines::wire::{NodeSet, ResourceId};
+use winstorm_base::SortedMap;
+use winstorm_scenario::{PlannedFailover, ServingEnded};
 use winstorm_sim::HostContext;
 
 /// The first request ID for writes to the cluster database, far above those of the administrators.
 const FIRST_REQUEST: u32 = 1 << 31;
 
-/// The primary replicas on one node. They end with the cluster service.
+/// The records that the primaries on one node are storing.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Replicas {
-    primaries: SortedMap<ResourceId, Primary>,
-    member_since: SortedMap<NodeId, SimTime>,
-    /// The resource that waits for each write to the cluster database, by request ID.
-    writes: SortedMap<u32, ResourceId>,
-    write_count: u32,
+pub(crate) struct RecordWrites {
+    /// The resource and the synchronized replicas of each record, by request ID.
+    pending: SortedMap<u32, (ResourceId, NodeSet)>,
+    count: u32,
 }
 
-impl Replicas {
-    /// Returns the state of the replica on `node`, or `None` unless the resource runs here.
-    pub(crate) fn state_of(&self, resource: ResourceId, node: NodeId) -> Option<ReplicaState> {
-        Some(self.primaries.get(&resource)?.state_of(node))
+impl ClusterHost {
+    pub(super) fn promote(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
+        let config = &self.dlls[usize::from(resource.0)].config;
+        let mut settings =
+            *config.availability_group().expect("the resource is an availability group");
+        let replicas = config.listed_owners().intersection(self.spec.config.node_ids().collect());
+        let bypassed = self.site(cx).bypassed_replicas.get(&resource).copied().unwrap_or_default();
+        settings.record.synchronized = settings.record.synchronized.without(bypassed);
+        // The replica may have fallen behind since the cluster chose it.
+        if let Some(ReplicaRefusal::NotSynchronized { .. }) = settings.refusal(self.node) {
+            self.failed(resource, ResourceFailure::number(codes::NOT_SYNCHRONIZED), cx);
+        } else if settings.failing.contains(self.node) {
+            self.failed(resource, ResourceFailure::number(codes::GROUP_NOT_STARTED), cx);
+        } else {
+            self.site(cx).latest_primaries.insert(resource, self.node);
+            cx.notify(ClusterCall::Promote { resource, replicas, settings, token: cx.sim_time() });
+        }
     }
 
-    /// Returns the next deadline. While the cluster service is hung, only leases expire.
-    #[inline]
-    pub(crate) fn next_deadline(&self, is_hung: bool) -> Option<SimTime> {
-        if self.primaries.is_empty() {
-            return None;
-        }
-        let mut next = None;
-        for primary in self.primaries.values() {
-            let deadline =
-                if is_hung { primary.lease_expires() } else { Some(primary.next_deadline()) };
-            next = earliest(&[next, deadline]);
-        }
-        next
+    pub(super) fn demote(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
+        self.record_writes.pending.retain(|_, (writer, _)| *writer != resource);
+        cx.notify(ClusterCall::Demote(resource));
+        cx.notify(ServingEnded);
     }
 
-    pub(crate) fn set_members(&mut self, members: NodeSet, now: SimTime) {
-        self.member_since.retain(|&node, _| members.contains(node));
-        for node in members.iter() {
-            self.member_since.entry(node).or_insert(now);
+    /// Sends a [`PlannedFailover`] for each address of the listener, if that is why `resource` goes offline.
+    pub(super) fn announce_planned_failover(&self, resource: ResourceId, cx: &mut HostContext<'_>) {
+        let group = self.dlls[usize::from(resource.0)].config.group;
+        let Some(service) = self.service().filter(|service| service.is_in_planned_move(group))
+        else {
+            return;
+        };
+        let resets_connections = self.spec.config.profile.planned_failover_resets;
+        for held in service.resources_of(group).filter_map(|id| self.addresses.get(&id)) {
+            let (_, address, _) = cx.world().net.interface(held.interface);
+            cx.notify(PlannedFailover { address, resets_connections });
         }
-        for primary in self.primaries.values_mut() {
-            primary.members_changed(now);
+    }
+
+    /// Handles a report of the node's SQL Server.
+    pub(crate) fn on_sql_report(
+        &mut self,
+        resource: ResourceId,
+        report: ResourceReport,
+        cx: &mut HostContext<'_>,
+    ) {
+        match report {
+            ResourceReport::Bypassed(node) => {
+                self.site(cx).bypassed_replicas.entry(resource).or_default().insert(node)
+            }
+            // The report has crossed a demotion, or comes from a host that is stopping at this instant.
+            _ if !matches!(self.phase(resource), DllPhase::Starting | DllPhase::Running)
+                || !cx.own_host().is_running() => {}
+            ResourceReport::Online => self.finish_online(resource),
+            ResourceReport::Failed(why) => {
+                let error = match why {
+                    PrimaryFailure::ServiceDown => codes::SERVICE_NOT_ACTIVE,
+                    PrimaryFailure::LeaseExpired => codes::LEASE_EXPIRED,
+                    PrimaryFailure::HealthCheckTimedOut => codes::TIMEOUT,
+                };
+                // A hung cluster service still reports the resource as online.
+                self.exited.insert(resource);
+                self.record_change(resource, cx);
+                self.failed(resource, ResourceFailure::number(error), cx);
+            }
+            ResourceReport::Store(record) => {
+                let database = self.service().expect("resources end with the service").database();
+                let control =
+                    &Control::ChangeDatabase(database.set_replica_record(resource, record).into());
+                let request = FIRST_REQUEST + self.record_writes.count;
+                self.record_writes.count += 1;
+                self.record_writes.pending.insert(request, (resource, record.synchronized));
+                self.input(ClusterInput::Control { request, control }, cx);
+            }
         }
     }
 
     /// Handles the cluster service's answer to a request. Returns `false` if an administrator made it.
-    pub(crate) fn take_answer(&mut self, request: u32, is_committed: bool, now: SimTime) -> bool {
-        if let Some(resource) = self.writes.remove(&request) {
-            self.primary(resource).stored(is_committed, now);
+    pub(crate) fn take_record_answer(
+        &mut self,
+        request: u32,
+        is_committed: bool,
+        cx: &mut HostContext<'_>,
+    ) -> bool {
+        if let Some((resource, synchronized)) = self.record_writes.pending.remove(&request) {
+            if is_committed
+                && let Some(bypassed) = self.site(cx).bypassed_replicas.get_mut(&resource)
+            {
+                *bypassed = bypassed.intersection(synchronized).except(self.node);
+            }
+            cx.notify(ClusterCall::Stored { resource, is_committed });
         }
         request >= FIRST_REQUEST
-    }
-
-    pub(super) fn stop(&mut self, resource: ResourceId) {
-        self.primaries.remove(&resource);
-        self.writes.retain(|_, writer| *writer != resource);
-    }
-
-    fn primary(&mut self, resource: ResourceId) -> &mut Primary {
-        self.primaries.get_mut(&resource).expect("the resource is running")
-    }
-}
-
-impl ClusterHost {
-    pub(super) fn primary_online(&mut self, resource: ResourceId, cx: &HostContext<'_>) {
-        let cluster = &self.spec.config;
-        let config = &self.dlls[usize::from(resource.0)].config;
-        let settings = *config.availability_group().expect("the resource is an availability group");
-        let replicas = config.listed_owners().intersection(cluster.node_ids().collect());
-        let primary = Primary::new(
-            self.node,
-            replicas,
-            settings,
-            settings.lease(&cluster.profile),
-            cx.time(),
-        );
-        self.replicas.primaries.insert(resource, primary);
-    }
-
-    /// Ends the primaries whose lease has expired, and runs the others if they are due.
-    pub(crate) fn run_primaries(&mut self, cx: &mut HostContext<'_>) {
-        let now = cx.time();
-        for resource in Vec::from_iter(self.replicas.primaries.keys().copied()) {
-            // The write of an earlier primary may have halted the service.
-            let Some(primary) = self.replicas.primaries.get(&resource) else { continue };
-            if primary.lease_expires().is_some_and(|expires| expires <= now) {
-                // A hung service still reports the resource as online.
-                self.exited.insert(resource);
-                self.record_change(resource, cx);
-                self.failed(resource, ResourceFailure::number(codes::LEASE_EXPIRED), cx);
-            } else if !self.hung && primary.next_deadline() <= now {
-                self.run_primary(resource, cx);
-            }
-        }
-        self.drain(cx);
-    }
-
-    fn run_primary(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
-        let service = self.machine.as_deref().expect("resources end with the service");
-        let stored = service.resource(resource).and_then(|config| config.availability_group());
-        let stored = stored.map(|group| group.record).unwrap_or_default();
-        let Replicas { primaries, member_since, .. } = &mut self.replicas;
-        let contact = |node| {
-            Some(Contact {
-                member_since: *member_since.get(&node)?,
-                heard_at: service.heard_at(node),
-            })
-        };
-        let mut outputs = Vec::new();
-        let primary = primaries.get_mut(&resource).expect("the caller has found it");
-        primary.on_deadline(cx.time(), stored, contact, &mut outputs);
-
-        for output in outputs {
-            match output {
-                PrimaryOutput::Online => self.finish_online(resource),
-                PrimaryOutput::HealthCheckTimedOut => {
-                    self.failed(resource, ResourceFailure::number(codes::TIMEOUT), cx)
-                }
-                PrimaryOutput::Secondary { node, state } => {
-                    cx.emit_event(ClusterProtocolEvent::Replica { resource, node, state })
-                }
-                PrimaryOutput::Diagnose => self.prepare_health_report(resource, cx),
-                PrimaryOutput::Store(record) => {
-                    let database =
-                        self.service().expect("resources end with the service").database();
-                    let control = &Control::ChangeDatabase(
-                        database.set_replica_record(resource, record).into(),
-                    );
-                    let request = FIRST_REQUEST + self.replicas.write_count;
-                    self.replicas.write_count += 1;
-                    self.replicas.writes.insert(request, resource);
-                    self.input(ClusterInput::Control { request, control }, cx);
-                }
-            }
-        }
-    }
-
-    /// Reads one page from the node's disk, which stands for the work of `sp_server_diagnostics`.
-    fn prepare_health_report(&mut self, resource: ResourceId, cx: &mut HostContext<'_>) {
-        let now = cx.sim_time();
-        let disk = cx.system().expect("a cluster node has a system").disk();
-        if disk.open(&own_path(CLUSDB)).charge_page_io(1, 0).is_ok() {
-            let done = disk.submit(now).unwrap_or(now);
-            self.replicas.primary(resource).expect_report(cx.deadline_at(done));
-        }
     }
 }

@@ -8,7 +8,7 @@
 //! | Generic Service, Generic Application | starts a service or program on the host | stops or kills it |
 //! | WINS, DHCP | starts the server, with its database on a shared disk and an address of the group | stops or kills it |
 //! | File Share | checks for its folder's disk (event 1068), then a short delay | a short delay |
-//! | Availability Group | makes the replica on this node the primary | a short delay |
+//! | Availability Group | has SQL Server make its replica the primary | a short delay |
 //! | Time Service | a short delay | a short delay |
 //!
 //! The cluster service implements disks and the witness itself. Poll results are reported only when they
@@ -20,7 +20,7 @@ mod host_record;
 mod name;
 mod program;
 
-pub(crate) use availability::Replicas;
+pub(crate) use availability::RecordWrites;
 
 use super::events::ClusterProtocolEvent;
 use super::service::{ClusterHost, ScheduledWork};
@@ -40,14 +40,17 @@ pub(crate) mod codes {
     pub(crate) const PATH_NOT_FOUND: u32 = 3;
     pub(crate) const DUPLICATE_NAME: u32 = 52;
     pub(crate) const MODULE_NOT_FOUND: u32 = 126;
+    pub(crate) const SERVICE_NOT_ACTIVE: u32 = 1062;
     pub(crate) const PROCESS_ABORTED: u32 = 1067;
     pub(crate) const NO_SYSTEM_RESOURCES: u32 = 1450;
     pub(crate) const TIMEOUT: u32 = 1460;
     pub(crate) const RESOURCE_NOT_FOUND: u32 = 5007;
     pub(crate) const INVALID_NETWORK: u32 = 5054;
     pub(crate) const ADDRESS_IN_USE: u32 = 5057;
-    /// SQL Server's own error number.
+    // SQL Server's own error numbers.
     pub(crate) const LEASE_EXPIRED: u32 = 19407;
+    pub(crate) const GROUP_NOT_STARTED: u32 = 41131;
+    pub(crate) const NOT_SYNCHRONIZED: u32 = 41142;
 }
 
 /// The time that a resource takes to go online or offline if it does not run a program. The real
@@ -351,7 +354,7 @@ impl ClusterHost {
                     DllBehavior::Address(_) => self.done_after(resource, ARP_PROBES, cx),
                     DllBehavior::Name => self.name_online(resource, cx),
                     DllBehavior::Share => self.share_online(resource, cx),
-                    DllBehavior::AvailabilityGroup => self.primary_online(resource, cx),
+                    DllBehavior::AvailabilityGroup => self.promote(resource, cx),
                     DllBehavior::Program { name, .. } => self.program_online(resource, name, cx),
                 }
             }
@@ -362,7 +365,8 @@ impl ClusterHost {
                         self.done_after(resource, TRANSITION_DELAY, cx);
                     }
                     DllBehavior::AvailabilityGroup => {
-                        self.replicas.stop(resource);
+                        self.announce_planned_failover(resource, cx);
+                        self.demote(resource, cx);
                         self.done_after(resource, TRANSITION_DELAY, cx);
                     }
                     DllBehavior::Name => self.name_offline(resource, cx),
@@ -439,7 +443,7 @@ impl ClusterHost {
         }
         match &self.dlls[index].code {
             DllBehavior::Delay | DllBehavior::Share => {}
-            DllBehavior::AvailabilityGroup => self.replicas.stop(resource),
+            DllBehavior::AvailabilityGroup => self.demote(resource, cx),
             DllBehavior::Address(_) => self.drop_address(resource, cx),
             DllBehavior::Name => self.drop_name(resource, cx),
             DllBehavior::Program { name, .. } => {

@@ -246,7 +246,8 @@ impl<'a> Survey<'a> {
     ) -> Survey<'a> {
         // A fault that singles out servers, such as the witness, says nothing about the users beside them.
         let is_user = |host: HostId| {
-            !is_server(&plan.hosts[host.index()]) && spec.witness.is_none_or(|own| own.host != host)
+            !is_server(&plan.hosts[host.index()])
+                && spec.witnesses.iter().all(|own| own.host != host)
         };
         let side = |members: &'a SideMembers| {
             let hosts = members.hosts.iter().map(|host| HostId(host.0));

@@ -121,9 +121,9 @@ fn assumed_clients(
     plan: &Plan,
     world: &World,
 ) -> Vec<Client> {
-    let is_cloud = cluster.config.witness_kind() == Some(WitnessKind::Cloud);
+    let clouds = cluster.witness_servers.iter().filter(|(_, kind)| *kind == WitnessKind::Cloud);
     let mut excluded = SortedSet::new();
-    for host in cluster.hosts.iter().copied().chain(cluster.witness.filter(|_| is_cloud)) {
+    for host in cluster.hosts.iter().copied().chain(clouds.map(|&(host, _)| host)) {
         excluded.extend(subnets_of(&plan.hosts[host.index()]));
     }
     let mut networks = sources.networks.clone();

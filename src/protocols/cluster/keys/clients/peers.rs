@@ -110,7 +110,7 @@ fn may_keep_quorum(
     Some(match service.votes().decide(Partition { nodes, previous, owns_witness: false }) {
         Verdict::Continues => true,
         Verdict::Stops => false,
-        Verdict::Arbitrates => spec.witness.is_none_or(|witness| {
+        Verdict::Arbitrates => spec.witness_in(service.database()).is_none_or(|witness| {
             let mut own = adapters.iter().filter(|adapter| nodes.contains(adapter.node));
             own.any(|adapter| adapter.reaches(endpoint(witness.host, world), world, now))
         }),

@@ -18,6 +18,8 @@ use winstorm_scenario::PlanBuilder;
 /// The longest of the times of an availability group. The database stores them as 32-bit milliseconds.
 const TIME_MAX: SimDuration = SimDuration::from_hours(24);
 
+pub(crate) const NEEDS_SYNCHRONOUS_COMMIT: &str = "automatic failover needs synchronous commit";
+
 /// Reads an availability group whose `type` is at `span`. An empty list of `owners` means all nodes.
 pub(super) fn availability_group(
     builder: &mut PlanBuilder<'_>,
@@ -55,6 +57,8 @@ pub(super) fn availability_group(
         session_timeout: time(&keys.session_timeout, 5),
         starts_in: time(&keys.starts_in, 0),
         synchronizes_in: time(&keys.synchronizes_in, 0),
+        write_rate: keys.write_rate.value.unwrap_or(0),
+        failing: NodeSet::EMPTY,
         synchronous: replicas,
         automatic: replicas,
         record: ReplicaRecord::default(),
@@ -80,15 +84,18 @@ fn read_modes(
     nodes: NodeSet,
     group: &mut AvailabilityGroup,
 ) {
-    let ReplicaKeys { availability_mode, failover_mode } = ReplicaKeys::read(item.keys());
+    let ReplicaKeys { availability_mode, failover_mode, start_fails } =
+        ReplicaKeys::read(item.keys());
+    if start_fails {
+        group.failing = group.failing.union(nodes);
+    }
     let is_asynchronous = availability_mode == AvailabilityMode::Asynchronous;
     if is_asynchronous {
         group.synchronous = group.synchronous.without(nodes);
         if failover_mode.value == Some(FailoverMode::Automatic) {
-            let message = "automatic failover needs synchronous commit";
             builder.out.refuse(
                 failover_mode.span(),
-                message,
+                NEEDS_SYNCHRONOUS_COMMIT,
                 "remove this key or `availability_mode`",
             );
         }

@@ -121,9 +121,15 @@ fn quorum_disk(
 /// Runs the checks that require all resources to be known.
 pub(super) fn check_cluster(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     check_cycles(builder, draft);
+    let mut dependents = vec![Vec::new(); draft.resources.len()];
+    for resource in &draft.config().resources {
+        for needed in &resource.depends_on {
+            dependents[usize::from(needed.0)].push(resource);
+        }
+    }
     for (id, _) in draft.numbered() {
         check_required_dependencies(builder, draft, id);
-        check_owners(builder, draft, id);
+        check_owners(builder, draft, id, &dependents[usize::from(id.0)]);
         check_program(builder, draft, id);
         super::availability::warn_of_long_lease(builder, draft, id);
     }
@@ -320,7 +326,12 @@ fn check_path(builder: &mut PlanBuilder<'_>, folder: Spanned<'_, Option<&str>>, 
 
 /// Checks that every possible owner of an IP Address resource has an adapter on its network, or
 /// can use an alternative.
-fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId) {
+fn check_owners(
+    builder: &mut PlanBuilder<'_>,
+    draft: &Draft<'_>,
+    id: ResourceId,
+    dependents: &[&ResourceConfig],
+) {
     let config = draft.config();
     let resource = &config.resources[usize::from(id.0)];
     let ResourceKind::IpAddress { network, .. } = resource.kind else { return };
@@ -331,7 +342,13 @@ fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId
     }
     for node in owners(draft, resource).iter() {
         let is_local = |id| !config.is_foreign_address(draft.plan.kind(id), node);
-        if !is_local(id) && !is_replaceable(draft, id, is_local) {
+        if !is_local(id)
+            && !ResourceConfig::is_replaceable(id, dependents.iter().copied(), is_local)
+        {
+            // A misspelled "or" dependency has been reported already.
+            if config.is_failover_cluster() && draft.resources.iter().any(|other| !other.known) {
+                return;
+            }
             let network = &config.networks[usize::from(network.0)].name;
             let name = builder.plan.name_of(draft.plan.host(node));
             let span = draft.span_of(id, ResourceKeys::POSSIBLE_OWNERS);
@@ -350,19 +367,6 @@ fn check_owners(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>, id: ResourceId
             builder.out.refuse(span, message, hint);
         }
     }
-}
-
-/// Returns `true` if `id` has dependents, and each of them has an alternative that passes `test`.
-fn is_replaceable(draft: &Draft<'_>, id: ResourceId, test: impl Fn(ResourceId) -> bool) -> bool {
-    // A misspelled "or" dependency has been reported already.
-    if draft.config().is_failover_cluster()
-        && draft.resources.iter().any(|resource| !resource.known)
-    {
-        return true;
-    }
-    let resources = draft.config().resources.iter();
-    let dependents = resources.filter(|resource| resource.depends_on.contains(&id));
-    ResourceConfig::is_replaceable(id, dependents, test)
 }
 
 /// Checks that a generic service is installed on every node that can run it.

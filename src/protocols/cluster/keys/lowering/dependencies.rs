@@ -162,7 +162,7 @@ fn report_unknown_dependency(
         return;
     }
 
-    let in_group = draft.resources.iter().filter(|other| other.group == resource.group);
+    let in_group = draft.resources_of(resource.group).iter();
     let known =
         Vec::from_iter(in_group.map(|other| &other.key).filter(|key| **key != resource.key));
     let diagnostic = Diagnostic::new(span, format!("group `{group}` has no resource `{name}`"));

@@ -45,9 +45,17 @@ pub(super) struct DraftResource<'a> {
 
 impl<'a> Draft<'a> {
     pub(super) fn add_resource(&mut self, resource: DraftResource<'a>) {
+        assert!(self.resources.last().is_none_or(|last| last.group <= resource.group));
         let id = ResourceId(self.resources.len() as u16);
         self.by_key.entry((resource.key.clone(), resource.group)).or_insert(id);
         self.resources.push(resource);
+    }
+
+    /// Returns the resources of `group`. They are adjacent, because the groups are read in order.
+    pub(super) fn resources_of(&self, group: GroupId) -> &[DraftResource<'a>] {
+        let start = self.resources.partition_point(|resource| resource.group < group);
+        let end = self.resources.partition_point(|resource| resource.group <= group);
+        &self.resources[start..end]
     }
 
     /// Returns the resource of `group` that has this key.

@@ -24,6 +24,8 @@ const INTRODUCED: &[(ClusterVersion, &[&str])] = &[
             P::PRUNING_KEEPS,
             P::PRUNING_PREFERS,
             P::DELETED_KEY_ENDS_SAVING,
+            P::COMMITS_AWAIT_REMOVAL,
+            P::PLANNED_FAILOVER_RESETS,
             P::DEADLOCK_TIMEOUT,
             P::LEASE_LASTS_HALF,
             P::SERVICE_RESTART_DELAY,

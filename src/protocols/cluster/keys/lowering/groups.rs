@@ -5,7 +5,7 @@ use super::draft::{Draft, DraftGroup, DraftResource};
 use super::{node_list, node_of};
 use crate::keys::grammar::{GroupKeys, ResourceKeys};
 use crate::keys::plan::{CLUSTER_GROUP_KEY, CLUSTER_GROUP_NAME};
-use crate::machines::config::{FIRST_OWNER_WAIT, Failback, GroupConfig};
+use crate::machines::config::{FIRST_OWNER_WAIT, Failback, GroupConfig, WITNESS};
 use crate::machines::resource_type::ResourceType;
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::{SimDuration, SortedMap, unique_in_order};
@@ -21,7 +21,6 @@ const OBJECTS_MAX: usize = 20_000;
 /// The keys of the resources that the setup program creates in the Cluster Group.
 const CLUSTER_IP: &str = "cluster-ip";
 pub(super) const CLUSTER_NAME: &str = "cluster-name";
-pub(super) const WITNESS: &str = "witness";
 
 /// Collects the names of all groups and resources, and reads the groups' settings.
 pub(super) fn cluster_groups(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {

@@ -21,7 +21,7 @@ pub(crate) mod profile;
 pub(crate) mod refs;
 pub(crate) mod resources;
 pub(crate) mod servers;
-mod voting;
+pub(crate) mod voting;
 
 use super::describe::describe_profile;
 use super::grammar::{
@@ -174,6 +174,7 @@ fn read_draft<'a>(
         random_owner: None,
     };
     let plan = ClusterPlan {
+        witness_servers: Vec::new(),
         code_page: builder.plan.code_page,
         name: entry.key.clone(),
         config,

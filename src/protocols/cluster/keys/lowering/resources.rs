@@ -9,11 +9,11 @@ use super::availability::availability_group;
 use super::dependencies::{Dependencies, read_dependencies, setup_dependencies};
 use super::draft::{Draft, DraftResource};
 use super::features::require_version;
-use super::groups::{CLUSTER_NAME, WITNESS, cluster_ip_key};
+use super::groups::{CLUSTER_NAME, cluster_ip_key};
 use super::node_list;
 use crate::keys::describe::{describe_profile, version_name};
 use crate::keys::grammar::{PropertyKeys, ResourceKeys};
-use crate::machines::config::{HostRecord, NetworkRole, ResourceConfig, ResourceKind};
+use crate::machines::config::{HostRecord, NetworkRole, ResourceConfig, ResourceKind, WITNESS};
 use crate::machines::profile::{ClusterProfile, ClusterVersion};
 use crate::machines::resource_type::ResourceType;
 use crate::machines::wire::{DiskId, NetworkId, NodeId, ResourceId};
@@ -302,7 +302,7 @@ fn host_record(
     let PropertyKeys { register_all_providers_ip: all, host_record_ttl: ttl, .. } = *properties;
     let version = draft.config().profile.version;
     let group = draft.resources[usize::from(id.0)].group;
-    let mut in_group = draft.resources.iter().filter(|other| other.group == group);
+    let mut in_group = draft.resources_of(group).iter();
     let is_listener = draft.config().is_failover_cluster()
         && in_group.any(|other| {
             ResourceKeys::read(other.table.unwrap_or_default()).r#type.value

@@ -1,9 +1,9 @@
 //! Lowers the witness, the node weights and the sites of a failover cluster.
 
 use super::draft::Draft;
-use super::groups::WITNESS;
 use super::node_list;
-use crate::machines::config::{QuorumKind, Voting, WitnessKind};
+use crate::keys::plan::ClusterPlan;
+use crate::machines::config::{QuorumKind, Voting, WITNESS, WitnessKind};
 use crate::machines::membership::{HeartbeatTiming, RouteScope};
 use crate::machines::profile::ClusterProfile;
 use crate::machines::wire::{GroupId, NodeSet};
@@ -44,22 +44,12 @@ pub(super) fn read_witness(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>)
     if quorum_disk.or(keys.disk_witness).is_some() {
         return read_disk_witness(builder, draft, item, quorum_disk.is_some());
     }
-    let Some(host) = builder.host(item) else { return };
-    draft.witness = Some(if keys.cloud_witness.is_some() {
-        WitnessKind::Cloud
-    } else {
-        WitnessKind::FileShare
-    });
+    let kind =
+        if keys.cloud_witness.is_some() { WitnessKind::Cloud } else { WitnessKind::FileShare };
+    let Some(index) = add_witness_server(builder, &mut draft.plan, item, kind) else { return };
+    let (host, _) = draft.plan.witness_servers[usize::from(index)];
+    draft.witness = Some(kind);
     draft.plan.witness = Some(host);
-    if builder.plan.hosts[host.index()].address.is_unspecified() {
-        builder.out.refuse(
-            item.span,
-            "the witness needs a fixed address",
-            "the simulated nodes do not resolve its name",
-        );
-    }
-    // The host needs a disk for the witness's file.
-    builder.plan.hosts[host.index()].needs_registry = true;
     if draft.keys.parameters.entry(ClusterProfile::QUORUM_ARBITRATION_TIME_MAX).is_none() {
         draft.plan.config.profile.quorum_arbitration_time_max = REMOTE_ARBITRATION_TIME;
     }
@@ -72,13 +62,37 @@ pub(super) fn read_witness(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>)
         .note("a partition without the owner of the witness stops before it may claim the witness");
         builder.out.warn(warning);
     }
-    if draft.plan.hosts.contains(&host) {
+}
+
+/// Makes the host `item` a server for a witness of `cluster`, and returns its index among those servers.
+pub(crate) fn add_witness_server(
+    builder: &mut PlanBuilder<'_>,
+    cluster: &mut ClusterPlan,
+    item: &Item,
+    kind: WitnessKind,
+) -> Option<u16> {
+    let host = builder.host(item)?;
+    if builder.plan.hosts[host.index()].address.is_unspecified() {
+        builder.out.refuse(
+            item.span,
+            "the witness needs a fixed address",
+            "the simulated nodes do not resolve its name",
+        );
+    }
+    // The host needs a disk for the witness's file.
+    builder.plan.hosts[host.index()].needs_registry = true;
+    if cluster.hosts.contains(&host) {
         let name = builder.plan.name_of(host);
         let warning = Diagnostic::new(item.span, format!("the witness is on the node `{name}`"))
             .hint("put it on a host that fails independently")
             .note(format!("a failure of `{name}` costs two votes at once, which stops a cluster with two nodes up"));
         builder.out.warn(warning);
     }
+    let servers = &mut cluster.witness_servers;
+    if !servers.contains(&(host, kind)) {
+        servers.push((host, kind));
+    }
+    servers.iter().position(|&server| server == (host, kind)).map(|index| index as u16)
 }
 
 fn read_disk_witness(

@@ -3,6 +3,7 @@
 
 mod configuration;
 mod maintenance;
+mod procedures;
 pub(crate) mod repairs;
 
 use super::describe::{describe_group, describe_resource, node_names};
@@ -183,6 +184,9 @@ pub(crate) const STEPS: &[Keyword<Step>] = &[
     configuration::CLUSTER_REGISTRY,
     maintenance::PAUSE_NODE,
     maintenance::RESUME_NODE,
+    procedures::SET_NODE_WEIGHT,
+    procedures::SET_WITNESS,
+    procedures::SET_REPLICA,
     keyword(
         key("evict_node", Ref("host"), "Evicts a node from the cluster."),
         "A computer is permanently removed from the cluster, to be replaced or used elsewhere.",

@@ -2,7 +2,7 @@
 //! API.
 
 use super::checkpointed_key;
-use crate::host::admin::{ClusterWorld, at_service};
+use crate::host::admin::{ClusterWorld, ClusteredHost, at_service};
 use crate::host::current::service;
 use crate::host::events::ExitReason;
 use crate::host::service::ClusterHost;
@@ -19,6 +19,7 @@ use crate::machines::io::CLUSDB;
 use crate::machines::node::ClusterNode;
 use crate::machines::quorum;
 use crate::machines::wire::{DiskId, ResourceId};
+use winstorm_base::SimDuration;
 use winstorm_language::diagnose::{Diagnostic, nearest};
 use winstorm_language::document::{Entry, Item, Span, Table};
 use winstorm_language::grammar::Kind::*;
@@ -31,7 +32,7 @@ use winstorm_scenario::{
     keyword, table_keyword, unavailable_reason,
 };
 use winstorm_sim::shared::{BusChangeError, SharedBus, SharedDiskSpec, Signature};
-use winstorm_sim::{HostId, World};
+use winstorm_sim::{HostId, HostState, StopKind, World};
 
 /// The repair step keywords, most commonly used first.
 pub(crate) const STEPS: &[Keyword<Step>] = &[
@@ -155,6 +156,8 @@ pub(crate) const STEPS: &[Keyword<Step>] = &[
          cluster recognizes the disk.",
         set_signature,
     ),
+    crate::keys::sql_server::STOP_SQL_SERVER,
+    crate::keys::sql_server::START_SQL_SERVER,
 ];
 
 /// The difference between the signatures of a new disk and the one that it replaces.
@@ -279,11 +282,31 @@ fn hang_service(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
     };
     Some(at_services(builder, nodes, &how, why_not_running, move |host, context| {
         set_hung(host, true, context);
+        watch_hang(host, context);
         if let Some(DurationRange { low, high }) = lasts {
             let at = context.now() + context.rng("lasts").duration(low, high);
             context.defer(at, host, move |context| set_hung(host, false, context));
         }
     }))
+}
+
+/// Stops `host` with bug check 0x9E when its cluster service has hung for too long, and restarts it. The step
+/// does this for the cluster driver, because a service cannot stop its own host.
+fn watch_hang(host: HostId, context: &mut ActionContext<'_>) {
+    /// The time for the memory dump and the self-test. It is assumed to be that of the `reboot` fault.
+    const RESTART_TAKES: SimDuration = SimDuration::from_secs(60);
+    /// The interval at which a paused host is checked. Its driver acts only when it runs again.
+    const PAUSE_POLL: SimDuration = SimDuration::from_secs(1);
+
+    let (now, node) = (context.now(), context.world.host(host));
+    let Some(due) = node.cluster().and_then(|service| service.bug_check_at) else { return };
+    if now < due || node.state() == HostState::Paused {
+        let next = if now < due { due } else { now + PAUSE_POLL };
+        return context.defer(next, host, move |context| watch_hang(host, context));
+    }
+    context.keep_down(host);
+    context.world.kill(host, StopKind::Crash, context.sched);
+    context.defer(now + RESTART_TAKES, host, move |context| context.release_down(host));
 }
 
 #[derive(Keys)]

@@ -1,11 +1,22 @@
-//! A SQL Server availability group without databases: its settings, and which replica may be the primary.
+//! A thin SQL Server, which has availability groups but no databases: a log is a position that grows with
+//! time.
 //!
-//! The replicas are the possible owners of the resource. The [`Primary`] keeps a [`ReplicaRecord`] in the
+//! [`SqlServer`] is a state machine beside the cluster service. This file has the settings of a group, and
+//! the rule for which replica may be the primary.
+//!
+//! The replicas are the possible owners of the resource. The primary keeps a [`ReplicaRecord`] in the
 //! cluster database, by which the failover manager narrows those owners.
 
+mod io;
+mod log;
 mod primary;
+mod server;
 
-pub(crate) use primary::{Contact, Primary, PrimaryOutput};
+pub(crate) use io::{ClusterCall, Environment, PrimaryFailure, ResourceReport, SqlOutput};
+pub use io::{Disconnection, ReplicaEvent, SessionStage};
+pub(crate) use log::Log;
+pub(crate) use primary::{Context, Primary, TICK};
+pub(crate) use server::SqlServer;
 
 use super::profile::ClusterProfile;
 use super::wire::{NodeId, NodeSet};
@@ -22,8 +33,12 @@ pub struct AvailabilityGroup {
     pub session_timeout: SimDuration,
     /// The time that a replica takes to become the primary.
     pub starts_in: SimDuration,
-    /// The time that a secondary takes to catch up after it has reconnected.
+    /// The time from the start or the rejoining of a secondary until its databases take the log.
     pub synchronizes_in: SimDuration,
+    /// The growth of the log in bits per second, or 0 if it is too slow to fill any link.
+    pub write_rate: u64,
+    /// The replicas on which the group cannot come online.
+    pub failing: NodeSet,
     /// The replicas with synchronous commit.
     pub synchronous: NodeSet,
     /// The synchronous replicas with automatic failover.
@@ -42,6 +57,8 @@ pub struct ReplicaRecord {
     pub synchronized: NodeSet,
     /// The destination of a manual or forced failover that is in progress.
     pub failover_target: Option<NodeId>,
+    /// Whether that failover is forced.
+    pub allows_data_loss: bool,
 }
 
 /// The state of a replica, as the primary sees it.
@@ -53,7 +70,7 @@ pub enum ReplicaState {
     Synchronized,
     /// The secondary is connected, but is catching up or has asynchronous commit.
     Synchronizing,
-    /// The secondary is silent, or its node is no cluster member.
+    /// The secondary is silent or stopped, or its node is no cluster member.
     Disconnected,
     /// The group has no primary.
     Resolving,
@@ -76,7 +93,39 @@ pub enum ReplicaRefusal {
     },
 }
 
+impl ReplicaRecord {
+    pub(crate) fn is_forced_onto(&self, node: NodeId) -> bool {
+        self.allows_data_loss && self.failover_target == Some(node)
+    }
+}
+
 impl AvailabilityGroup {
+    /// Returns `true` if commits on one of these replicas wait for the other, which takes that mode on both.
+    fn is_synchronous_pair(&self, one: NodeId, other: NodeId) -> bool {
+        self.synchronous.contains(one) && self.synchronous.contains(other)
+    }
+
+    /// Returns the group with other modes for the replica on `node`, or `None` if they ask for automatic
+    /// failover without synchronous commit. A mode that is `None` stays as it is, if it can.
+    pub(crate) fn with_modes(
+        mut self,
+        node: NodeId,
+        is_synchronous: Option<bool>,
+        is_automatic: Option<bool>,
+    ) -> Option<AvailabilityGroup> {
+        for (replicas, is_member) in
+            [(&mut self.synchronous, is_synchronous), (&mut self.automatic, is_automatic)]
+        {
+            match is_member {
+                Some(true) => replicas.insert(node),
+                Some(false) => replicas.remove(node),
+                None => {}
+            }
+        }
+        self.automatic = self.automatic.intersection(self.synchronous);
+        (is_automatic != Some(true) || self.automatic.contains(node)).then_some(self)
+    }
+
     /// Returns how long the primary serves after its lease was last renewed.
     pub(crate) fn lease(&self, profile: &ClusterProfile) -> SimDuration {
         if profile.lease_lasts_half { self.lease_timeout / 2 } else { self.lease_timeout }
@@ -94,15 +143,16 @@ impl AvailabilityGroup {
 
     /// Returns the reason that the cluster may not bring the group online on the replica `candidate`.
     pub(crate) fn refusal(&self, candidate: NodeId) -> Option<ReplicaRefusal> {
-        let ReplicaRecord { primary, synchronized, failover_target } = self.record;
-        let primary = primary.filter(|_| failover_target != Some(candidate))?;
+        let ReplicaRecord { primary, synchronized, failover_target, .. } = self.record;
+        let primary = primary.filter(|_| !self.record.is_forced_onto(candidate))?;
         if synchronized.is_empty() {
             return Some(ReplicaRefusal::QuorumForced);
         }
         let may_lose_data = !synchronized.contains(candidate);
         // Automatic failover needs that mode on both replicas.
+        let is_automatic = candidate != primary && failover_target != Some(candidate);
         for node in [candidate, primary] {
-            if candidate != primary && !self.automatic.contains(node) {
+            if is_automatic && !self.automatic.contains(node) {
                 let is_asynchronous = !self.synchronous.contains(node);
                 return Some(ReplicaRefusal::Manual { node, is_asynchronous, may_lose_data });
             }

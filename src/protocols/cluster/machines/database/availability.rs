@@ -3,13 +3,14 @@
 
 use super::Database;
 use super::layout::{KeyWriter, nodes};
-use super::read::{list, millis, node};
+use super::read::{list, millis, node, number};
 use crate::machines::availability::{AvailabilityGroup, ReplicaRecord};
 use crate::machines::config::ClusterConfig;
 use crate::machines::wire::{DbChange, DbData, NodeId, NodeSet, ResourceId};
 use winstorm_registry::RegKey;
 
 const FAILOVER_TARGET: &str = "FailoverTarget";
+const ALLOW_DATA_LOSS: &str = "AllowDataLoss";
 
 impl Database {
     /// Returns the changes that store the record of the availability group `id`.
@@ -17,11 +18,20 @@ impl Database {
         &self,
         id: ResourceId,
         record: ReplicaRecord,
-    ) -> [DbChange; 3] {
+    ) -> [DbChange; 4] {
         [
             self.set_parameter(id, "PrimaryReplica", node_list(record.primary)),
             self.set_parameter(id, "SynchronizedReplicas", node_list(record.synchronized.iter())),
             self.set_parameter(id, FAILOVER_TARGET, node_list(record.failover_target)),
+            self.set_parameter(id, ALLOW_DATA_LOSS, DbData::Number(record.allows_data_loss.into())),
+        ]
+    }
+
+    /// Returns the changes that store the modes of the replicas of the availability group `id`.
+    pub(super) fn set_modes(&self, id: ResourceId, group: &AvailabilityGroup) -> Vec<DbChange> {
+        vec![
+            self.set_parameter(id, "SynchronousReplicas", node_list(group.synchronous.iter())),
+            self.set_parameter(id, "AutomaticReplicas", node_list(group.automatic.iter())),
         ]
     }
 
@@ -39,13 +49,17 @@ impl Database {
     }
 }
 
-/// Returns the change that lets `target` take over the availability group whose resource has this GUID.
-pub(crate) fn set_failover_target(guid: &str, target: NodeId) -> DbChange {
-    super::set_value(
-        &format!("Resources\\{guid}\\Parameters"),
-        FAILOVER_TARGET,
-        node_list([target]),
-    )
+/// Returns the changes that let `target` take over the availability group whose resource has this GUID.
+pub(crate) fn set_failover_target(
+    guid: &str,
+    target: NodeId,
+    allows_data_loss: bool,
+) -> [DbChange; 2] {
+    let key = format!("Resources\\{guid}\\Parameters");
+    [
+        super::set_value(&key, FAILOVER_TARGET, node_list([target])),
+        super::set_value(&key, ALLOW_DATA_LOSS, DbData::Number(allows_data_loss.into())),
+    ]
 }
 
 /// Writes the settings of a new group, which has no record yet.
@@ -55,6 +69,9 @@ pub(super) fn write(key: &mut KeyWriter, group: &AvailabilityGroup) {
     key.millis("SessionTimeout", group.session_timeout);
     key.millis("StartTime", group.starts_in);
     key.millis("SynchronizationTime", group.synchronizes_in);
+    // A number has only 32 bits.
+    key.set("WriteRate", DbData::Texts(vec![group.write_rate.to_string()]));
+    key.set("FailingReplicas", node_list(group.failing.iter()));
     key.set("SynchronousReplicas", node_list(group.synchronous.iter()));
     key.set("AutomaticReplicas", node_list(group.automatic.iter()));
 }
@@ -67,12 +84,15 @@ pub(super) fn read(key: &RegKey) -> Option<AvailabilityGroup> {
         session_timeout: millis(key, "SessionTimeout")?,
         starts_in: millis(key, "StartTime")?,
         synchronizes_in: millis(key, "SynchronizationTime")?,
+        write_rate: list(key, "WriteRate").next()?.parse().ok()?,
+        failing: node_set("FailingReplicas"),
         synchronous: node_set("SynchronousReplicas"),
         automatic: node_set("AutomaticReplicas"),
         record: ReplicaRecord {
             primary: node_set("PrimaryReplica").lowest(),
             synchronized: node_set("SynchronizedReplicas"),
             failover_target: node_set(FAILOVER_TARGET).lowest(),
+            allows_data_loss: number(key, ALLOW_DATA_LOSS) == Some(1),
         },
     })
 }

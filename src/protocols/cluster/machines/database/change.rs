@@ -16,7 +16,7 @@ use winstorm_registry::{KeyPath, RegKey, names_equal};
 /// The name of the registry value that stores the highest ID of any deleted group or resource, so
 /// that IDs are not reused. Windows has no such value, because it generates a new GUID for every
 /// object.
-const LAST_NUMBER: &str = "LastNumber";
+pub(super) const LAST_NUMBER: &str = "LastNumber";
 
 impl Database {
     /// Returns the changes that carry out `request` on the current database.
@@ -24,7 +24,11 @@ impl Database {
     /// # Errors
     ///
     /// Returns the Windows error that refuses the request.
-    pub(crate) fn changes_for(&self, request: &DbRequest) -> Result<Vec<DbChange>, ClusterError> {
+    pub(crate) fn changes_for(
+        &self,
+        request: &DbRequest,
+        config: &ClusterConfig,
+    ) -> Result<Vec<DbChange>, ClusterError> {
         let parse = |key: &str| KeyPath::parse(key).map_err(|_| errors::INVALID_PARAMETER);
         match request {
             DbRequest::DeleteResource(resource) => self.delete_resource(*resource),
@@ -41,6 +45,20 @@ impl Database {
             }
             DbRequest::EvictNode(node) => self.evict(*node),
             DbRequest::SaveCheckpoint { file, bytes } => self.save_checkpoint(file, bytes.clone()),
+            DbRequest::SetNodeWeight { nodes, .. } if !self.nodes().is_superset(*nodes) => {
+                Err(errors::NODE_NOT_FOUND)
+            }
+            DbRequest::SetNodeWeight { nodes, may_vote } => {
+                Ok(super::voting::set_weights(*nodes, *may_vote))
+            }
+            DbRequest::SetWitness(witness) => Ok(self.set_witness(*witness, config)),
+            &DbRequest::SetReplica { resource, node, is_synchronous, is_automatic } => {
+                let stored =
+                    self.resource_config(resource, config).ok_or(errors::RESOURCE_NOT_FOUND)?;
+                let group = stored.availability_group().ok_or(errors::INVALID_FUNCTION)?;
+                let changed = group.with_modes(node, is_synchronous, is_automatic);
+                Ok(self.set_modes(resource, &changed.ok_or(errors::INVALID_FUNCTION)?))
+            }
         }
     }
 
@@ -227,6 +245,12 @@ impl Database {
         if dependencies.any(|on| on.eq_ignore_ascii_case(&guid)) {
             return Err(errors::HAS_DEPENDENTS);
         }
+        Ok(self.remove_resource(resource))
+    }
+
+    /// Returns the changes that delete an existing resource, even if others depend on it.
+    pub(super) fn remove_resource(&self, resource: ResourceId) -> Vec<DbChange> {
+        let guid = self.resource_guid(resource);
         let mut changes = vec![DbChange::DeleteKey(format!("Resources\\{guid}"))];
         changes.extend(self.retire("Resources", resource.0));
         if self.key(CHECKPOINTS).is_some_and(|saved| saved.key(&guid).is_some()) {
@@ -235,7 +259,7 @@ impl Database {
         for (name, group) in self.subkeys("Groups") {
             changes.extend(remove_from_list(&format!("Groups\\{name}"), group, "Contains", &guid));
         }
-        Ok(changes)
+        changes
     }
 
     /// Returns the changes that delete a group.

@@ -114,6 +114,10 @@ pub(super) fn initial(config: &ClusterConfig) -> Vec<DbChange> {
     for (number, resource) in (0..).zip(&config.resources) {
         changes.extend(resource_keys(config, &instance, ResourceId(number), resource));
     }
+    if let (Some(reserved), None) = (config.witness_resource(), config.witness_kind()) {
+        let number = DbData::Number(reserved.0.into());
+        changes.push(set_value("Resources", super::change::LAST_NUMBER, number));
+    }
     changes.extend(quorum_key(config, &instance));
     changes
 }

@@ -30,6 +30,7 @@ mod layout;
 mod read;
 #[cfg(test)]
 mod tests;
+mod voting;
 
 use super::config::ClusterConfig;
 use super::votes::Electorate;
@@ -274,12 +275,14 @@ impl Database {
     ///
     /// Returns the error that [`Database::apply`] would return.
     pub fn accepts(&self, changes: &[DbChange]) -> Result<(), RegistryError> {
-        match changes {
-            [DbChange::SetValue { key, name, data }] => {
-                Registry::check_set(&self.writer.path(key)?, name, &data.into())
-            }
-            _ => self.changed(changes).map(drop),
+        for change in changes {
+            // Only whether a value can be set does not depend on the contents of the hive.
+            let DbChange::SetValue { key, name, data } = change else {
+                return self.changed(changes).map(drop);
+            };
+            Registry::check_set(&self.writer.path(key)?, name, &data.into())?;
         }
+        Ok(())
     }
 
     /// Returns a copy of the hive with these changes applied. Keys that are not on the path to a

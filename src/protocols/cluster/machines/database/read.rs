@@ -8,7 +8,7 @@ use super::layout::NONE;
 use super::{CHECKPOINTS, Database, PAUSED, RegistryCheckpoint};
 use crate::machines::config::{
     ClusterConfig, FAILOVER_PERIOD, Failback, GroupConfig, HostRecord, ResourceConfig,
-    ResourceKind, RestartAction,
+    ResourceKind, RestartAction, WitnessKind,
 };
 use crate::machines::io::StartSwitches;
 use crate::machines::resource_type::ResourceType;
@@ -75,6 +75,7 @@ impl Database {
         changes: &[DbChange],
     ) -> Option<(GroupId, Vec<ResourceId>)> {
         let mut found: Option<(GroupId, Vec<ResourceId>)> = None;
+        let mut previous_key = None;
         for change in changes {
             let DbChange::SetValue { key, name, .. } = change else { return None };
             if ["Contains", "Dependencies", "OrGroups", "Type"]
@@ -82,6 +83,10 @@ impl Database {
                 .any(|structural| names_equal(structural, name))
             {
                 return None;
+            }
+            // An update usually sets several values of one key.
+            if previous_key.replace(key) == Some(key) {
+                continue;
             }
             let (group, resource) = match Vec::from_iter(key.split('\\'))[..] {
                 ["Groups", name] => (guid::group(self.instance(), name)?, None),
@@ -296,9 +301,9 @@ impl Database {
             ResourceType::FileShare => {
                 ResourceKind::FileShare { share: string("ShareName"), path: string("Path") }
             }
-            ResourceType::DiskWitness
-            | ResourceType::FileShareWitness
-            | ResourceType::CloudWitness => ResourceKind::Witness(config.witness_kind()?),
+            ResourceType::DiskWitness => ResourceKind::Witness(config.witness_kind()?),
+            ResourceType::FileShareWitness => ResourceKind::Witness(WitnessKind::FileShare),
+            ResourceType::CloudWitness => ResourceKind::Witness(WitnessKind::Cloud),
             ResourceType::AvailabilityGroup => {
                 ResourceKind::AvailabilityGroup(Box::new(super::availability::read(parameters)?))
             }

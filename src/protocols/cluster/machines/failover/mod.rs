@@ -59,7 +59,8 @@ pub(crate) struct Failover {
     stopping: NodeSet,
     quorum_owner: Option<NodeId>,
     groups: SortedMap<GroupId, Group>,
-    resources: SortedMap<ResourceId, Resource>,
+    /// The resources are boxed because they are large: a search would miss the cache at every step.
+    resources: SortedMap<ResourceId, Box<Resource>>,
     /// The number of resources that are not idle on this node.
     monitored: usize,
     timers: Timers,
@@ -132,12 +133,12 @@ impl Failover {
             gone.remove(&id);
             let runs_elsewhere =
                 |r: &Resource| r.config.group != config.group && r.phase() != Phase::Idle;
-            if self.resources.get(&id).is_some_and(runs_elsewhere) {
+            if self.resources.get(&id).map(Box::as_ref).is_some_and(runs_elsewhere) {
                 // The resource moved to another group while it was running, so it restarts there.
                 self.drop_resource(id, cx);
             }
             let resource =
-                self.resources.entry(id).or_insert_with(|| Resource::new(config.clone()));
+                self.resources.entry(id).or_insert_with(|| Box::new(Resource::new(config.clone())));
             resource.config = config;
             resource.persistent_state = database.persistent_state(id);
             resource.guid = database.resource_guid(id);
@@ -180,17 +181,16 @@ impl Failover {
         group.possible_owners = owners.fold(NodeSet::from_bits(u64::MAX), NodeSet::intersection);
         group.reconciled = None;
         self.dirty.insert(*id);
-        // Any reload is also an occasion to retry what other groups are waiting for.
-        for (&id, group) in &self.groups {
-            if !self.is_at_rest(group, cx.me) {
-                self.dirty.insert(id);
-            }
-            if !self.members.is_empty() && self.is_vacant(group) {
-                self.unchecked.insert(id);
-            }
-        }
+        self.unchecked.insert(*id);
         self.check_vacancies(cx);
         self.settle(cx);
+    }
+
+    /// Terminates a resource and forgets its failures, so that the next load starts it afresh.
+    pub(crate) fn reset_resource(&mut self, id: ResourceId, cx: &mut Context<'_>) {
+        if self.resources.contains_key(&id) {
+            self.force_stop(id, cx);
+        }
     }
 
     fn load_groups(&mut self, database: &Database) {

@@ -134,6 +134,14 @@ impl Failover {
         self.dirty.insert(id);
     }
 
+    /// Returns `true` if this node is handing the group over although nothing has failed.
+    pub(crate) fn is_in_planned_move(&self, id: GroupId) -> bool {
+        use MoveReason::{DrainEnded, Drained, Failback, NodeStopping, Requested};
+        let Some(group) = self.groups.get(&id) else { return false };
+        let Activity::Leaving { why, .. } = group.activity else { return false };
+        matches!(why, Requested | Failback | Drained | DrainEnded | NodeStopping)
+    }
+
     /// Starts to hand a group over to the node `to`.
     pub(super) fn leave(&mut self, id: GroupId, to: NodeId, why: MoveReason, cx: &mut Context<'_>) {
         cx.observe(ClusterObservation::GroupLeaving { group: id, to, why });
@@ -197,7 +205,7 @@ impl Failover {
     }
 
     /// Returns `true` if `group` is not moving and has no reason to leave the node `me`.
-    pub(super) fn is_at_rest(&self, group: &Group, me: NodeId) -> bool {
+    fn is_at_rest(&self, group: &Group, me: NodeId) -> bool {
         group.activity == Activity::Steady
             && !group.failback_due
             && group.waits_until.is_none()

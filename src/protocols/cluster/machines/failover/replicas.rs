@@ -45,7 +45,7 @@ impl Failover {
                 if !allows_data_loss && !availability.record.synchronized.contains(to) {
                     return false;
                 }
-                changes.push(set_failover_target(&resource.guid, to));
+                changes.extend(set_failover_target(&resource.guid, to, allows_data_loss));
             }
         }
         self.propose(Update::Database(changes.into()), Purpose::Target { group, to, origin }, cx);

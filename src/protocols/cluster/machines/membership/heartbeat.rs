@@ -127,9 +127,7 @@ impl Membership {
                 self.record_reception(route, cx)
             }
             ClusterBody::HeartbeatRequest(number) => self.on_request(&header, route, number, cx),
-            ClusterBody::HeartbeatResponse(number) => {
-                self.on_response(&header, route, number, cx.now.time)
-            }
+            ClusterBody::HeartbeatResponse(number) => self.on_response(&header, route, number),
             _ => {}
         }
     }

@@ -303,9 +303,7 @@ impl Membership {
         match body {
             ClusterBody::Heartbeat { epoch, .. } => self.on_heartbeat(&header, route, epoch, cx),
             ClusterBody::HeartbeatRequest(number) => self.on_request(&header, route, number, cx),
-            ClusterBody::HeartbeatResponse(number) => {
-                self.on_response(&header, route, number, cx.now.time)
-            }
+            ClusterBody::HeartbeatResponse(number) => self.on_response(&header, route, number),
             ClusterBody::Seek(seeker) => self.on_seek(&header, route, seeker, cx),
             ClusterBody::View(view) => self.on_view(&header, route, view, cx),
             ClusterBody::Reset => {

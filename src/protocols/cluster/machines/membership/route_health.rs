@@ -11,8 +11,8 @@ use crate::machines::context::Context;
 use crate::machines::events::ClusterEvent;
 use crate::machines::io::{ClusterObservation, ClusterOutput};
 use crate::machines::profile::ClusterVersion;
-use crate::machines::wire::{ClusterBody, ClusterHeader, NetworkId, NodeId, NodeSet};
-use winstorm_base::{SimTime, earliest};
+use crate::machines::wire::{ClusterBody, ClusterHeader, NetworkId, NodeSet};
+use winstorm_base::earliest;
 
 impl Route {
     /// Returns the number of requests that have had a whole interval for their response, in vain.
@@ -35,11 +35,6 @@ impl Route {
 }
 
 impl Membership {
-    /// Returns the time of the latest response from `node` on any route.
-    pub(crate) fn heard_at(&self, node: NodeId) -> SimTime {
-        self.routes.to(node).map(|id| self.routes[id].answered_at).max().unwrap_or(SimTime::ZERO)
-    }
-
     /// Sends the requests that are due, and returns the members to which all routes are down.
     pub(super) fn send_requests(&mut self, cx: &mut Context<'_>) -> NodeSet {
         let mut is_any_lost = false;
@@ -86,17 +81,10 @@ impl Membership {
     }
 
     #[inline]
-    pub(super) fn on_response(
-        &mut self,
-        header: &ClusterHeader,
-        route: RouteId,
-        number: u64,
-        now: SimTime,
-    ) {
+    pub(super) fn on_response(&mut self, header: &ClusterHeader, route: RouteId, number: u64) {
         if self.is_current(header) {
             let route = &mut self.routes[route];
             route.unanswered = route.unanswered.min(route.sent.saturating_sub(number));
-            route.answered_at = now;
             route.is_lost &= route.missed() > 0;
         }
     }

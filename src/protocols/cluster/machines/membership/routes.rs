@@ -34,8 +34,6 @@ pub(super) struct Route {
     pub is_lost: bool,
     /// In a server cluster, the time at which the last packet arrived.
     pub received_at: SimTime,
-    /// In a failover cluster, the time of the last heartbeat response.
-    pub answered_at: SimTime,
     /// In a failover cluster, the time of the next heartbeat request.
     pub next_request: SimTime,
     /// The number of requests that have been sent.
@@ -188,7 +186,6 @@ impl Routes {
                     timing: HeartbeatTiming::new(config, crosses_subnets, crosses_sites),
                     is_lost: true,
                     received_at: SimTime::ZERO,
-                    answered_at: SimTime::ZERO,
                     next_request: SimTime::ZERO,
                     sent: 0,
                     unanswered: 0,

@@ -38,6 +38,7 @@ impl Service {
                 [set_value("Quorum", "MaxQuorumLogSize", DbData::Number(*bytes))].into(),
             ),
             Control::EvictNode(node) => Update::Request(DbRequest::EvictNode(*node)),
+            Control::Configure(change) => Update::Request(change.clone()),
             Control::RecoverCheckpoints => {
                 for to in members.except(cx.me).iter() {
                     cx.send(to, RpcKind::Checkpoint, &CheckpointMessage::Recover);
@@ -54,15 +55,20 @@ impl Service {
 
     /// Returns the changes of a database update, or the error that refuses it. This node holds the
     /// update lock, so every member will apply the changes to the database that is checked here.
-    pub(super) fn validate(&self, update: Update) -> Result<Arc<[DbChange]>, ClusterError> {
+    pub(super) fn validate(
+        &self,
+        update: Update,
+        cx: &Context<'_>,
+    ) -> Result<Arc<[DbChange]>, ClusterError> {
         match update {
             Update::Database(changes) => self.database.validate(changes),
             Update::Request(request) => {
-                let changes = self.database.changes_for(&request)?;
+                let changes = self.database.changes_for(&request, cx.config)?;
                 match request {
                     DbRequest::EvictNode(node) if self.membership.members().contains(node) => {
                         Err(errors::CANT_EVICT_ACTIVE_NODE)
                     }
+                    _ if self.would_lose_quorum(&request, cx) => Err(errors::NO_QUORUM),
                     _ => Ok(changes.into()),
                 }
             }

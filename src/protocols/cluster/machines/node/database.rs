@@ -29,8 +29,16 @@ impl Service {
                 let reload = changes.iter().any(affects_configuration);
                 let properties =
                     if reload { self.database.property_changes(&changes) } else { None };
+                let is_structural = reload && properties.is_none();
+                let witness =
+                    is_structural.then(|| self.database.quorum_settings(cx.config).witness);
                 if self.database.apply(&changes).is_err() {
                     return self.halt(HaltReason::UpdateFailed, cx);
+                }
+                if witness
+                    .is_some_and(|old| old != self.database.quorum_settings(cx.config).witness)
+                {
+                    self.witness_replaced(cx);
                 }
                 cx.registry(TICKET, RegistryAction::ClusterHive(changes));
                 let flush = cx.now.time + DATABASE_FLUSH;
@@ -65,6 +73,7 @@ impl Service {
 
     /// Makes the components reread the database.
     pub(super) fn reload(&mut self, cx: &mut Context<'_>) {
+        self.observe_settings(cx);
         self.quorum.load(&self.database, cx);
         let votes = self.database.votes(cx.config, self.switches);
         if votes != self.membership.votes() {

@@ -132,6 +132,8 @@ struct Service {
     threads_deadline: Option<SimTime>,
     /// The sponsor's snapshot, kept until this node is a member.
     snapshot: Option<Snapshot>,
+    /// The database in `snapshot`, which a node of a failover cluster takes once it is admitted.
+    offered_database: Option<Database>,
     /// The joining node whose snapshot waits for the end of the repair after a regroup.
     deferred_snapshot: Option<NodeId>,
     log_queue: LogQueue,
@@ -208,11 +210,6 @@ impl ClusterNode {
         self.service.membership.members()
     }
 
-    /// Returns the time at which `node` last answered a heartbeat of this failover cluster node.
-    pub(crate) fn heard_at(&self, node: NodeId) -> SimTime {
-        self.service.membership.heard_at(node)
-    }
-
     /// Returns `true` if `node` is paused, as far as this node knows.
     pub fn is_paused(&self, node: NodeId) -> bool {
         self.service.failover.is_paused(node)
@@ -265,6 +262,11 @@ impl ClusterNode {
     /// Returns `true` if `group` has resources and this node's database sets all of them online.
     pub(crate) fn is_wanted(&self, group: GroupId) -> bool {
         self.service.failover.is_wanted(group)
+    }
+
+    /// Returns `true` if this node is handing `group` over although nothing has failed.
+    pub(crate) fn is_in_planned_move(&self, group: GroupId) -> bool {
+        self.service.failover.is_in_planned_move(group)
     }
 
     /// Returns the node that owns the quorum resource, as far as this node knows.
@@ -764,7 +766,7 @@ impl Service {
             }
             Notice::Apply { sequence, update } => self.apply(sequence, update, cx),
             Notice::WriteLog { sequence, update } => {
-                if let Some(changes) = self.updates.validated(self.validate(update), cx) {
+                if let Some(changes) = self.updates.validated(self.validate(update, cx), cx) {
                     self.log_changes(sequence, changes, cx);
                 }
             }

@@ -126,6 +126,7 @@ impl Service {
         if cx.config.is_failover_cluster() {
             if !self.database.quorum.tag.is_newer_than(database.quorum.tag) {
                 self.snapshot = Some(snapshot);
+                self.offered_database = Some(database);
                 self.membership.on_snapshot_loaded(sequence, cx);
             }
             return;

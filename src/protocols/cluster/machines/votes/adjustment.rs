@@ -40,8 +40,10 @@ pub enum VoteRule {
 /// The nodes among which the votes are distributed.
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Electorate {
-    /// The nodes that have not been evicted.
-    pub nodes: NodeSet,
+    /// The nodes that have not been evicted, and whose `NodeWeight` is 1.
+    pub weighted: NodeSet,
+    /// Whether there is a witness that is not about to be replaced.
+    pub has_witness: bool,
     pub members: NodeSet,
     /// The members that are stopping cleanly.
     pub leaving: NodeSet,
@@ -57,8 +59,10 @@ pub(crate) struct Assignment {
 impl Electorate {
     /// Returns the votes of a failover cluster whose nodes and witness all work.
     pub(crate) fn initial(config: &ClusterConfig) -> Assignment {
-        let nodes = config.node_ids().collect();
-        Electorate { nodes, members: nodes, leaving: NodeSet::EMPTY }
+        let members: NodeSet = config.node_ids().collect();
+        let weighted = members.without(config.unweighted_nodes());
+        let has_witness = config.witness_kind().is_some();
+        Electorate { weighted, has_witness, members, leaving: NodeSet::EMPTY }
             .assign(DynamicVotes::default(), config)
     }
 
@@ -73,9 +77,8 @@ impl Electorate {
     pub(crate) fn assign(self, votes: DynamicVotes, config: &ClusterConfig) -> Assignment {
         let voting = config.voting().expect("only a failover cluster assigns votes");
         let profile = &config.profile;
-        let has_witness = voting.witness.is_some();
+        let Electorate { weighted, has_witness, .. } = self;
         let has_dynamic_witness = profile.version >= ClusterVersion::W2012R2;
-        let weighted = voting.weighted.intersection(self.nodes);
         let staying = weighted.intersection(self.members).without(self.leaving);
         let assignment =
             |nodes, witness, rule| Assignment { weights: Weights { nodes, witness }, rule };

@@ -76,6 +76,7 @@ errors! {
     5083 SEQUENCE_CHANGED "the database changed during the operation"
     5893 OTHER_CLUSTER "the node belongs to another cluster"
     5908 GROUP_MOVING "the group is already being moved"
+    5925 NO_QUORUM "the members would not have a majority of the votes"
     5939 LAST_NODE "the last node of a cluster cannot be evicted"
 }
 

@@ -44,6 +44,7 @@ mod join;
 mod layout;
 mod paxos;
 mod regroup;
+mod replicas;
 mod segment;
 mod share;
 mod update;
@@ -57,9 +58,12 @@ pub use join::{AbsentNode, Ballot, JoinMessage, NodeExit, Snapshot};
 pub use layout::{ClusterReader, ClusterWireError, DecodeResult, Wire};
 pub use paxos::{
     DynamicVotes, EpochMessage, EpochStep, PaxosTag, QuorumRecord, Seeker, ViewStatus, VoteChange,
-    Weights, WitnessRecord, WitnessRequest, WitnessResponse,
+    Weights, WitnessChoice, WitnessRecord, WitnessRequest, WitnessResponse,
 };
 pub use regroup::{Proposal, Regroup, RegroupStage};
+pub use replicas::{
+    ENDPOINT_PORT, Fork, LogPosition, ReplicaBatch, ReplicaReplies, ReplicaReply, ReplicaRequest,
+};
 pub(crate) use segment::FRAGMENT_MAX;
 pub use segment::Segment;
 pub use share::{

@@ -124,6 +124,19 @@ pub struct EpochMessage {
     pub step: EpochStep,
 }
 
+/// The witness that a cluster uses. Servers are numbered from 0, beginning with that of the initial witness.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum WitnessChoice {
+    /// Only the nodes vote.
+    None,
+    /// The disk witness with which the cluster was installed.
+    Disk,
+    /// A file share on the server with this number.
+    FileShare(u16),
+    /// A blob on the server with this number.
+    Cloud(u16),
+}
+
 /// The contents of a witness.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct WitnessRecord {
@@ -191,6 +204,8 @@ layout!(struct Seeker { tag, hears, is_candidate, is_forced, clears_quarantine, 
 layout!(struct ViewStatus { tag, members, admits, quarantine_ns });
 layout!(struct EpochMessage { view, step });
 layout!(struct WitnessRecord { tag, hive as Counted });
+
+layout!(enum WitnessChoice { 0 => None, 1 => Disk, 2 => FileShare(server), 3 => Cloud(server), });
 
 layout!(enum EpochStep {
     1 => Lead { failures },

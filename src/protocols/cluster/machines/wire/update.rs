@@ -1,7 +1,7 @@
 //! Global updates, which every member applies in the same order, and their binary encoding.
 
 use super::layout::*;
-use super::{GroupId, NodeId, ResourceId, VoteChange};
+use super::{GroupId, NodeId, NodeSet, ResourceId, VoteChange, WitnessChoice};
 use std::sync::Arc;
 use winstorm_base::hash_bytes;
 
@@ -63,6 +63,17 @@ pub enum DbRequest {
     EvictNode(NodeId),
     /// Stores `bytes` as the contents of the checkpoint `file`, in a cluster without quorum files.
     SaveCheckpoint { file: String, bytes: Vec<u8> },
+    /// Sets the `NodeWeight` of `nodes` to 1 if they `may_vote`, or else to 0.
+    SetNodeWeight { nodes: NodeSet, may_vote: bool },
+    /// Replaces the witness.
+    SetWitness(WitnessChoice),
+    /// Sets those modes of the replica of `resource` on `node` that are not `None`.
+    SetReplica {
+        resource: ResourceId,
+        node: NodeId,
+        is_synchronous: Option<bool>,
+        is_automatic: Option<bool>,
+    },
 }
 
 /// The reason why a group changes its owner.
@@ -131,6 +142,9 @@ layout!(enum DbRequest {
     3 => DeleteCheckpoint { resource, key },
     4 => EvictNode(node),
     5 => SaveCheckpoint { file, bytes as Counted },
+    6 => SetNodeWeight { nodes, may_vote },
+    7 => SetWitness(witness),
+    8 => SetReplica { resource, node, is_synchronous, is_automatic },
 });
 layout!(enum OwnerChange { 0 => Moved, 1 => FailedOver, 2 => Claimed, 3 => Drained, });
 layout!(enum DbChange {
@@ -145,6 +159,20 @@ layout!(enum DbData {
     3 => Texts(texts),
     4 => Bytes(bytes as Counted),
 });
+
+/// A flag that says whether the value follows.
+impl Wire<'_> for Option<bool> {
+    fn encode(&self, out: &mut Vec<u8>) {
+        self.is_some().encode(out);
+        if let Some(value) = self {
+            value.encode(out);
+        }
+    }
+
+    fn read(reader: &mut ClusterReader<'_>) -> DecodeResult<Self> {
+        bool::read(reader)?.then(|| bool::read(reader)).transpose()
+    }
+}
 
 impl<'a> Wire<'a> for Arc<[DbChange]> {
     fn encode(&self, out: &mut Vec<u8>) {

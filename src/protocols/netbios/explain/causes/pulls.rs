@@ -220,7 +220,8 @@ impl Case<'_, '_> {
             // A pull that has happened may have followed a notification rather than the schedule.
             (Some(every), Some(next)) if wait.until.is_some() => {
                 format!(
-                    "was not repeated until {next}; that takes a notification, or the next regular pull (every {every})"
+                    "was not repeated until {next}; that takes a notification, or the next regular \
+                     pull (every {every})"
                 )
             }
             (Some(every), Some(next)) => {

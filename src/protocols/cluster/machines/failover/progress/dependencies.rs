@@ -222,8 +222,8 @@ impl Failover {
 }
 
 /// Returns `true` if each dependency of the resource `id` is available, or has an alternative that is.
-fn are_needs_met(resources: &SortedMap<ResourceId, Resource>, id: ResourceId) -> bool {
-    let Resource { config, needs, progress, .. } = &resources[&id];
+fn are_needs_met(resources: &SortedMap<ResourceId, Box<Resource>>, id: ResourceId) -> bool {
+    let Resource { config, needs, progress, .. } = &*resources[&id];
     if config.or_groups.is_empty() {
         return progress.unavailable_needs == 0;
     }

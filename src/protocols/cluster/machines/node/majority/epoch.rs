@@ -223,7 +223,7 @@ impl Service {
             return bugs.forms_without_majority;
         }
         let votes = self.database.quorum.votes;
-        bugs.adjusts_votes_first && self.electorate().adjust(votes, cx.config).is_some()
+        bugs.adjusts_votes_first && self.electorate(cx).adjust(votes, cx.config).is_some()
             || bugs.assumes_witness_vote && self.verdict() == Verdict::Arbitrates
     }
 

@@ -43,6 +43,7 @@ impl Service {
             self.majority.lacks_database = true;
             cx.log(ClusterEvent::DatabaseNotOpened);
         }
+        self.observe_settings(cx);
         self.publish_quorum_state();
     }
 
@@ -84,8 +85,7 @@ impl Service {
     /// Takes over the sponsor's state, now that this node has been admitted.
     pub(in crate::machines::node) fn admitted(&mut self, cx: &mut Context<'_>) {
         let Some(snapshot) = self.snapshot.take() else { return };
-        let mut database =
-            Database::load(&snapshot.hive).expect("`load_snapshot` has checked the hive");
+        let mut database = self.offered_database.take().expect("it is stored with the snapshot");
         database.sequence = self.updates.sequence();
         self.adopt(database);
         self.switches.force_quorum = Some(snapshot.forced_voters).filter(|nodes| !nodes.is_empty());
@@ -146,6 +146,7 @@ impl Service {
         self.majority.storing.abandon();
         self.majority = Majority {
             witness_retry: self.majority.witness_retry,
+            reported_settings: self.majority.reported_settings,
             storing: std::mem::take(&mut self.majority.storing),
             ..Majority::default()
         };

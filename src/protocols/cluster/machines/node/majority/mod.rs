@@ -14,6 +14,7 @@
 //! - An epoch needs a majority of the votes in the newest database among the members. Any two majorities
 //!   share a node or the witness, which has the newer tag and has promised the higher epoch.
 //! - While the votes change, a view needs majorities of both the old and the new ones.
+//! - The witness is replaced only while it has no vote.
 //! - A node takes the cluster's database only when it has become a member, and never an older one.
 //! - A node or a witness that has lost its file does not vote until a cluster with quorum has replaced it.
 //!
@@ -26,6 +27,7 @@ mod storing;
 mod voting;
 
 use super::{Phase, Service};
+use crate::machines::config::QuorumSettings;
 use crate::machines::context::{Context, Notice, Proposer};
 use crate::machines::events::ClusterEvent;
 use crate::machines::io::{HaltReason, ResourceEvent};
@@ -55,6 +57,8 @@ pub(super) struct Majority {
     /// Whether the service has started without a stored database, and has not been in a view since.
     lacks_database: bool,
     next_announcement: Option<SimTime>,
+    /// The settings that observers know, once they have differed from the initial ones.
+    reported_settings: Option<QuorumSettings>,
     storing: storing::Storing,
     voting: voting::VoteKeeper,
 }
@@ -107,7 +111,7 @@ impl Service {
                 self.acknowledge_when_stored(sender, sequence, cx)
             }
             Notice::WriteLog { sequence, update } => {
-                if self.updates.validated(self.validate(update), cx).is_some() {
+                if self.updates.validated(self.validate(update, cx), cx).is_some() {
                     self.updates.logged(sequence, Ok(()), cx);
                 }
             }

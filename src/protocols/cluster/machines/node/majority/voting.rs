@@ -8,7 +8,7 @@ use crate::machines::io::ClusterObservation;
 use crate::machines::membership::Standing;
 use crate::machines::node::Service;
 use crate::machines::votes::{Electorate, VoteRule};
-use crate::machines::wire::{DynamicVotes, Update, VoteChange};
+use crate::machines::wire::{DbRequest, DynamicVotes, Update, VoteChange, WitnessChoice};
 use winstorm_base::{SimDuration, SimTime, earliest};
 
 /// The time from the start of a shutdown until the node gives up its vote, as seen in one log.
@@ -72,7 +72,7 @@ impl Service {
             return;
         }
         let votes = self.database.quorum.votes;
-        let Electorate { members, leaving, .. } = self.electorate();
+        let Electorate { members, leaving, .. } = self.electorate(cx);
         let is_responsible = members.without(leaving).lowest() == Some(cx.me);
         let next = self.next_votes(cx);
 
@@ -121,6 +121,13 @@ impl Service {
         cx: &mut Context<'_>,
     ) {
         let arbiter = self.arbiter();
+        // The witness may have been removed since the change was proposed.
+        let concerns_witness = change.to.includes_witness() || change.to.is_witness_failed;
+        if concerns_witness
+            && self.database.quorum_settings(cx.config).witness == WitnessChoice::None
+        {
+            return;
+        }
         let record = &mut self.database.quorum;
         if change.epoch != record.tag.last_update_epoch
             || change.from != record.votes
@@ -129,11 +136,63 @@ impl Service {
             return;
         }
         record.votes = change.to;
-        self.store_change(arbiter, cx);
+        match self.database.next_witness(cx.config) {
+            // One write stores both changes, so that no crash can separate them.
+            Some(witness) if !change.to.includes_witness() => {
+                let changes = self.database.set_witness(witness, cx.config);
+                self.apply(self.database.sequence, Update::Database(changes.into()), cx);
+            }
+            _ => self.store_change(arbiter, cx),
+        }
         if change.to.current != change.from.current {
             self.observe_votes(cx);
         }
         self.review_quorum(cx);
+    }
+
+    /// Forgets the state of the witness that the database has just ceased to name.
+    pub(in crate::machines::node) fn witness_replaced(&mut self, cx: &mut Context<'_>) {
+        self.database.quorum.votes.is_witness_failed = false;
+        self.majority.voting.is_witness_failed = None;
+        if let Some(id) = cx.config.witness_resource() {
+            self.failover.reset_resource(id, cx);
+        }
+    }
+
+    /// Returns `true` if `request` takes away a vote without which the members have no majority.
+    pub(in crate::machines::node) fn would_lose_quorum(
+        &self,
+        request: &DbRequest,
+        cx: &Context<'_>,
+    ) -> bool {
+        let votes = self.database.quorum.votes;
+        match *request {
+            DbRequest::SetNodeWeight { nodes, may_vote: false } => {
+                let mut after = self.electorate(cx);
+                after.weighted = after.weighted.without(nodes);
+                // Forced quorum needs no majority, so the lost nodes can give up their weights one by one.
+                let is_needed = self.switches.force_quorum.is_none()
+                    && !votes.target.nodes.intersection(nodes).is_empty()
+                    && after.adjust(votes, cx.config).is_none();
+                is_needed || after.weighted.intersection(after.members).is_empty()
+            }
+            DbRequest::SetWitness(_) if votes.includes_witness() => {
+                let after = Electorate { has_witness: false, ..self.electorate(cx) };
+                after.adjust(votes, cx.config).is_none()
+            }
+            _ => false,
+        }
+    }
+
+    /// Reports the node weights and the witness, if they have changed.
+    pub(in crate::machines::node) fn observe_settings(&mut self, cx: &mut Context<'_>) {
+        let settings = self.database.quorum_settings(cx.config);
+        if settings
+            != self.majority.reported_settings.unwrap_or_else(|| cx.config.quorum_settings())
+        {
+            self.majority.reported_settings = Some(settings);
+            cx.observe(ClusterObservation::QuorumConfigured(settings));
+        }
     }
 
     /// Handles the end of this node's proposal.
@@ -158,13 +217,16 @@ impl Service {
     /// Returns the rule that asks for the current votes, or `None` if they are left from earlier members.
     fn vote_rule(&self, cx: &Context<'_>) -> Option<VoteRule> {
         let votes = self.database.quorum.votes;
-        let assignment = self.electorate().assign(votes, cx.config);
+        let assignment = self.electorate(cx).assign(votes, cx.config);
         (assignment.weights == votes.current).then_some(assignment.rule)
     }
 
-    pub(super) fn electorate(&self) -> Electorate {
+    pub(super) fn electorate(&self, cx: &Context<'_>) -> Electorate {
+        let settings = self.database.quorum_settings(cx.config);
         Electorate {
-            nodes: self.database.nodes(),
+            weighted: self.database.nodes().without(settings.unweighted),
+            has_witness: settings.witness != WitnessChoice::None
+                && self.database.next_witness(cx.config).is_none(),
             members: self.membership.members(),
             leaving: self.failover.stopping(),
         }
@@ -176,10 +238,11 @@ impl Service {
         if votes.current != votes.target {
             return DynamicVotes { current: votes.target, ..votes };
         }
-        let electorate = self.electorate();
-        // A forced cluster waits for a majority of its last voters, unless some have been evicted.
-        if self.switches.force_quorum.is_some() && electorate.nodes.is_superset(votes.current.nodes)
-        {
+        let electorate = self.electorate(cx);
+        // A forced cluster waits for a majority of its last voters, unless an administrator has removed some.
+        let keeps_voters = electorate.weighted.is_superset(votes.current.nodes)
+            && (electorate.has_witness || !votes.current.witness);
+        if self.switches.force_quorum.is_some() && keeps_voters {
             return votes;
         }
         DynamicVotes {
