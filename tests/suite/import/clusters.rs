@@ -15,7 +15,7 @@ const HYPER_V: &str = "tests/suite/data/clusters/hyper-v.txt";
 
 /// Imports a paste, and returns the scenario followed by the summary.
 #[track_caller]
-fn import_text(code: i32, text: &str, options: &[&str]) -> String {
+pub(super) fn import_text(code: i32, text: &str, options: &[&str]) -> String {
     let (folder, _file) = temp_file("paste.txt", text);
     // The length of an absolute path would decide where the comments wrap.
     let mut command = winstorm(&[&["import", "paste.txt"], options].concat());
@@ -133,7 +133,7 @@ Arbiter Cluster Group {witness}\n"
 }
 
 /// Returns whether the group of a [`pair`] is served some minutes after a power cut of `host`.
-fn survives(plan: &Plan, host: &str) -> bool {
+pub(super) fn survives(plan: &Plan, host: &str) -> bool {
     let cut = Edit::fault(lab::time_at("5min"), &format!("power_cut = '{host}'"));
     let plan = plan.varied(&[cut, Edit::set("duration", "9min")]).unwrap();
     lab::run_default(&plan.into()).services[1].served_by.is_some()
@@ -237,6 +237,38 @@ fn sources_that_give_no_cluster_say_what_to_do() {
 }
 
 #[test]
+fn the_output_of_cluster_exe_is_answered_with_the_powershell_command() {
+    for paste in [
+        "Listing status for all available nodes:\n\nNode  Node ID Status\n----- ------- ------\n\
+         QUAY1       1 Up\n",
+        "C:\\>cluster.exe group\nStatus:\n\nGruppe Knoten Status\n------ ------ ------\nOrders \
+         QUAY1  Online\n",
+        "Node  Network Status\n----- ------- ------\nQUAY1 Public  Up\n",
+    ] {
+        let wanted = ["cluster.exe is not read", "`Get-ClusterNode | Format-List *`"];
+        assert_contains(&import_text(2, paste, &[]), &wanted);
+        assert_contains(&import_text(0, &(read_file(TWO_NODES) + "\n" + paste), &[]), &wanted);
+    }
+}
+
+#[test]
+fn a_preview_counts_as_the_release_that_followed_it() {
+    for (build, profile, is_guess) in [
+        (7601, "w2008r2", false),
+        (8250, "w2012", true),
+        (9200, "w2012", false),
+        (14300, "w2016", true),
+    ] {
+        let paste =
+            format!("DynamicQuorum : 1\n\nName : QUAY1\nNodeWeight : 1\nBuildNumber : {build}\n");
+        let output = import_text(0, &paste, &[]);
+        assert_contains(&output, &[&format!("profile = \"{profile}\"")]);
+        assert_eq!(output.contains("dynamic_quorum = true"), profile != "w2008r2");
+        assert_eq!(output.contains("is no known release"), is_guess);
+    }
+}
+
+#[test]
 fn other_exports_beside_a_cluster_are_named() {
     let with_dhcp = output_of(0, &["import", TWO_NODES, "tests/exports/dhcpd.conf"]);
     assert_contains(
@@ -288,6 +320,11 @@ fn the_collector_and_powershells_own_layouts_give_the_same_scenario() {
         &output_of(2, &["import", &file("no-quorum.json")]),
         &["json:2: a command failed"],
     );
+    for name in ["no-rights.json", "no-sql-server.json"] {
+        let wanted =
+            ["could not read the replicas", r#"hill2.failover_mode = "manual"  # guessed"#];
+        assert_contains(&output_of(0, &["import", &file(name)]), &wanted);
+    }
 
     let (_scenario_folder, scenario) = imported(&[&file("cluster.json")]);
     assert!(!output_of(0, &["run", &scenario, "--set", "duration=4min"]).contains("warning"));
@@ -301,6 +338,9 @@ fn the_collector_calls_only_commands_that_read() {
     let allowed = [
         "& $Query",
         ".Add",
+        ".Fill",
+        "New-Object System.Data.DataTable",
+        "New-Object System.Data.SqlClient.SqlDataAdapter $select, $connection",
         ".ToCharArray",
         "Import-Module",
         "New-Object System.Collections.ArrayList",

@@ -11,4 +11,5 @@ mod folders;
 mod formats;
 mod messy_files;
 mod packaged;
+mod replicas;
 mod windows;

@@ -2,7 +2,7 @@
 
 use crate::facts::{
     Citation, ClusterListing, ClusterObject, Export, ExportWarning, Keyword, ObjectKind,
-    ObjectName, Property, PropertyValue,
+    ObjectName, Property, PropertyValue, ResourceType,
 };
 use crate::formats::{CUT_OFF, LineIssue};
 use thiserror::Error;
@@ -15,6 +15,17 @@ const AMBIGUOUS_OWNERS: LineIssue = LineIssue::warning(
 const NO_GROUP: LineIssue = LineIssue::warning(
     "the group of this resource is unknown, so it was ignored; add the output of `Get-ClusterResource | \
      Format-List *`",
+);
+const OTHER_NODES: LineIssue = LineIssue::warning(
+    "this replica is on no node of the cluster, so its group's replicas were ignored; they may be of \
+     another cluster, or on a failover cluster instance",
+);
+const OTHER_GROUP: LineIssue = LineIssue::warning(
+    "the cluster has no availability group of this name, so these replicas were ignored",
+);
+const UNNAMED_GROUP: LineIssue = LineIssue::warning(
+    "the group of these replicas is unknown, so they were ignored; add the column `name` of \
+     sys.availability_groups",
 );
 
 /// The reason why exports do not give the scenario of a cluster.
@@ -31,6 +42,12 @@ pub enum ClusterImportError {
         "the sources name no node of the cluster; add the output of `Get-ClusterNode | Format-List *`"
     )]
     NoNodes,
+    /// The replica at this line has modes that SQL Server refuses.
+    #[error(
+        "{0}: automatic failover needs synchronous commit, but this replica is asynchronous; correct one of \
+         its modes"
+    )]
+    AutomaticAsynchronous(Citation),
 }
 
 /// Everything that the sources say about a cluster.
@@ -40,6 +57,8 @@ pub(super) struct Description {
     /// The nodes in the order of their IDs, as far as those are known. Never empty.
     pub nodes: Vec<ClusterObject>,
     pub groups: Vec<Group>,
+    /// Whether the cluster's own listings name any group.
+    pub lists_groups: bool,
     pub networks: Vec<ClusterObject>,
     pub interfaces: Vec<ClusterObject>,
     pub fault_domains: Vec<ClusterObject>,
@@ -49,9 +68,12 @@ pub(super) struct Description {
 }
 
 /// A group with those of its resources that the sources show.
+#[derive(Default)]
 pub(super) struct Group {
     pub object: ClusterObject,
     pub resources: Vec<ClusterObject>,
+    /// The replicas that SQL Server lists, by the positions of their nodes.
+    pub replicas: SortedMap<usize, ClusterObject>,
 }
 
 /// The objects so far, in order of their first mention.
@@ -67,7 +89,9 @@ struct Merger {
 impl Description {
     /// Merges the listings of `exports`, whose names must have been unified.
     pub(super) fn merge(exports: &[Export]) -> Result<Description, ClusterImportError> {
-        let listings = Vec::from_iter(exports.iter().flat_map(|export| &export.cluster));
+        let all = exports.iter().flat_map(|export| &export.cluster);
+        let (replicas, listings): (Vec<_>, Vec<_>) =
+            all.partition(|listing| listing.kind == ObjectKind::Replica);
         let name = only_cluster_name(&listings)?;
         check_same_nodes(&listings)?;
 
@@ -94,12 +118,13 @@ impl Description {
         }
         nodes.sort_by_key(|node| node.number(Property::Id).unwrap_or(u32::MAX));
         let groups = merger.take_groups();
-        Ok(Description {
+        let mut description = Description {
             cluster: ClusterObject {
                 name,
                 ..merger.take(ObjectKind::Cluster).pop().unwrap_or_default()
             },
             nodes,
+            lists_groups: !groups.is_empty(),
             groups,
             networks: merger.take(ObjectKind::Network),
             interfaces,
@@ -107,7 +132,69 @@ impl Description {
             has_shared_volumes: !merger.take(ObjectKind::SharedVolume).is_empty(),
             contradictions: merger.contradictions,
             warnings: merger.warnings,
-        })
+        };
+        for listing in replicas {
+            description.add_replicas(&listing.objects)?;
+        }
+        Ok(description)
+    }
+
+    /// Adds the `replicas` of one availability group, or warns that they do not fit the cluster.
+    fn add_replicas(&mut self, replicas: &[ClusterObject]) -> Result<(), ClusterImportError> {
+        let mut nodes = Vec::new();
+        for replica in replicas {
+            let Some(node) = self.node(&replica.name) else {
+                let issue = if replica.name.is_cut() { CUT_OFF } else { OTHER_NODES };
+                self.warnings.push(issue.at(replica.at.clone()));
+                return Ok(());
+            };
+            if replica.keyword(Property::AvailabilityMode) == Some(Keyword::Asynchronous)
+                && replica.keyword(Property::FailoverMode) == Some(Keyword::Automatic)
+            {
+                return Err(ClusterImportError::AutomaticAsynchronous(replica.at.clone()));
+            }
+            nodes.push(node);
+        }
+        match self.group_for(&replicas[0]) {
+            Ok(group) => {
+                for (node, replica) in nodes.into_iter().zip(replicas) {
+                    let known =
+                        self.groups[group].replicas.entry(node).or_insert_with(|| replica.clone());
+                    merge_facts(known, replica, &mut self.contradictions);
+                }
+            }
+            Err(issue) => self.warnings.push(issue.at(replicas[0].at.clone())),
+        }
+        Ok(())
+    }
+
+    /// Returns the position of the group of `replica`. The group is added if only SQL Server lists groups.
+    fn group_for(&mut self, replica: &ClusterObject) -> Result<usize, LineIssue> {
+        let name = replica.name_in(Property::OwnerGroup);
+        let mut matches = Vec::new();
+        for (index, group) in self.groups.iter().enumerate() {
+            let is_named =
+                |object: &ClusterObject| name.is_some_and(|name| name.key() == object.name.key());
+            let fits = match group.availability_group() {
+                Some(resource) => name.is_none() || is_named(resource) || is_named(&group.object),
+                None => group.resources.is_empty() && is_named(&group.object),
+            };
+            if fits {
+                matches.push(index);
+            }
+        }
+        match (&matches[..], name) {
+            (&[only], _) => Ok(only),
+            (_, None) => Err(UNNAMED_GROUP),
+            (_, Some(name)) if name.is_cut() => Err(CUT_OFF),
+            (_, Some(name)) if !self.lists_groups => {
+                let object =
+                    ClusterObject { at: replica.at.clone(), name: name.clone(), facts: Vec::new() };
+                self.groups.push(Group { object, ..Group::default() });
+                Ok(self.groups.len() - 1)
+            }
+            _ => Err(OTHER_GROUP),
+        }
     }
 
     /// Returns the position of the node called `name`.
@@ -119,7 +206,11 @@ impl Description {
     /// Returns the position of the node that owns `group`.
     pub(super) fn owner_of(&self, group: &Group) -> Option<usize> {
         let mut objects = [&group.object].into_iter().chain(&group.resources);
-        self.node(objects.find_map(|object| object.name_in(Property::OwnerNode))?)
+        let owner = objects.find_map(|object| object.name_in(Property::OwnerNode));
+        let mut replicas = group.replicas.values();
+        let primary =
+            replicas.find(|replica| replica.keyword(Property::Role) == Some(Keyword::Primary));
+        self.node(owner.or(primary.map(|replica| &replica.name))?)
     }
 
     pub(super) fn resources(&self) -> impl Iterator<Item = &ClusterObject> {
@@ -150,6 +241,13 @@ impl Description {
     }
 }
 
+impl Group {
+    fn availability_group(&self) -> Option<&ClusterObject> {
+        let wanted = Some(ResourceType::AvailabilityGroup);
+        self.resources.iter().find(|resource| resource.resource_type() == wanted)
+    }
+}
+
 impl Merger {
     fn add_all(&mut self, kind: ObjectKind, listing: &ClusterListing) {
         for object in &listing.objects {
@@ -168,21 +266,7 @@ impl Merger {
                 self.warnings.push(CUT_OFF.at(new.at.clone()));
             }
         }
-        let known = &mut objects[position].facts;
-        for fact in &new.facts {
-            // A resource may have many checkpoints, which are a fact each.
-            let is_rival = |property| property == fact.property && property != Property::Checkpoint;
-            match known.iter().find(|earlier| is_rival(earlier.property)) {
-                Some(earlier) if earlier.value != fact.value => self.contradictions.push(format!(
-                    "{}: {} differs from {}, which is used",
-                    fact.at,
-                    fact.property.name(),
-                    earlier.at
-                )),
-                Some(_) => {}
-                None => known.push(fact.clone()),
-            }
-        }
+        merge_facts(&mut objects[position], new, &mut self.contradictions);
     }
 
     /// Adds the nodes, groups and networks that `listing` refers to, in case their own listing is missing.
@@ -237,8 +321,7 @@ impl Merger {
 
     fn take_groups(&mut self) -> Vec<Group> {
         let objects = self.take(ObjectKind::Group).into_iter();
-        let mut groups =
-            Vec::from_iter(objects.map(|object| Group { object, resources: Vec::new() }));
+        let mut groups = Vec::from_iter(objects.map(|object| Group { object, ..Group::default() }));
         for resource in self.take(ObjectKind::Resource) {
             match resource.name_in(Property::OwnerGroup) {
                 Some(name) => groups[self.positions[&(ObjectKind::Group, name.key())]]
@@ -248,6 +331,25 @@ impl Merger {
             }
         }
         groups
+    }
+}
+
+/// Adds the facts of `new` that `object` lacks, and notes those that differ.
+fn merge_facts(object: &mut ClusterObject, new: &ClusterObject, contradictions: &mut Vec<String>) {
+    let known = &mut object.facts;
+    for fact in &new.facts {
+        // A resource may have many checkpoints, which are a fact each.
+        let is_rival = |property| property == fact.property && property != Property::Checkpoint;
+        match known.iter().find(|earlier| is_rival(earlier.property)) {
+            Some(earlier) if earlier.value != fact.value => contradictions.push(format!(
+                "{}: {} differs from {}, which is used",
+                fact.at,
+                fact.property.name(),
+                earlier.at
+            )),
+            Some(_) => {}
+            None => known.push(fact.clone()),
+        }
     }
 }
 

@@ -61,7 +61,7 @@ impl Draft<'_> {
         // Without a group, the results would show only whether the cluster keeps its quorum.
         let name = ObjectName("application".into());
         let stand_in =
-            Group { object: ClusterObject { name, ..Default::default() }, resources: Vec::new() };
+            Group { object: ClusterObject { name, ..Default::default() }, ..Group::default() };
         if wanted.is_empty() {
             wanted.push(&stand_in);
         }
@@ -82,7 +82,7 @@ impl Draft<'_> {
             let all_nodes = Vec::from_iter(0..self.node_keys.len());
             let table = self.group_table(core, CORE_KEY, &all_nodes);
             self.tables.push(table);
-        } else if !self.description.groups.is_empty() {
+        } else if self.description.lists_groups {
             self.warnings.push(
                 "the cluster's own group was not found, and may have been taken for an application; add \
                  the output of `Get-ClusterGroup | Format-List *`"
@@ -97,7 +97,11 @@ impl Draft<'_> {
         key: String,
         resource_keys: &mut Keys,
     ) -> Option<ImportedGroup> {
-        let contents = Contents::of(group, self, resource_keys);
+        let mut contents = Contents::of(group, self, resource_keys);
+        let required = RequiredSynchronizedSecondariesToCommit;
+        if group.replicas.values().any(|replica| replica.number(required) > Some(0)) {
+            contents.not_simulated.push("REQUIRED_SYNCHRONIZED_SECONDARIES_TO_COMMIT".into());
+        }
         let object = &group.object;
         if contents.candidates.is_empty() {
             self.warnings.push(format!(
@@ -119,14 +123,15 @@ impl Draft<'_> {
         let path = table.path.clone();
         self.tables.push(table);
         let network_name = contents.network_name();
-        contents.write(&path, self);
+        contents.write(group, &path, self);
         let is_sql = |resource: &ClusterObject| {
             matches!(
                 resource.resource_type(),
                 Some(ResourceType::AvailabilityGroup | ResourceType::SqlServer)
             )
         };
-        Some(ImportedGroup { key, network_name, is_sql_server: group.resources.iter().any(is_sql) })
+        let is_sql_server = !group.replicas.is_empty() || group.resources.iter().any(is_sql);
+        Some(ImportedGroup { key, network_name, is_sql_server })
     }
 
     /// Returns the table of a group that only the nodes `candidates` can run.
@@ -173,7 +178,9 @@ fn note_defaults(group: &Group, table: &mut Table) {
     if group.object.value(FailoverThreshold).is_none() {
         table.assume("the default failover policy", guesses::FAILOVER_POLICY);
     }
-    if group.resources.iter().all(|resource| resource.value(OwnerNodes).is_none()) {
+    if group.replicas.is_empty()
+        && group.resources.iter().all(|resource| resource.value(OwnerNodes).is_none())
+    {
         table.assume("every node is a possible owner", guesses::OWNERS);
     }
     if group.resources.iter().all(|resource| resource.value(RestartThreshold).is_none()) {

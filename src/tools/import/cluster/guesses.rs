@@ -28,11 +28,6 @@ pub(super) const START_TIME: Guess = Guess {
     settled_by: "timing a planned failover",
     ..never_exported("how long the applications take to start")
 };
-pub(super) const REPLICAS: Guess = Guess {
-    subject: "the mode of the replicas",
-    settled_by: "SELECT * FROM sys.availability_replicas",
-    ..never_exported("the replicas and their modes")
-};
 pub(super) const CLIENTS: Guess = Guess {
     subject: "the kind of client",
     settled_by: "the connection strings",
@@ -48,6 +43,9 @@ const NODES: &str = "Get-ClusterNode | Format-List *";
 const GROUPS: &str = "Get-ClusterGroup | Format-List *";
 const RESOURCES: &str = "Get-ClusterResource | Format-List *";
 const PARAMETERS: &str = "Get-ClusterResource | Get-ClusterParameter";
+const REPLICA_QUERY: &str = "SELECT name, replica_server_name, availability_mode_desc, failover_mode_desc, \
+    session_timeout FROM sys.availability_replicas r JOIN sys.availability_groups g \
+    ON g.group_id = r.group_id";
 
 pub(super) const DOMAIN: Guess = shown_by("the DNS domain", CLUSTER);
 pub(super) const HEARTBEATS: Guess =
@@ -74,6 +72,11 @@ pub(super) const DEPENDENCIES: Guess = shown_by(
 );
 pub(super) const OWNERS: Guess =
     shown_by("the possible owners", "Get-ClusterResource | Get-ClusterOwnerNode | Format-List *");
+pub(super) const REPLICAS: Guess = Guess {
+    subject: "the mode of the replicas",
+    settled_by: "SELECT * FROM sys.availability_replicas",
+    ..shown_by("the replicas and their modes", REPLICA_QUERY)
+};
 pub(super) const SUBNETS: Guess = shown_by("the subnets", "Get-ClusterNetwork | Format-List *");
 pub(super) const ADAPTERS: Guess =
     shown_by("the nodes' subnets and addresses", "Get-ClusterNetworkInterface | Format-List *");

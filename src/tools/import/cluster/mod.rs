@@ -10,6 +10,7 @@ mod guesses;
 mod names;
 mod networks;
 mod quorum;
+mod replicas;
 mod resources;
 mod surroundings;
 mod tables;

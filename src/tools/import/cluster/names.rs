@@ -65,7 +65,8 @@ fn stem(name: &ObjectName) -> String {
 fn for_each_name(exports: &mut [Export], mut visit: impl FnMut(ObjectKind, &mut ObjectName)) {
     for listing in exports.iter_mut().flat_map(|export| &mut export.cluster) {
         for ClusterObject { name, facts, .. } in &mut listing.objects {
-            visit(listing.kind, name);
+            let is_replica = listing.kind == ObjectKind::Replica;
+            visit(if is_replica { ObjectKind::Node } else { listing.kind }, name);
             for fact in facts {
                 let Some(kind) = fact.property.refers_to() else { continue };
                 let names = match &mut fact.value {

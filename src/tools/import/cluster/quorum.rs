@@ -95,6 +95,9 @@ const SETTINGS: [(Property, &str, Unit, Version); 15] = [
 const UNCERTAIN_DEFAULTS: [(Property, u32); 2] =
     [(RequestReplyTimeout, 60), (WitnessRestartInterval, 15)];
 
+/// The build numbers of the releases from Server 2008 R2 to Server 2025.
+const RELEASED_BUILDS: [u32; 8] = [7600, 7601, 9200, 9600, 14393, 17763, 20348, 26100];
+
 /// The alternative to a guessed heartbeat threshold, which Microsoft advises for SQL Server in Azure.
 const RELAXED_THRESHOLD: u32 = 40;
 
@@ -104,7 +107,7 @@ impl<'a> Draft<'a> {
         let witness = find_witness(description);
         let sites = site_keys(description);
         let has_sites = sites.iter().any(Option::is_some);
-        let (version, is_version_guessed) = match stated_version(description) {
+        let (version, is_version_guessed) = match stated_version(description, &mut self.warnings) {
             Some(version) => (version, false),
             None => (guess_version(description), true),
         };
@@ -543,18 +546,26 @@ fn is_application(resource: &ClusterObject) -> bool {
 }
 
 /// Returns the version of the oldest node, whose rules apply during a rolling upgrade.
-fn stated_version(description: &Description) -> Option<Version> {
+fn stated_version(description: &Description, warnings: &mut Vec<String>) -> Option<Version> {
     if let Some(build) = description.nodes.iter().filter_map(|node| node.number(BuildNumber)).min()
     {
-        return Some(match build {
-            ..9200 => Version::W2008R2,
-            9200..9600 => Version::W2012,
-            9600..14393 => Version::W2012R2,
-            14393..17763 => Version::W2016,
-            17763..20348 => Version::W2019,
-            20348..26100 => Version::W2022,
-            26100.. => Version::W2025,
-        });
+        // A preview has a lower build number than its release.
+        let version = match build {
+            ..7700 => Version::W2008R2,
+            7700..9300 => Version::W2012,
+            9300..9700 => Version::W2012R2,
+            9700..15000 => Version::W2016,
+            15000..18000 => Version::W2019,
+            18000..21000 => Version::W2022,
+            21000.. => Version::W2025,
+        };
+        if !RELEASED_BUILDS.contains(&build) {
+            let title = version.title();
+            warnings.push(format!(
+                "build {build} is no known release; that it behaves like {title} is a guess"
+            ));
+        }
+        return Some(version);
     }
     Some(match description.cluster.number(ClusterFunctionalLevel)? {
         ..=8 => Version::W2012R2,

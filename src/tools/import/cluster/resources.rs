@@ -183,7 +183,9 @@ impl Contents {
         if group.resources.is_empty() {
             let name = draft.computers.computer(&group.object.name.0, "name");
             guess(&mut contents.parts, "name", Kind::Name(name));
-            guess(&mut contents.parts, "service", Kind::Service { starts_in: OTHER_START });
+            let service = Kind::Service { starts_in: OTHER_START };
+            let kind = if group.replicas.is_empty() { service } else { Kind::AvailabilityGroup };
+            guess(&mut contents.parts, "service", kind);
         }
         if contents.network_name().is_some() && contents.addresses().is_empty() {
             for address in draft.guess_addresses() {
@@ -196,8 +198,9 @@ impl Contents {
             contents.parts[index].needs =
                 contents.stated_needs(part).unwrap_or_else(|| contents.guess_needs(part, draft));
         }
-        contents.candidates =
-            (0..draft.node_keys.len()).filter(|&node| contents.can_run_on(node, draft)).collect();
+        contents.candidates = (0..draft.node_keys.len())
+            .filter(|&node| contents.can_run_on(node, group, draft))
+            .collect();
         contents
     }
 
@@ -210,10 +213,13 @@ impl Contents {
     }
 
     /// Adds a table for each resource below `group_path`.
-    pub(super) fn write(&self, group_path: &str, draft: &mut Draft<'_>) {
+    pub(super) fn write(&self, group: &Group, group_path: &str, draft: &mut Draft<'_>) {
         for part in &self.parts {
             let mut table = Table::new(format!("{group_path}.resource.{}", quoted_key(&part.key)));
             self.write_type(part, &mut table, draft);
+            if matches!(part.kind, Kind::AvailabilityGroup) {
+                draft.add_replicas(group, &part.source, &self.candidates, &mut table);
+            }
             if !part.needs.is_empty() {
                 let either = |parts: &Vec<usize>| {
                     Vec::from_iter(parts.iter().map(|&part| self.parts[part].key.as_str()))
@@ -273,22 +279,6 @@ impl Contents {
             Kind::AvailabilityGroup => {
                 table.string("starts_in", AVAILABILITY_GROUP_START).guessed(guesses::START_TIME);
                 add_slow_start(table, "starts_in");
-                // SQL Server makes only the partners for automatic failover possible owners (recalled).
-                for &node in &self.candidates {
-                    let is_automatic = may_own(source, node, draft);
-                    let replica = format!("replica.{}", quoted_key(&draft.node_keys[node]));
-                    let mode = if is_automatic { "automatic" } else { "manual" };
-                    table
-                        .string(&format!("{replica}.failover_mode"), mode)
-                        .guessed(guesses::REPLICAS);
-                    let keys = r#"{ availability_mode = "asynchronous-commit" }"#;
-                    table.otherwise(
-                        guesses::REPLICAS,
-                        "the replicas are asynchronous",
-                        &replica,
-                        keys,
-                    );
-                }
             }
             Kind::Service { starts_in } => {
                 table.string("service", &part.key);
@@ -362,16 +352,26 @@ impl Contents {
         }
     }
 
-    fn can_run_on(&self, node: usize, draft: &Draft<'_>) -> bool {
+    fn can_run_on(&self, node: usize, group: &Group, draft: &Draft<'_>) -> bool {
+        // SQL Server rewrites the possible owners at each failover, so its list of replicas overrides them.
+        // The present owner has a replica even if that list omits it.
+        let is_listed = group.replicas.contains_key(&node);
+        if !group.replicas.is_empty()
+            && !is_listed
+            && draft.description.owner_of(group) != Some(node)
+        {
+            return false;
+        }
+        let is_allowed = |part: &Part| is_listed || may_own(&part.source, node, draft);
         let suits = |&index: &usize| {
             let part = &self.parts[index];
             match part.kind {
                 Kind::Address(address) => {
-                    draft.networks.is_on(node, address.subnet) && may_own(&part.source, node, draft)
+                    draft.networks.is_on(node, address.subnet) && is_allowed(part)
                 }
                 // The other nodes may have replicas for a manual failover.
                 Kind::AvailabilityGroup => true,
-                _ => may_own(&part.source, node, draft),
+                _ => is_allowed(part),
             }
         };
         let required = Vec::from_iter(self.parts.iter().flat_map(|part| &part.needs));
@@ -389,7 +389,7 @@ pub(super) fn add_slow_start(table: &mut Table, key: &str) {
 }
 
 /// Returns `true` unless the possible owners of `resource` are known and exclude `node`.
-fn may_own(resource: &ClusterObject, node: usize, draft: &Draft<'_>) -> bool {
+pub(super) fn may_own(resource: &ClusterObject, node: usize, draft: &Draft<'_>) -> bool {
     let owners = resource.names(OwnerNodes);
     owners.is_empty() || owners.iter().any(|owner| draft.description.node(owner) == Some(node))
 }

@@ -32,6 +32,8 @@ pub enum ObjectKind {
     Interface,
     FaultDomain,
     SharedVolume,
+    /// A replica, under the name of its host. All replicas in a listing are of one availability group.
+    Replica,
 }
 
 /// An object, with those of its properties that a listing shows.
@@ -92,6 +94,8 @@ properties! {
     ArbitrationDelay LeaseTimeout HealthCheckTimeout
     // Of a network, an interface and a fault domain.
     Role AddressMask Node Type ParentName ChildrenNames
+    // Of a replica, which may also have an `OwnerGroup` and a `Role`.
+    AvailabilityMode FailoverMode SessionTimeout RequiredSynchronizedSecondariesToCommit
 }
 
 /// The value of a property.
@@ -130,6 +134,13 @@ pub enum Keyword {
     Site,
     /// Any other type of group or fault domain.
     OtherType,
+
+    // The modes and the role of a replica.
+    Synchronous,
+    Asynchronous,
+    Automatic,
+    Manual,
+    Primary,
 
     Resource(ResourceType),
 }

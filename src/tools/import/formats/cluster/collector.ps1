@@ -12,6 +12,9 @@ stand-ins for the cluster commands. Read it before you run it.
 
 Run it as an administrator on a node of the cluster, while all nodes are up.
 
+If the cluster has availability groups, the script also asks this node's instances of SQL Server for
+the replicas' modes, with your Windows login. If that fails, everything else is still collected.
+
 .PARAMETER Path
 The output file, which must not exist yet.
 
@@ -120,6 +123,30 @@ Save-Output Get-ClusterParameter 'Object', 'Name', 'Value' {
     }
 }
 Save-Output Get-ClusterCheckpoint 'Resource', 'Name' { Get-ClusterCheckpoint -RegistryCheckpoint }
+
+# The cluster does not know the modes of replicas. SqlClient is part of .NET, and needs no module.
+if ($objects -like '*"SQL Server Availability Group"*') {
+    $ofReplica = 'name', 'replica_server_name', 'availability_mode_desc', 'failover_mode_desc',
+        'session_timeout'
+    $select = 'SELECT ' + ($ofReplica -join ', ') + ' FROM sys.availability_replicas r ' +
+        'JOIN sys.availability_groups g ON g.group_id = r.group_id'
+    Save-Output sys.availability_replicas $ofReplica {
+        $table = New-Object System.Data.DataTable
+        foreach ($service in @(Get-Service -Name 'MSSQL*')) {
+            if ($service.Status -ne 'Running' -or $service.Name -notmatch '^MSSQL(SERVER$|\$)') { continue }
+            $server = $service.Name -replace '^MSSQLSERVER$', '.' -replace '^MSSQL\$', '.\'
+            $connection = "Server=$server;Integrated Security=SSPI;Connect Timeout=10"
+            try {
+                [void] (New-Object System.Data.SqlClient.SqlDataAdapter $select, $connection).Fill($table)
+            } catch {
+                Write-Warning "SQL Server ${server}: $_"
+            }
+        }
+        # A login without the permission gets no rows, and no error.
+        if ($table.Rows.Count -eq 0) { throw 'No SQL Server on this node has shown its replicas.' }
+        $table.Rows
+    }
+}
 
 $json = '{"WinstormCluster": 1, "Objects": [', ($objects -join ",`r`n"), ']}'
 Set-Content -LiteralPath $Path -Value $json -Encoding ASCII

@@ -5,6 +5,7 @@
 
 use super::{Cell, FAILED, Listing, Row, warn_at};
 use crate::facts::Export;
+use crate::formats::text::lines::LineIssue;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -12,6 +13,11 @@ use serde_json::{Map, Value};
 const VERSION: u32 = 1;
 /// The number of characters within which the first key appears.
 const HEADER_LEN: usize = 100;
+
+const NO_REPLICAS: LineIssue = LineIssue::warning(
+    "the collector could not read the replicas from SQL Server; run it on a node with a replica, as a login \
+     with the permission VIEW ANY DEFINITION",
+);
 
 #[derive(Deserialize)]
 #[serde(rename_all = "PascalCase")]
@@ -52,7 +58,9 @@ pub(super) fn listings(text: &str, export: &mut Export) -> Vec<Listing> {
     for (index, object) in file.objects.iter().enumerate() {
         let line = lines.get(index).copied().unwrap_or_default();
         if object.contains_key("Failed") {
-            warn_at(export, line, FAILED);
+            let is_query =
+                object.get("Command").is_some_and(|name| name == "sys.availability_replicas");
+            warn_at(export, line, if is_query { NO_REPLICAS } else { FAILED });
             continue;
         }
         let mut row = Row { line, cells: Vec::new() };

@@ -1,11 +1,14 @@
-//! Reads the exports of a failover cluster: the collector's JSON file, and pasted PowerShell output.
+//! Reads the exports of a failover cluster: the collector's JSON file, and pastes from PowerShell and
+//! SQL Server.
 //!
 //! Both become [`Listing`]s of text, which `objects` turns into facts. No warning quotes a line,
-//! because a paste may contain the key of a cloud witness.
+//! because a paste may contain the key of a cloud witness, or a password.
 
 mod json;
 mod objects;
 mod paste;
+mod replicas;
+mod script;
 mod values;
 
 use super::text::lines::{ExportLine, LineIssue};
@@ -70,14 +73,18 @@ pub(super) fn read(text: &str, export: &mut Export) -> bool {
     }
     let objects = attempt.cluster.iter().flat_map(|listing| &listing.objects);
     let values: usize = objects.map(|object| 1 + object.facts.len()).sum();
-    let evidence = values + paste.failures.len();
+    let evidence = values + paste.issues.len() + paste.recognized_lines;
     if evidence == 0 || paste.other_lines.len() > evidence * OTHER_LINES_PER_VALUE {
         return false;
     }
 
     *export = attempt;
-    for &line in &paste.failures {
-        warn_at(export, line, FAILED);
+    for &(line, issue) in &paste.issues {
+        warn_at(export, line, issue);
+    }
+    // If nothing was read, only the first warning is shown, and it should give the reason.
+    if values == 0 && !export.warnings.is_empty() {
+        return true;
     }
     for &line in &paste.other_lines {
         warn_at(export, line, "the line is not part of a list or table".into());

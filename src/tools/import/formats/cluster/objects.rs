@@ -1,7 +1,7 @@
 //! Recognizes a listing by its columns, and keeps the properties that the import uses.
 
 use super::values::{CUT_OFF, parse_name, parse_value, uncut, whole};
-use super::{Cell, Listing, Row, warn_at};
+use super::{Cell, Listing, Row, replicas, warn_at};
 use crate::facts::Property::{self, *};
 use crate::facts::{
     Citation, ClusterListing, ClusterObject, Export, ObjectKind, ObjectName, PropertyFact,
@@ -60,6 +60,9 @@ enum Command {
 /// Adds the objects of `listing` to `export`, and reports what cannot be read.
 pub(super) fn read(listing: &Listing, export: &mut Export) {
     let Some(first) = listing.rows.first() else { return };
+    if first.cells.iter().any(|cell| replicas::is_mode(&cell.heading)) {
+        return replicas::read(listing, export);
+    }
     let Some(command) = recognize(first, &listing.command) else {
         let why = "the columns match no Get-Cluster command that is read; end the command with \
             `| Format-List *`";

@@ -152,7 +152,10 @@ pub(super) fn whole(text: &str) -> LineResult<&str> {
 }
 
 /// Returns the meaning of the word `text`. A word that is cut off must have only one possible meaning.
-fn look_up<T: Copy + PartialEq>(text: &str, words: &[(&str, T)]) -> LineResult<Option<T>> {
+pub(super) fn look_up<T: Copy + PartialEq>(
+    text: &str,
+    words: &[(&str, T)],
+) -> LineResult<Option<T>> {
     let key = |word: &str| ObjectName(word.into()).key();
     let Some(start) = uncut(text).map(key) else {
         let text = whole(text)?;

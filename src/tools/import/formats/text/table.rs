@@ -55,7 +55,8 @@ pub(crate) fn rows<'a>(
     rows
 }
 
-fn cells(line: &str, delimiter: u8) -> Vec<String> {
+/// Splits one line of a CSV file.
+pub(crate) fn cells(line: &str, delimiter: u8) -> Vec<String> {
     let mut builder = csv::ReaderBuilder::new();
     let mut reader = builder.has_headers(false).delimiter(delimiter).from_reader(line.as_bytes());
     let record = reader.records().next().and_then(Result::ok).unwrap_or_default();
