@@ -92,6 +92,54 @@ pub fn cluster_groups(n: usize) -> String {
     cluster(&each(n, |i| format!("service.S{i} = {{ starts_in = '1s' }}\n"))) + &each(n, group)
 }
 
+/// Returns a Server 2022 cluster with four nodes in two sites and `n` availability groups, each with a
+/// listener. The first node loses power.
+pub fn availability_groups(n: usize) -> String {
+    two_site_cluster(n, "", "")
+}
+
+/// Like [`availability_groups`], but leaves no assumption open, so that `run` simulates only once.
+pub fn settled_availability_groups(n: usize) -> String {
+    let owners = "starts_on = 'node-0'\npreferred = ['node-0']";
+    let cluster_keys =
+        format!("prefers_same_site = true\n[cluster.prod.group.cluster-group]\n{owners}");
+    two_site_cluster(n, &cluster_keys, owners)
+}
+
+fn two_site_cluster(groups: usize, cluster_keys: &str, group_keys: &str) -> String {
+    let node = |i: usize| {
+        format!(
+            "[host.node-{i}]\non = 's{}'\nprofile = 'w2022'
+            dns = {{ servers = ['dc'], domain = 'corp.example' }}\n",
+            i % 2
+        )
+    };
+    let group = |i: usize| {
+        let host = format!("{}.{}", 200 + i / 250, 1 + i % 250);
+        format!(
+            "[cluster.prod.group.g{i}]\n{group_keys}\n[cluster.prod.group.g{i}.resource]
+            ip{i}-0 = {{ type = 'ip-address', address = '10.1.{host}' }}
+            ip{i}-1 = {{ type = 'ip-address', address = '10.2.{host}' }}
+            name{i} = {{ type = 'network-name', name = 'APP{i}', depends_on = ['ip{i}-0 or ip{i}-1'] }}
+            ag{i} = {{ type = 'availability-group', depends_on = ['name{i}'] }}\n"
+        )
+    };
+    format!(
+        "title = 'scaled'\nduration = '10min'
+        subnet = {{ office = '10.100.0.0/16', s0 = '10.1.0.0/16', s1 = '10.2.0.0/16' }}
+        link.office-s0.joins = ['office', 's0']\nlink.office-s1.joins = ['office', 's1']
+        link.wan-1.joins = ['s0', 's1']
+        [[fault]]\nat = '5min'\nlasts = '2min'\npower_cut = 'node-0'
+        [host.dc]\non = 'office'\nprofile = 'w2022'\ndns_server.zones = [{{ name = 'corp.example' }}]
+        [host.files]\non = 's0'\nsite = 's0'\nprofile = 'w2022'\n{}
+        [cluster.prod]\nnodes = 'node-*'\nfile_share_witness = 'files'
+        networks = {{ s0 = 'all', s1 = 'all' }}
+        sites = {{ s0 = ['node-0', 'node-2'], s1 = ['node-1', 'node-3'] }}\n{cluster_keys}\n{}",
+        each(4, node),
+        each(groups, group)
+    )
+}
+
 /// Returns a [`cluster`] with a checkpointed key in which one value changes every second.
 /// `contents` are the further lines of the key in a `.reg` file.
 pub fn checkpointed_key(contents: &str) -> String {

@@ -80,6 +80,8 @@ const WORKLOADS: &[(&str, Job)] = &[
     ("site-5000-run", Run(Site(LARGE_SITE))),
     ("failing-links-400", Run(Generated(scaled::failing_links, 400))),
     ("cluster-groups-200", Run(Generated(scaled::cluster_groups, 200))),
+    ("groups-200", Run(Generated(scaled::availability_groups, 200))),
+    ("groups-200-settled", Run(Generated(scaled::settled_availability_groups, 200))),
     ("registry-values-500", Run(Generated(scaled::registry_values, 500))),
     ("scopes-200", Check(Generated(scaled::scopes, 200))),
     ("mesh-32", Run(Generated(scaled::mesh, 32))),
@@ -95,6 +97,8 @@ const RERUNS: &[(&str, Job)] = &[
     ("search-site-500", Reruns("search", GuessedSite(500))),
     ("search-site-5000", Reruns("search", GuessedSite(LARGE_SITE))),
     ("search-cluster", Reruns("search", Shipped("scenarios/cluster/failover.toml"))),
+    ("survive-multi-site", Reruns("survive", Shipped("src/cli/templates/multi-site.toml"))),
+    ("survive-five", Reruns("survive", Shipped("xtask/measure/five-nodes.toml"))),
     ("onset", Reruns("why --onset", Extended(second_outage))),
     (
         "shrink-main",
@@ -132,7 +136,9 @@ from = '03:00'
 
 /// Returns an outage of the main job's secondary, which overlaps that of the primary with seed 1.
 fn second_outage() -> String {
-    "[[fault]]\nlabel = 'second outage'\nbetween = '08:00..11:00'\nlasts = '30min'\npower_cut = 'wins-b'\n".into()
+    "[[fault]]\nlabel = 'second outage'\nbetween = '08:00..11:00'\nlasts = '30min'\npower_cut = \
+     'wins-b'\n"
+        .into()
 }
 
 fn six_triggers() -> String {
@@ -245,7 +251,8 @@ fn row(
     let events = events.map(|(old, new)| format!("{old} / {new}"));
     let [per_event, events] = [per_event, events].map(Option::unwrap_or_default);
     format!(
-        "| {name} | {speed:.2} | {per_event} | {old:.2} / {new:.2} | {events} | {old_mib:.0} / {new_mib:.0} |\n"
+        "| {name} | {speed:.2} | {per_event} | {old:.2} / {new:.2} | {events} | {old_mib:.0} / \
+         {new_mib:.0} |\n"
     )
 }
 
@@ -330,7 +337,7 @@ impl<'a> Build<'a> {
         let command = if command == "search" { "search --format=json" } else { command };
         let mut arguments = Vec::from_iter(command.split(' ').map(String::from));
         match &*arguments[0] {
-            "search" | "retire" => {
+            "search" | "retire" | "survive" => {
                 arguments.push(format!("--out={}", self.folder.join("sweep").display()))
             }
             "shrink" => {

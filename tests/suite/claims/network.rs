@@ -26,6 +26,7 @@ pub(super) struct Network {
     /// Whether groups have the key `starts_on`.
     pub is_failover_cluster: bool,
     pub has_programs: bool,
+    has_sql_server: bool,
     /// Whether the programs make a connection for each request.
     pub reconnects: bool,
     sites: u64,
@@ -150,6 +151,15 @@ impl Network {
         }
         for disk in &self.disks {
             all.push(Part::new(format!("shared disk {disk}"), "disk_failed", disk));
+        }
+        if self.has_sql_server {
+            let fault =
+                "service_crash = { on = 'owner-of sales', service = 'MSSQLSERVER' }".to_string();
+            all.push(Part {
+                title: "application app cannot start".into(),
+                pieces: vec![fault.clone()],
+                fault,
+            });
         }
         for site in 1..=self.sites {
             let title = format!("site s{site}");
@@ -294,6 +304,7 @@ impl Network {
     }
 
     fn add_group(&mut self, is_availability_group: bool) {
+        self.has_sql_server = is_availability_group;
         let resource = "cluster.prod.group.sales.resource";
         let mut addresses = Vec::new();
         for room in 1..=self.rooms() {

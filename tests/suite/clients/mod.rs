@@ -119,6 +119,8 @@ fn the_scenarios_have_every_kind_of_fault() {
     generated.extend(["site_cut_off", "subnet_down"]);
     // To a client, these are a `service_crash` on the owner.
     generated.extend(["application_crash", "application_broken"]);
+    // These scenarios have no availability group. Those of `properties::sites` do.
+    generated.push("sql_server_hangs");
     in_language.sort_unstable();
     generated.sort_unstable();
     assert_eq!(generated, in_language);

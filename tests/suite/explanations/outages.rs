@@ -365,7 +365,8 @@ fn a_client_that_is_paused_is_not_trying_to_connect() {
 
 #[test]
 fn a_name_that_is_not_resolved_is_not_blamed_on_a_cache() {
-    let faults = "fault=[{ at = '9min', lasts = '5min', power_cut = 'dc' }, { at = '10min', power_cut = 'db-1' }]";
+    let faults = "fault=[{ at = '9min', lasts = '5min', power_cut = 'dc' }, \
+        { at = '10min', power_cut = 'db-1' }]";
     let listener = "cluster.prod.group.sales.resource.listener";
     let (ttl, one) = (
         format!("{listener}.host_record_ttl=1min"),

@@ -1,6 +1,7 @@
 //! Tests the survival table that `winstorm survive` makes.
 
 mod cases;
+mod clients;
 mod command;
 
 use crate::support::assert_contains;
@@ -381,4 +382,54 @@ fn the_clusters_own_group_does_not_stand_in_for_one_that_cannot_start() {
         &error,
         &["nothing works even without a failure", "`sales` is not online", "3 min"],
     );
+}
+
+#[test]
+fn lost_data_includes_the_operators_failover_and_more_of_it_is_harm() {
+    let here =
+        with_scenario(&read_file("scenarios/failover-cluster/catching-up-and-lost-data.toml"));
+    let mode = "cluster.prod.group.sales.resource.ag.replica.sql-2.availability_mode";
+    let [safe, lossy] = ["synchronous", "asynchronous"].map(|name| {
+        Table::of(&here, &format!("case.toml --weigh none --set {mode}={name}-commit --out {name}"))
+    });
+    assert_eq!(safe.alone("sql-1")["lost_data_ns"], 0);
+    assert_eq!(lossy.verdict("sql-1"), "needs-operator");
+    let lost = lossy.alone("sql-1")["lost_data_ns"].as_u64().expect("it is measured");
+    assert!((1..1_100_000_000).contains(&lost), "{lost}");
+    assert_contains(&here.read("asynchronous/report.html"), &[">lost data<"]);
+    // Remedies are judged by the same comparison.
+    let changes = here.run(1, "compare synchronous asynchronous --verbose").stdout;
+    assert_contains(&changes, &["lost data  none"]);
+}
+
+#[test]
+fn a_link_that_cannot_carry_the_log_is_named_and_no_witness_cures_it() {
+    let here =
+        with_scenario(&read_file("scenarios/failover-cluster/catching-up-and-lost-data.toml"));
+    let mode =
+        "cluster.prod.group.sales.resource.ag.replica.sql-2.availability_mode=synchronous-commit";
+    let command =
+        format!("survive case.toml --weigh none --set link.wan.bandwidth=3Mbit/s --set {mode}");
+    let table = here.run(0, &command).stdout;
+    assert_contains(&table, &["The replica on sql-2 never catches up"]);
+    assert!(!table.contains("sql-1 (runs sales) (row"), "{table}");
+}
+
+#[test]
+fn replication_has_its_charts_and_no_fix_lowers_the_write_rate() {
+    let here =
+        with_scenario(&read_file("scenarios/failover-cluster/catching-up-and-lost-data.toml"));
+    here.run(0, "run case.toml --out run");
+    assert_contains(
+        &here.read("run/report.html"),
+        &["Lag of the replicas", "Data lost in the failovers"],
+    );
+    // A wider link is not enough for this limit, but doing without the writes would be.
+    here.edit("case.toml", "126s", "5s");
+    here.edit(
+        "case.toml",
+        "\"10.2.0.0/24\"",
+        "{ network = '10.2.0.0/24', bandwidth = '10Mbit/s' }",
+    );
+    assert!(!here.run(0, "why case.toml").stdout.contains("write_rate="));
 }

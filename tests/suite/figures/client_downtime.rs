@@ -159,14 +159,17 @@ fn by_client(result: &RunResult) -> String {
 #[test]
 fn the_clients_in_a_site_that_is_cut_off_or_lost_are_shown_apart() {
     let cut = with_fault(ROOMS, "link_down = 'to-main'", &[ALL_USERS]);
-    insta::assert_snapshot!(by_client(&cut), @"35.7 s for office and annex; 9 min 33 s for main, whose site was lost or cut off");
+    insta::assert_snapshot!(by_client(&cut), @"35.7 s for office and annex; 10 min for main, whose site was lost or cut off");
     assert_contains(&summary_of(&cut, 200), &[&by_client(&cut)]);
     assert!((30.0..40.0).contains(&figure(&cut, SALES)));
 
     let lost = with_fault(ROOMS, "power_cut = ['a', 'pc-main']", &[ALL_USERS]);
     insta::assert_snapshot!(by_client(&lost), @"35.7 s for office and annex; 10 min for main, whose site was lost or cut off");
 
-    let idle_site = with_fault(ROOMS, "link_down = 'to-annex'", &[ALL_USERS]);
+    // Writes would wait for a synchronous replica.
+    let mode =
+        "cluster.prod.group.sales.resource.sql.replica.b.availability_mode=asynchronous-commit";
+    let idle_site = with_fault(ROOMS, "link_down = 'to-annex'", &[ALL_USERS, mode]);
     assert!(idle_site.metric(SALES).is_none());
     assert_contains(&idle_site.warnings.concat(), &["no downtime, apart from 10 min for annex"]);
 }

@@ -36,6 +36,7 @@ const RESOURCE_FAULTS: &[&str] = &[
     "service_crash",
     "monitor_dies",
     "health_check_hangs",
+    "sql_server_hangs",
     "application_crash",
     "application_broken",
 ];

@@ -241,7 +241,12 @@ fn failover_settings(profile: &str, random: &mut Random) -> String {
         "disk.data.letter = 'F'",
         "group.work.resource.data.type = 'physical-disk'",
     ];
-    lines.push(random.pick(&["", "group.sql.resource.ag.type = 'availability-group'"]));
+    lines.push(random.pick(&[
+        "",
+        "group.sql.resource.ag.type = 'availability-group'",
+        "group.sql.resource.ag = { type = 'availability-group', write_rate = '8Mbit/s', \
+         session_timeout = '5s', synchronizes_in = '1s' }",
+    ]));
     if profile >= "w2012" {
         lines.push(random.pick(&[
             "",

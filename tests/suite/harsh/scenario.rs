@@ -38,6 +38,8 @@ const FREQUENT: &[&str] = &[
     "add_checkpoint",
     "remove_checkpoint",
     "delete_resource",
+    "set_node_weight",
+    "set_witness",
 ];
 
 /// The steps of a scenario without repairs: they neither repair anything nor need to be undone.

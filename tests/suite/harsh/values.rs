@@ -35,6 +35,21 @@ impl Values<'_> {
             }
             // One node has to stay, so that there is one of which to demand anything.
             "evict_node" => format!("'{}'", self.random.pick(&self.network.servers[1..])),
+            // Most random combinations of the keys of these two steps would be invalid.
+            "set_witness" => match self.random.pick(&["none", "file_share", "file_share", "cloud"])
+            {
+                "none" => "{ none = true }".into(),
+                kind => format!("{{ {kind} = {} }}", self.word(&["files", "files", "node-1"])),
+            },
+            "set_replica" => {
+                let modes = self.random.pick(&[
+                    "availability_mode = 'asynchronous-commit'",
+                    "availability_mode = 'synchronous-commit'",
+                    "failover_mode = 'manual'",
+                    "failover_mode = 'automatic'",
+                ]);
+                format!("{{ resource = 'ag', on = '{}', {modes} }}", self.host("on"))
+            }
             // Only the clients are restarted, which ends their claims to the names of others.
             "register" => format!(
                 "{{ on = 'pc-{}', name = {} }}",
@@ -91,6 +106,7 @@ impl Values<'_> {
             Kind::Switch => (key == action || self.random.one_in(2)).to_string(),
             Kind::Number(..) if key == "ports" => match self.network.family {
                 Family::Names => self.random.pick(&[42, 53, 67, 137, 138, 139]).to_string(),
+                Family::Failover => self.random.pick(&[445, 3343, 5022]).to_string(),
                 _ => self.random.pick(&[445, 3343]).to_string(),
             },
             Kind::Number(low, _) if key == "factor" => {
@@ -172,7 +188,7 @@ impl Values<'_> {
             (_, "service") if self.network.family == Family::Names => {
                 &["WINS", "Browser", "DHCPServer", "DNS"]
             }
-            ("service_crash", "service") => &["App", "Two", "ClusSvc"],
+            ("service_crash", "service") => &["App", "Two", "ClusSvc", "MSSQLSERVER"],
             (_, "service" | "command") => &["Spare"],
             (_, "property") => {
                 &["RestartThreshold", "FailoverThreshold", "PersistentState", "RestartAction"]

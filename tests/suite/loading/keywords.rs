@@ -11,6 +11,8 @@ const PAGE: &str = "docs/reference/keys.md";
 /// The tests that run scenarios and check the results. Tests of error messages do not count.
 const RUN: &[&str] = &[
     include_str!("../../protocols/browser/browsers.rs"),
+    include_str!("../../protocols/cluster/availability_groups.rs"),
+    include_str!("../../protocols/cluster/procedures.rs"),
     include_str!("../../../scenarios/programs/nmbd-election.toml"),
     include_str!("../reports/cluster_reports.rs"),
     include_str!("../data/cluster_reports_base.toml"),

@@ -186,7 +186,7 @@ impl Sites {
         let node = random.between(1, self.nodes);
         let site = random.between(1, self.sites);
         let odds = pick(&[30, 60, 70, 99, 100], random);
-        let actions = [
+        let mut actions = vec![
             "power_cut = 'owner-of sales'".into(),
             "pause = 'owner-of sales'".into(),
             "partition = ['owner-of sales', 'all but owner-of sales']".into(),
@@ -201,6 +201,13 @@ impl Sites {
             format!("router_down = '{subnet}-router'"),
             self.partition_around(&subnet),
         ];
+        if self.is_availability_group && self.is_failover_cluster() {
+            actions.extend([
+                format!("sql_server_hangs = 'node-{node}'"),
+                format!("service_crash = {{ on = 'node-{node}', service = 'MSSQLSERVER' }}"),
+                format!("block = {{ to = 'node-{node}', ports = [5022] }}"),
+            ]);
+        }
         pick(&actions, random)
     }
 

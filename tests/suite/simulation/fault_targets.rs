@@ -49,6 +49,7 @@ const FAULTS: &[(&str, &str, &[&str])] = &[
     ("cut_network", "@", &["mars/a", "venus/a"]),
     ("monitor_dies", "@", &["mars/app", "venus/app", "data"]),
     ("health_check_hangs", "@", &["pluto/app"]),
+    ("sql_server_hangs", "@", &["recent"]),
     ("application_crash", "@", &["mars/app", "pluto/app"]),
     ("application_broken", "@", &["mars/app", "pluto/app"]),
     ("link_down", "@", &["wan"]),

@@ -81,6 +81,8 @@ growth_tests! {
     cluster_groups: 50, |n| run(&scaled::cluster_groups(n));
     cluster_groups_that_fail: 200, |n| run(&scaled::cluster_groups(n));
     cluster_groups_taken_offline: 100, |n| run(&offline_groups(n));
+    // With 400 groups, the failover does not finish within the run, which would hide growth.
+    availability_groups: 100, |n| run(&scaled::settled_availability_groups(n));
     cluster_disks: 10, |n| run(&cluster_disks(n));
     registry_values: 2000, |n| run(&scaled::registry_values(n));
     registry_keys: 1000, |n| run(&registry_keys(n));
@@ -103,6 +105,19 @@ growth_tests! {
     seeds: 100, |n| sweep(&office("40min", 3), n);
     combinations: 40, |n| sweep(&combinations(n), 1);
     imported_machines: 300, imported_site;
+}
+
+/// Some growth remains although the cost is linear: most events of a small cluster are heartbeats, whereas
+/// one event of a large cluster carries the log or the configuration of all groups.
+#[test]
+#[ignore = "needs valgrind, and is slow without --release"]
+fn the_cost_of_an_event_grows_slowly_with_the_availability_groups() {
+    let [few, many] = [25, 400].map(|groups| {
+        let work = run(&scaled::settled_availability_groups(groups));
+        work.instructions as f64 / work.events as f64
+    });
+    println!("instructions per event: {few:.0} with 25 groups, {many:.0} with 400");
+    assert!(many <= 3.3 * few, "an event costs {:.2} times as much", many / few);
 }
 
 fn assert_linear(name: &str, n: usize, measure: &dyn Fn(usize) -> Work) {

@@ -220,6 +220,16 @@ fn updates() -> Vec<Sample> {
         DbRequest::DeleteCheckpoint { resource, key: "K".into() } => "03 0500 01000000 4b",
         DbRequest::EvictNode(NODE) => "04 03",
         DbRequest::SaveCheckpoint { file: "F".into(), bytes: vec![9] } => "05 01000000 46 01000000 09",
+        DbRequest::SetNodeWeight { nodes: NodeSet::from_bits(3), may_vote: true } => "06 0300000000000000 01",
+        DbRequest::SetWitness(WitnessChoice::None) => "07 00",
+        DbRequest::SetReplica { resource, node: NODE, is_synchronous: Some(false), is_automatic: None }
+            => "08 0500 03 0100 00",
+    };
+    let witnesses = samples! { every WitnessChoice:
+        WitnessChoice::None => "00",
+        WitnessChoice::Disk => "01",
+        WitnessChoice::FileShare(1) => "02 0100",
+        WitnessChoice::Cloud(2) => "03 0200",
     };
     let reasons = samples! { every OwnerChange:
         OwnerChange::Moved => "00",
@@ -240,7 +250,7 @@ fn updates() -> Vec<Sample> {
         DbData::Texts(vec!["a".into(), String::new()]) => "03 02000000 01000000 61 00000000",
         DbData::Bytes(vec![0xFF, 0]) => "04 02000000 ff00",
     };
-    [messages, updates, requests, reasons, changes, data].concat()
+    [messages, updates, requests, witnesses, reasons, changes, data].concat()
 }
 
 fn failovers() -> Vec<Sample> {
@@ -354,9 +364,24 @@ fn epochs() -> Vec<Sample> {
     [message, steps, requests, responses].concat()
 }
 
+fn replicas() -> Vec<Sample> {
+    let position = winstorm_base::SimDuration(7);
+    let fork = Fork { created: winstorm_base::SimTime(5), node: NodeId(2), start: position };
+    let requests = samples! { every ReplicaRequest:
+        ReplicaRequest::Open(vec![fork]) => "01 01000000 0500000000000000 02 0700000000000000",
+        ReplicaRequest::Append(position) => "02 0700000000000000",
+    };
+    let replies = samples! { every ReplicaReply:
+        ReplicaReply::Hardened(position) => "01 0700000000000000",
+        ReplicaReply::Recovering => "02",
+        ReplicaReply::Refused => "03",
+    };
+    [requests, replies].concat()
+}
+
 /// Returns every sample, after checking each against its value.
 pub(crate) fn all() -> Vec<Sample> {
-    [datagrams(), joins(), updates(), failovers(), files(), shares(), epochs()].concat()
+    [datagrams(), joins(), updates(), failovers(), files(), shares(), epochs(), replicas()].concat()
 }
 
 #[test]

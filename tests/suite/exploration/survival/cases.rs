@@ -196,7 +196,9 @@ fn a_failed_witness_is_stated_first_and_its_repair_is_the_first_advice() {
 #[ignore = "slow"]
 fn the_guessed_modes_of_an_imports_replicas_are_a_caveat() {
     let here = Workspace::with(&[]);
-    here.write("cluster.json", &read_file("docs/guide/your-cluster/cluster.json"));
+    // The collector could not ask SQL Server.
+    let example = read_file("docs/guide/your-cluster/cluster.json");
+    here.write("cluster.json", &example.replace("replica_server_name", "Failed"));
     here.run(0, "import cluster.json --out case.toml");
     let table = Table::of(&here, "case.toml --weigh guesses");
     assert_contains(
