@@ -139,6 +139,10 @@ fn search(plugins: &Plugins, query: &str, arguments: &HelpArguments) -> Result<E
         metrics = metrics_mentioning(plugins, query);
     }
     if keys.is_empty() && metrics.is_empty() {
+        // The query may be one of the keywords that a key takes, such as `jdbc`.
+        keys.extend(index.iter().filter(|key| has_words(&key.value, query)));
+    }
+    if keys.is_empty() && metrics.is_empty() {
         return Err(no_match(&index, query));
     }
 

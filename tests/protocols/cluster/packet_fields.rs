@@ -14,3 +14,10 @@ fn packets_of_a_run_are_decoded() {
     ];
     check_fields(file_plan("scenarios/cluster/split-brain-w2k.toml", &[]), &expected);
 }
+
+#[test]
+fn packets_between_replicas_are_recognized() {
+    let heading = "0 Availability replicas (winstorm's own wire format, not Microsoft's)";
+    let plan = file_plan("scenarios/failover-cluster/silent-secondary-stalls-writes.toml", &[]);
+    check_fields(plan, &[("cluster replica log", heading), ("cluster replica reply", heading)]);
+}

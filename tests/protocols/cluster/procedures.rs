@@ -99,6 +99,7 @@ fn the_modes_of_a_replica_decide_the_next_failover() {
     assert_eq!(run(&[manual], &["n1"], &[]).cause().code, "cluster.manual-failover");
     let refused = run(&[asynchronous, automatic], &["n1"], &[]);
     assert!(!passes(&refused) && mentions(&refused, "needs synchronous commit"));
+    assert!(mentions(&refused, "gets asynchronous commit and manual failover"));
     assert!(passes(&run(&[asynchronous, synchronous, automatic], &["n1"], &[])));
     assert!(mentions(&run(&["offline_group = 'g'", manual], &[], &[]), "has no primary"));
 }

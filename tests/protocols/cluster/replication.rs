@@ -82,6 +82,43 @@ fn both_figures_agree_with_their_closed_forms() {
 }
 
 #[test]
+fn a_second_of_a_fast_link_is_many_seconds_of_a_slow_log() {
+    for (bandwidth, copied_for) in [(20, 5), (10, 15)] {
+        let faults = [cut(240, 180), dies(420 + copied_for)];
+        let case = run_at(1, bandwidth, &faults, &[force(840, "sql-2")]);
+        assert_near(metric(&case, LOST).max, 180 - copied_for * (bandwidth - 1));
+    }
+}
+
+#[test]
+fn a_synchronized_secondary_has_no_backlog_after_a_stall() {
+    let (rate, timeout) =
+        (format!("{AG}.write_rate=9Mbit/s"), format!("{AG}.session_timeout=1min"));
+    let case = run(&[cut(240, 50), dies(330)], &[], &[SYNCHRONOUS, &rate, &timeout]);
+    assert_eq!(metric(&case, LOST).max, 0.0);
+    // The writers have waited, so nothing is left to copy.
+    assert!(case.result.metric(CATCH_UP).is_none());
+}
+
+#[test]
+fn an_asynchronous_secondary_lacks_the_last_writes_even_beside_a_synchronous_one() {
+    let third = "host.sql-3={ on = 'east', profile = 'w2022', boot = '0s' }";
+    let site_dies = entry(240, "power_cut = ['sql-1', 'sql-3']");
+    let quorum = entry(400, "start_cluster_service = { on = 'sql-2', switches = ['fixquorum'] }");
+    let lost = metric(&run(&[site_dies], &[quorum, force(480, "sql-2")], &[third]), LOST).max;
+    assert!(0.0 < lost && lost <= 1.0, "{lost}");
+}
+
+#[test]
+fn catching_up_over_a_limited_link_is_a_headline() {
+    let is_headline = |more: &[&str]| {
+        let case = run(&[cut(240, 120)], &[], more);
+        case.result.headlines.iter().any(|headline| headline.metric == CATCH_UP)
+    };
+    assert!(is_headline(&[]) && !is_headline(&["link.wan.bandwidth="]));
+}
+
+#[test]
 fn a_primary_without_its_cable_gets_no_writes_that_it_could_lose() {
     for fault in ["cut_network = { network = 'east', nodes = 'sql-1' }", "subnet_down = 'east'"] {
         let lost = metric(&run(&[entry(240, fault)], &[force(840, "sql-2")], &[]), LOST).max;
@@ -111,7 +148,17 @@ fn a_synchronous_secondary_takes_over_after_a_short_cut_and_from_far_away() {
 #[test]
 fn a_refused_failover_is_warned_of() {
     let case = run(&[], &[entry(300, "move_group = { group = 'sales', to = 'sql-2' }")], &[]);
-    assert_contains(&case.result.warnings.concat(), &["was refused", "synchronized replica"]);
+    let wanted =
+        ["the move of ag to sql-2", "refused: the replica on sql-2 has asynchronous commit"];
+    assert_contains(&case.result.warnings.concat(), &wanted);
+
+    let manual = format!("{AG}.replica.sql-2.failover_mode=manual");
+    let step = entry(300, "move_group = { group = 'sales', to = 'sql-2' }");
+    let case = run(&[cut(240, 120)], &[step], &[SYNCHRONOUS, &manual]);
+    assert_contains(
+        &case.result.warnings.concat(),
+        &["refused: that replica was not synchronized"],
+    );
 }
 
 #[test]
@@ -123,9 +170,14 @@ fn a_new_primary_does_not_wait_for_the_one_that_hangs() {
 #[test]
 fn two_secondaries_share_their_link() {
     let third = "host.sql-3={ on = 'west', profile = 'w2022', boot = '0s' }";
-    let at = |rate| run(&[cut(240, 120)], &[], &[third, &format!("{AG}.write_rate={rate}Mbit/s")]);
+    let mode = format!("{AG}.replica.sql-3.availability_mode=asynchronous-commit");
+    let at = |rate| {
+        run(&[cut(240, 120)], &[], &[third, &mode, &format!("{AG}.write_rate={rate}Mbit/s")])
+    };
     assert_near(metric(&at(3), CATCH_UP).max, 2 * 3 * 120 / (10 - 2 * 3));
-    assert_contains(&at(6).result.warnings.concat(), &["is falling further behind"]);
+    for rate in [5, 6] {
+        assert_contains(&at(rate).result.warnings.concat(), &["is not catching up"]);
+    }
 }
 
 #[test]
@@ -155,11 +207,12 @@ fn a_run_without_harm_meets_any_limit() {
 }
 
 #[test]
-fn the_figures_are_approximate_without_a_write_rate() {
+fn the_figures_are_marked_without_a_write_rate_and_over_a_slow_round_trip() {
     let is_marked = |more: &[&str]| {
         run(&[cut(240, 60)], &[], more).result.metric_caveats.contains_key(CATCH_UP)
     };
     assert!(!is_marked(&[]));
+    assert!(is_marked(&["link.wan.delay=600ms"]));
     assert!(is_marked(&["cluster.prod.group.sales.resource.other.type=availability-group"]));
 }
 
@@ -193,6 +246,54 @@ fn a_deposed_primary_adds_to_the_loss_while_it_runs() {
         let case = run(&faults, &steps, &[]);
         assert_near(metric(&case, LOST).max, end - 240);
         assert_eq!(metric(&case, LOST).is_lower_bound, end == 960);
+    }
+}
+
+#[test]
+fn each_primary_of_a_split_brain_is_a_primary() {
+    let split = entry(240, "partition = [['sql-1', 'files'], 'sql-2']");
+    let quorum = entry(400, "start_cluster_service = { on = 'sql-2', switches = ['fixquorum'] }");
+    let expect = "expect=[{ always = 'it', from = '3min', \
+        replica_state = { resource = 'ag', on = 'sql-1', state = 'primary' } }]";
+    let case = run(&[split], &[quorum, force(480, "sql-2")], &[expect]);
+    assert_eq!(case.result.expectations[0].verdict, Verdict::Pass);
+}
+
+#[test]
+fn a_former_primary_serves_for_as_long_as_it_commits() {
+    let client = "host.pc={ on = 'east', profile = 'w11' }";
+    let downtime = |mode: &str| {
+        let more = [client, "cluster.prod.group.sales.clients=pc", mode];
+        let case = run(&[entry(240, "link_down = 'wan'")], &[], &more);
+        case.result.services.iter().find(|own| own.name == "sales").expect("sales").outages[0].from
+    };
+    assert!(downtime(SYNCHRONOUS).as_secs_f64() < 242.0);
+    // The node halts when it has tried the witness for 90 s.
+    assert!(downtime("title=asynchronous").as_secs_f64() > 340.0);
+}
+
+#[test]
+fn why_names_the_step_that_stopped_sql_server_and_the_replica_that_could_not_take_over() {
+    let steps = [entry(300, "stop_sql_server = 'sql-1'"), force(540, "sql-2")];
+    let causes = run(&[], &steps, &[&none_of("cluster.sales.downtime")]).causes();
+    for code in ["cluster.sql-server-down", "cluster.manual-failover"] {
+        assert!(causes.iter().any(|cause| cause.code == code), "{code}: {causes:#?}");
+    }
+}
+
+#[test]
+fn forced_quorum_works_at_any_moment_of_another_nodes_attempt_to_form_the_cluster() {
+    let third = "host.sql-3={ on = 'east', profile = 'w2022', boot = '0s' }";
+    let weight = "cluster.prod.node_weight={ sql-2 = 0 }";
+    let attempt = "cluster.prod.quorum_arbitration_time_max=20s";
+    let faults = [entry(120, "power_cut = 'sql-3'"), entry(240, "power_cut = 'files'")];
+    let expect = "expect=[{ always = 'it', from = '15min', group_online = 'sales' }]";
+    for at in (480..550).step_by(10) {
+        let quorum =
+            entry(at, "start_cluster_service = { on = 'sql-1', switches = ['fixquorum'] }");
+        let case =
+            run(&faults, &[quorum, force(at + 45, "sql-1")], &[third, weight, attempt, expect]);
+        assert_eq!(case.result.expectations[0].verdict, Verdict::Pass, "{at}");
     }
 }
 

@@ -342,8 +342,16 @@ fn a_fix_that_allows_a_split_brain_is_not_offered() {
 }
 
 #[test]
-fn a_fix_names_the_figures_of_its_own_run_that_get_worse() {
+fn a_fix_that_leaves_clients_out_to_the_end_is_not_offered() {
     let why = why("short-cut", &["--metric", "cluster.g.downtime"]);
+    assert!(!why.0["fix"].to_string().contains("cross_subnet_threshold"));
+    assert_contains(&why.0.to_string(), &["it does lasting harm: Outage of clients"]);
+}
+
+#[test]
+fn a_fix_names_the_figures_of_its_own_run_that_get_worse() {
+    let ttl = "cluster.m.group.g.resource.name.host_record_ttl=5min";
+    let why = why("short-cut", &["--set", ttl, "--metric", "cluster.g.downtime"]);
     assert_contains(&why.0["fix_caveats"].to_string(), &["Outage of clients", "with this change"]);
 }
 

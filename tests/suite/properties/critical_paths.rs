@@ -19,7 +19,7 @@ const MISSES_PERCENT_MAX: u64 = 5;
 /// The most steps that a scenario keeps beside its faults.
 const STEPS_MAX: usize = 2;
 /// The endings of the names of the figures that have a critical path.
-const DURATIONS: [&str; 7] = [
+const DURATIONS: [&str; 8] = [
     ".downtime",
     ".total_downtime",
     ".outage",
@@ -27,6 +27,7 @@ const DURATIONS: [&str; 7] = [
     "failover.time",
     ".failover_time",
     ".convergence_time",
+    ".catch_up_time",
 ];
 /// The kinds of scenario, which take turns. `None` stands for a cluster in several sites.
 const KINDS: [Option<Family>; 8] = [
@@ -191,7 +192,8 @@ fn remainder(path: &CriticalPath, figure: &str, other: &RunResult) -> SimDuratio
     {
         return SimDuration::ZERO;
     }
-    if other.services.is_empty() || figure.starts_with("connections.") {
+    let is_no_downtime = figure.starts_with("connections.") || figure.ends_with(".catch_up_time");
+    if other.services.is_empty() || is_no_downtime {
         return greatest;
     }
     // Other faults may cause a longer outage at another time.

@@ -194,7 +194,8 @@ impl PlanBuilder<'_> {
             }
             let &[a, b] = ends.as_slice() else { continue };
             if a == b {
-                self.report_error(joins.span, "both ends of the link are the same router");
+                let hint = "give each end a router of its own; `delay` and `bandwidth` also work on a subnet";
+                self.out.refuse(joins.span, "both ends of the link are the same router", hint);
             }
             let mut sites = [None, None];
             for end in &keys.site.entries {

@@ -19,7 +19,7 @@ use crate::machines::wire::{
 use winstorm_base::figures::abbreviate_list;
 use winstorm_scenario::metrics::{PacketDescription, PacketFields};
 use winstorm_scenario::{PacketFormat, Plan};
-use winstorm_sim::net::PacketHeader;
+use winstorm_sim::net::{PacketHeader, Transport};
 
 pub(crate) const FORMAT: PacketFormat =
     PacketFormat { kinds: KINDS, describe: describe_packet, fields };
@@ -71,6 +71,12 @@ const KINDS: &[&str] = &[
     "replica reply",
 ];
 
+/// Returns `true` for a packet from or to an endpoint, whose port is higher than that of its client.
+fn is_between_replicas(header: &PacketHeader) -> bool {
+    [header.source.port(), header.destination.port()].contains(&ENDPOINT_PORT)
+        && header.transport != Transport::Udp
+}
+
 /// Describes a packet, or returns `None` if it is no cluster packet that can be decoded.
 fn describe_packet(
     plan: &Plan,
@@ -80,7 +86,7 @@ fn describe_packet(
     if header.has_port(SHARE_PORT) || header.has_port(CLOUD_PORT) {
         return describe_share_segment(plan, header, payload);
     }
-    if header.has_port(ENDPOINT_PORT) && !payload.is_empty() {
+    if is_between_replicas(header) && !payload.is_empty() {
         return Some(match header.destination.port() {
             ENDPOINT_PORT => PacketDescription::routine("replica log", "the log of its primaries"),
             _ => PacketDescription::routine("replica reply", "the positions of its secondaries"),
@@ -347,7 +353,7 @@ fn fields(header: &PacketHeader, payload: &[u8], out: &mut PacketFields) {
             .length("Length", payload.len());
         return;
     }
-    if header.has_port(ENDPOINT_PORT) {
+    if is_between_replicas(header) {
         out.heading(0, "Availability replicas (winstorm's own wire format, not Microsoft's)")
             .length("Length", payload.len());
         return;

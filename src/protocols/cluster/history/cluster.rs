@@ -21,7 +21,7 @@ use crate::host::events::{ExitReason, SqlServerChange};
 use crate::host::resources::codes;
 use crate::keys::describe::describe_votes;
 use crate::keys::plan::ClusterPlan;
-use crate::machines::availability::{ReplicaEvent, TICK};
+use crate::machines::availability::{RefusedReplica, ReplicaEvent, TICK};
 use crate::machines::io::{ClusterObservation, ResourceState};
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::figures::abbreviate_list;
@@ -49,8 +49,8 @@ pub(crate) struct ObservedCluster {
     pub overlap: Option<Overlap>,
     /// The first halt of a node of a failover cluster that was cut off from a peer, but not from its clients.
     pub halt_while_serving: Option<HaltWhileServing>,
-    /// The time at which the cluster first refused to run a group where an administrator wanted it.
-    pub refused_move: Option<SimTime>,
+    /// The first move of an availability group that was refused because of its replica, and its time.
+    pub refused_move: Option<(SimTime, RefusedReplica)>,
     pub keys: KeyTracker,
     /// The number of events of each kind that a metric counts.
     pub counts: Counts,
@@ -151,6 +151,9 @@ impl ObservedCluster {
         {
             self.guesses.record(own, node, now);
             mark_lanes(own, node, now, run);
+            if let Observed(ClusterObservation::MoveRefused { replica: Some(replica), .. }) = own {
+                self.refused_move.get_or_insert((now.at, replica));
+            }
         } else if let Some(PlannedFailover { .. }) = event.kind.protocol_event() {
             self.guesses.connection_failed_over();
         }

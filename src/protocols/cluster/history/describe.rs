@@ -111,7 +111,7 @@ pub(crate) fn describe_give_up(why: GiveUpReason) -> String {
                 "the FailoverThreshold of its group ({allowed} within {within}) has been reached"
             )
         }
-        GiveUpReason::NoOtherNode => {
+        GiveUpReason::NoOtherNode(_) => {
             "its RestartThreshold has been reached, and no other node can host its group".into()
         }
         GiveUpReason::NoRoom => "the node cannot monitor any more resources (error 5076)".into(),

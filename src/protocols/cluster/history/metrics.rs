@@ -486,16 +486,6 @@ impl Measurement<'_> {
                 halt.at
             ));
         }
-        if let Some(at) = self.observed.refused_move {
-            let needs = if self.plan.config.has_availability_group() {
-                " with a synchronized replica"
-            } else {
-                ""
-            };
-            clauses.push(format!(
-                "the step at {at} was refused, because it needs a possible owner{needs}"
-            ));
-        }
         clauses.extend(self.replica_warnings());
         if clauses.is_empty() {
             return;

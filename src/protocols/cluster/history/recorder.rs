@@ -8,7 +8,6 @@ use crate::host::admin::ClusterWorld;
 use crate::host::events::ClusterProtocolEvent;
 use crate::keys::facts::ExpectedQuirks;
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef};
-use crate::machines::wire::errors::CANT_HOST;
 use crate::machines::wire::{ClusterError, NodeId};
 use std::sync::Arc;
 use winstorm_base::SimTime;
@@ -53,10 +52,6 @@ impl History for ClusterHistory {
             run.request_completed(request, &|| {
                 Some(describe::failed_request(ClusterError(error?)))
             });
-            if error.map(ClusterError) == Some(CANT_HOST) {
-                let at = state_of(&self.plans, cluster, run).at;
-                self.clusters[cluster.index()].refused_move.get_or_insert(at);
-            }
         }
         self.check(cluster, run, |invariants, checks| {
             invariants.on_event(event.kind, &mut checks.of(node));

@@ -378,14 +378,6 @@ pub(crate) fn online_nodes(group: GroupId, site: &ClusterSite, world: &World) ->
     site.claimants(group).iter().filter(|&node| site.host(node).is_some_and(is_online)).collect()
 }
 
-/// Returns `true` if `group`, which another node has taken, has a primary on `node`, which lacks quorum.
-/// That primary can commit nothing: it can neither reach its secondary nor record that it goes on without it.
-fn is_deposed_primary(group: GroupId, node: &ClusterHost) -> bool {
-    let Some(service) = node.service() else { return false };
-    let mut resources = service.resources_of(group).filter_map(|id| service.resource(id));
-    !service.has_quorum() && resources.any(|config| config.availability_group().is_some())
-}
-
 /// Returns the best state that any of `cohorts` finds a group in on `node`, which claims to own it.
 fn state_on(
     group: GroupId,
@@ -412,6 +404,7 @@ fn state_on(
         };
     }
 
+    let is_stalled = has_primary(group, host, |primary| primary.is_stalled);
     let mut addresses = own.addresses_of(group, matters);
     if addresses.any(|(address, interface)| world.net.interface_at(address) != Some(interface)) {
         GroupState::AddressTaken(node)
@@ -420,13 +413,12 @@ fn state_on(
         .all(|cohort| path_to(group, node, cohort, scope, site, world) <= Path::Cut)
     {
         GroupState::Unreachable(node)
-    } else if site.owner(group) != Some(node) && is_deposed_primary(group, own) {
+    } else if is_stalled && site.owner(group) != Some(node) {
+        // The secondary for which the commits wait has taken over, so they will never complete.
         GroupState::NotOnline(node)
     } else if has_crashed(group, own, matters) {
         GroupState::Crashed(node)
-    } else if matches!(scope, Scope::Needed)
-        && has_primary(group, host, |primary| primary.is_stalled)
-    {
+    } else if is_stalled && matches!(scope, Scope::Needed) {
         GroupState::Stalled(node)
     } else {
         GroupState::Serving(node)

@@ -349,7 +349,7 @@ pub(crate) fn start_switches(switches: &StartSwitches) -> String {
         words.push(keyword_of(StartSwitch::ClearQuarantine));
     }
     if switches.force_quorum.is_some() {
-        words.push("forcequorum");
+        words.push("forced quorum");
     }
     words.join(", ")
 }

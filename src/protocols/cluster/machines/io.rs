@@ -5,7 +5,7 @@
 //! has a reply carries a [`Ticket`], and the reply arrives, immediately or later, as an input with
 //! the same ticket. A reply to an unknown ticket, for example after a service restart, is ignored.
 
-use super::availability::ReplicaRefusal;
+use super::availability::{RefusedReplica, ReplicaRefusal};
 use super::events::ClusterEvent;
 use super::votes::VoteRule;
 use super::wire::{
@@ -626,8 +626,8 @@ pub enum GiveUpReason {
         /// The period over which failovers are counted, from the group's FailoverPeriod property.
         within: SimDuration,
     },
-    /// The restart threshold is exceeded, and no other node can take the group.
-    NoOtherNode,
+    /// The restart threshold is exceeded, and no other node can take the group, perhaps because of a replica.
+    NoOtherNode(Option<RefusedReplica>),
     /// The node already monitors the maximum number of resources (error 5076).
     NoRoom,
 }
@@ -788,7 +788,12 @@ pub enum ClusterObservation {
         why: MoveReason,
     },
     /// This node has refused an administrator's request to move a group that it owns.
-    MoveRefused { group: GroupId, error: ClusterError },
+    MoveRefused {
+        group: GroupId,
+        error: ClusterError,
+        /// The replica that the move needed, if that is the reason.
+        replica: Option<RefusedReplica>,
+    },
     /// This node has accepted an administrator's request to take a resource or a whole group offline.
     TakenOffline {
         group: GroupId,

@@ -64,7 +64,8 @@ pub(crate) struct ConnectionsKeys<'a> {
     /// The driver, whose preset gives the defaults of the keys from `order` on.
     #[key(required)]
     client: Option<Driver>,
-    /// Whether the driver's option `MultiSubnetFailover` is set.
+    /// Whether the driver's option `MultiSubnetFailover` is set. With a named instance or a slow login, which
+    /// are not simulated, it does not help SqlClient.
     #[key(default = false)]
     multi_subnet_failover: Spanned<'a, bool>,
     /// The pause between an answer and the next request.

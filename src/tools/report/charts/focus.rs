@@ -110,7 +110,10 @@ impl Focus {
                 let (began, _) = period;
                 Some(whole_fault.filter(|focus| focus.shows(began.as_secs_f64())).unwrap_or(wait))
             }
-            (Subject::Failover | Subject::Convergence, _) => {
+            (Subject::Convergence, Some(period)) => {
+                Some(Focus::on_period(result, period, Subject::Convergence))
+            }
+            (Subject::Failover | Subject::Convergence, None) => {
                 worst_fault(result, &|metric| metric.name == headline.metric).map(on_fault)
             }
         }

@@ -91,6 +91,8 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
         Subject::Convergence if metric.is_lower_bound => {
             ("not reached".into(), Some(format!("by the end of the run ({longest})")))
         }
+        // The catch-up of a replica has a period of its own, which need not follow a fault.
+        Subject::Convergence if headline.period.is_some() => (longest, None),
         Subject::Convergence => (longest, Some("after the fault ended".into())),
         Subject::Failover if metric.n > 2 => (longest, Some(spread("failover"))),
         // Lost data has a value for each failover, and is no period of the run.

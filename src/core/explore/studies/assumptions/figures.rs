@@ -54,11 +54,28 @@ pub(super) fn changes(own: &RunResult, other: &RunResult) -> Vec<Change> {
     sorted_by_key(changes, |change| (change.kind(), Reverse(change.difference.after)))
 }
 
-/// Returns a clause for each main figure that is materially worse in the run `other`.
-pub(crate) fn worse_figures(own: &RunResult, other: &RunResult) -> Vec<String> {
-    let mut worse = changes(own, other);
-    worse.retain(|change| change.kind() == CaveatKind::WorseFigure);
-    worse.iter().map(Change::describe).collect()
+/// A main figure that is materially worse in another run.
+pub(crate) struct WorseFigure {
+    /// A clause with the figure's title and its value in that run.
+    pub clause: String,
+    /// Whether the harm lasts to the end of that run only.
+    pub has_become_endless: bool,
+}
+
+/// Returns the main figures that are materially worse in the run `other`.
+pub(crate) fn worse_figures(own: &RunResult, other: &RunResult) -> Vec<WorseFigure> {
+    let mut worse = Vec::new();
+    for change in changes(own, other) {
+        if let Subject::Metric(name) = &change.difference.subject
+            && change.difference.is_worse()
+        {
+            let is_endless =
+                |run: &RunResult| run.metric(name).is_some_and(|metric| metric.is_lower_bound);
+            let has_become_endless = is_endless(other) && !is_endless(own);
+            worse.push(WorseFigure { clause: change.describe(), has_become_endless });
+        }
+    }
+    worse
 }
 
 /// Marks the verdicts and metrics of `result` that the `tried` alternatives of `assumptions` change. Returns

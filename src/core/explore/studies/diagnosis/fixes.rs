@@ -460,28 +460,30 @@ impl<'a> Trials<'a> {
     }
 
     /// Returns the change by `overrides`, which has had `effect` in `attempt`, as a fix with its costs.
-    /// Returns `None` if the change makes a single failure fatal.
+    /// Returns `None` if the change does lasting harm, or makes a single failure fatal.
     fn offer(
         &mut self,
         overrides: Vec<String>,
         effect: String,
         attempt: Attempt,
     ) -> Result<Option<Fix>, TrialError> {
-        match self.safety.cost_of(&overrides)? {
-            Cost::Bearable(caveats) => {
-                let mut costs = self.safety.new_risks(&attempt.plan);
-                costs.extend(self.safety.worse_figures(&attempt.result));
-                costs.extend(self.safety.new_warnings(&attempt.plan));
-                costs.extend(self.safety.lost_margins(&attempt.plan));
-                costs.extend(caveats);
-                Ok(Some(Fix { overrides, effect, costs, attempt }))
-            }
-            Cost::Fatal(harm) => {
-                let change = overrides.join(" and ");
-                self.refusals.push(format!("{change} helps, but is not offered, because {harm}"));
-                Ok(None)
-            }
-        }
+        let harm = match self.safety.cost_in(&attempt.result) {
+            Cost::Fatal(harm) => harm,
+            Cost::Bearable(in_own_run) => match self.safety.cost_of(&overrides)? {
+                Cost::Fatal(harm) => harm,
+                Cost::Bearable(in_other_runs) => {
+                    let mut costs = self.safety.new_risks(&attempt.plan);
+                    costs.extend(in_own_run);
+                    costs.extend(self.safety.new_warnings(&attempt.plan));
+                    costs.extend(self.safety.lost_margins(&attempt.plan));
+                    costs.extend(in_other_runs);
+                    return Ok(Some(Fix { overrides, effect, costs, attempt }));
+                }
+            },
+        };
+        let change = overrides.join(" and ");
+        self.refusals.push(format!("{change} helps, but is not offered, because {harm}"));
+        Ok(None)
     }
 
     /// Runs the scenario with `overrides`, unless they are invalid, they take a safeguard away, or the

@@ -72,12 +72,17 @@ impl<'a> Safety<'a> {
         caveats
     }
 
-    /// Returns a caveat for each main figure that is worse in `changed`, the run with the change.
-    pub(super) fn worse_figures(&self, changed: &RunResult) -> Vec<Caveat> {
-        let clauses = worse_figures(self.diagnosis.result, changed).into_iter();
-        clauses
-            .map(|clause| caveat(CaveatKind::WorseFigure, format!("{clause} with this change")))
-            .collect()
+    /// Returns what a change does to the other main figures of `changed`, the run with that change.
+    pub(super) fn cost_in(&self, changed: &RunResult) -> Cost {
+        let mut caveats = Vec::new();
+        for figure in worse_figures(self.diagnosis.result, changed) {
+            if figure.has_become_endless {
+                return Cost::Fatal(format!("it does lasting harm: {}", figure.clause));
+            }
+            let text = format!("{} with this change", figure.clause);
+            caveats.push(caveat(CaveatKind::WorseFigure, text));
+        }
+        Cost::Bearable(caveats)
     }
 
     /// Returns a caveat for each warning that the loader has only for the plan `changed`.

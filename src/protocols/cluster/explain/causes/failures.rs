@@ -11,6 +11,7 @@ use crate::host::events::ClusterProtocolEvent::{ResourceError, ResourceRuns};
 use crate::host::resources::codes;
 use crate::keys::faults::Effect;
 use crate::keys::grammar::{GroupKeys, ResourceKeys};
+use crate::machines::availability::RefusedReplica;
 use crate::machines::config::ResourceKind;
 use crate::machines::io::{ClusterObservation, FailureReason, GiveUpReason, ResourceState};
 use crate::machines::profile::ClusterProfile;
@@ -250,7 +251,7 @@ impl Case<'_, '_> {
                 )
             }
             (_, Some(codes::SERVICE_NOT_ACTIVE)) => {
-                ("cluster.sql-server-down", "SQL Server is not running there".into())
+                ("cluster.application-failed", "SQL Server is not running there".into())
             }
             (_, Some(codes::GROUP_NOT_STARTED)) => {
                 ("cluster.application-failed", "the replica has `start_fails` (error 41131)".into())
@@ -369,13 +370,17 @@ impl Case<'_, '_> {
         let summary = self.describe_left_failed(decision, id, why) + ".";
         let period = self.plan.config.profile.retry_period;
         let retry = self.timer(ClusterProfile::RETRY_PERIOD, period, "1min");
-        self.report(
-            decision.node,
-            Timer,
-            "cluster.left-failed",
-            summary,
-            (!period.is_zero()).then_some(retry),
-        )
+        let suspect = (!period.is_zero()).then_some(retry);
+        let reported = self.report(decision.node, Timer, "cluster.left-failed", summary, suspect);
+        self.replica_passed_over(decision, why).or(reported)
+    }
+
+    /// Reports the replica that was not allowed to take over when `decision` was made, if there was one.
+    fn replica_passed_over(&mut self, decision: NodeEvent, why: GiveUpReason) -> Option<Reported> {
+        let GiveUpReason::NoOtherNode(Some(RefusedReplica { resource, node, why })) = why else {
+            return None;
+        };
+        self.at(decision.at, |case| case.refused_replica(decision.group?, resource, node, why))
     }
 
     /// Explains why a node stopped restarting the resource `id`.
@@ -405,11 +410,12 @@ impl Case<'_, '_> {
                     Some(self.parameter(ClusterProfile::RESOURCES_MAX, most, "65535")),
                 )
             }
-            GiveUpReason::NoOtherNode => ("cluster.no-other-node", "", None),
+            GiveUpReason::NoOtherNode(_) => ("cluster.no-other-node", "", None),
         };
         let summary = format!("{}{detail}.", self.describe_left_failed(event, id, why));
         self.report(node, Setting, code, summary, suspect);
-        if why == GiveUpReason::NoOtherNode {
+        self.replica_passed_over(event, why);
+        if why == GiveUpReason::NoOtherNode(None) {
             let mut others = self.plan.config.node_ids().filter(|&other| other != node);
             others.find_map(|other| self.cannot_take(group, other));
         }

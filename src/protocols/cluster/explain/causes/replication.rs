@@ -18,14 +18,8 @@ use winstorm_scenario::metrics::{CauseKind, CauseRole, CriticalPath};
 impl Case<'_, '_> {
     /// Explains the longest catch-up in `histories`.
     pub(super) fn slowest_catch_up(&mut self, histories: &[ReplicaHistory]) -> Option<Reported> {
-        let mut all = Vec::new();
-        for history in histories {
-            for (&node, secondary) in &history.secondaries {
-                all.extend(secondary.catch_ups.iter().map(|&catch_up| (history, node, catch_up)));
-            }
-        }
         let (history, node, CatchUp { from, until, is_complete }) =
-            all.into_iter().max_by_key(|(.., catch_up)| catch_up.length(self.now))?;
+            ReplicaHistory::longest_catch_up(histories, self.now)?;
         let until = until.unwrap_or(self.now);
         let secondary = &history.secondaries[&node];
 
@@ -91,7 +85,7 @@ impl Case<'_, '_> {
         let (history, promotion, loss) = all.into_iter().max_by_key(|(.., loss)| loss.length)?;
         let (&Promotion { at, node, .. }, former) = (promotion, loss.confirmed_by?);
         let summary = format!(
-            "{} made {} the primary of {} at {at}, which lost {} of the writes that {} confirmed.",
+            "{} made {} the primary of {} at {at}, which lost {} of confirmed writes, the last of them from {}.",
             if promotion.is_forced { "A forced failover" } else { "The cluster" },
             self.name(node),
             self.resource_name(history.id),
@@ -126,13 +120,15 @@ impl Case<'_, '_> {
                          they are sent.",
                         self.name(node)
                     );
-                    self.report(
-                        node,
-                        CauseKind::Setting,
-                        "cluster.asynchronous-commit",
-                        summary,
-                        [],
+                    let key = format!("replica.{}.availability_mode", quoted_key(self.name(node)));
+                    let mode = self.resource_key(
+                        history.id,
+                        &key,
+                        "asynchronous-commit",
+                        "synchronous-commit",
                     );
+                    let code = "cluster.asynchronous-commit";
+                    self.report(node, CauseKind::Setting, code, summary, mode);
                 }
                 if loss.length > TICK {
                     let end = behind.first().map_or(at, |change| change.at);

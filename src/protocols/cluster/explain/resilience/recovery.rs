@@ -5,9 +5,11 @@ use crate::explain::topology::reference;
 use crate::host::admin::ClusterWorld;
 use crate::host::current::{client_state, service};
 use crate::host::site::ClusterSite;
+use crate::host::sql_server::sql_server;
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt, group_key};
 use crate::machines::config::{QuorumKind, ResourceConfig};
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
+use std::cmp::Reverse;
 use winstorm_base::{SimDuration, SortedSet, sort_by_key};
 use winstorm_language::document::quoted;
 use winstorm_scenario::metrics::ClusteredService;
@@ -105,7 +107,8 @@ impl Situation<'_> {
         let has_failed = |node| self.down.iter().any(|&group| self.site.owner(group) == Some(node));
         sort_by_key(&mut usable, |&node| {
             let loses_data = self.down.iter().any(|&group| self.loses_data(group, node));
-            (!self.is_member(node), loses_data, has_failed(node))
+            let log = loses_data.then(|| Reverse(self.log_length(node)));
+            (!self.is_member(node), loses_data, log, has_failed(node))
         });
 
         let mut procedures = Vec::new();
@@ -191,6 +194,13 @@ impl Situation<'_> {
         let own = service(self.cluster.host(node), self.world);
         let replicas = own.and_then(|service| service.resource(id)?.availability_group());
         !replicas.is_some_and(|replicas| replicas.record.synchronized.contains(node))
+    }
+
+    /// Returns the length of the logs that the replicas on `node` have of the groups that are down.
+    fn log_length(&self, node: NodeId) -> SimDuration {
+        let server = sql_server(self.world.host(self.cluster.host(node)));
+        let logs = self.down.iter().filter_map(|&group| server?.log(self.replicas(group)?));
+        SimDuration(logs.map(|log| log.end.nanos()).sum())
     }
 
     /// Returns the availability group in `group`, if it has one.

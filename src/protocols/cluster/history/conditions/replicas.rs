@@ -82,9 +82,11 @@ pub(crate) fn state_of(
     site: &ClusterSite,
     world: &World,
 ) -> ReplicaState {
-    let owner = owner_host_of(id, site, world).map(|host| world.host(host));
-    let awake = owner.filter(|host| host.state() != HostState::Paused);
-    awake
-        .and_then(|host| Some(sql_server(host)?.primary(id)?.state_of(node)))
-        .unwrap_or(ReplicaState::Resolving)
+    let seen_from = |host| {
+        let host = Some(world.host(host)).filter(|host| host.state() != HostState::Paused)?;
+        Some(sql_server(host)?.primary(id)?.state_of(node))
+    };
+    // During a split brain, each of two primaries knows itself best.
+    let own = site.host(node).and_then(seen_from);
+    own.or_else(|| seen_from(owner_host_of(id, site, world)?)).unwrap_or(ReplicaState::Resolving)
 }

@@ -3,8 +3,8 @@
 use super::{ReplicaHistory, SecondaryHistory, describe_rate};
 use crate::history::catalogue::{CATCH_UP_TIME, LOST_DATA};
 use crate::history::metrics::Measurement;
-use crate::history::{GroupHistory, Readiness};
-use crate::machines::availability::{SessionStage, TICK};
+use crate::history::{GroupHistory, Readiness, describe_refusal};
+use crate::machines::availability::{RefusedReplica, ReplicaRefusal, SessionStage, TICK};
 use crate::machines::wire::NodeId;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
@@ -14,6 +14,9 @@ use winstorm_scenario::metrics::{Heading, Headline, Readings, Subject};
 
 /// The most steps by which a chart draws the change between two samples of a lag.
 const SLOPE_STEPS_MAX: u64 = 200;
+
+/// The time for which a lag must have stayed the same to show that it is not going to shrink.
+const STEADY_LAG_MIN: SimDuration = SimDuration::from_mins(1);
 
 impl Measurement<'_> {
     /// Returns the sum of what the failovers of `group` have lost, if it has an availability group.
@@ -26,13 +29,10 @@ impl Measurement<'_> {
         self.observed.replicas[usize::from(group.id.0)].iter().map(total).max()
     }
 
-    /// Adds the figures of all availability groups, and proposes the largest loss as a headline.
+    /// Adds the figures of all availability groups, and proposes the largest of each as a headline.
     pub(in crate::history) fn replication(&self, out: &mut Readings) {
-        let scenario = self.view.plan;
-        let subnets = scenario.subnets.iter().map(|subnet| &subnet.medium);
-        let mut media = subnets.chain(scenario.links.iter().map(|link| &link.medium));
-        let is_limited = media.any(|medium| medium.bandwidth_bits_per_s.is_some());
-        let (mut largest_loss, mut headline) = (0.0, None);
+        let (mut largest_loss, mut loss_headline) = (0.0, None);
+        let (mut longest_catch_up, mut catch_up_headline) = (0.0, None);
         for (group, histories) in self.observed.groups.iter().zip(&self.observed.replicas) {
             if histories.is_empty() {
                 continue;
@@ -46,10 +46,21 @@ impl Measurement<'_> {
             let lost = LOST_DATA.summarize(&parts, &losses);
             if let Some(metric) = lost.as_ref().filter(|metric| metric.max > largest_loss) {
                 largest_loss = metric.max;
-                headline = Some(Headline::new(Subject::Availability, metric.name.clone()));
+                loss_headline = Some(Headline::new(Subject::Availability, metric.name.clone()));
             }
-            out.under(Heading::FAILOVER)
-                .extend(CATCH_UP_TIME.summarize(&parts, &catch_ups).into_iter().chain(lost));
+            let catch_up = CATCH_UP_TIME.summarize(&parts, &catch_ups);
+            // Without a limit on the way, the figure is little more than `synchronizes_in`.
+            if let Some(metric) = catch_up.as_ref().filter(|metric| metric.max > longest_catch_up)
+                && histories.iter().any(ReplicaHistory::has_met_bottleneck)
+            {
+                longest_catch_up = metric.max;
+                let longest = ReplicaHistory::longest_catch_up(histories, self.end);
+                catch_up_headline = Some(Headline {
+                    period: longest.map(|(.., catch_up)| (catch_up.from, catch_up.until)),
+                    ..Headline::new(Subject::Convergence, metric.name.clone())
+                });
+            }
+            out.under(Heading::FAILOVER).extend(catch_up.into_iter().chain(lost));
 
             if self.downtime_of(group).first_served().is_some() {
                 out.examined(&LOST_DATA, &parts);
@@ -60,14 +71,29 @@ impl Measurement<'_> {
                     out.examined(&CATCH_UP_TIME, &parts);
                 }
             }
-            if is_limited && histories.iter().any(|history| history.write_rate == 0) {
+            if let Some(caveat) = self.bandwidth_caveat(histories) {
                 for metric in [&CATCH_UP_TIME, &LOST_DATA] {
-                    out.metric_caveats
-                        .insert(metric.named(&parts), "approximate without `write_rate`".into());
+                    out.metric_caveats.insert(metric.named(&parts), caveat.into());
                 }
             }
         }
-        out.headlines.extend(headline);
+        out.headlines.extend(loss_headline.into_iter().chain(catch_up_headline));
+    }
+
+    /// Returns the reason why a limited bandwidth may have the wrong effect on the figures of `histories`.
+    fn bandwidth_caveat(&self, histories: &[ReplicaHistory]) -> Option<&'static str> {
+        let scenario = self.view.plan;
+        let subnets = scenario.subnets.iter().map(|subnet| &subnet.medium);
+        let mut media = subnets.chain(scenario.links.iter().map(|link| &link.medium));
+        if media.clone().all(|medium| medium.bandwidth_bits_per_s.is_none()) {
+            return None;
+        }
+        if histories.iter().any(|history| history.write_rate == 0) {
+            return Some("approximate without `write_rate`");
+        }
+        // The next batch waits for the reply to the last, and so misses a tick.
+        let is_slow = media.any(|medium| medium.delay.1 * 2 >= TICK);
+        is_slow.then_some("too high if a round trip takes over 1 s")
     }
 
     /// Returns a sentence for each reason why `group` may lose more than [`Measurement::lost_data`].
@@ -76,7 +102,9 @@ impl Measurement<'_> {
         for history in &self.observed.replicas[usize::from(group.id.0)] {
             let mut promotions = history.promotions.iter();
             if promotions.any(|own| history.loss(own, self.plan, self.view.world).may_grow) {
-                sentences.push("More data is lost for as long as the former primary runs.".into());
+                let text =
+                    "The lost data is a lower bound: it grows while the former primary runs.";
+                sentences.push(text.into());
             }
             for &node in history.secondaries.keys() {
                 if let Some(overload) = overload(history, node) {
@@ -90,7 +118,7 @@ impl Measurement<'_> {
         sentences
     }
 
-    /// Returns clauses about the secondaries that are not on their way to catch up.
+    /// Returns clauses about a refused move, and about the secondaries that are not catching up.
     pub(in crate::history) fn replica_warnings(&self) -> Vec<String> {
         let mut groups = SortedMap::<_, Vec<&str>>::new();
         for history in self.observed.replicas.iter().flatten() {
@@ -110,12 +138,26 @@ impl Measurement<'_> {
                 }
             }
         }
-        let mut clauses = Vec::new();
+        let mut clauses = Vec::from_iter(self.refused_move());
         for ((node, trouble), names) in groups {
             let host = self.view.plan.name_of(self.plan.host(node));
             clauses.push(format!("the replica of {} on {host} {trouble}", abbreviate_list(names)));
         }
         clauses
+    }
+
+    fn refused_move(&self) -> Option<String> {
+        let (at, RefusedReplica { resource, node, why }) = self.observed.refused_move?;
+        let host = |node| self.view.plan.name_of(self.plan.host(node)).to_string();
+        let reason = match why {
+            // An administrator may move a group to a replica with manual failover.
+            ReplicaRefusal::Manual { is_asynchronous: false, .. } => {
+                "that replica was not synchronized".into()
+            }
+            _ => describe_refusal(why, &host),
+        };
+        let name = &self.plan.config.resources.get(usize::from(resource.0))?.name;
+        Some(format!("the move of {name} to {} at {at} was refused: {reason}", host(node)))
     }
 
     /// Adds the catch-up times of `history` to `times`, and a line for each replica that has been behind.
@@ -176,12 +218,11 @@ fn overload(history: &ReplicaHistory, node: NodeId) -> Option<String> {
         ));
     }
     // The lag at the end of an earlier session may be due to the fault that ended it.
-    let is_falling_behind = index + 1 == stages.len()
-        && matches!(lags[..], [.., (_, before), (_, now)] if now > before + TICK);
-    is_falling_behind.then(|| {
-        format!(
-            "is falling further behind, because it gets less bandwidth than `write_rate` ({rate})"
-        )
+    let [.., (since, before), (until, now)] = lags[..] else { return None };
+    let is_steady = until.since(since) >= STEADY_LAG_MIN && now + TICK * 2 >= before;
+    let is_stuck = index + 1 == stages.len() && (now > before + TICK || is_steady);
+    is_stuck.then(|| {
+        format!("is not catching up, because it gets no more bandwidth than `write_rate` ({rate})")
     })
 }
 

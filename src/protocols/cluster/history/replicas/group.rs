@@ -3,7 +3,7 @@
 //! A promotion cuts every earlier fork at the position up to which the new primary has it. The loss is the
 //! confirmed part beyond the cut, and so it grows for as long as a deposed primary confirms writes.
 
-use super::secondary::{Bottleneck, SecondaryHistory, SessionChange};
+use super::secondary::{Bottleneck, CatchUp, SecondaryHistory, SessionChange};
 use crate::history::inspector::{Checks, ClusterInspector, ClusterStateView, Findings};
 use crate::history::invariants::Invariants;
 use crate::host::current::resource;
@@ -58,6 +58,8 @@ pub(crate) struct Loss {
 struct ForkHistory {
     /// The end of the confirmed writes, once the primary has ended.
     confirmed: Option<LogPosition>,
+    /// The same for a replica with asynchronous commit. See [`ReplicaEvent::Demoted`].
+    written: Option<LogPosition>,
     /// The position from which promotions have discarded the fork.
     cut_at: LogPosition,
     /// The reason that a second cluster may never have heard of the fork.
@@ -97,8 +99,11 @@ impl ReplicaHistory {
     pub(crate) fn loss(&self, promotion: &Promotion, plan: &ClusterPlan, world: &World) -> Loss {
         let mut loss = Loss::default();
         for cut in &promotion.cuts {
-            let confirmed = self.forks[&cut.fork].confirmed;
-            let length = cut.length(confirmed, self.id, plan, world);
+            let ForkHistory { confirmed, written, .. } = self.forks[&cut.fork];
+            let pair = NodeSet::from_iter([promotion.node, cut.fork.node]);
+            let is_asynchronous = promotion.is_forced && !promotion.synchronous.is_superset(pair);
+            let end = if is_asynchronous { written } else { confirmed };
+            let length = cut.length(end, self.id, plan, world);
             if !length.is_zero() {
                 loss.length += length;
                 loss.confirmed_by = Some(cut.fork.node);
@@ -106,6 +111,26 @@ impl ReplicaHistory {
             }
         }
         loss
+    }
+
+    /// Returns the longest catch-up in `histories` by the time `now`, with its group and its node.
+    pub(crate) fn longest_catch_up(
+        histories: &[ReplicaHistory],
+        now: SimTime,
+    ) -> Option<(&ReplicaHistory, NodeId, CatchUp)> {
+        let mut all = Vec::new();
+        for history in histories {
+            for (&node, secondary) in &history.secondaries {
+                all.extend(secondary.catch_ups.iter().map(|&catch_up| (history, node, catch_up)));
+            }
+        }
+        all.into_iter().max_by_key(|(.., catch_up)| catch_up.length(now))
+    }
+
+    /// Returns `true` if the bandwidth of a link or subnet has ever limited a replica.
+    pub(super) fn has_met_bottleneck(&self) -> bool {
+        let mut changes = self.secondaries.values().flat_map(|secondary| &secondary.stages);
+        changes.any(|change| change.bottleneck.is_some())
     }
 
     /// Records an event of the primary on `primary`.
@@ -122,9 +147,9 @@ impl ReplicaHistory {
                 self.promote(primary, is_forced, invariants, now);
                 self.check(now, out);
             }
-            ReplicaEvent::Demoted { fork, confirmed } => {
+            ReplicaEvent::Demoted { fork, confirmed, written } => {
                 if let Some(history) = self.forks.get_mut(&fork) {
-                    history.confirmed = Some(confirmed);
+                    (history.confirmed, history.written) = (Some(confirmed), Some(written));
                 }
                 if self.primary == Some(primary) {
                     self.end_sessions(now);
@@ -229,7 +254,9 @@ impl ReplicaHistory {
             }
         }
         let excuse = invariants.other_history(now.plan.config.node_ids().collect());
-        self.forks.insert(fork, ForkHistory { confirmed: None, cut_at: LogPosition::MAX, excuse });
+        let history =
+            ForkHistory { confirmed: None, written: None, cut_at: LogPosition::MAX, excuse };
+        self.forks.insert(fork, history);
 
         let settings =
             resource(self.id, now.site, now.world).and_then(|own| own.availability_group());

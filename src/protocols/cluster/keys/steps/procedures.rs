@@ -185,7 +185,9 @@ fn set_replica(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Step> {
     }
     let mut modes =
         Vec::from_iter(keys.availability_mode.map(|mode| keyword_of(mode).replace('-', " ")));
-    modes.extend(keys.failover_mode.value.map(|mode| format!("{} failover", keyword_of(mode))));
+    let implied = (is_synchronous == Some(false)).then_some(FailoverMode::Manual);
+    let failover_mode = keys.failover_mode.value.or(implied);
+    modes.extend(failover_mode.map(|mode| format!("{} failover", keyword_of(mode))));
     let what = format!("the replica of {group} on {host} gets {}", modes.join(" and "));
     let control = Control::Configure(DbRequest::SetReplica {
         resource: id,

@@ -71,8 +71,10 @@ pub enum ReplicaEvent {
     /// The cluster has recorded the replica as the primary, whose log goes on with a new fork. `is_forced`
     /// tells whether an administrator has allowed the loss of data.
     Promoted { is_forced: bool },
-    /// The primary that wrote `fork` has ended, after it had confirmed the writes up to `confirmed`.
-    Demoted { fork: Fork, confirmed: LogPosition },
+    /// The primary that wrote `fork` has ended, after it had confirmed the writes up to `confirmed`. A real
+    /// one does not wait for a tick, so it would have confirmed those up to `written`, and its synchronized
+    /// secondaries would have them.
+    Demoted { fork: Fork, confirmed: LogPosition, written: LogPosition },
     /// The secondary on `node` has a new state.
     State { node: NodeId, state: ReplicaState },
     /// The session with the secondary on `node` has reached another stage. `lag` is the length of the log

@@ -19,7 +19,7 @@ pub(crate) use primary::{Context, Primary, TICK};
 pub(crate) use server::SqlServer;
 
 use super::profile::ClusterProfile;
-use super::wire::{NodeId, NodeSet};
+use super::wire::{NodeId, NodeSet, ResourceId};
 use winstorm_base::SimDuration;
 
 /// The private properties of an availability group resource.
@@ -93,6 +93,17 @@ pub enum ReplicaRefusal {
     },
 }
 
+/// A replica that was not allowed to become the primary.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub struct RefusedReplica {
+    /// The availability group.
+    pub resource: ResourceId,
+    /// The node of the replica.
+    pub node: NodeId,
+    /// The reason for the refusal.
+    pub why: ReplicaRefusal,
+}
+
 impl ReplicaRecord {
     pub(crate) fn is_forced_onto(&self, node: NodeId) -> bool {
         self.allows_data_loss && self.failover_target == Some(node)
@@ -151,9 +162,10 @@ impl AvailabilityGroup {
         let may_lose_data = !synchronized.contains(candidate);
         // Automatic failover needs that mode on both replicas.
         let is_automatic = candidate != primary && failover_target != Some(candidate);
-        for node in [candidate, primary] {
-            if is_automatic && !self.automatic.contains(node) {
-                let is_asynchronous = !self.synchronous.contains(node);
+        // Asynchronous commit is named first, because it rules out a manual failover too.
+        for (replicas, is_asynchronous) in [(self.synchronous, true), (self.automatic, false)] {
+            let lacking = [candidate, primary].into_iter().find(|&node| !replicas.contains(node));
+            if is_automatic && let Some(node) = lacking {
                 return Some(ReplicaRefusal::Manual { node, is_asynchronous, may_lose_data });
             }
         }

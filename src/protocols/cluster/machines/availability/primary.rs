@@ -204,7 +204,8 @@ impl Primary {
     /// Appends the writes up to now to the log, and confirms those that need not wait.
     pub(super) fn write(&mut self, cx: &mut Context<'_>) {
         let Phase::Serving(_) = self.phase else { return };
-        if self.has_writers {
+        // Writers whose commits wait add nothing, so a synchronized secondary never falls behind.
+        if self.has_writers && self.waiting_since.is_none() {
             // A longer gap is a pause or a hang, in which nothing is written.
             self.log.end += cx.now.since(self.written_until).min(TICK);
         }
@@ -232,7 +233,9 @@ impl Primary {
             self.write(cx);
         }
         if self.phase != Phase::Proposed {
-            self.observe(ReplicaEvent::Demoted { fork: self.fork, confirmed: self.confirmed }, cx);
+            let written = if self.is_stalled { self.confirmed } else { self.log.end };
+            let (fork, confirmed) = (self.fork, self.confirmed);
+            self.observe(ReplicaEvent::Demoted { fork, confirmed, written }, cx);
         }
         self.log
     }
@@ -280,20 +283,24 @@ impl Primary {
             return Some(ReplicaRequest::Append(self.log.end));
         }
         session.in_flight = Some(SessionStage::CatchingUp);
-        let sent = SimDuration(scale(backlog.nanos(), granted, bits));
-        // Commits go on waiting for a secondary that keeps up with the writers.
-        session.is_synchronized &= sent >= TICK;
-        Some(ReplicaRequest::Append(hardened + sent))
+        session.is_synchronized = false;
+        Some(ReplicaRequest::Append(hardened + SimDuration(scale(backlog.nanos(), granted, bits))))
     }
 
-    pub(super) fn on_reply(&mut self, peer: NodeId, reply: ReplicaReply, cx: &mut Context<'_>) {
+    /// Handles the reply of the secondary on `peer`. Returns `true` if it has opened the session.
+    pub(super) fn on_reply(
+        &mut self,
+        peer: NodeId,
+        reply: ReplicaReply,
+        cx: &mut Context<'_>,
+    ) -> bool {
         let may_join = self.may_synchronize(peer);
         let Some(session) = self.sessions.iter_mut().find(|session| session.node == peer) else {
-            return;
+            return false;
         };
         // The reply may be meant for an earlier primary, or for a session that has ended since.
-        let Some(stage) = session.in_flight.take() else { return };
-        let was_synchronized = session.is_synchronized;
+        let Some(stage) = session.in_flight.take() else { return false };
+        let (was_synchronized, was_open) = (session.is_synchronized, session.is_open);
         match reply {
             ReplicaReply::Refused => session.disconnect(Disconnection::NoMember),
             ReplicaReply::Recovering => {
@@ -307,11 +314,13 @@ impl Primary {
                     may_join && stage == SessionStage::CaughtUp && end >= self.confirmed;
             }
         }
+        let has_opened = session.is_open && !was_open;
         if session.stage == session.reported_stage && session.is_synchronized == was_synchronized {
             self.confirm(cx);
         } else {
             self.review(cx);
         }
+        has_opened
     }
 
     /// Handles the end of the connection to `peer`.

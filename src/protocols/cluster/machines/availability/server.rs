@@ -173,10 +173,15 @@ impl SqlServer {
         cx: &mut Context<'_>,
     ) {
         self.links.insert(peer, Link::Idle);
+        let mut has_opened = false;
         for (resource, reply) in replies {
             if let Some(primary) = self.primaries.get_mut(&resource) {
-                primary.on_reply(peer, reply, cx);
+                has_opened |= primary.on_reply(peer, reply, cx);
             }
+        }
+        // Waiting for the next tick would waste a second of the link, which is many seconds of a slow log.
+        if has_opened {
+            self.send(peer, cx);
         }
     }
 

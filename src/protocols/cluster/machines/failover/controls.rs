@@ -10,8 +10,8 @@ use crate::machines::context::{Context, Notice, Proposer};
 use crate::machines::database::set_value;
 use crate::machines::io::{ClusterObservation, Control, FailureReason, MoveReason, ResourceState};
 use crate::machines::wire::{
-    ClusterError, DbChange, DbData, FailoverMessage, GroupId, NodeId, OwnerRequest, OwnerTask,
-    ResourceId, RpcKind, Update, errors,
+    ClusterError, DbChange, DbData, FailoverMessage, GroupId, NodeId, NodeSet, OwnerRequest,
+    OwnerTask, ResourceId, RpcKind, Update, errors,
 };
 use winstorm_base::SortedSet;
 use winstorm_registry::KeyPath;
@@ -84,7 +84,11 @@ impl Failover {
                     Err(error)
                         if matches!(what.task, OwnerTask::MoveGroup | OwnerTask::ForceFailover) =>
                     {
-                        cx.observe(ClusterObservation::MoveRefused { group, error });
+                        let targets = what.to.map_or(self.members.except(cx.me), NodeSet::only);
+                        let replica = self.refused_replica(group, targets).filter(|_| {
+                            error == errors::CANT_HOST && what.task == OwnerTask::MoveGroup
+                        });
+                        cx.observe(ClusterObservation::MoveRefused { group, error, replica });
                         origin.answer(Err(error), cx);
                     }
                     outcome => origin.answer(outcome.map(drop), cx),

@@ -142,7 +142,7 @@ impl Failover {
         let group_id = self.resources[&id].config.group;
         let now = cx.now.time;
         let Some(group) = self.groups.get_mut(&group_id) else {
-            return self.give_up(id, GiveUpReason::NoOtherNode, cx);
+            return self.give_up(id, GiveUpReason::NoOtherNode(None), cx);
         };
         let period = group.config.failover_period;
         let counted = count_recent(&mut group.failovers, period, now);
@@ -167,7 +167,8 @@ impl Failover {
         }
         if steady {
             let failovers = |allowed| GiveUpReason::Failovers { allowed, within: period };
-            self.give_up(id, used_up.map_or(GiveUpReason::NoOtherNode, failovers), cx);
+            let refused = self.refused_replica(group_id, self.members.except(cx.me));
+            self.give_up(id, used_up.map_or(GiveUpReason::NoOtherNode(refused), failovers), cx);
         } else {
             // The group is already moving to another node.
             self.retry_later(id, cx);

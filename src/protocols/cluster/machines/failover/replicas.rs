@@ -5,10 +5,11 @@
 
 use super::group::{Activity, Group};
 use super::{Failover, Purpose, Requester};
+use crate::machines::availability::RefusedReplica;
 use crate::machines::context::Context;
 use crate::machines::database::set_failover_target;
 use crate::machines::io::{Control, MoveReason};
-use crate::machines::wire::{GroupId, NodeId, Update};
+use crate::machines::wire::{GroupId, NodeId, NodeSet, Update};
 
 impl Failover {
     /// Returns the latest primary of the availability group in `group`, if there is one.
@@ -17,6 +18,18 @@ impl Failover {
             .resources
             .iter()
             .find_map(|id| self.resources[id].config.availability_group()?.record.primary)
+    }
+
+    /// Returns the first replica of `group` on one of `nodes` to which the cluster may not fail over.
+    pub(super) fn refused_replica(&self, group: GroupId, nodes: NodeSet) -> Option<RefusedReplica> {
+        for &resource in &self.groups.get(&group)?.resources {
+            for node in nodes.iter() {
+                if let Some(why) = self.resources[&resource].config.replica_refusal(node) {
+                    return Some(RefusedReplica { resource, node, why });
+                }
+            }
+        }
+        None
     }
 
     /// Proposes the target of `control`, if that is a move which only an administrator may make. Returns

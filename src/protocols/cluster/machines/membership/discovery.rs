@@ -168,6 +168,10 @@ impl Membership {
             return self.refuse(header, errors::NODE_NOT_FOUND, cx);
         }
         self.detect_restart(header, cx);
+        // A node that joins gives up its forced quorum, so it must not hear of a view that may never get any.
+        if seeker.is_forced && cx.is_forming && self.quorum.switches.force_quorum.is_none() {
+            return;
+        }
         let tag = self.quorum.record.tag;
         if self.is_settled() && seeker.tag.is_newer_than(tag) {
             return self.halt(HaltReason::NewerDatabase, cx);
