@@ -248,7 +248,11 @@ fn an_earlier_fault_that_keeps_a_group_offline_shares_the_outage() {
 
 #[test]
 fn a_restore_excuses_what_follows_from_each_change_of_history() {
-    for name in ["restored-node-takes-newer-database", "all-nodes-restored"] {
+    for name in [
+        "restored-node-takes-newer-database",
+        "all-nodes-restored",
+        "witness-keeps-abandoned-history",
+    ] {
         let case = Case::run_in("tests/protocols/cluster/data", name, &["expect=[]"]);
         for violation in case.result.expectations.iter().filter_map(|own| own.violation.as_ref()) {
             assert!(violation.excuse.is_some(), "{name}: {violation:?}");

@@ -131,6 +131,15 @@ fn the_fault_that_began_a_failover_is_told_from_the_one_that_made_it_last() {
 }
 
 #[test]
+fn a_fault_without_any_effect_begins_no_disagreement() {
+    let rest = "
+        step = [{ at = '6min', shut_down = 'wa' }, { at = '7min', boot = 'wa' }]
+        fault = [{ label = 'slow', at = '370s', lasts = '20s', slow_disk = { on = 'wa', factor = 10 } }]";
+    let findings = explain(&format!("{PARTNERS}{rest}"), "fault.slow.convergence_time");
+    assert_eq!(trigger(&findings), None);
+}
+
+#[test]
 fn a_failover_that_has_not_ended_is_a_lower_bound() {
     let rest = "
         step = [{ at = '61min', lookup = { on = 'pc', name = 'wb' } }]

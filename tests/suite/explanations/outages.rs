@@ -415,6 +415,40 @@ fn a_move_that_begins_during_an_outage_is_named() {
     assert_contains(why.summary("cluster.moved"), &["its cluster service is stopping"]);
 }
 
+/// Explains the downtime of the group of the scenario `majority`, after `overrides` have changed it.
+fn why_with(overrides: &[&str]) -> Why {
+    let mut options = Vec::from_iter(overrides.iter().flat_map(|&text| ["--set", text]));
+    options.extend(["--metric", "cluster.app.downtime"]);
+    why("majority", &options)
+}
+
+#[test]
+fn a_move_that_only_changes_its_destination_is_named_once() {
+    let why = why_with(&[
+        "cluster.mars.quorum=q",
+        "cluster.mars.disk.q.letter=Q",
+        "host.node-*.service.App.stops_in=12s",
+        "cluster.mars.group.app.resource.app={ type = 'generic-service', service = 'App' }",
+        "cluster.mars.group.app.starts_on=node-2",
+        "step=[{ at = '300s', stop_cluster_service = 'node-2' }, { at = '301s', shut_down = 'node-1' }]",
+    ]);
+    assert_eq!(why.codes().iter().filter(|&&code| code == "cluster.moved").count(), 1);
+}
+
+#[test]
+fn a_step_that_cancels_the_restart_of_halted_services_is_named_instead_of_their_partition() {
+    let why = why_with(&[
+        "host.node-*.profile=w2022",
+        "cluster.mars.quorum=node-majority",
+        "cluster.mars.group.app.starts_on=node-1",
+        "fault=[{ label = 'cut', at = '300s', lasts = '2min', partition = ['node-2', 'node-{1,3}'] }, \
+         { at = '300s', lasts = '20s', power_cut = 'node-1' }]",
+        "step=[{ at = '340s', stop_cluster_service = ['node-2', 'node-3'] }]",
+    ]);
+    assert_contains(why.summary("cluster.service-stopped"), &["A step stopped"]);
+    assert!(!why.codes().contains(&"network.partition"), "{:?}", why.codes());
+}
+
 /// Explains the downtime of a group that runs on node-2 of a majority node set until `faults` and `steps`.
 fn why_in_majority(faults: &str, steps: &str) -> Why {
     let placement = "{ at = '2min', move_group = { group = 'app', to = 'node-2' } }";

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use winstorm_base::{RngFactory, RngStream, SimDuration};
 use winstorm_explore::{Diagnosis, MetricDiagnosis, RunOptions, TrialRunner};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::{Cause, CriticalPath, RunResult, Wait};
+use winstorm_scenario::metrics::{Cause, CriticalPath, Metric, RunResult, Wait};
 
 const SCENARIOS: u64 = 40;
 /// The greatest share of the time that may lack a reason, and of the figures that name no fault although
@@ -141,7 +141,7 @@ fn check(number: u64) -> Result<Option<Explained>, String> {
     }
 
     let remaining = |skipped| {
-        remainder(path, &figure, &run_plan(&plan, RunOptions { skipped, ..RunOptions::default() }))
+        remainder(path, metric, &run_plan(&plan, RunOptions { skipped, ..RunOptions::default() }))
     };
     let is_cured = |named: &[usize]| !named.is_empty() && remaining(named.to_vec()) < path.length();
     let mut named = named_faults(&findings.causes, &result);
@@ -180,8 +180,9 @@ fn named_faults(causes: &[Cause], result: &RunResult) -> Vec<usize> {
     (0..result.faults.len()).filter(is_named).collect()
 }
 
-/// Returns how much of `path`, which explains `figure`, remains at most in the run `other`.
-fn remainder(path: &CriticalPath, figure: &str, other: &RunResult) -> SimDuration {
+/// Returns how much of `path`, which explains `own`, remains at most in the run `other`.
+fn remainder(path: &CriticalPath, own: &Metric, other: &RunResult) -> SimDuration {
+    let figure = own.name.as_str();
     let Some(metric) = other.metric(figure) else { return SimDuration::ZERO };
     let greatest = SimDuration((metric.max * 1e9) as u64) + SimDuration::from_micros(2);
     // Another fault may cause a failover of the same length at another time.
@@ -192,8 +193,11 @@ fn remainder(path: &CriticalPath, figure: &str, other: &RunResult) -> SimDuratio
     {
         return SimDuration::ZERO;
     }
-    let is_no_downtime = figure.starts_with("connections.") || figure.ends_with(".catch_up_time");
-    if other.services.is_empty() || is_no_downtime {
+    // A result does not say when its catch-ups were, and most are equally long.
+    if figure.ends_with(".catch_up_time") {
+        return if metric.n < own.n { SimDuration::ZERO } else { greatest };
+    }
+    if other.services.is_empty() || figure.starts_with("connections.") {
         return greatest;
     }
     // Other faults may cause a longer outage at another time.

@@ -62,8 +62,8 @@ pub(crate) fn brief(metric: &Metric) -> String {
     if min == value(metric.max, &metric.unit) {
         format!("{max} ({} times)", grouped(metric.n))
     } else if metric.n == 2 && metric.is_lower_bound {
-        // Either value may be the unfinished one.
-        format!("at least {min} and {max}")
+        // Either value may be the unfinished one, so the smaller says little.
+        format!("{max} (the greater of 2)")
     } else if metric.n == 2 {
         format!("{min} and {max}")
     } else {

@@ -291,16 +291,22 @@ impl Case<'_, '_> {
     /// Reports the moves that began after `outage` did, for reasons of their own, unless a standstill
     /// follows.
     fn later_moves(&mut self, outage: &Outage, parts: &[(Part, Wait)]) {
+        use MoveReason::{Drained, Failback, NodeStopping, Requested};
         let during = self.history.until(outage.until.unwrap_or(self.now)).since(outage.from);
-        for event in
-            during.filter(|event| event.group == Some(outage.group) && event.at > outage.from)
-        {
+        let mut previous = None;
+        for event in during.filter(|event| event.group == Some(outage.group)) {
             let Some(ClusterObservation::GroupLeaving { why, .. }) = event.kind.observed() else {
                 continue;
             };
+            // A move that only gets another destination goes on where it was.
+            if previous.replace((event.node, why)) == Some((event.node, why))
+                || event.at == outage.from
+            {
+                continue;
+            }
             let mut later = parts.iter().filter(|(part, _)| event.at < part.period.end);
             let mut owners = self.observed.group(outage.group).owners.iter();
-            if matches!(why, MoveReason::Requested | MoveReason::Drained | MoveReason::NodeStopping)
+            if matches!(why, Requested | Drained | NodeStopping | Failback)
                 && let Some(next) = owners.find(|owner| event.at < owner.since)
                 && later.clone().next().is_some()
                 && !later.any(|(part, _)| part.is_standstill())

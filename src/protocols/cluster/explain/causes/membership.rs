@@ -122,7 +122,8 @@ impl Case<'_, '_> {
             // A peer that has halted may have done so because of the same fault.
             let is_running = self
                 .last_start_or_stop(peer, until)
-                .is_some_and(|event| !event.is_departure() || event.is_halt());
+                .is_some_and(|event| !event.is_departure() || event.is_halt())
+                && self.stop_request(peer, until).is_none();
             let questions = self.heartbeats_to(node, peer, until);
             // One working route is enough for heartbeats.
             if is_running && questions.iter().all(|question| self.inquiry.has_cause(question)) {

@@ -368,7 +368,10 @@ impl Case<'_, '_> {
             return self.lost_replicas(node, at, &halted);
         }
         let since = SimTime(at.0.saturating_sub(BEFORE_HALT.0));
-        let outcome = format!("halted its cluster service at {at}");
+        let mut outcome = format!("halted its cluster service at {at}");
+        if why == HaltReason::LostArbitration {
+            outcome += ", because it lost the quorum arbitration";
+        }
         if why != HaltReason::Evicted && self.isolation(node, since, at, &outcome).is_some() {
             return Some(Reported);
         }
@@ -461,9 +464,12 @@ impl Case<'_, '_> {
         for node in nodes.iter().take(DEPARTURES_MAX) {
             // A node that has halted is a consequence of the same trouble.
             let last = self.last_start_or_stop(node, self.now);
-            if let Some(event) = last.filter(|event| event.is_departure() && !event.is_halt()) {
-                self.departure(event);
-            }
+            match last.filter(|event| event.is_departure()) {
+                // Without such a step, Windows would have restarted the service.
+                Some(event) if event.is_halt() => self.stopped_by_step(node, self.now),
+                Some(event) => self.departure(event),
+                None => None,
+            };
         }
     }
 

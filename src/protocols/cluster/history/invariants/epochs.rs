@@ -39,6 +39,8 @@ struct Fork {
     excuse: Excuse,
     /// The nodes that are known to have the history that is being checked.
     united: NodeSet,
+    /// Whether one of those nodes has written the witness. Until then, a disk may have the other history.
+    is_witness_united: bool,
 }
 
 impl Epochs {
@@ -79,7 +81,15 @@ impl Invariants {
         let node = cx.node;
         match observation {
             ClusterObservation::Applied { .. } => _ = self.epochs.applied.remove(&node),
-            ClusterObservation::StartedOver => _ = self.last_applied.remove(&node),
+            ClusterObservation::StartedOver => {
+                self.last_applied.remove(&node);
+                // The node may have taken its database from the witness.
+                if cx.plan.config.witness_disk().is_some()
+                    && self.epochs.fork.as_ref().is_some_and(|fork| !fork.is_witness_united)
+                {
+                    self.epochs.leave_history(node);
+                }
+            }
             ClusterObservation::TagAdvanced { epoch, changes } => {
                 _ = self.epochs.applied.insert(node, Position { at: cx.at, node, epoch, changes })
             }
@@ -90,7 +100,12 @@ impl Invariants {
                     self.check_commit(cx, position);
                 }
             }
-            ClusterObservation::ArbitrationEnded { won: true } => self.excuse_restored_witness(cx),
+            ClusterObservation::ArbitrationEnded { won: true } => {
+                self.excuse_restored_witness(cx);
+                if let Some(fork) = &mut self.epochs.fork {
+                    fork.is_witness_united |= fork.united.contains(node);
+                }
+            }
             ClusterObservation::Joined => self.on_joined(cx),
             // While two clusters run, each has its own copy of the file.
             ClusterObservation::CheckpointSaved { .. }
@@ -116,7 +131,7 @@ impl Invariants {
         }
         epochs.witness_restored_at = restored_at;
         let excuse = Excuse::NothingPromised("the witness had been restored from an image".into());
-        epochs.fork = Some(Fork { excuse, united: epochs.members });
+        epochs.fork = Some(Fork { excuse, united: epochs.members, is_witness_united: false });
     }
 
     /// Records it if the node's quorum was forced, or rests on a node that has forgotten its votes.
@@ -132,7 +147,7 @@ impl Invariants {
         } else {
             return;
         };
-        self.epochs.fork = Some(Fork { excuse, united: NodeSet::EMPTY });
+        self.epochs.fork = Some(Fork { excuse, united: NodeSet::EMPTY, is_witness_united: false });
     }
 
     /// Checks the epoch that begins at `start`, and follows its history from now on.

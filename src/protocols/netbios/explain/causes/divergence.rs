@@ -254,6 +254,9 @@ impl Case<'_, '_> {
 
     /// Returns `true` if `fault` has kept a server from answering, or can have made a pull fail.
     fn has_disturbed_servers(&self, fault: &Occurrence) -> bool {
+        if fault.why_no_effect().is_some() {
+            return false;
+        }
         let period = fault.from..fault.until.unwrap_or(self.at).max(fault.from + SimDuration(1));
         let hit = fault.hosts.iter().chain(&fault.cut_off);
         let servers = Vec::from_iter(hit.filter_map(|&host| self.past(self.plan.server_on(host)?)));
