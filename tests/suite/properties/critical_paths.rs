@@ -10,7 +10,8 @@ use std::sync::Arc;
 use winstorm_base::{RngFactory, RngStream, SimDuration};
 use winstorm_explore::{Diagnosis, MetricDiagnosis, RunOptions, TrialRunner};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::{Cause, CriticalPath, Metric, RunResult, Wait};
+use winstorm_scenario::metrics::distribution::Period;
+use winstorm_scenario::metrics::{Cause, ClientOutage, CriticalPath, RunResult, Wait};
 
 const SCENARIOS: u64 = 40;
 /// The greatest share of the time that may lack a reason, and of the figures that name no fault although
@@ -140,10 +141,16 @@ fn check(number: u64) -> Result<Option<Explained>, String> {
         return Err(format!("{figure} is {} s, but the waits take {}", metric.max, path.length()));
     }
 
+    let (length, unexplained) = (path.length(), path.unexplained());
+    // A result does not say when its catch-ups were, so that of another fault would pass for this one.
+    if figure.ends_with(".catch_up_time") {
+        return Ok(Some(Explained { figure, length, unexplained, faults: NamedFaults::Matter }));
+    }
+
     let remaining = |skipped| {
-        remainder(path, metric, &run_plan(&plan, RunOptions { skipped, ..RunOptions::default() }))
+        remainder(path, &figure, &run_plan(&plan, RunOptions { skipped, ..RunOptions::default() }))
     };
-    let is_cured = |named: &[usize]| !named.is_empty() && remaining(named.to_vec()) < path.length();
+    let is_cured = |named: &[usize]| !named.is_empty() && remaining(named.to_vec()) < length;
     let mut named = named_faults(&findings.causes, &result);
     let mut faults = NamedFaults::Matter;
     let all = Vec::from_iter(0..result.faults.len());
@@ -167,7 +174,7 @@ fn check(number: u64) -> Result<Option<Explained>, String> {
             faults = NamedFaults::AreNotNeeded;
         }
     }
-    Ok(Some(Explained { figure, length: path.length(), unexplained: path.unexplained(), faults }))
+    Ok(Some(Explained { figure, length, unexplained, faults }))
 }
 
 /// Returns the indices of the faults of `result` that `causes` name, apart from those of other outages.
@@ -180,9 +187,8 @@ fn named_faults(causes: &[Cause], result: &RunResult) -> Vec<usize> {
     (0..result.faults.len()).filter(is_named).collect()
 }
 
-/// Returns how much of `path`, which explains `own`, remains at most in the run `other`.
-fn remainder(path: &CriticalPath, own: &Metric, other: &RunResult) -> SimDuration {
-    let figure = own.name.as_str();
+/// Returns how much of `path`, which explains `figure`, remains at most in the run `other`.
+fn remainder(path: &CriticalPath, figure: &str, other: &RunResult) -> SimDuration {
     let Some(metric) = other.metric(figure) else { return SimDuration::ZERO };
     let greatest = SimDuration((metric.max * 1e9) as u64) + SimDuration::from_micros(2);
     // Another fault may cause a failover of the same length at another time.
@@ -193,29 +199,39 @@ fn remainder(path: &CriticalPath, own: &Metric, other: &RunResult) -> SimDuratio
     {
         return SimDuration::ZERO;
     }
-    // A result does not say when its catch-ups were, and most are equally long.
-    if figure.ends_with(".catch_up_time") {
-        return if metric.n < own.n { SimDuration::ZERO } else { greatest };
-    }
-    if other.services.is_empty() || figure.starts_with("connections.") {
-        return greatest;
-    }
-    // Other faults may cause a longer outage at another time.
-    let mut most = SimDuration::ZERO;
-    for service in &other.services {
-        for outages in service.outages_by_host.values().chain([&service.outages]) {
-            let mut overlap = SimDuration::ZERO;
-            for wait in path.waits().iter().map(Wait::period) {
-                for outage in outages {
-                    let start = outage.from.max(wait.start);
-                    let end = outage.until.unwrap_or(wait.end).min(wait.end);
-                    overlap += end.max(start).since(start);
-                }
+
+    // Other faults may cause a longer outage at another time, or for another group or client.
+    let mut histories: Vec<Vec<Period>> = Vec::new();
+    if figure.starts_with("connections.") {
+        for kind in other.clients.iter().filter(|own| figure.contains(&*own.workload)) {
+            let period = |own: &ClientOutage| (own.from, Some(own.from + own.length()));
+            histories.push(kind.outages.iter().map(period).collect());
+        }
+    } else {
+        let is_named = |name: &str| figure.starts_with(&format!("cluster.{name}."));
+        let names_group = other.services.iter().any(|own| is_named(&own.name));
+        for service in other.services.iter().filter(|own| !names_group || is_named(&own.name)) {
+            for outages in service.outages_by_host.values().chain([&service.outages]) {
+                histories.push(outages.iter().map(|own| (own.from, own.until)).collect());
             }
-            most = most.max(overlap);
         }
     }
-    most.min(greatest)
+    // The part of one fault can begin long after its outage.
+    let began = path.waits()[0].from;
+    let is_same = |&&(from, _): &&Period| {
+        figure.starts_with("fault.") || began <= from + SimDuration::from_mins(1)
+    };
+    let overlap = |outages: &Vec<Period>| {
+        let mut sum = SimDuration::ZERO;
+        for wait in path.waits().iter().map(Wait::period) {
+            for &(from, until) in outages.iter().filter(is_same) {
+                let start = from.max(wait.start);
+                sum += until.unwrap_or(wait.end).min(wait.end).max(start).since(start);
+            }
+        }
+        sum
+    };
+    histories.iter().map(overlap).max().unwrap_or(greatest).min(greatest)
 }
 
 /// Returns the text and the plan of a scenario with three to six faults.

@@ -35,6 +35,8 @@ const TRIALS_MAX: usize = 150;
 const TRIALS_MIN: usize = 2;
 /// The maximum number of causes that are uncovered one behind the other.
 const DEPTH_MAX: usize = 3;
+/// The maximum number of faults that are uncovered one behind the other.
+const HIDDEN_FAULTS_MAX: usize = 5;
 /// The number of other seeds with which a setting that was found by trial is confirmed.
 const OTHER_SEEDS: u64 = 2;
 /// The number of runs needed to run a changed scenario and then investigate its failure.
@@ -304,7 +306,7 @@ impl<'a> Trials<'a> {
         let diagnosis = self.diagnosis;
         let faults = &diagnosis.result.faults;
         let mut skipped_before = 0;
-        for _ in 1..DEPTH_MAX {
+        for round in 0..HIDDEN_FAULTS_MAX {
             // Beside those of an outage, the causes without a role are those of other outages.
             let counts = |cause: &&Cause| {
                 outage.is_none()
@@ -319,11 +321,13 @@ impl<'a> Trials<'a> {
                     .any(|cause| cause.fault.as_ref() == Some(&faults[index].name))
             };
             let skipped = Vec::from_iter((0..faults.len()).filter(is_blamed));
-            if skipped.len() == skipped_before || self.left < RUNS_PER_INVESTIGATION {
+            // The causes of an outage are checked once, even if the search for a fix has spent the budget.
+            let is_owed = round == 0 && outage.is_some() && !diagnosis.is_quick;
+            if skipped.len() == skipped_before || self.left < RUNS_PER_INVESTIGATION && !is_owed {
                 break;
             }
             skipped_before = skipped.len();
-            self.left -= RUNS_PER_INVESTIGATION;
+            self.left = self.left.saturating_sub(RUNS_PER_INVESTIGATION);
             let labels = SortedSet::from_iter(skipped.iter().map(|&index| &faults[index].name));
             let condition = format!(
                 "without {}",
