@@ -471,7 +471,8 @@ impl<'a> Trials<'a> {
         effect: String,
         attempt: Attempt,
     ) -> Result<Option<Fix>, TrialError> {
-        let harm = match self.safety.cost_in(&attempt.result) {
+        let is_reversal = self.diagnosis.reversals().iter().any(|own| own.overrides == overrides);
+        let harm = match self.safety.cost_in(&attempt.result, is_reversal) {
             Cost::Fatal(harm) => harm,
             Cost::Bearable(in_own_run) => match self.safety.cost_of(&overrides)? {
                 Cost::Fatal(harm) => harm,

@@ -72,11 +72,12 @@ impl<'a> Safety<'a> {
         caveats
     }
 
-    /// Returns what a change does to the other main figures of `changed`, the run with that change.
-    pub(super) fn cost_in(&self, changed: &RunResult) -> Cost {
+    /// Returns what a change does to the other main figures of `changed`, the run with that change. The
+    /// reversal of a `--set` option only brings back the scenario's own harm, which rules nothing out.
+    pub(super) fn cost_in(&self, changed: &RunResult, is_reversal: bool) -> Cost {
         let mut caveats = Vec::new();
         for figure in worse_figures(self.diagnosis.result, changed) {
-            if figure.has_become_endless {
+            if figure.has_become_endless && !is_reversal {
                 return Cost::Fatal(format!("it does lasting harm: {}", figure.clause));
             }
             let text = format!("{} with this change", figure.clause);
