@@ -425,7 +425,7 @@ fn replication_has_its_charts_and_no_fix_lowers_the_write_rate() {
         &["Lag of the replicas", "Data lost in the failovers"],
     );
     // A wider link is not enough for this limit, but doing without the writes would be.
-    here.edit("case.toml", "126s", "5s");
+    here.edit("case.toml", r#"at_least = "114s", at_most = "126s""#, "at_most = '5s'");
     here.edit(
         "case.toml",
         "\"10.2.0.0/24\"",
