@@ -33,7 +33,8 @@ metrics! {
     LOST_DATA = each incident "cluster.CLUSTER?.GROUP.lost_data", "Lost data of group \"{GROUP}\"",
         "s", Less, has_replicas, Cost,
         "The time span of the confirmed writes that each failover of an availability group lost, which a \
-         recovery point objective (RPO) limits. It includes what the former primary confirmed afterward, or on its side of a partition.";
+         recovery point objective (RPO) limits. It includes what the former primary confirmed afterward, \
+         or on its side of a partition.";
     DOWNTIME = each incident "cluster.CLUSTER?.downtime", "Downtime of any group", "s", Less, always,
         "The length of each period of downtime of any group of the cluster.";
     DETECT = each "cluster.CLUSTER?.detection_time", "Time to detect a node failure",

@@ -58,7 +58,7 @@ pub(super) fn changes(own: &RunResult, other: &RunResult) -> Vec<Change> {
 pub(crate) struct WorseFigure {
     /// A clause with the figure's title and its value in that run.
     pub clause: String,
-    /// Whether the harm lasts to the end of that run only.
+    /// Whether the harm lasts to the end of that run, but not of the original one.
     pub has_become_endless: bool,
 }
 
