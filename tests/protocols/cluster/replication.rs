@@ -348,3 +348,21 @@ fn an_excuse_for_lost_commits_ends_with_the_recovery() {
     }
     assert_eq!(is_excused(&run(&[restore("sql-1")], &[], &[])), Some(true));
 }
+
+#[test]
+fn forced_quorum_takes_no_client_from_the_side_that_has_its_own() {
+    let quorum = entry(360, "start_cluster_service = { on = 'sql-2', switches = ['fixquorum'] }");
+    let with_failover = format!("step=[{quorum},{}]", force(420, "sql-2"));
+    let application =
+        "cluster.prod.group.sales.resource.ag={ type = 'generic-application', command = 'a' }";
+    for overrides in [&[][..], &[&*with_failover], &[application]] {
+        let case = Case::run("forced-beside-quorum", overrides);
+        let service = case.result.services.iter().find(|service| service.name == "sales").unwrap();
+        assert_eq!(service.outages, [], "{overrides:?}");
+    }
+
+    // The outage begins only when the first side is lost.
+    let faults = format!("fault=[{},{}]", entry(240, "link_down = 'wan'"), dies(600));
+    let case = Case::run("forced-beside-quorum", &[&faults]);
+    assert_near(metric(&case, "cluster.sales.downtime").max, 120);
+}

@@ -9,7 +9,7 @@ use super::membership::{Membership, Split};
 use crate::host::access::Cohort;
 use crate::host::current::{
     GroupState, client_state, crashed_resource, group_online, group_state, has_quorum,
-    is_path_impaired, member_service, runs_for_clients,
+    is_path_impaired, member_service, rightful_owner, runs_for_clients,
 };
 use crate::host::events::ClusterProtocolEvent::{Down, Observed, ResourceError};
 use crate::host::events::ExitReason;
@@ -410,7 +410,7 @@ impl GroupHistory {
         if before.server().is_some()
             || is_starting && self.is_start_prevented(event, membership.stopped, now)
         {
-            let (cause, node) = self.cause(event, node, now);
+            let (cause, node) = self.cause(event, node, before.server(), now);
             self.outages.push(self.outage(now.at, cause, node, before.server()));
         }
     }
@@ -485,7 +485,8 @@ impl GroupHistory {
         let opposite = site.access.sides.opposite_of(server);
         let split = membership.decisive_split(server, opposite, now)?;
         let cohorts = self.cohorts(site);
-        let is_replaced = site.owner(self.id).is_some_and(|owner| opposite.contains(owner));
+        let is_replaced =
+            rightful_owner(self.id, site, world).is_some_and(|owner| opposite.contains(owner));
         let has_lost_quorum =
             world.host(now.plan.host(server)).is_running() && !has_quorum(server, site, world);
         let follows = |cohort: &Cohort| cohort.position.follows_quorum;
@@ -552,10 +553,12 @@ impl GroupHistory {
     }
 
     /// Returns the cause of an outage that begins with `event` on `node`, and the node of the cause.
+    /// The group has served on `server` until now.
     fn cause(
         &self,
         event: HostEventKind,
         node: NodeId,
+        server: Option<NodeId>,
         &ClusterStateView { site, world, .. }: &ClusterStateView,
     ) -> (OutageCause, NodeId) {
         if let Some(&ResourceError { resource, error: LEASE_EXPIRED }) = event.protocol_event() {
@@ -601,6 +604,10 @@ impl GroupHistory {
             }
             (_, Some(Observed(ClusterObservation::GroupGiven(_)))) => OutageCause::HandedOver,
             (_, Some(Observed(ClusterObservation::GroupTaken(_)))) => OutageCause::TakenOver,
+            // A node that forms a cluster has taken its groups before it reports the first of them.
+            _ if state.owner() == Some(node) && server.is_some_and(|own| own != node) => {
+                OutageCause::TakenOver
+            }
             _ => OutageCause::ResourcesChanged,
         };
         (cause, node)

@@ -199,7 +199,8 @@ fn has_primary(group: GroupId, host: &Host, test: impl Fn(&Primary) -> bool) -> 
 
 /// Returns `true` if the owner of a group runs all that clients need, whether or not they can reach it.
 pub(crate) fn runs_for_clients(group: GroupId, site: &ClusterSite, world: &World) -> bool {
-    let owner = site.owner_host(group).and_then(|host| world.host(host).cluster());
+    let owner = rightful_owner(group, site, world).and_then(|node| site.host(node));
+    let owner = owner.and_then(|host| world.host(host).cluster());
     owner.is_some_and(|node| runs_needed(group, node))
 }
 
@@ -341,6 +342,19 @@ pub(crate) fn has_quorum(node: NodeId, site: &ClusterSite, world: &World) -> boo
     })
 }
 
+/// Returns the owner of a group as its clients see it. That is the node which took the group last, unless it
+/// could do so only by forcing quorum, while a node across a partition has both the group and a real quorum.
+pub(crate) fn rightful_owner(group: GroupId, site: &ClusterSite, world: &World) -> Option<NodeId> {
+    let latest = site.owner(group)?;
+    let rivals = site.claimants(group).intersection(site.access.sides.opposite_of(latest));
+    let is_forced = |node| {
+        let own = site.host(node).and_then(|host| service(host, world));
+        own.is_some_and(|own| own.switches().force_quorum.is_some())
+    };
+    let mut rivals = rivals.iter().filter(|_| is_forced(latest));
+    rivals.find(|&rival| !is_forced(rival) && has_quorum(rival, site, world)).or(Some(latest))
+}
+
 fn best_state(
     group: GroupId,
     cohorts: &[Cohort],
@@ -348,7 +362,7 @@ fn best_state(
     site: &ClusterSite,
     world: &World,
 ) -> GroupState {
-    let Some(owner) = site.owner(group) else { return GroupState::Unowned };
+    let Some(owner) = rightful_owner(group, site, world) else { return GroupState::Unowned };
     let state = state_on(group, owner, cohorts, scope, site, world);
     if state.server().is_some() {
         return state;
@@ -413,7 +427,7 @@ fn state_on(
         .all(|cohort| path_to(group, node, cohort, scope, site, world) <= Path::Cut)
     {
         GroupState::Unreachable(node)
-    } else if is_stalled && site.owner(group) != Some(node) {
+    } else if is_stalled && rightful_owner(group, site, world) != Some(node) {
         // The secondary for which the commits wait has taken over, so they will never complete.
         GroupState::NotOnline(node)
     } else if has_crashed(group, own, matters) {
@@ -435,9 +449,8 @@ fn path_to(
     world: &World,
 ) -> Path {
     let access = &site.access;
-    // The owner is the node that took the group last, which it could do only with quorum.
-    let has_lost =
-        site.owner(group).is_some_and(|owner| access.sides.opposite_of(node).contains(owner));
+    let owner = rightful_owner(group, site, world);
+    let has_lost = owner.is_some_and(|owner| access.sides.opposite_of(node).contains(owner));
     if cohort.position.follows_quorum && has_lost {
         return Path::Cut;
     }

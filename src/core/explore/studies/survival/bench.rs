@@ -7,7 +7,7 @@
 use super::failures::{PlannedFailure, failures, length_of, step_edits};
 use super::harm::{Reference, with_lookups};
 use super::leases::{Renewal, renew};
-use super::observation::{Observation, observe};
+use super::observation::{HOSTS_DOWN, Observation, observe};
 use super::setting::{STAGE_MIN, START_MAX, Setting, next_minute, slow_clients};
 use super::start::contributions;
 use crate::run::RunOptions;
@@ -273,6 +273,11 @@ impl Bench {
                 runner,
             )?;
             self.enter_renewal(renewal, usual, &mut trial);
+        }
+        let has_nodes = trial.outcome.reason.as_ref().is_some_and(|own| own.code != HOSTS_DOWN);
+        if trial.outcome.verdict == Survival::StaysDown && has_nodes && seen.procedures.is_empty() {
+            let clause = "no operator can help: clients reach no node that could run the service";
+            trial.outcome.losses.push(clause.into());
         }
         for procedure in seen.procedures {
             if trial.outcome.verdict == Survival::StaysDown {

@@ -18,6 +18,9 @@ use winstorm_scenario::observation::serving::endpoint;
 use winstorm_scenario::{Assumption, Plan, Procedure, UnavailableService};
 use winstorm_sim::{HostId, World};
 
+/// The code of the [`Reason`] that no node is left to run a service.
+pub(super) const HOSTS_DOWN: &str = "host.down";
+
 /// The state of a case at the end of a stage.
 pub(super) struct Observation {
     /// The outcome if the run ended now. No operator has acted, and no new connection has been made.
@@ -344,7 +347,7 @@ fn service_reason(causes: &[Cause], setting: &Setting, plan: &Plan) -> Option<Re
     // That a host is off is the failure itself, and the reason only if there is no other.
     let Some(cause) = causes.iter().find(|cause| !cause.code.starts_with("host.")) else {
         let brief = "The nodes that could run the service are down.".into();
-        return Some(Reason { code: "host.down".into(), brief, details });
+        return Some(Reason { code: HOSTS_DOWN.into(), brief, details });
     };
     let mut brief = cause.summary.clone();
     plan.code_page.decode_escapes(&mut brief);

@@ -54,12 +54,17 @@ pub(crate) struct Loss {
     pub may_grow: bool,
 }
 
+/// The positions of a [`ReplicaEvent::Demoted`].
+#[derive(Copy, Clone, Debug)]
+struct ForkEnd {
+    confirmed: LogPosition,
+    written: LogPosition,
+}
+
 #[derive(Clone, Debug)]
 struct ForkHistory {
-    /// The end of the confirmed writes, once the primary has ended.
-    confirmed: Option<LogPosition>,
-    /// The same for a replica with asynchronous commit. See [`ReplicaEvent::Demoted`].
-    written: Option<LogPosition>,
+    /// The end of the log, once the primary has ended.
+    end: Option<ForkEnd>,
     /// The position from which promotions have discarded the fork.
     cut_at: LogPosition,
     /// The reason that a second cluster may never have heard of the fork.
@@ -99,15 +104,15 @@ impl ReplicaHistory {
     pub(crate) fn loss(&self, promotion: &Promotion, plan: &ClusterPlan, world: &World) -> Loss {
         let mut loss = Loss::default();
         for cut in &promotion.cuts {
-            let ForkHistory { confirmed, written, .. } = self.forks[&cut.fork];
+            let end = self.forks[&cut.fork].end;
             let pair = NodeSet::from_iter([promotion.node, cut.fork.node]);
             let is_asynchronous = promotion.is_forced && !promotion.synchronous.is_superset(pair);
-            let end = if is_asynchronous { written } else { confirmed };
+            let end = end.map(|end| if is_asynchronous { end.written } else { end.confirmed });
             let length = cut.length(end, self.id, plan, world);
             if !length.is_zero() {
                 loss.length += length;
                 loss.confirmed_by = Some(cut.fork.node);
-                loss.may_grow |= confirmed.is_none();
+                loss.may_grow |= end.is_none();
             }
         }
         loss
@@ -149,7 +154,7 @@ impl ReplicaHistory {
             }
             ReplicaEvent::Demoted { fork, confirmed, written } => {
                 if let Some(history) = self.forks.get_mut(&fork) {
-                    (history.confirmed, history.written) = (Some(confirmed), Some(written));
+                    history.end = Some(ForkEnd { confirmed, written });
                 }
                 if self.primary == Some(primary) {
                     self.end_sessions(now);
@@ -181,7 +186,7 @@ impl ReplicaHistory {
         for promotion in self.promotions.iter_mut().filter(|own| !own.is_forced) {
             for cut in promotion.cuts.iter_mut().filter(|cut| !cut.is_judged) {
                 checks.out.checked(NO_CONFIRMED_COMMIT_LOST);
-                let confirmed = self.forks[&cut.fork].confirmed;
+                let confirmed = self.forks[&cut.fork].end.map(|end| end.confirmed);
                 let length = cut.length(confirmed, self.id, now.plan, now.world);
                 cut.is_judged = confirmed.is_some() || !length.is_zero();
                 if length.is_zero() {
@@ -254,8 +259,7 @@ impl ReplicaHistory {
             }
         }
         let excuse = invariants.other_history(now.plan.config.node_ids().collect());
-        let history =
-            ForkHistory { confirmed: None, written: None, cut_at: LogPosition::MAX, excuse };
+        let history = ForkHistory { end: None, cut_at: LogPosition::MAX, excuse };
         self.forks.insert(fork, history);
 
         let settings =
