@@ -74,6 +74,7 @@ const SLOW_TESTS: &[&str] = &[
     "programs::presets::",
     "sixty_four_nodes_survive_the_loss_of_half",
     "tshark_finds_nothing_wrong_in_the_captures_of_the_scenarios",
+    "with_too_many_states_the_bound_says_how_much_is_missing",
 ];
 
 const STEPS: &[Step] = &[
@@ -117,7 +118,8 @@ const STEPS: &[Step] = &[
     step("fuzz", Full, Foreground(fuzz)),
     step("random-scenarios", Full, Foreground(random_scenarios)),
     step("properties", Full, Foreground(properties)),
-    step("claims", Full, Foreground(|sh| campaign(sh, &["claims::"], 300))),
+    step("claims", Full, Foreground(|sh| campaign(sh, &["claims::no_plain_run"], 300))),
+    step("estimates", Full, Foreground(|sh| campaign(sh, &["claims::estimate"], 10))),
     step("probe-clients", Full, Foreground(probe_clients)),
     step("deny", Full, Foreground(deny)),
     step("msrv", Full, Foreground(msrv)),

@@ -36,7 +36,7 @@ pub(crate) struct SurviveArguments {
     #[command(flatten)]
     run: RunSelection,
     /// With 2, also try every pair of failures, at once and in turn, and every failure while a node is down
-    /// for patching.
+    /// for patching. A cluster then gets an estimate of its minutes of outage a year.
     #[arg(long, value_name = "1|2", default_value_t = 1, value_parser = value_parser!(u8).range(1..=2))]
     depth: u8,
     /// Weigh only these kinds of assumption, separated by commas. That is faster [default: all].
@@ -274,7 +274,7 @@ fn write_files(
         let text = study.scenario_text(index, &mut |path| name_beside(home, path));
         scenarios.push(ScenarioFile { name: SurvivalReport::row_file(index), text });
     }
-    let mut files = report.files();
+    let mut files = report.files(study.plan());
     files.extend(with_inputs(scenarios, home, study.files())?);
     let written = folder.replace(&files, Vec::new())?;
     keep_modes(study.files(), &written);

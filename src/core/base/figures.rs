@@ -142,6 +142,11 @@ pub fn number(v: f64) -> String {
     }
 }
 
+/// Formats an estimate with two significant digits, as in `0.044`, `2.8` or `1,100`.
+pub fn two_digits(v: f64) -> String {
+    number(format!("{v:.1e}").parse().expect("a float can be read again"))
+}
+
 /// Formats an integer with thousands separators, as in `12,345,678`.
 pub fn grouped(n: u64) -> String {
     let digits = n.to_string();

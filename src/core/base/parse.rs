@@ -24,7 +24,8 @@ pub fn parse_error<T>(why: impl Into<String>) -> Parsed<T> {
 const DURATION_MAX_NS: u128 = 36_525 * 86_400_000_000_000;
 
 /// The duration units: symbol, length in nanoseconds, and other accepted spellings.
-const UNITS: [(&str, u64, &[&str]); 8] = [
+const UNITS: [(&str, u64, &[&str]); 9] = [
+    ("y", 365 * 86_400_000_000_000, &["yr", "year", "years"]),
     ("d", 86_400_000_000_000, &["day", "days"]),
     ("h", 3_600_000_000_000, &["hr", "hrs", "hour", "hours"]),
     ("min", 60_000_000_000, &["m", "mins", "minute", "minutes"]),

@@ -45,5 +45,7 @@ pub use studies::search::{Search, SearchError, SearchOptions, is_documented};
 pub use studies::shrink::{
     ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink,
 };
-pub use studies::survival::{FinishedCase, SurvivalError, SurvivalOptions, SurvivalStudy};
+pub use studies::survival::{
+    Downtime, FinishedCase, SurvivalError, SurvivalOptions, SurvivalStudy, predict_outages,
+};
 pub use studies::sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep};

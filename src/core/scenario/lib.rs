@@ -99,6 +99,7 @@ pub use plan::fault::{Fault, FaultPlan, FaultSchedule, off_already};
 pub use plan::installed::{InstalledPlan, InstalledService};
 pub use plan::memory::MemoryEstimate;
 pub use plan::memory_use::MemoryUse;
+pub use plan::reliability::{Rate, Reliability, YEAR};
 pub use plan::scenario_plan::Plan;
 pub use plan::step::{EffectCheck, Step, StepPlan};
 pub use plan::workload::{
@@ -107,8 +108,8 @@ pub use plan::workload::{
 pub use plugin::conflicts::PluginError;
 pub use plugin::list::Plugins;
 pub use plugin::resilience::{
-    ApplicationFailure, Defect, FindRecoveries, Maintenance, Margin, Placement, Procedure, Remedy,
-    Resilience, TimedStep,
+    ApplicationFailure, Defect, FindRecoveries, Maintenance, Margin, Memory, Placement, Procedure,
+    Remedy, Remember, Resilience, TimedStep,
 };
 pub use plugin::setup::{
     Cells, EntityKind, EntryDescription, ExplainSections, IdleService, KeywordMatch, ReadPass,

@@ -62,6 +62,7 @@ const SECTIONS: &[Section] = &[
     Section { path: ScenarioKeys::SMALL, title: "Small", noun: "Small" },
     Section { path: ScenarioKeys::SWARM, title: "Swarm", noun: "Swarm" },
     Section { path: ScenarioKeys::IMPACT, title: "Impact", noun: "Impact" },
+    Section { path: ScenarioKeys::RELIABILITY, title: "Reliability", noun: "Reliability" },
     Section { path: ScenarioKeys::KB, title: "Knowledge Base failures", noun: "KB" },
 ];
 

@@ -11,7 +11,7 @@ use winstorm_scenario::{Plan, path_of};
 /// The maximum number of settings that are suggested for a sweep.
 const SUGGESTIONS_MAX: usize = 300;
 /// The top-level keys whose values do not describe the simulated network or what happens to it.
-const NOT_SIMULATED: [&str; 8] = [
+const NOT_SIMULATED: [&str; 9] = [
     ScenarioKeys::TITLE,
     ScenarioKeys::SEED,
     ScenarioKeys::EXPECT,
@@ -19,6 +19,7 @@ const NOT_SIMULATED: [&str; 8] = [
     ScenarioKeys::SMALL,
     ScenarioKeys::KB,
     ScenarioKeys::IMPACT,
+    ScenarioKeys::RELIABILITY,
     ScenarioKeys::PROBE,
 ];
 

@@ -5,10 +5,12 @@
 //! | it has all fatal failures | a part whose loss stops the service, and of which the table does not warn |
 //! | a verdict or figure without a caveat | another owner, seed or guess that changes it |
 //! | a remedy cures | a cured case that is still fatal, or harm that is not among the effects |
+//! | an estimate of minutes a year | a plain run of a long random history; see [`estimate`] |
 //!
 //! These tests must share no list and no helper with the code that makes the table, or they would share its
 //! errors. [`campaign`](crate::support::campaign) says how to select the networks.
 
+mod estimate;
 mod network;
 
 use crate::lab::{plugins, run_default, try_load};
@@ -405,6 +407,7 @@ fn a_remedy_with_a_hidden_side_effect_or_a_false_cure_is_refuted() {
         drawback: None,
         caveats: Vec::new(),
         effects: vec![effect(Change::Lengthens, "node-1 (runs sales)")],
+        availability: Vec::new(),
     }];
     assert_refuted(&claims.refute_cures(), &[]);
 

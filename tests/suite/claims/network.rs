@@ -29,7 +29,7 @@ pub(super) struct Network {
     has_sql_server: bool,
     /// Whether the programs make a connection for each request.
     pub reconnects: bool,
-    sites: u64,
+    pub sites: u64,
     /// Whether `room1` is the only room, and spans all sites.
     is_stretched: bool,
     disks: Vec<&'static str>,

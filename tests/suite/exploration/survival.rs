@@ -3,6 +3,7 @@
 mod cases;
 mod clients;
 mod command;
+mod estimate;
 
 use crate::support::assert_contains;
 use crate::support::files::read_file;

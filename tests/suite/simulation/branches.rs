@@ -341,3 +341,31 @@ fn a_run_ends_early_only_after_a_certain_failure_or_a_recovery() {
     assert!(matches!(minutes(&format!("{knows}{wipe}"), failure), (10..=13, true)));
     assert_eq!(minutes(&format!("{knows}{EARLY_FAULT}"), failure), (120, false));
 }
+
+#[test]
+fn a_fault_that_was_to_outlast_the_run_can_be_repaired_in_a_branch() {
+    let with = |fault: &str, lasts| {
+        plan(&format!("{OFFICE}[[fault]]\nat = '10min'\nlasts = '{lasts}'\n{fault}"))
+    };
+    // A slow processor is told at the start when it will be fast again.
+    for (fault, resumes) in [
+        ("power_cut = 'wins'", true),
+        ("subnet_down = 'lan'", true),
+        ("slow_host = { on = 'wins', factor = 10 }", false),
+    ] {
+        let mut snapshots = Snapshots::at([time_at("30min")], 0);
+        run_plan(
+            &with(fault, "2h"),
+            RunOptions { snapshots: Some(&mut snapshots), ..RunOptions::default() },
+        );
+        let saved = |lasts| {
+            check_with(&with(fault, lasts), &snapshots, |options| {
+                (options.lanes, options.details) = (false, false)
+            })
+        };
+        assert_eq!(
+            [saved("20min") > 0, saved("50min") > 0, saved("19min") > 0],
+            [resumes, resumes, false]
+        );
+    }
+}

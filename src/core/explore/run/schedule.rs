@@ -40,7 +40,6 @@ pub(crate) struct WaitingEntry {
 }
 
 /// An occurrence of a fault, as it was drawn.
-#[derive(PartialEq, Eq)]
 pub(crate) struct PlannedOccurrence {
     pub fault: FaultRef,
     pub from: SimTime,
@@ -99,6 +98,12 @@ impl WaitingEntry {
 }
 
 impl PlannedOccurrence {
+    /// Returns whether `other` differs at most in its end.
+    pub(crate) fn begins_like(&self, other: &PlannedOccurrence) -> bool {
+        (self.fault, self.from, &self.hosts, self.hits_one_message)
+            == (other.fault, other.from, &other.hosts, other.hits_one_message)
+    }
+
     /// Creates the state of the occurrence, which has this `index` in its run.
     pub(crate) fn to_occurrence(&self, index: usize) -> Occurrence {
         let mut occurrence =

@@ -41,6 +41,7 @@ pub(crate) fn plan_digest(plan: &Plan) -> Option<u64> {
         source,
         opening_comment: _,
         text: _,
+        reliability: _,
         vary: _,
         kb: _,
         notes: _,

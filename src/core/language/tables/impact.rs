@@ -10,7 +10,7 @@ use winstorm_derive::Keys;
 #[keys(table = "an impact analysis")]
 pub struct ImpactKeys<'a> {
     /// The time at which the change begins. Later lookups are compared with earlier ones. Default: none,
-    /// which only a table with nothing but guesses allows.
+    /// which only a table with nothing but guesses and unread input allows.
     pub since: Spanned<'a, Option<SimTime>>,
     /// Limitations to print with the table, such as which inputs are estimates. Default: none.
     pub caveats: Vec<String>,

@@ -6,6 +6,7 @@ use super::hosts::HostKeys;
 use super::impact::ImpactKeys;
 use super::kb::KbKeys;
 use super::network::{LinkKeys, RouterKeys, SubnetKeys};
+use super::reliability::ReliabilityKeys;
 use super::swarm::SwarmKeys;
 use crate::document::{Item, Table};
 use crate::keys::Spanned;
@@ -81,6 +82,10 @@ pub struct ScenarioKeys<'a> {
     /// Adds a table to runs and sweeps that shows which clients can no longer resolve which names
     /// after a change. Default: no such table.
     pub impact: Option<ImpactKeys<'a>>,
+    /// How often parts fail and how long repairs take, for the estimate of `winstorm survive --depth 2`.
+    /// Default: guessed rates for the usual parts.
+    #[key(kind = Table(ReliabilityKeys::SPEC))]
+    pub reliability: Option<&'a Item>,
     /// The documented failure that the scenario reproduces. Default: none.
     pub kb: Option<KbKeys<'a>>,
     /// Whether each seed puts simultaneous events in a different order. Events that one host causes

@@ -236,6 +236,18 @@ impl Plan {
         self.impact_guesses.iter().map(|guess| guess.assumption.clone()).collect()
     }
 
+    /// Returns the subject of each comment `# guessed: SUBJECT` in the scenario, with which an import marks
+    /// the values that its user should review. Whoever has checked a value removes the comment.
+    pub fn guessed_values(&self) -> Vec<String> {
+        let mut subjects = Vec::new();
+        for line in self.own_text().lines() {
+            subjects.extend(
+                line.split_once("# guessed: ").map(|(_, subject)| subject.trim().to_string()),
+            );
+        }
+        winstorm_base::unique_in_order(subjects.into_iter())
+    }
+
     /// Returns the override that undoes `old`, one of the overrides of this plan, by restoring the
     /// previous value. Returns `None` if the scenario is invalid without `old`.
     pub fn inverse_of(&self, old: &str) -> Option<String> {

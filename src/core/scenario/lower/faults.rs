@@ -58,7 +58,9 @@ impl PlanBuilder<'_> {
             if what.trigger.is_some() && lasts.is_some() {
                 what.description += ", as is each later one";
             }
-            what.source = write_value(&node);
+            let mut source = table.clone();
+            source.entries.retain(|entry| entry.key != FaultKeys::LASTS);
+            what.source = write_value(&Item { value: Toml::Table(source), span: node.span });
             self.check_image_time(what.image_at, &schedule, table);
             let label = self.unique_label(label, keys.label.item());
             self.plain_labels.insert(slug(&label), label.clone());

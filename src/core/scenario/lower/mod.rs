@@ -27,6 +27,7 @@ pub(crate) mod pace;
 mod plan_builder;
 mod programs;
 mod registry;
+mod reliability;
 mod sites;
 mod steps;
 mod swarm;
@@ -177,6 +178,7 @@ fn read_checks(builder: &mut PlanBuilder<'_>) {
     builder.expects();
     builder.check_swarm_convergence();
     builder.kb();
+    builder.reliability();
 }
 
 /// Reports what has no effect. Only the whole plan shows that: any step may boot a host that is off.

@@ -23,13 +23,12 @@ impl PlanBuilder<'_> {
         let Some(keys) = &self.scenario.impact else { return };
         self.plan.impact_since = self.start(keys.since);
         let is_about_lookups = !keys.caveats.is_empty()
-            || !keys.unread.is_empty()
             || keys.guess.iter().any(|guess| guess.hosts.is_some() || !guess.names.is_empty());
         if is_about_lookups
             && !keys.since.is_present()
             && let Some(table) = self.root.get(ScenarioKeys::IMPACT)
         {
-            let hint = "only guesses without `hosts` and `names` can do without it";
+            let hint = "only `unread`, and guesses without `hosts` and `names`, can do without it";
             self.out.refuse(table.span, "`impact` needs the key `since`", hint);
         }
         self.plan.impact_caveats.clone_from(&keys.caveats);

@@ -138,8 +138,8 @@ pub struct Fault {
     pub no_effect_check: NoEffectCheck,
     /// Typed metadata that plugins can look up, such as the disks that the fault affects.
     pub facts: Facts,
-    /// The fault's entry in the scenario, as an inline table. The loader sets this field, by which
-    /// the faults of two plans are compared.
+    /// The fault's entry in the scenario without `lasts`, as an inline table. The loader sets this field, by
+    /// which the faults of two plans are compared.
     pub source: String,
 }
 

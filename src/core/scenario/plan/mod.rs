@@ -7,6 +7,7 @@ pub(crate) mod fault;
 pub(crate) mod installed;
 pub(crate) mod memory;
 pub(crate) mod memory_use;
+pub(crate) mod reliability;
 pub(crate) mod scenario_plan;
 pub(crate) mod step;
 pub(crate) mod swarm;

@@ -8,6 +8,7 @@ use super::expectation::ExpectPlan;
 use super::facts::{ConnectsToHost, PerformsLookups};
 use super::fault::FaultPlan;
 use super::installed::InstalledPlan;
+use super::reliability::Reliability;
 use super::step::StepPlan;
 use super::swarm::SwarmPlan;
 use super::workload::{ConnectsTo, ProbePlan, Workload, WorkloadPlan};
@@ -76,6 +77,8 @@ pub struct Plan {
     pub impact_guesses: Vec<ImpactGuess>,
     /// The input that was not read or not checked, which the impact analysis therefore ignores.
     pub impact_unread: Vec<Unread>,
+    /// The failure rates. They have no influence on a run.
+    pub reliability: Reliability,
     /// The settings that a sweep may vary.
     pub vary: Vec<VaryPlan>,
     /// The documented failure that the scenario reproduces.

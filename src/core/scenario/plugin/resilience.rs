@@ -6,12 +6,14 @@
 use crate::metrics::ClusteredService;
 use crate::plan::scenario_plan::Plan;
 use crate::source::variation::{Edit, Variation};
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{Digest, SimDuration, SimTime};
 use winstorm_sim::{HostId, World};
 
 /// A plugin's contribution to the survival table of one plan. The default value contributes nothing.
 #[derive(Default)]
 pub struct Resilience {
+    /// A phrase for each design that is judged, such as `cluster prod: 2 nodes of Server 2022, no witness`.
+    pub designs: Vec<String>,
     /// The changes without which the scenario could not be judged. Each label is a sentence for the user.
     pub adjustments: Vec<Variation>,
     /// Sentences about the services of this protocol that the table does not judge.
@@ -30,6 +32,8 @@ pub struct Resilience {
     pub client_delay: SimDuration,
     /// Whether clients can work for all of that delay and only then fail, because a cache has expired.
     pub clients_fail_late: bool,
+    /// The longest time for which caches keep the address of a service.
+    pub cache_time: SimDuration,
     /// The steps, as keys and values in TOML, that empty the name caches on which the [users](Plan::users)
     /// rely. They come just before a failure, so that no long TTL hides it.
     pub cache_flushes: Vec<String>,
@@ -45,6 +49,8 @@ pub struct Resilience {
     pub application_failures: Vec<ApplicationFailure>,
     /// Finds who has which role in the given world.
     pub placement: Option<fn(&Plan, &World) -> Placement>,
+    /// Tells what the protocol remembers of earlier failures.
+    pub memory: Option<Remember>,
     /// How each host that is patched in turn with its peers is taken down.
     pub maintenance: Vec<Maintenance>,
     /// Finds what an operator could do about the services that are down.
@@ -68,6 +74,9 @@ pub struct Resilience {
 /// Returns the procedures that might bring all of the given services back in the given world, the least
 /// drastic first. None of them repairs anything.
 pub type FindRecoveries = fn(&Plan, &World, &[ClusteredService]) -> Vec<Procedure>;
+
+/// Adds to a [`Memory`] what a protocol remembers in the given world, at the given time.
+pub type Remember = fn(&Plan, &World, SimTime, &mut Memory);
 
 /// A time that keeps a service from reacting too soon.
 pub struct Margin {
@@ -94,8 +103,23 @@ pub struct ApplicationFailure {
     pub name: String,
     /// A unique phrase, such as `application shop crashes`.
     pub title: String,
-    /// Returns the faults and steps that cause the failure at the given time.
-    pub edits: Box<dyn Fn(SimTime) -> Vec<Edit> + Send + Sync>,
+    /// The key and value of the fault in TOML, such as `application_crash = "shop"`.
+    pub fault: String,
+}
+
+/// What the protocols remember of earlier failures. An estimate of availability treats two moments with the
+/// same failed parts and the same digest as one state.
+#[derive(Clone, Default, Debug)]
+pub struct Memory {
+    /// A digest of all that decides what a further failure or repair does, such as owners and votes. It must
+    /// not depend on times or counters.
+    pub digest: Digest,
+    /// The number of things that an operator would put right, such as forced quorum or a failed group.
+    pub defects: u32,
+    /// The time within which everything that has failed is tried again.
+    pub retries_in: SimDuration,
+    /// The time after which earlier failures no longer count toward any threshold.
+    pub forgets_in: SimDuration,
 }
 
 /// The roles of the hosts at one moment.
@@ -108,12 +132,14 @@ pub struct Placement {
     pub idle: Vec<(HostId, u64)>,
 }
 
-/// The way in which one host is taken down for patching.
+/// The way in which one host is prepared for patching.
 pub struct Maintenance {
-    /// The host, which is off after the last step.
+    /// The host. It must be back in service after its next boot, without further steps.
     pub host: HostId,
     /// The steps, in order of time.
     pub steps: Vec<TimedStep>,
+    /// The time from the first step until the host is shut down.
+    pub takes: SimDuration,
 }
 
 /// The steps by which an operator tries to bring services back.

@@ -179,6 +179,11 @@ impl Occurrence {
         self.from <= until && self.until.is_none_or(|end| since < end)
     }
 
+    /// Returns whether the occurrence has told a processor or disk when it will end.
+    pub fn has_announced_end(&self) -> bool {
+        self.slows_hosts || !self.disks.is_empty()
+    }
+
     /// Returns whether the occurrence has delayed or refused an operation of a disk.
     pub fn has_impaired_disk(&self) -> bool {
         !self.disks.is_empty() && self.took_effect()

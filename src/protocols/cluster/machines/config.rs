@@ -499,6 +499,12 @@ impl ClusterConfig {
         self.voting()?.witness
     }
 
+    /// Returns the time after which a resource that was left failed is tried again, or zero if it never is.
+    pub(crate) fn retry_period_of(&self, id: ResourceId) -> SimDuration {
+        let is_witness = self.witness_resource() == Some(id);
+        if is_witness { self.profile.witness_restart_interval } else { self.profile.retry_period }
+    }
+
     /// Returns the kind of witness that a failover cluster has at the start.
     pub fn witness_kind(&self) -> Option<WitnessKind> {
         let resource = self.resources.get(usize::from(self.witness_resource()?.0))?;

@@ -117,6 +117,14 @@ impl ImportedScenario {
             page.set("group_online", toml_string(&group.key));
             page.string("within", "3min");
         }
+        for unused in &draft.networks.unused {
+            page.line("\n[[impact.unread]]");
+            page.string("what", format_args!("{unused}, but its storage or its backups may"));
+            page.string(
+                "remedy",
+                "if shared disks depend on it, see the rows of the disks and their cables",
+            );
+        }
         tables::write_alternatives(&draft.tables, &mut page);
         for list in &lists {
             page.heading(list.title);
@@ -181,7 +189,7 @@ impl<'a> Draft<'a> {
             list("Warnings", true, [reported(Warning), self.warnings.clone()].concat()),
             list("Guessed", true, tables::describe_guesses(&self.tables)),
             list("Output that would settle guesses", false, tables::missing_commands(&self.tables)),
-            list("Skipped", false, self.skipped.clone()),
+            list("Skipped", false, [&self.skipped[..], &self.networks.unused].concat()),
         ];
         lists.retain(|list| list.count > 0);
         lists

@@ -24,6 +24,8 @@ pub(super) struct Networks {
     pub subnets: Vec<Subnet>,
     /// The adapters of each node. The first is on a subnet for clients, which is the node's *home*.
     pub adapters: Vec<Vec<Adapter>>,
+    /// A clause for each network that the scenario lacks, because the cluster does not use it.
+    pub unused: Vec<String>,
     keys: Keys,
     taken: SortedSet<Ipv4Addr>,
 }
@@ -83,7 +85,12 @@ impl Networks {
     fn read_subnets(&mut self, description: &Description) {
         for network in &description.networks {
             let role = network.number(Property::Role);
-            if role != Some(ROLE_UNUSED) {
+            if role == Some(ROLE_UNUSED) {
+                self.unused.push(format!(
+                    "{}: the cluster does not use the network {}",
+                    network.at, network.name.0
+                ));
+            } else {
                 self.subnets.push(Subnet {
                     key: self.keys.key(&network.name.0, "network"),
                     name: Some(network.name.clone()),

@@ -141,7 +141,8 @@ impl Terminal {
         for column in &mut head {
             let mut entry = None;
             if is_crowded && column.is_numeric && columns(&column.title) > HEADING_MAX {
-                let number = format!("[{}]", legend.iter().flatten().count() + 1);
+                // Numbers in square brackets refer to caveats.
+                let number = format!("({})", legend.iter().flatten().count() + 1);
                 entry = Some(format!("{number} {}", column.title));
                 // The first figure is the main one, and should be recognized without the legend.
                 column.title = match column.title.split_once(' ') {

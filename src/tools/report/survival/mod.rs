@@ -2,6 +2,8 @@
 
 mod advice;
 mod comparison;
+mod cover;
+mod estimate;
 mod matrix;
 mod text;
 mod wording;
@@ -14,10 +16,13 @@ use crate::style::Style;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use winstorm_base::hash_bytes;
-use winstorm_explore::studies::results::survival::{Advice, CaseResult, SurvivalTable};
+use winstorm_explore::studies::results::survival::{
+    Advice, CaseResult, PatchAnswer, SurvivalTable,
+};
 use winstorm_results::command::{command_line, path_argument};
 use winstorm_results::json::{compact, indented};
 use winstorm_results::statistics::SurvivalGate;
+use winstorm_scenario::Plan;
 
 /// A survival table, and how it was made.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -38,6 +43,7 @@ struct Summary<'a> {
     statements: Vec<String>,
     #[serde(flatten)]
     report: &'a SurvivalReport,
+    patching: Vec<PatchAnswer<'a>>,
     /// The scenario file of each row. Empty if the files have not been written.
     row_files: Vec<String>,
     wall_s: Option<f64>,
@@ -60,7 +66,7 @@ impl SurvivalReport {
     /// Returns a heading for the row at `index`, and all that the table says about it.
     pub fn describe_row(&self, index: usize) -> (String, Vec<String>) {
         let table = &self.table;
-        let CaseResult { case, outcome, .. } = table.rows[index].worst();
+        let CaseResult { case, outcome, .. } = table.rows[index].first();
         let outages = text::cells(table, outcome)
             .into_iter()
             .map(|(title, outage)| format!("{title}: {outage}"));
@@ -73,7 +79,7 @@ impl SurvivalReport {
     /// Renders the terminal summary, with a trailing newline. `folder` is the output folder, if the rows'
     /// scenarios have been written to it.
     pub fn text(&self, folder: Option<&Path>, extras: &SummaryExtras, style: Style) -> String {
-        let mut out = text::document(self, limits::generous(extras.verbose));
+        let mut out = text::summary(self, limits::generous(extras.verbose));
         out.gap();
         out.labelled("runs", self.facts() + &extras.in_wall_time());
         if let Some(folder) = folder {
@@ -90,9 +96,10 @@ impl SurvivalReport {
         compact(&self.summary(folder, wall_s))
     }
 
-    /// Renders the files other than the rows' scenarios, as (relative name, contents).
-    pub fn files(&self) -> Vec<(String, Vec<u8>)> {
-        let mut page = text::document(self, limits::PAGE);
+    /// Renders the files other than the rows' scenarios, as (relative name, contents). The page has a picture
+    /// of `plan`.
+    pub fn files(&self, plan: &Plan) -> Vec<(String, Vec<u8>)> {
+        let mut page = text::page(self, crate::map::picture(plan).as_deref());
         page.gap();
         page.labelled("runs", self.facts());
         let json = indented(&self.summary(Some(Path::new("")), None));
@@ -130,6 +137,7 @@ impl SurvivalReport {
         Summary {
             statements: text::statements(&self.table),
             report: self,
+            patching: self.table.patch_answers(),
             row_files: rows.filter_map(|index| Some(row_path(folder?, index))).collect(),
             wall_s,
         }

@@ -1,19 +1,24 @@
 //! The document of a survival table: the answer, the rows, the advice, and the caveats.
 
-use super::wording::{SHOWN_ELSEWHERE, change_verb, effect_words, verdict_paint};
-use super::{SurvivalReport, advice, matrix};
+use super::wording::{
+    SHOWN_ELSEWHERE, change_verb, effect_words, minutes, occurrence, prospects, return_words,
+    risk_title, verdict_paint,
+};
+use super::{SurvivalReport, advice, cover, estimate, matrix};
 use crate::document::{Column, Document, Row, Text, TextKind, row};
 use crate::format::{clock, duration, grouped, pluralize};
-use crate::limits::Limits;
+use crate::limits::{self, Limits};
 use crate::sections::rows::seconds;
 use crate::style::Paint;
-use winstorm_base::figures::abbreviate_list;
+use winstorm_base::figures::{abbreviate_list, two_digits};
 use winstorm_base::{sorted_by_key, unique_in_order};
 use winstorm_explore::studies::comparison::Outage;
 use winstorm_explore::studies::results::survival::{
-    CaseResult, Change, ColumnKind, LOST_DATA, Outcome, RowCaveat, Section, Survival, SurvivalRow,
-    SurvivalTable,
+    Advice, CaseResult, Change, ColumnKind, LOST_DATA, Outcome, RowCaveat, Section, Survival,
+    SurvivalRow, SurvivalTable,
 };
+use winstorm_explore::studies::results::sweep::VERSION;
+use winstorm_results::labels::capitalize;
 
 /// The number of fatal single failures that the answer names.
 const FATAL_NAMED_MAX: usize = 12;
@@ -24,10 +29,11 @@ const PAIR_ROWS_MAX: usize = 6;
 /// The number of further cases that a row of pairs names, except on a page.
 const LIKE_CASES_MAX: usize = 2;
 
-pub(super) fn document(report: &SurvivalReport, limits: Limits) -> Document {
+/// Returns the document for a terminal.
+pub(super) fn summary(report: &SurvivalReport, limits: Limits) -> Document {
     let table = &report.table;
-    let title = if table.title.is_empty() { &report.scenario } else { &table.title };
-    let mut out = Document::new(report.gate.as_ref().map(|gate| gate.verdict), title, Vec::new());
+    let mut out =
+        Document::new(report.gate.as_ref().map(|gate| gate.verdict), title(report), Vec::new());
     let gate = report.gate.iter().map(|gate| gate.statement.clone());
     for statement in statements(table).into_iter().chain(gate) {
         out.headline(statement);
@@ -35,26 +41,60 @@ pub(super) fn document(report: &SurvivalReport, limits: Limits) -> Document {
     for warning in &table.warnings {
         out.paragraph(Paint::Open.text(format!("warning: {warning}")));
     }
+    append_details(&mut out, report, limits);
+    out
+}
+
+/// Returns the document for a page, with the map `picture` as SVG.
+pub(super) fn page(report: &SurvivalReport, picture: Option<&str>) -> Document {
+    let table = &report.table;
+    let facts = [&table.designs[..], &[format!("simulated by winstorm {VERSION}")]].concat();
+    let mut out = match &report.gate {
+        Some(gate) => Document::new(Some(gate.verdict), title(report), facts),
+        None => Document::without_verdict(title(report), facts),
+    };
+    report.gate.iter().for_each(|gate| out.headline(gate.statement.clone()));
+    cover::append(&mut out, table, picture);
+    append_details(&mut out, report, limits::PAGE);
+    out
+}
+
+fn title(report: &SurvivalReport) -> &str {
+    if report.table.title.is_empty() { &report.scenario } else { &report.table.title }
+}
+
+fn append_details(out: &mut Document, report: &SurvivalReport, limits: Limits) {
+    let table = &report.table;
+    estimate::append(out, table, limits);
+    estimate::append_patching(out, table, limits);
+    if limits.verbose {
+        estimate::append_rates(out, table);
+    }
 
     let rows = RowWriter { table, limits, caveats: ranked_caveats(table) };
     let at = clock(seconds(table.fails_at_ns));
     out.section_with("single failures", &format!("each part is lost at {at}, for good"));
-    rows.append(&mut out, Section::Singles, usize::MAX);
+    if limits.is_page && !table.availability.is_empty() {
+        about_singles(table)
+            .iter()
+            .for_each(|statement| out.paragraph(capitalize(statement) + "."));
+    }
+    rows.append(out, Section::Singles, usize::MAX);
     if cases_in(table, Section::WorsePairs).next().is_some() {
         out.section_with(
             "pairs",
             "those that are worse than either failure alone; + means at once",
         );
         let shown = if limits.verbose { usize::MAX } else { PAIR_ROWS_MAX };
-        rows.append(&mut out, Section::WorsePairs, shown);
+        rows.append(out, Section::WorsePairs, shown);
     }
     if limits.is_page {
-        matrix::append(&mut out, table);
+        matrix::append(out, table);
     }
     if limits.verbose && cases_in(table, Section::OtherPairs).next().is_some() {
         out.fold(true);
         out.section_with("other pairs", "those that are no worse than one of their failures alone");
-        rows.append(&mut out, Section::OtherPairs, usize::MAX);
+        rows.append(out, Section::OtherPairs, usize::MAX);
         out.fold(false);
     }
     out.section("caveats");
@@ -63,20 +103,32 @@ pub(super) fn document(report: &SurvivalReport, limits: Limits) -> Document {
     out.list(numbered.map(|(number, caveat)| row![format!("[{number}]"), &caveat.text]).collect());
     out.more(rows.caveats.len(), shown, SHOWN_ELSEWHERE);
 
-    advice::append(&mut out, report, limits);
+    advice::append(out, report, limits);
     out.section("notes");
     for note in legend(table).iter().chain(&table.notes) {
         out.paragraph(note);
     }
-    out
 }
 
 /// Returns the answer in a few sentences, the most important first.
 pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
-    let (patched, singles): (Vec<_>, Vec<_>) = cases_in(table, Section::Singles)
-        .partition(|result| table.failures[result.case.first()].is_patching);
-    let has_fatal_single = singles.iter().copied().any(is_fatal);
+    let mut statements = about_start(table);
+    statements.extend(table.availability.first().map(estimate::statement));
+    if let Some(risk) = table.largest_risks().first() {
+        let (title, minutes) = (risk_title(risk, table), minutes(risk.minutes_per_year));
+        statements.push(format!("the largest risk: {title}; {minutes} a year"));
+    }
+    statements.extend(about_singles(table));
+    // Most pairs are far too rare to matter, which only an estimate can tell.
+    if table.availability.is_empty() {
+        statements.extend(about_pairs(table));
+    }
+    statements.extend(about_best_remedy(table));
+    statements
+}
 
+/// Says what is not in order before any failure.
+pub(super) fn about_start(table: &SurvivalTable) -> Vec<String> {
     let mut statements = Vec::new();
     if !table.defects.is_empty() {
         statements.push(format!("before any failure: {}", table.defects.join("; ")));
@@ -85,29 +137,26 @@ pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
         statements
             .push(format!("out even without a failure: {}", abbreviate_list(&table.already_out)));
     }
-    statements.extend(about_singles(table, &singles));
-    let fatal = patched.into_iter().filter(|result| is_fatal(result));
-    let nodes = abbreviate_list(fatal.map(|result| &table.failures[result.case.first()].name));
-    if !nodes.is_empty() {
-        statements.push(format!("not survived either: a drain and shutdown of {nodes}"));
-    }
-
-    let worse = Vec::from_iter(cases_in(table, Section::WorsePairs));
-    let pairs = worse.len() + cases_in(table, Section::OtherPairs).count();
-    if pairs > 0 {
-        let fatal = grouped(worse.iter().filter(|result| is_fatal(result)).count() as u64);
-        statements.push(format!(
-            "worse than either failure alone: {} of {}, of which {fatal} not survived",
-            grouped(worse.len() as u64),
-            pluralize(pairs as u64, "pair"),
-        ));
-    }
-    statements.extend(about_best_remedy(table, has_fatal_single));
     statements
 }
 
+fn about_pairs(table: &SurvivalTable) -> Option<String> {
+    let worse = Vec::from_iter(cases_in(table, Section::WorsePairs));
+    let pairs = worse.len() + cases_in(table, Section::OtherPairs).count();
+    let fatal = grouped(worse.iter().filter(|result| is_fatal(result)).count() as u64);
+    (pairs > 0).then(|| {
+        format!(
+            "worse than either failure alone: {} of {}, of which {fatal} not survived",
+            grouped(worse.len() as u64),
+            pluralize(pairs as u64, "pair"),
+        )
+    })
+}
+
 /// Returns the verdict on the single failures, followed by its reservations.
-fn about_singles(table: &SurvivalTable, singles: &[&CaseResult]) -> Vec<String> {
+pub(super) fn about_singles(table: &SurvivalTable) -> Vec<String> {
+    let (patched, singles): (Vec<_>, Vec<_>) =
+        cases_in(table, Section::Singles).partition(|result| is_patching(result, table));
     let all = pluralize(singles.len() as u64, "single failure");
     let title = |result: &CaseResult| &table.failures[result.case.first()].title;
     let (lost, survived): (Vec<_>, Vec<_>) =
@@ -136,12 +185,19 @@ fn about_singles(table: &SurvivalTable, singles: &[&CaseResult]) -> Vec<String> 
             "survived, but not for the clients in a site that is lost or cut off: {partial}"
         ));
     }
+    let fatal = patched.into_iter().filter(|result| is_fatal(result));
+    let nodes = abbreviate_list(fatal.map(|result| &table.failures[result.case.first()].name));
+    if !nodes.is_empty() {
+        statements.push(format!("not survived either: a drain and shutdown of {nodes}"));
+    }
     statements
 }
 
 /// Names the best remedy, if any, and the harm that it does.
-fn about_best_remedy(table: &SurvivalTable, has_fatal_single: bool) -> Option<String> {
+fn about_best_remedy(table: &SurvivalTable) -> Option<String> {
     let best = table.advice.first()?;
+    let has_fatal_single = cases_in(table, Section::Singles)
+        .any(|result| is_fatal(result) && !is_patching(result, table));
     let mut effects = table.advice.iter().flat_map(|advice| &advice.effects);
     let cures_a_single = effects.any(|effect| {
         effect.change == Change::Cures
@@ -153,14 +209,24 @@ fn about_best_remedy(table: &SurvivalTable, has_fatal_single: bool) -> Option<St
         "the best remedy that was tried"
     };
     let mut text = format!("{opening}: {}", best.description);
-    let harm = &best.effects[..best.effects.partition_point(|effect| effect.change.is_harm())];
-    if let [worst, others @ ..] = harm {
-        text += &format!("; but it {} {}", change_verb(worst.change), effect_words(worst));
-        if !others.is_empty() {
-            text += &format!(", and makes {} worse", pluralize(others.len() as u64, "other case"));
-        }
+    text.extend(prospects(best, table).first().map(|prospect| format!(" ({prospect})")));
+    text.extend(side_effects(best).map(|clause| format!("; but it {clause}")));
+    Some(text)
+}
+
+/// Returns the harm that `advice` does, as a predicate such as `breaks site west (row 3: ...)`.
+pub(super) fn side_effects(advice: &Advice) -> Option<String> {
+    let harm = &advice.effects[..advice.effects.partition_point(|effect| effect.change.is_harm())];
+    let (worst, others) = harm.split_first()?;
+    let mut text = format!("{} {}", change_verb(worst.change), effect_words(worst));
+    if !others.is_empty() {
+        text += &format!(", and makes {} worse", pluralize(others.len() as u64, "other case"));
     }
     Some(text)
+}
+
+fn is_patching(result: &CaseResult, table: &SurvivalTable) -> bool {
+    table.failures[result.case.first()].is_patching
 }
 
 fn is_fatal(result: &CaseResult) -> bool {
@@ -172,7 +238,7 @@ fn is_fatal(result: &CaseResult) -> bool {
 fn ranked_caveats(table: &SurvivalTable) -> Vec<&RowCaveat> {
     let mut all = Vec::new();
     for row in &table.rows {
-        let outcome = &row.worst().outcome;
+        let outcome = &row.first().outcome;
         for caveat in &outcome.caveats {
             all.push(((row.section, caveat.kind, outcome.verdict), caveat));
         }
@@ -213,6 +279,11 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
             "\"{LOST_DATA}\" is the span of the confirmed writes that failovers lose, including the \
              operator's, to within a second. A primary is assumed to have writers on its own subnet."
         ));
+    }
+    if !table.availability.is_empty() {
+        let estimate = "\"min/year\" is the estimate for all cases of a row, in which parts are repaired and \
+                        owners change. A row is \"left out\" if it has no rate, or is too rare to be simulated.";
+        sentences.push(estimate.into());
     }
     if of_kind(ColumnKind::Lookups).next().is_some() {
         sentences.push("A lookup succeeds even if the host that it finds is out of reach.".into());
@@ -259,12 +330,12 @@ pub(super) fn cells<'a>(table: &'a SurvivalTable, outcome: &Outcome) -> Vec<(&'a
 }
 
 fn measures_lost_data(table: &SurvivalTable) -> bool {
-    table.rows.iter().any(|row| row.worst().outcome.lost_data_ns.is_some())
+    table.rows.iter().any(|row| row.first().outcome.lost_data_ns.is_some())
 }
 
 /// Returns the lines below `row`.
 pub(super) fn notes(table: &SurvivalTable, row: &SurvivalRow, limits: Limits) -> Vec<String> {
-    let outcome = &row.worst().outcome;
+    let outcome = &row.first().outcome;
     let mut notes = Vec::from_iter(outcome.reason.iter().map(|reason| reason.brief.clone()));
     let shown = if limits.verbose { usize::MAX } else { DETAILS_MAX };
     notes.extend(outcome.losses.iter().take(shown).cloned());
@@ -273,6 +344,16 @@ pub(super) fn notes(table: &SurvivalTable, row: &SurvivalRow, limits: Limits) ->
     }
     if !outcome.operator.is_empty() {
         notes.push(format!("operator: {}", outcome.operator.join(", then ")));
+    }
+
+    notes.extend(row.returns.iter().map(return_words));
+    if let Some(risk) = &row.risk {
+        let clients = if table.availability.len() > 1 {
+            format!(" for {}", risk.clients)
+        } else {
+            String::new()
+        };
+        notes.extend(occurrence(risk).map(|text| format!("outages{clients}: {text}")));
     }
 
     for kind in [ColumnKind::Service, ColumnKind::NewConnections] {
@@ -327,9 +408,10 @@ impl RowWriter<'_> {
     fn append(&self, out: &mut Document, section: Section, shown: usize) {
         let table = self.table;
         let headings = Vec::from_iter(
-            cells(table, &table.rows[0].worst().outcome).into_iter().map(|(title, _)| title),
+            cells(table, &table.rows[0].first().outcome).into_iter().map(|(title, _)| title),
         );
         let mut columns = Column::all(&["row", "failure", "result"], &headings);
+        columns.push(Column::number("min/year"));
         if self.limits.is_page {
             columns.push(Column::text("scenario"));
         }
@@ -341,7 +423,7 @@ impl RowWriter<'_> {
     }
 
     fn row(&self, index: usize, row: &SurvivalRow) -> Row {
-        let CaseResult { case, outcome, .. } = row.worst();
+        let CaseResult { case, outcome, .. } = row.first();
         let own = (1..).zip(&self.caveats).filter(|(_, caveat)| outcome.caveats.contains(caveat));
         let numbers = Vec::from_iter(own.map(|(number, _): (u32, _)| number.to_string()));
         let mut result = outcome.verdict.words().to_string();
@@ -355,6 +437,11 @@ impl RowWriter<'_> {
         ];
         line =
             line.and(cells(self.table, outcome).into_iter().map(|(_, outage)| outage.to_string()));
+        line = line.and([match &row.risk {
+            Some(risk) => two_digits(risk.minutes_per_year),
+            None if self.table.availability.is_empty() => String::new(),
+            None => "left out".into(),
+        }]);
         if self.limits.is_page {
             line = line.and([Text::of_kind(TextKind::File, SurvivalReport::row_file(index))]);
         }

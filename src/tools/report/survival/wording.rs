@@ -1,10 +1,19 @@
-//! The words and colors that the tables, the matrices and the advice share.
+//! The words and colors that the sections of a survival table share.
 
+use crate::format::pluralize;
 use crate::style::Paint;
-use winstorm_explore::studies::results::survival::{Change, Effect, Survival};
+use winstorm_base::figures::two_digits;
+use winstorm_explore::studies::comparison::Outage;
+use winstorm_explore::studies::results::availability::Risk;
+use winstorm_explore::studies::results::survival::{
+    Advice, Change, Effect, Return, Section, Survival, SurvivalTable,
+};
 
 /// The end of a line that counts what the short summary leaves out.
 pub(super) const SHOWN_ELSEWHERE: &str = ", which --verbose and the report show";
+
+/// The share of an estimate above which its bound is stated wherever the estimate is.
+pub(super) const NOTABLE_BOUND: f64 = 0.1;
 
 pub(super) fn verdict_paint(verdict: Survival) -> Paint {
     match verdict {
@@ -29,4 +38,77 @@ pub(super) fn effect_words(Effect { row, case, of, before, after, .. }: &Effect)
     let place = row.map_or("new part".into(), |index| format!("row {}", index + 1));
     let column = of.as_ref().map(|title| format!(", {title}")).unwrap_or_default();
     format!("{case} ({place}{column}: {before} → {after})")
+}
+
+/// Returns a time in minutes with two digits, such as `41 min`.
+pub(super) fn minutes(minutes: f64) -> String {
+    format!("{} min", two_digits(minutes))
+}
+
+/// Returns a phrase such as `4 times a year` or `once in 90 years`.
+pub(super) fn frequency(per_year: f64) -> String {
+    match per_year {
+        ..0.95 => format!("once in {} years", two_digits(1.0 / per_year)),
+        0.95..1.05 => "once a year".into(),
+        _ => format!("{} times a year", two_digits(per_year)),
+    }
+}
+
+/// Returns a phrase such as `once in 90 years, for 2.7 h`, unless `risk` causes no outage.
+pub(super) fn occurrence(risk: &Risk) -> Option<String> {
+    let length = match risk.minutes_each? {
+        short @ ..1.5 => format!("{} s", two_digits(short * 60.0)),
+        long @ 100.0.. => format!("{} h", two_digits(long / 60.0)),
+        length => minutes(length),
+    };
+    Some(format!("{}, for {length}", frequency(risk.outages_per_year)))
+}
+
+/// Returns a phrase such as `node-1 or node-2`, or `link a, then link b (or 3 like cases)`.
+pub(super) fn risk_title(risk: &Risk, table: &SurvivalTable) -> String {
+    let is_single = risk.row.is_some_and(|row| table.rows[row].section == Section::Singles);
+    let named = if is_single && risk.causes.len() == 2 { 2 } else { 1 };
+    let mut title = risk.causes[..named.min(risk.causes.len())].join(" or ");
+    if risk.causes.len() > named {
+        title += &format!(" (or {})", pluralize((risk.causes.len() - named) as u64, "like case"));
+    }
+    title
+}
+
+/// Returns a phrase such as `office: 41 → 2.8 min a year`, for each kind of client.
+pub(super) fn prospects(advice: &Advice, table: &SurvivalTable) -> Vec<String> {
+    let mut phrases = Vec::new();
+    for (now, then) in table.availability.iter().zip(&advice.availability) {
+        let (before, after) = (two_digits(now.minutes_per_year), two_digits(then.minutes_per_year));
+        let saving = now.minutes_per_year - then.minutes_per_year;
+        let doubt = if then.bound_minutes_per_year > NOTABLE_BOUND * then.minutes_per_year {
+            format!(
+                ", or up to {}",
+                two_digits(then.minutes_per_year + then.bound_minutes_per_year)
+            )
+        } else if before != after && (0.0..=then.bound_minutes_per_year).contains(&saving) {
+            ", which is no clear gain".into()
+        } else {
+            String::new()
+        };
+        phrases.push(format!("{}: {before} → {after} min a year{doubt}", now.clients));
+    }
+    phrases
+}
+
+/// Returns a clause such as `when node-1 returns: no outage`.
+pub(super) fn return_words(
+    Return { part, is_patching, were_out, outage, is_split }: &Return,
+) -> String {
+    let event = if *is_patching { format!("{part} ends") } else { format!("{part} is repaired") };
+    let result = match (were_out, outage) {
+        (true, Outage::Endless) => "clients stay out".into(),
+        (true, outage) => format!("clients are back after {outage}"),
+        (false, Outage::None) => "no outage".into(),
+        (false, Outage::Endless) => "clients go out, and stay out".into(),
+        (false, outage) => format!("an outage of {outage}"),
+    };
+    let split =
+        if *is_split { ", and a group runs on two nodes at once (split brain)" } else { "" };
+    format!("when {event}: {result}{split}")
 }

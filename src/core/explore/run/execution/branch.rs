@@ -1,5 +1,5 @@
 //! Clones a paused simulation, and lets the clone continue with other faults, further steps or other
-//! random numbers.
+//! random numbers. A fault that was to last beyond the end of the run can also be given an earlier end.
 //!
 //! A *branch* must be indistinguishable from a run of its plan from time zero. It is therefore made
 //! only if that run would have been the same as the original up to the pause. In case of doubt, an
@@ -10,6 +10,7 @@ use super::simulation::{RunState, Simulation};
 use super::world_builder::fault_actor_name;
 use crate::run::schedule::{Course, PlannedOccurrence, Schedule, WaitingEntry};
 use std::sync::Arc;
+use winstorm_base::SimTime;
 use winstorm_scenario::{AwaitedEvent, EntryRef, FaultPlan, Plan};
 use winstorm_sim::Handle;
 
@@ -64,6 +65,13 @@ impl Simulation {
 
         let mut branch = self.try_clone(course, recorded)?;
         let Simulation { kernel, state, actor_names, .. } = &mut branch;
+        for (index, planned) in self.past_of(&schedule).iter().enumerate() {
+            if let Some(until) =
+                planned.until.filter(|_| planned.until != driver.occurrences[index].until)
+            {
+                state.driver.end_at(index, until, kernel);
+            }
+        }
         let actors = &mut state.driver.action_state.actors;
         for _ in added_faults {
             let actor = kernel.take_spare_actor().expect("the spare actors have been counted");
@@ -123,15 +131,20 @@ impl Simulation {
     fn keeps_committed_faults(&self, plan: &Plan) -> bool {
         let RunState { driver, schedule, triggers, .. } = &self.state;
         let old = &driver.plan.faults;
-        let is_unchanged = |index: usize| {
+        let is_alike = |index: usize| {
             let new = &plan.faults[index];
             old.get(index)
                 .is_some_and(|old| old.label == new.label && old.what.source == new.what.source)
         };
+        let is_unchanged =
+            |index: usize| is_alike(index) && old[index].lasts == plan.faults[index].lasts;
 
-        let begun = self.past_of(schedule).iter().map(|past| EntryRef::Fault(past.fault));
+        // The schedules tell whether the ends of these faults agree.
+        if !self.past_of(schedule).iter().all(|past| is_alike(past.fault.index())) {
+            return false;
+        }
         let armed = self.armed_in(&driver.plan, schedule).map(|waiting| waiting.entry);
-        for entry in begun.chain(armed).chain(triggers.fired.keys().copied()) {
+        for entry in armed.chain(triggers.fired.keys().copied()) {
             if matches!(entry, EntryRef::Fault(fault) if !is_unchanged(fault.index())) {
                 return false;
             }
@@ -147,7 +160,18 @@ impl Simulation {
         let has_same_ids = |past: &PlannedOccurrence| {
             own.occurrences_max[past.fault.index()] == schedule.occurrences_max[past.fault.index()]
         };
-        self.past_of(own) == self.past_of(schedule)
+        // Lanes, budgets and the record of drawn actions take note of a fault's end when the fault begins.
+        let recorded = self.state.observers.recorded;
+        let may_move_ends = !recorded.lanes && !recorded.drawn && plan.swarm.is_none();
+        let rest_of_run = self.paused_at..=SimTime::ZERO + plan.duration;
+        let agrees = |(index, (old, new)): (usize, (&PlannedOccurrence, &PlannedOccurrence))| {
+            let ends_earlier = may_move_ends
+                && self.state.driver.can_end_earlier(index)
+                && new.until.is_some_and(|until| rest_of_run.contains(&until));
+            old.begins_like(new) && (old.until == new.until || ends_earlier)
+        };
+        self.past_of(own).len() == self.past_of(schedule).len()
+            && self.past_of(own).iter().zip(self.past_of(schedule)).enumerate().all(agrees)
             && self.past_of(own).iter().all(has_same_ids)
             && self.armed_in(&self.state.driver.plan, own).eq(self.armed_in(plan, schedule))
     }

@@ -19,7 +19,7 @@ use crate::run::recording::timeline::Timeline;
 use crate::run::schedule::swarm::Budgets;
 use crate::run::schedule::{Course, Schedule};
 use std::sync::Arc;
-use winstorm_base::{Event, RngStreamPool, Scheduler, SimTime, prefetch};
+use winstorm_base::{Event, EventId, RngStreamPool, Scheduler, SimTime, SortedMap, prefetch};
 use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::observation::isolation::update_isolation;
 use winstorm_scenario::observation::serving::{BootAborted, Reachability, endpoint};
@@ -39,6 +39,8 @@ pub(crate) struct Driver {
     pub(crate) occurrences: Vec<Occurrence>,
     /// The indices of the occurrences that have stopped hosts and may not have ended, ascending.
     stopping: Vec<usize>,
+    /// For the occurrences that [can end earlier](Driver::can_end_earlier), the ID of the event that ends them.
+    late_ends: SortedMap<usize, EventId>,
     /// The steps that were executed, in order and each with its time.
     pub(crate) steps: Vec<(StepRef, SimTime)>,
     pub(crate) budgets: Budgets,
@@ -123,6 +125,7 @@ impl Driver {
             action_state,
             occurrences: Vec::new(),
             stopping: Vec::new(),
+            late_ends: SortedMap::new(),
             steps: Vec::new(),
             workload_rngs,
             course,
@@ -145,6 +148,26 @@ impl Driver {
             };
             self.name_servers = plan.host_refs().filter(serves_names).collect();
         }
+    }
+
+    /// Returns whether the occurrence at `index` has begun, and can still be [ended](Driver::end_at) earlier.
+    pub(crate) fn can_end_earlier(&self, index: usize) -> bool {
+        self.late_ends.contains_key(&index)
+    }
+
+    /// Lets the occurrence at `index` end at the time `until`, as if that had been planned from its start.
+    pub(crate) fn end_at(&mut self, index: usize, until: SimTime, sched: &mut Kernel) {
+        // The first event with this ID stays in the queue, but the run ends before it is due.
+        let id = self.late_ends.remove(&index).expect("the occurrence can end earlier");
+        let occurrence = &mut self.occurrences[index];
+        occurrence.until = Some(until);
+        let target = self.action_state.actors.fault_actors[occurrence.fault.index()];
+        sched.schedule_reserved(Event {
+            time: until,
+            id,
+            target,
+            payload: kind::END | index as u32,
+        });
     }
 
     /// Prefetches the part of the plan that an upcoming action of a workload will read.
@@ -304,7 +327,10 @@ impl Driver {
             drawn.faults.push(DrawnFault { fault, from, until, hosts: hosts.clone() });
         }
         if let Some(until) = occurrence.until {
-            context.sched.schedule(until, actor, kind::END | index as u32);
+            let id = context.sched.schedule(until, actor, kind::END | index as u32);
+            if until > SimTime::ZERO + self.plan.duration && !occurrence.has_announced_end() {
+                self.late_ends.insert(index, id);
+            }
         }
         true
     }

@@ -45,7 +45,7 @@ const RUNS_PER_INVESTIGATION: usize = 2;
 const VALUE_MAX: usize = 60;
 
 /// The top-level keys that define the experiment rather than the network. No trial removes them.
-const EXPERIMENT: [&str; 15] = [
+const EXPERIMENT: [&str; 16] = [
     ScenarioKeys::TITLE,
     ScenarioKeys::DURATION,
     ScenarioKeys::SEED,
@@ -58,6 +58,7 @@ const EXPERIMENT: [&str; 15] = [
     ScenarioKeys::EXPECT,
     ScenarioKeys::PROBE,
     ScenarioKeys::IMPACT,
+    ScenarioKeys::RELIABILITY,
     ScenarioKeys::SWARM,
     ScenarioKeys::VARY,
     ScenarioKeys::SMALL,

@@ -184,7 +184,10 @@ fn evades_fault(plan: &Plan, changed: &Plan) -> bool {
         SortedSet::from_iter(hosts.map(|host| plan.hosts[host.index()].name.to_string()))
     };
     for fault in &plan.faults {
-        let Some(same) = changed.faults.iter().find(|own| own.what.source == fault.what.source)
+        let Some(same) = changed
+            .faults
+            .iter()
+            .find(|own| own.what.source == fault.what.source && own.lasts == fault.lasts)
         else {
             continue;
         };

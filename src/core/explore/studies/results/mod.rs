@@ -1,6 +1,7 @@
 //! The results of many runs: sweeps and searches.
 
 pub mod assumptions;
+pub mod availability;
 pub mod failures;
 pub mod merge;
 pub mod sampled;

@@ -1,10 +1,11 @@
 //! A survival table: what each failure, and each pair of failures, does to the services of a scenario and to
 //! their clients, and which remedies change that.
 
+use super::availability::{Availability, Basis, Prospect, Risk};
 use crate::studies::comparison::{Difference, Figure, Figures, MATERIAL_DIVISOR, Outage, compare};
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
-use winstorm_base::{SimDuration, SortedMap, sort_by_key, sorted_by_key};
+use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key, sorted_by_key};
 use winstorm_scenario::Variation;
 use winstorm_scenario::metrics::CaveatKind;
 
@@ -16,6 +17,10 @@ pub const LOST_DATA: &str = "lost data";
 pub struct SurvivalTable {
     /// The scenario's title.
     pub title: String,
+    /// A phrase for each cluster, such as `cluster prod: 2 nodes of Server 2022, with no witness`.
+    pub designs: Vec<String>,
+    /// The subjects of the values that the scenario's comments mark as guessed.
+    pub guessed: Vec<String>,
     /// The seed of every run, except where other seeds are tried.
     pub seed: u64,
     /// The time of the first failure of every case.
@@ -34,9 +39,14 @@ pub struct SurvivalTable {
     /// What is judged, in the order of [`Outcome::outages`].
     pub columns: Vec<Column>,
     /// The rows of single failures, then those of pairs that are worse than either failure alone, and
-    /// then the other pairs. Within each of these, the worst row is first.
+    /// then the other pairs. Within each of these, the largest risk is first or, without an estimate, the
+    /// worst outcome.
     pub rows: Vec<SurvivalRow>,
-    /// The remedies with a net gain, the best first.
+    /// The estimate for each kind of client, the worst first. Empty without a `basis` that has some rate.
+    pub availability: Vec<Availability>,
+    /// What the estimate rests on. `None` if no pairs were tried, or if there is no cluster.
+    pub basis: Option<Basis>,
+    /// The remedies with a net gain, the best first. With an estimate, that is the one with the fewest minutes.
     pub advice: Vec<Advice>,
     /// The other remedies that were tried.
     pub rejected: Vec<Advice>,
@@ -109,8 +119,48 @@ pub enum Case {
 pub struct SurvivalRow {
     /// The part of the table in which the row belongs.
     pub section: Section,
-    /// The cases, the worst first. There is at least one.
+    /// The outages that the cases give the kind of client which they hit hardest. `None` if the estimate
+    /// includes none of the cases.
+    pub risk: Option<Risk>,
+    /// What happens when each part of the first case returns. Empty without a [`SurvivalTable::basis`].
+    pub returns: Vec<Return>,
+    /// The cases. There is at least one. The first has the most minutes a year or, without an estimate, the
+    /// worst outcome.
     pub cases: Vec<CaseResult>,
+}
+
+/// What happens when one part of a case returns, after any operator has acted, while the other stays down.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Return {
+    /// The [title](Failure::title) of the failure that ends.
+    pub part: String,
+    /// Whether that failure is the patching of a node.
+    pub is_patching: bool,
+    /// Whether some clients were out until then.
+    pub were_out: bool,
+    /// The longest time for which a client is out from then on.
+    pub outage: Outage,
+    /// Whether a service runs on two nodes at once only after the return.
+    pub is_split: bool,
+}
+
+/// Whether a node may be patched, in the state that the scenario describes.
+#[derive(Clone, Debug, Serialize)]
+pub struct PatchAnswer<'a> {
+    /// The name of the node.
+    pub node: &'a str,
+    /// The index of the row for the node's drain and shutdown.
+    pub row: usize,
+    /// The verdict on that.
+    pub verdict: Survival,
+    /// Whether a caveat of the row says that the verdict may be worse.
+    pub is_doubtful: bool,
+    /// The longest outage that the drain and shutdown cause, with the worst owners and luck.
+    pub outage: Outage,
+    /// See [`Outcome::at_best`].
+    pub at_best: Option<&'a str>,
+    /// The titles of the failures that are survived alone, but not while the node is down.
+    pub single_points: Vec<&'a str>,
 }
 
 /// A part of a [`SurvivalTable`].
@@ -225,6 +275,9 @@ pub struct Advice {
     pub caveats: Vec<String>,
     /// The cases that the remedy changes, the worst side effect first.
     pub effects: Vec<Effect>,
+    /// The estimate with the change, in the order of [`SurvivalTable::availability`]. Empty if the table has no
+    /// estimate, or if the remedy has no net gain.
+    pub availability: Vec<Prospect>,
 }
 
 /// The change of one case, by a remedy or between two tables.
@@ -287,10 +340,55 @@ impl SurvivalTable {
         rows.flat_map(|(index, row)| row.cases.iter().map(move |result| (index, result)))
     }
 
+    /// Returns the risks of all kinds of client, the largest first. Each row is listed once.
+    pub fn largest_risks(&self) -> Vec<&Risk> {
+        let mut all = Vec::from_iter(self.availability.iter().flat_map(|kind| &kind.risks));
+        all.sort_by(|one, other| other.minutes_per_year.total_cmp(&one.minutes_per_year));
+        let mut seen = SortedSet::new();
+        all.retain(|risk| seen.insert(risk.row.ok_or(&risk.causes)));
+        all
+    }
+
+    /// Returns an answer for each node whose patching was tried.
+    pub fn patch_answers(&self) -> Vec<PatchAnswer<'_>> {
+        let mut verdicts = SortedMap::new();
+        let mut answers = SortedMap::new();
+        for (row, CaseResult { case, outcome, .. }) in self.cases() {
+            let Case::Alone { first } = *case else { continue };
+            verdicts.insert(first, outcome.verdict);
+            if self.failures[first].is_patching {
+                let answer = PatchAnswer {
+                    node: &self.failures[first].name,
+                    row,
+                    verdict: outcome.verdict,
+                    is_doubtful: outcome.is_doubtful(),
+                    outage: outcome.longest_outage(),
+                    at_best: outcome.at_best.as_deref(),
+                    single_points: Vec::new(),
+                };
+                answers.insert(first, answer);
+            }
+        }
+        for (_, CaseResult { case, outcome, .. }) in self.cases() {
+            if let Case::InTurn { first, second, .. } = *case
+                && let Some(answer) = answers.get_mut(&first)
+                && outcome.verdict != Survival::Survives
+                && verdicts.get(&second) == Some(&Survival::Survives)
+            {
+                answer.single_points.push(&self.failures[second].title);
+            }
+        }
+        answers.into_values().collect()
+    }
+
     /// Returns whether every index is in range, which a table from a file need not be.
     pub fn is_consistent(&self) -> bool {
         let mut effects = self.advice.iter().flat_map(|advice| &advice.effects);
+        let mut risks = self.availability.iter().flat_map(|kind| &kind.risks);
+        let mut left_out = self.basis.iter().flat_map(|basis| &basis.left_out);
         !self.rows.is_empty()
+            && risks.all(|risk| risk.row < Some(self.rows.len()))
+            && left_out.all(|&failure| failure < self.failures.len())
             && self.rows.iter().all(|row| !row.cases.is_empty())
             && effects.all(|effect| effect.row < Some(self.rows.len()))
             && self.cases().all(|(_, CaseResult { case, outcome, .. })| {
@@ -407,8 +505,8 @@ impl Case {
 }
 
 impl SurvivalRow {
-    /// Returns the worst case, which stands for the row.
-    pub fn worst(&self) -> &CaseResult {
+    /// Returns the case that stands for the row.
+    pub fn first(&self) -> &CaseResult {
         &self.cases[0]
     }
 }

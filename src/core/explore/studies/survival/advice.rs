@@ -4,6 +4,7 @@
 //! single failures are judged as thoroughly as those of the table.
 
 use super::bench::Bench;
+use super::estimate::Effort;
 use super::judge::{Context, Judge, Judged};
 use super::rows::Fold;
 use super::setting::Setting;
@@ -69,13 +70,15 @@ pub(super) fn try_remedies(
             restores: Vec::new(),
             caveats: Vec::new(),
             effects: Vec::new(),
+            availability: Vec::new(),
         };
         let tried = judge_of_change(context, bench, &variation.edits, &common).and_then(|judge| {
             advice.caveats.clone_from(&judge.bench.slow_clients);
             advice.caveats.retain(|text| !bench.slow_clients.contains(text));
-            try_remedy(&judge, bench, folds, kinds, table, &mut advice)
+            try_remedy(&judge, bench, folds, kinds, table, &mut advice)?;
+            Ok(judge)
         });
-        match tried {
+        let changed = match tried {
             Err(TrialError::Invalid(why)) => {
                 table
                     .notes
@@ -83,7 +86,7 @@ pub(super) fn try_remedies(
                 continue;
             }
             tried => tried?,
-        }
+        };
         if is_repair && !table.already_out.is_empty() {
             let repaired = Arc::new(context.quiet.varied(&variation.edits)?);
             let mut remarks = Remarks::default();
@@ -97,12 +100,27 @@ pub(super) fn try_remedies(
             // What works again can fail again, so no row counts against that.
             Some(Merit { restored: advice.restores.len(), ..Merit::default() })
         };
-        match merit {
-            Some(merit) => offered.push((Merit { is_repair, ..merit }, advice)),
-            None => table.rejected.push(advice),
+        let Some(merit) = merit else {
+            table.rejected.push(advice);
+            continue;
+        };
+        if !table.availability.is_empty() {
+            let kinds = changed.estimate(&[], &original.reliability, Effort::BRIEF)?.kinds;
+            for own in &table.availability {
+                let same = kinds.iter().filter(|(other, _)| other.clients == own.clients);
+                advice.availability.extend(same.map(|(other, _)| other.to_prospect()));
+            }
         }
+        offered.push((Merit { is_repair, ..merit }, advice));
     }
     sort_by_key(&mut offered, |&(merit, _)| Reverse(merit));
+    // What is out from the start is missing from the estimate, and is out all year.
+    offered.sort_by(|(one_merit, one), (other_merit, other)| {
+        let minutes = |advice: &Advice| {
+            advice.availability.iter().map(|own| own.minutes_per_year).sum::<f64>()
+        };
+        other_merit.restored.cmp(&one_merit.restored).then(minutes(one).total_cmp(&minutes(other)))
+    });
     table.advice = offered.into_iter().map(|(_, advice)| advice).collect();
     Ok(())
 }
@@ -337,7 +355,7 @@ impl Merit {
                 (None, Some(saved_ns)) => merit.singles_saved_ns += saved_ns,
                 (Some(_), None) if effect.change == Change::Eases => {}
                 // The one pair that was tried stands for its whole row.
-                (Some(row), None) if row.worst().outcome.verdict != Survival::Survives => {
+                (Some(row), None) if row.first().outcome.verdict != Survival::Survives => {
                     let cases = row.cases.iter().filter(|case| case.stand_in.is_none());
                     merit.pairs_cured += sign * cases.count() as i64;
                 }

@@ -4,6 +4,7 @@
 //! settled, and the next stage resumes from a snapshot of that moment. So do new connections and the
 //! operator.
 
+use super::exposure::{Absences, Status, clients};
 use super::failures::{PlannedFailure, failures, length_of, step_edits};
 use super::harm::{Reference, with_lookups};
 use super::leases::{Renewal, renew};
@@ -14,7 +15,7 @@ use crate::run::RunOptions;
 use crate::run::results::investigation::Investigation;
 use crate::run::snapshots::Snapshots;
 use crate::studies::comparison::{MATERIAL_DIFFERENCE, Outage};
-use crate::studies::results::survival::{Case, ColumnKind, Outcome, RowCaveat, Survival};
+use crate::studies::results::survival::{Case, ColumnKind, Outcome, Return, RowCaveat, Survival};
 use crate::studies::runner::{TrialError, TrialRunner, lock};
 use serde::{Deserialize, Serialize};
 use std::sync::{Arc, Mutex};
@@ -34,12 +35,14 @@ const CACHES_AHEAD: SimDuration = SimDuration::from_secs(2);
 /// The numbers of faults and steps that a case can add to a snapshot. One with more starts at time zero.
 const FAULTS_MAX: u32 = 3;
 const STEPS_MAX: u32 = 256;
+/// The number of faults on the way to a state of an estimate. Each spare one slows every event down a little.
+const ESTIMATE_FAULTS_MAX: u32 = 12;
 
 /// A scenario without events of its own.
 pub(super) struct Bench {
     /// The edits that lead from the quiet plan to `plan`.
     edits: Vec<Edit>,
-    plan: Arc<Plan>,
+    pub plan: Arc<Plan>,
     pub setting: Setting,
     pub failures: Vec<PlannedFailure>,
     /// The run without failures at [`Setting::fails_at`].
@@ -66,7 +69,7 @@ struct ClientSteps {
 
 /// A run at the moment of a failure.
 pub(super) struct Trunk {
-    snapshot: Snapshots,
+    pub snapshot: Snapshots,
     /// The edits that make every group start where it is now.
     pub pins: Vec<Edit>,
     /// A digest for each idle node. Nodes with equal digests are interchangeable.
@@ -83,25 +86,29 @@ pub(super) struct Trial {
     pub ended_ns: u64,
     /// The time from the first failure to [`Observation::last_change`].
     pub settles_in_ns: u64,
+    /// Whether some service has run on two nodes at once.
+    is_split: bool,
     /// The assumptions that the run has consulted.
     #[serde(skip)]
     pub assumptions: Vec<Assumption>,
 }
 
 /// A run that is to be followed until it has settled.
-struct Leg<'a> {
-    edits: &'a [Edit],
+pub(super) struct Leg<'a> {
+    pub edits: &'a [Edit],
     /// The time from which outages count.
-    since: SimTime,
+    pub since: SimTime,
     /// The time of the last fault or step.
-    last_entry: SimTime,
-    wait: Wait,
+    pub last_entry: SimTime,
+    pub wait: Wait,
 }
 
 /// What has to be back before a run ends early.
 #[derive(Copy, Clone, PartialEq, Eq)]
-enum Wait {
+pub(super) enum Wait {
     Services,
+    /// The services, and the programs that are out.
+    Clients,
     NewConnections,
     Everything,
 }
@@ -163,8 +170,7 @@ impl Bench {
 
     /// Returns the assumption that the programs have just looked up their server at the first failure.
     pub(super) fn cached_names(&self) -> Assumption {
-        let flushes = self.client_steps.cache_flushes.iter();
-        let edits = flushes.map(|keys| Edit::step(self.setting.fails_at, keys));
+        let edits = self.cache_flushes(self.setting.fails_at);
         let variation = Variation::new("the clients have no cached name", edits);
         Assumption {
             kind: AssumptionKind::Chance,
@@ -172,6 +178,11 @@ impl Bench {
             settled_by: None,
             alternatives: vec![Alternative { variation, host: None, is_routine: true }],
         }
+    }
+
+    /// Returns the steps that empty the name caches at the time `at`.
+    pub(super) fn cache_flushes(&self, at: SimTime) -> Vec<Edit> {
+        self.client_steps.cache_flushes.iter().map(|keys| Edit::step(at, keys)).collect()
     }
 
     /// Returns the case of this bench that has the same failures as `case` of `original`, or `None` if
@@ -222,7 +233,7 @@ impl Bench {
 
     /// Returns the edits of the failure `first`, and those that prepare for a further one at the time `at`.
     fn edits_before(&self, first: usize, at: SimTime) -> Vec<Edit> {
-        let mut edits = (self.failures[first].edits)(self.setting.fails_at);
+        let mut edits = self.failures[first].edits(self.setting.fails_at);
         if at > self.setting.fails_at && !self.setting.clients.is_empty() {
             edits.extend(self.client_steps.before_failure(at));
         }
@@ -246,13 +257,14 @@ impl Bench {
         let first = &self.failures[case.first()];
         let mut edits = self.edits_before(case.first(), since);
         edits.extend(
-            case.second().into_iter().flat_map(|second| (self.failures[second].edits)(since)),
+            case.second().into_iter().flat_map(|second| self.failures[second].edits(since)),
         );
         let last_entry = since.max(fails_at + first.takes);
         let leg = Leg { edits: &edits, since, last_entry, wait: Wait::Everything };
         let (seen, settled) = self.follow(&leg, &trunk.snapshot, runner)?;
 
         let mut trial = Trial {
+            is_split: seen.has_split(),
             outcome: seen.outcome,
             edits: edits.clone(),
             ended_ns: seen.ended.nanos(),
@@ -286,6 +298,60 @@ impl Bench {
         }
         trial.edits = [&self.edits[..], &trial.edits].concat();
         Ok(trial)
+    }
+
+    /// Repeats the `trial` of `case` once for each of its parts, which then returns at the end.
+    pub(super) fn try_returns(
+        &self,
+        case: Case,
+        trial: &Trial,
+        runner: &TrialRunner<'_>,
+    ) -> Result<Vec<Return>, TrialError> {
+        let fails_at = self.setting.fails_at;
+        let second_at = match case {
+            Case::InTurn { second_at_ns, .. } => SimTime(second_at_ns),
+            Case::Alone { .. } | Case::AtOnce { .. } => fails_at,
+        };
+        let clients = clients(&self.plan, &self.setting);
+        let since = SimTime(trial.ended_ns);
+        let mut returns = Vec::new();
+        for (index, at) in
+            [(case.first(), fails_at)].into_iter().chain(case.second().zip(Some(second_at)))
+        {
+            let failure = &self.failures[index];
+            if failure.part.is_none() {
+                continue;
+            }
+            let mut edits = trial.edits[self.edits.len()..].to_vec();
+            for (lasting, ending) in
+                failure.edits(at).into_iter().zip(failure.edits_until(at, since))
+            {
+                *edits
+                    .iter_mut()
+                    .find(|edit| **edit == lasting)
+                    .expect("the trial has the failure") = ending;
+            }
+            let leg = Leg {
+                edits: &edits,
+                since,
+                last_entry: since + self.setting.boot_time,
+                wait: Wait::Clients,
+            };
+            let (seen, _) = self.follow(&leg, &self.healthy.snapshot, runner)?;
+
+            let absences = Absences::of(&clients, &seen, &self.setting);
+            let longest =
+                absences.since(since).iter().map(|exposure| exposure.out).max().unwrap_or_default();
+            let is_endless = absences.statuses().contains(&Status::Out);
+            returns.push(Return {
+                part: failure.label.title.clone(),
+                is_patching: failure.label.is_patching,
+                were_out: absences.is_any_out_before(since),
+                outage: if is_endless { Outage::Endless } else { Outage::of(longest) },
+                is_split: seen.has_split() && !trial.is_split,
+            });
+        }
+        Ok(returns)
     }
 
     fn lease_column(&self) -> Option<usize> {
@@ -388,6 +454,7 @@ impl Bench {
             return Ok(());
         }
 
+        trial.is_split |= helped.has_split();
         let outcome = &mut trial.outcome;
         outcome.verdict = Survival::NeedsOperator;
         outcome.operator = unique_in_order(procedure.actions.into_iter().map(String::from));
@@ -416,7 +483,7 @@ impl Bench {
     }
 
     /// Runs `leg` from `trunk` until it has settled. Also returns the snapshot of its end.
-    fn follow(
+    pub(super) fn follow(
         &self,
         &Leg { edits, since, last_entry, wait }: &Leg<'_>,
         trunk: &Snapshots,
@@ -427,15 +494,14 @@ impl Bench {
         let reference = self.reference.as_ref().filter(|_| wait == Wait::Everything);
         let reacted = last_entry + setting.reaction_time;
         let mut until = match wait {
-            Wait::Services => reacted,
+            Wait::Services | Wait::Clients => reacted,
             Wait::NewConnections => last_entry + MATERIAL_DIFFERENCE,
             Wait::Everything => reacted.max(setting.fails_at + setting.watch.unwrap_or_default()),
         };
         let mut previous = None;
         loop {
-            let mut next = wanted_snapshot(until, setting);
-            let options = stage(until, previous.as_ref().unwrap_or(trunk), &mut next, setting);
-            let mut seen = observe(&plan, setting, reference, since, options, runner)?;
+            let trunk = previous.as_ref().unwrap_or(trunk);
+            let (mut seen, next) = self.run_stage(&plan, reference, since, until, trunk, runner)?;
             seen.last_change = seen.last_change.max(last_entry);
 
             let is_unsettled = match wait {
@@ -450,7 +516,12 @@ impl Bench {
                 deadline = deadline.max(last_entry + setting.patience);
             }
             let may_fail_late = setting.clients_fail_late && seen.can_connect;
-            if wait == Wait::Everything && (seen.awaits_clients || may_fail_late) {
+            let awaits_clients = match wait {
+                Wait::Everything => seen.awaits_clients || may_fail_late,
+                Wait::Clients => seen.awaits_clients,
+                Wait::Services | Wait::NewConnections => false,
+            };
+            if awaits_clients {
                 deadline = deadline.max(last_entry + setting.client_patience);
             }
             if deadline == until {
@@ -460,6 +531,21 @@ impl Bench {
             until = deadline.min(next_minute(until + STAGE_MIN.max(until.since(last_entry) / 4)));
             previous = Some(next);
         }
+    }
+
+    /// Runs `plan` from `trunk` to the time `until`. Also returns the snapshot of that moment.
+    pub(super) fn run_stage(
+        &self,
+        plan: &Arc<Plan>,
+        reference: Option<&Reference>,
+        since: SimTime,
+        until: SimTime,
+        trunk: &Snapshots,
+        runner: &TrialRunner<'_>,
+    ) -> Result<(Observation, Snapshots), TrialError> {
+        let mut next = wanted_snapshot(until, &self.setting);
+        let options = stage(until, trunk, &mut next, &self.setting);
+        Ok((observe(plan, &self.setting, reference, since, options, runner)?, next))
     }
 }
 
@@ -540,7 +626,8 @@ fn role_of(host: HostId, digest: u64, plan: &Plan, setting: &Setting) -> Option<
 
 /// Asks for a snapshot at the time `at`, if the memory allows that.
 fn wanted_snapshot(at: SimTime, setting: &Setting) -> Snapshots {
-    Snapshots::at(setting.takes_snapshots.then_some(at), FAULTS_MAX).with_spare_steps(STEPS_MAX)
+    let faults = if setting.is_for_estimate { ESTIMATE_FAULTS_MAX } else { FAULTS_MAX };
+    Snapshots::at(setting.takes_snapshots.then_some(at), faults).with_spare_steps(STEPS_MAX)
 }
 
 /// Returns the options of a run that resumes from `trunk`, ends at `until` and fills `snapshots`.

@@ -6,6 +6,7 @@ use crate::studies::parts::{Loss, Part, inventory};
 use crate::studies::results::survival::Failure;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime, sort_by_key};
+use winstorm_language::document::quoted;
 use winstorm_scenario::metrics::ClusteredService;
 use winstorm_scenario::{ApplicationFailure, Edit, Maintenance, NodesAndWitness, Plan, TimedStep};
 use winstorm_sim::HostId;
@@ -15,9 +16,11 @@ const NODE: &str = "node";
 /// A failure that can be added to a scenario.
 pub(super) struct PlannedFailure {
     pub label: Failure,
-    /// Returns the faults and steps that cause the failure at the given time.
-    pub edits: Box<dyn Fn(SimTime) -> Vec<Edit> + Send + Sync>,
-    /// The time from the first to the last of those.
+    /// The steps that prepare for the failure.
+    steps: Vec<TimedStep>,
+    /// The key and value of the fault in TOML.
+    fault: String,
+    /// The time from the first step to the fault.
     pub takes: SimDuration,
     /// The part that is lost, if any.
     pub part: Option<Part>,
@@ -34,21 +37,22 @@ pub(super) fn failures(plan: &Plan, services: &[ClusteredService]) -> Vec<Planne
         inventory(plan).losses.into_iter().map(|loss| loss_of(loss, plan, services)),
     );
     for plugin in contributions(plan) {
-        for ApplicationFailure { name, title, edits } in plugin.application_failures {
+        for ApplicationFailure { name, title, fault } in plugin.application_failures {
             let kind = "application".into();
             let label =
                 Failure { kind, name, title, role: None, is_patching: false, is_paired: false };
-            let (takes, part, hosts, includes) = Default::default();
-            all.push(PlannedFailure { label, edits, takes, part, hosts, includes });
+            let (steps, takes, part, hosts, includes) = Default::default();
+            all.push(PlannedFailure { label, steps, fault, takes, part, hosts, includes });
         }
-        for Maintenance { host, steps } in plugin.maintenance {
+        for Maintenance { host, steps, takes } in plugin.maintenance {
             let part = Some(Part::Server(host));
             let Some(node) = all.iter().find(|failure| failure.part == part) else { continue };
             let title = format!("patching {}", node.label.name);
             all.push(PlannedFailure {
                 label: Failure { title, is_patching: true, ..node.label.clone() },
-                takes: length_of(&steps),
-                edits: Box::new(move |at| step_edits(&steps, at)),
+                steps,
+                fault: format!("reboot = {}", quoted(&node.label.name)),
+                takes,
                 part,
                 hosts: vec![host],
                 includes: node.includes.clone(),
@@ -70,6 +74,24 @@ pub(super) fn length_of(steps: &[TimedStep]) -> SimDuration {
 }
 
 impl PlannedFailure {
+    /// Returns the faults and steps that cause the failure at the time `at`, for good.
+    pub(super) fn edits(&self, at: SimTime) -> Vec<Edit> {
+        // A reboot always ends.
+        let last = if self.label.is_patching {
+            Edit::step(at + self.takes, &format!("shut_down = {}", quoted(&self.label.name)))
+        } else {
+            Edit::fault(at + self.takes, &self.fault)
+        };
+        [step_edits(&self.steps, at), vec![last]].concat()
+    }
+
+    /// Like [`PlannedFailure::edits`], for a part that returns at the time `until`.
+    pub(super) fn edits_until(&self, at: SimTime, until: SimTime) -> Vec<Edit> {
+        let lasts = quoted(&until.since(at + self.takes).to_exact_string());
+        let fault = Edit::fault(at + self.takes, &format!("{}, lasts = {lasts}", self.fault));
+        [step_edits(&self.steps, at), vec![fault]].concat()
+    }
+
     /// Returns whether `second` is worth trying with or after this failure.
     pub(super) fn pairs_with(&self, second: &PlannedFailure) -> bool {
         self.label.is_paired
@@ -88,9 +110,9 @@ fn loss_of(loss: Loss, plan: &Plan, services: &[ClusteredService]) -> PlannedFai
     if let Part::Server(host) = part {
         label = host_label(host, label, plan, services);
     }
-    let (keys, _) = part.failure(plan);
-    let edits = Box::new(move |at| vec![Edit::fault(at, &keys)]);
-    PlannedFailure { label, edits, takes: SimDuration::ZERO, part: Some(part), hosts, includes }
+    let (fault, _) = part.failure(plan);
+    let (steps, takes) = Default::default();
+    PlannedFailure { label, steps, fault, takes, part: Some(part), hosts, includes }
 }
 
 /// Completes the `label` of a server with its role.

@@ -4,8 +4,9 @@
 //! wrong, so one that changes the result becomes a caveat.
 
 use super::bench::{Bench, Trial};
+use super::estimate::{Effort, Estimate, estimate};
 use crate::studies::comparison::Outage;
-use crate::studies::results::survival::{Case, ColumnKind, Outcome, RowCaveat, Survival};
+use crate::studies::results::survival::{Case, ColumnKind, Outcome, Return, RowCaveat, Survival};
 use crate::studies::runner::{TrialError, TrialRunner, lock};
 use crate::studies::weighing::{Weighed, weigh};
 use serde::{Deserialize, Serialize};
@@ -14,7 +15,7 @@ use winstorm_base::{SortedMap, SortedSet};
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::CaveatKind;
 use winstorm_scenario::{
-    Alternative, Assumption, AssumptionKind, Edit, InvalidEdit, Plan, Variation,
+    Alternative, Assumption, AssumptionKind, Edit, InvalidEdit, Plan, Reliability, Variation,
 };
 
 /// The number of further seeds with which each single failure is tried.
@@ -47,10 +48,29 @@ pub(super) struct Judged {
     pub plain: Outcome,
     /// The labels of the alternatives of the guesses that were consulted.
     pub guesses: Vec<String>,
+    /// The alternatives of guesses that change the outcome.
+    pub doubts: Vec<Doubt>,
     /// Clauses about the alternatives that could not be tried.
     pub left_out: Vec<String>,
     /// The case that was run in place of this one.
     pub stand_in: Option<Case>,
+}
+
+/// An alternative of a guess that changes the outcome of a case.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) struct Doubt {
+    kind: AssumptionKind,
+    subject: String,
+    variation: Variation,
+    pub changes_verdict: bool,
+}
+
+impl Doubt {
+    /// Returns the guess with only this alternative.
+    pub(super) fn into_assumption(self) -> Assumption {
+        let Doubt { kind, subject, variation, .. } = self;
+        Assumption { kind, subject, settled_by: None, alternatives: vec![variation.into()] }
+    }
 }
 
 /// What the judges of one study share.
@@ -150,6 +170,7 @@ impl<'a> Judge<'a> {
             plain: plain.outcome.clone(),
             guesses: guesses.collect(),
             worst: plain,
+            doubts: Vec::new(),
             left_out: Vec::new(),
             stand_in: None,
         };
@@ -160,6 +181,30 @@ impl<'a> Judge<'a> {
         Ok(finished.judged)
     }
 
+    /// Returns what happens when each part of a case returns, with the owners and the luck that it shows.
+    pub(super) fn try_returns(&self, judged: &Judged) -> Result<Vec<Return>, TrialError> {
+        let (bench, case) = self.counterpart(judged.case, &judged.worst.outcome.worst_if)?;
+        bench.try_returns(case, &judged.worst, self.context.runner)
+    }
+
+    /// Estimates the minutes of outage a year, with the further `edits`.
+    pub(super) fn estimate(
+        &self,
+        edits: &[Edit],
+        reliability: &Reliability,
+        effort: Effort,
+    ) -> Result<Estimate, TrialError> {
+        let Context { quiet, runner, .. } = self.context;
+        estimate(
+            quiet,
+            &[&self.edits, edits].concat(),
+            &self.bench.setting,
+            reliability,
+            effort,
+            runner,
+        )
+    }
+
     /// Varies one assumption at a time. If an owner or luck makes a single failure worse, the others are
     /// varied once more on top of that: a node that now runs a group has a successor, for example.
     fn weigh_assumptions(
@@ -167,7 +212,8 @@ impl<'a> Judge<'a> {
         judged: &mut Judged,
         kinds: &[AssumptionKind],
     ) -> Result<(), TrialError> {
-        let Judged { case, ref mut worst, ref plain, ref mut left_out, .. } = *judged;
+        let Judged { case, ref mut worst, ref plain, ref mut left_out, ref mut doubts, .. } =
+            *judged;
         let mut vary = |assumptions, from: &Trial| {
             let simulate = |other: &Variation| {
                 self.try_case(
@@ -195,6 +241,14 @@ impl<'a> Judge<'a> {
 
         for other in tried.iter().filter(|other| other.alternative.is_routine) {
             worst.settles_in_ns = worst.settles_in_ns.max(other.outcome.settles_in_ns);
+        }
+        for other in tried.iter().filter(|other| is_guess(other.assumption.kind)) {
+            doubts.push(Doubt {
+                kind: other.assumption.kind,
+                subject: other.assumption.subject.clone(),
+                variation: other.alternative.variation.clone(),
+                changes_verdict: other.outcome.outcome.verdict != worst.outcome.verdict,
+            });
         }
         self.add_reservations(&mut worst.outcome, plain, &tried);
         Ok(())
@@ -322,19 +376,28 @@ impl<'a> Judge<'a> {
         if let Some(known) = lock(&self.singles).get(&key) {
             return Ok(known.clone());
         }
-        let bench = if given.is_empty() {
-            self.bench.clone()
-        } else {
-            self.variant(self.edits_with(given))?
-        };
-        let case = bench.counterpart(case, &self.bench);
-        let case = case.ok_or_else(|| InvalidEdit("a part that fails is then missing".into()))?;
+        let (bench, case) = self.counterpart(case, given)?;
         let mut trial = bench.try_case(case, self.context.runner)?;
         trial.outcome.worst_if = given.to_vec();
         if case.second().is_none() {
             lock(&self.singles).insert(key, trial.clone());
         }
         Ok(trial)
+    }
+
+    /// Returns the bench with the alternatives `given`, and its counterpart of `case`.
+    fn counterpart(
+        &self,
+        case: Case,
+        given: &[Variation],
+    ) -> Result<(Arc<Bench>, Case), TrialError> {
+        let bench = if given.is_empty() {
+            self.bench.clone()
+        } else {
+            self.variant(self.edits_with(given))?
+        };
+        let case = bench.counterpart(case, &self.bench);
+        Ok((bench, case.ok_or_else(|| InvalidEdit("a part that fails is then missing".into()))?))
     }
 
     fn variant(&self, edits: Vec<Edit>) -> Result<Arc<Bench>, TrialError> {

@@ -7,23 +7,28 @@
 //! | run a case until it settles, and read its outcome | [`bench`], [`observation`], [`harm`], [`leases`] |
 //! | repeat it with other owners, luck and guesses | [`judge`] |
 //! | do so for pairs, and fold like cases into rows | [`pairs`], [`rows`] |
+//! | estimate the minutes of outage a year, and order the rows by them | [`estimate`], [`exposure`], [`risks`] |
 //! | try the remedies | [`advice`] |
 //!
 //! [`singles`] takes the same steps for the fix that `why` has found.
 
 mod advice;
 mod bench;
+mod estimate;
+mod exposure;
 mod failures;
 mod harm;
 mod judge;
 mod leases;
 mod observation;
 mod pairs;
+mod risks;
 mod rows;
 mod setting;
 mod singles;
 mod start;
 
+pub use estimate::{Downtime, predict_outages};
 pub use judge::FinishedCase;
 pub(crate) use singles::{SideEffects, SingleFailures};
 pub(crate) use start::contributions;
@@ -37,6 +42,7 @@ use super::scenario_text::comment;
 use super::scenario_text::layout::pretty_toml_of;
 use super::scenario_text::node::ScenarioNode;
 use bench::{Bench, Trial};
+use estimate::Effort;
 use judge::{Context, Judge, OTHER_SEEDS};
 use setting::Setting;
 use start::Remarks;
@@ -52,7 +58,7 @@ use winstorm_scenario::{AssumptionKind, Edit, Plan, SweepPlan};
 pub struct SurvivalOptions {
     /// The seed, or `None` for the scenario's own.
     pub seed: Option<u64>,
-    /// Whether to try pairs of failures, and failures during patching.
+    /// Whether to try pairs of failures and failures during patching, and to estimate the minutes of outage.
     pub tries_pairs: bool,
     /// Whether to run the cases for which a like one could stand.
     pub is_exhaustive: bool,
@@ -84,7 +90,7 @@ pub struct SurvivalStudy {
     /// The results.
     pub table: SurvivalTable,
     quiet: Arc<Plan>,
-    /// The trial of the worst case of each row.
+    /// The trial of the first case of each row.
     trials: Vec<Trial>,
 }
 
@@ -186,10 +192,30 @@ impl SurvivalStudy {
         }
         remarks.warnings.extend(cases.iter().flat_map(|judged| judged.left_out.clone()));
 
-        let folds = rows::fold(cases);
+        let mut folds = rows::fold(cases, &bench);
         let setting = &bench.setting;
+        let (mut availability, mut basis) = (Vec::new(), None);
+        if options.tries_pairs && !setting.services.is_empty() {
+            let mut estimate = judge.estimate(&[], &original.reliability, Effort::FULL)?;
+            if !estimate.basis.rates.is_empty() {
+                availability = risks::rank(&mut folds, estimate.kinds, &failures);
+                let doubts =
+                    risks::weigh_guesses(&judge, &folds, &availability, &original.reliability)?;
+                estimate.basis.caveats.splice(0..0, doubts);
+            }
+            basis = Some(estimate.basis);
+        }
+        let mut rows = Vec::from_iter(folds.iter().map(rows::Fold::to_row));
+        if basis.is_some() {
+            let returns = runner.map(&folds, |fold| judge.try_returns(&fold.cases[0]))?;
+            for (row, returns) in rows.iter_mut().zip(returns) {
+                row.returns = returns;
+            }
+        }
         let mut table = SurvivalTable {
             title: original.title.clone(),
+            designs: contributions(&quiet).into_iter().flat_map(|plugin| plugin.designs).collect(),
+            guessed: original.guessed_values(),
             seed,
             fails_at_ns: setting.fails_at.nanos(),
             patience_ns: setting.patience.nanos(),
@@ -198,7 +224,9 @@ impl SurvivalStudy {
             already_out: remarks.already_out,
             failures,
             columns: setting.columns.clone(),
-            rows: folds.iter().map(rows::Fold::to_row).collect(),
+            rows,
+            availability,
+            basis,
             advice: Vec::new(),
             rejected: Vec::new(),
             warnings: unique_in_order(remarks.warnings.into_iter()),
@@ -209,12 +237,17 @@ impl SurvivalStudy {
         Ok(SurvivalStudy { table, quiet: quiet.clone(), trials })
     }
 
+    /// Returns the scenario without its own events, from which every case starts.
+    pub fn plan(&self) -> &Plan {
+        &self.quiet
+    }
+
     /// Returns the other files that the scenario reads.
     pub fn files(&self) -> &[PathBuf] {
         &self.quiet.files[1..]
     }
 
-    /// Returns the text of a scenario that repeats the worst case of the row at `index`, including the
+    /// Returns the text of a scenario that repeats the first case of the row at `index`, including the
     /// steps of a successful operator. `rename` maps each of [`SurvivalStudy::files`] to its path relative
     /// to the new file.
     ///
@@ -225,7 +258,7 @@ impl SurvivalStudy {
         let Trial { outcome, edits, ended_ns, .. } = &self.trials[index];
         let path = &self.quiet.files[0];
         let name = path.file_name().unwrap_or_default().display();
-        let mut title = self.table.rows[index].worst().case.title(&self.table.failures);
+        let mut title = self.table.rows[index].first().case.title(&self.table.failures);
         title.extend(outcome.condition().map(|condition| format!(", {condition}")));
         let mut lines =
             vec![format!("Row {} of the survival table of {name}: {title}.", index + 1)];

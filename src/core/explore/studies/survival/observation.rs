@@ -15,7 +15,7 @@ use winstorm_scenario::metrics::{
     Cause, ClientKind, ClientOutage, ClusteredService, Excuse, OutagePhase, RunResult, Violation,
 };
 use winstorm_scenario::observation::serving::endpoint;
-use winstorm_scenario::{Assumption, Plan, Procedure, UnavailableService};
+use winstorm_scenario::{Assumption, Memory, Plan, Procedure, UnavailableService};
 use winstorm_sim::{HostId, World};
 
 /// The code of the [`Reason`] that no node is left to run a service.
@@ -37,6 +37,20 @@ pub(super) struct Observation {
     /// What an operator could do about the services that are down.
     pub procedures: Vec<Procedure>,
     pub assumptions: Vec<Assumption>,
+    /// The judged services and kinds of client, in the order of the setting.
+    pub services: Vec<ClusteredService>,
+    pub clients: Vec<ClientKind>,
+    /// Empty unless the run [is for an estimate](Setting::is_for_estimate).
+    pub memory: Memory,
+    /// The number of simulation events since the time zero.
+    pub events: u64,
+}
+
+impl Observation {
+    /// Returns whether a judged service has run on two nodes at once.
+    pub(super) fn has_split(&self) -> bool {
+        self.services.iter().any(|service| service.ran_twice)
+    }
 }
 
 /// For each client host that is running, the nodes that faults separate it from.
@@ -74,14 +88,18 @@ pub(super) fn observe(
 ) -> Result<Observation, TrialError> {
     let ended = options.until.expect("a stage has an end");
     let mut investigation = Investigation::default();
-    for service in &setting.services {
+    for service in setting.services.iter().filter(|_| !setting.is_for_estimate) {
         let question =
             UnavailableService { service: service.into(), period: since..ended, client: None };
         investigation.questions.push(Box::new(question));
     }
     let mut running = RunningClients::new();
     let mut procedures = Vec::new();
+    let mut memory = Memory::default();
     let mut at_end = |world: &World| {
+        for remember in setting.memories.iter().filter(|_| setting.is_for_estimate) {
+            remember(plan, world, ended, &mut memory);
+        }
         running = running_clients(plan, setting, world, ended);
         for find in &setting.recoveries {
             procedures.extend(find(plan, world, &setting.services));
@@ -100,6 +118,7 @@ pub(super) fn observe(
     }
     let mut outages = Vec::from_iter(services.iter().map(|service| service_outage(service, since)));
     let mut clients = Vec::new();
+    let mut kinds = Vec::new();
     let mut can_connect = false;
     for judged in &setting.clients {
         let server = match judged.service {
@@ -114,6 +133,7 @@ pub(super) fn observe(
         can_connect |=
             server != Server::Down && !state.is_cut_off && state.outage != Outage::HostsLost;
         clients.push(state);
+        kinds.push(kind.clone());
     }
 
     let reason = main_reason(&outages, &clients, &investigation, setting, plan);
@@ -149,6 +169,10 @@ pub(super) fn observe(
         has_cut_off_clients: clients.iter().any(|state| state.is_cut_off),
         procedures,
         can_connect,
+        services: services.into_iter().cloned().collect(),
+        clients: kinds,
+        memory,
+        events: result.events,
         assumptions: result.assumptions,
     })
 }
@@ -161,7 +185,8 @@ fn lost_data(services: &[&ClusteredService]) -> Option<u64> {
     (!is_open || !largest.is_zero()).then_some(largest.nanos())
 }
 
-/// Returns the reason for the longest outage. `outages` and `investigation` have an entry per service.
+/// Returns the reason for the longest outage. `outages` has an entry per service, and so has
+/// `investigation`, if it was asked at all.
 fn main_reason(
     outages: &[Outage],
     clients: &[ClientState],
@@ -171,8 +196,8 @@ fn main_reason(
 ) -> Option<Reason> {
     // The clients are the reason only where they make the longest outage materially longer.
     let worst = (0..outages.len()).rev().max_by_key(|&index| outages[index]);
-    let mut reason =
-        worst.and_then(|worst| service_reason(&investigation.answers[worst].causes, setting, plan));
+    let mut reason = worst
+        .and_then(|worst| service_reason(&investigation.answers.get(worst)?.causes, setting, plan));
     if let Some(state) = clients.iter().rev().max_by_key(|state| state.outage)
         && state.outage.exceeds(worst.map_or(Outage::None, |worst| outages[worst]))
     {
@@ -245,7 +270,7 @@ fn running_clients(plan: &Plan, setting: &Setting, world: &World, now: SimTime) 
     running
 }
 
-fn hosts_of<'a>(judged: &JudgedKind, plan: &'a Plan) -> &'a [HostId] {
+pub(super) fn hosts_of<'a>(judged: &JudgedKind, plan: &'a Plan) -> &'a [HostId] {
     let entry = plan.workloads.iter().find(|entry| entry.name == judged.kind.workload);
     &entry.expect("a kind of client has a workload").workload.hosts
 }

@@ -142,12 +142,13 @@ fn weigh_guesses(
         let pair = &pairs[group[0]];
         judge.judge(pair.case, &pair.worst.outcome.worst_if, kinds)
     })?;
-    for (group, Judged { worst, left_out, .. }) in groups.iter().zip(weighed) {
+    for (group, Judged { worst, left_out, doubts, .. }) in groups.iter().zip(weighed) {
         pairs[group[0]].left_out.extend(left_out);
         let mut caveats = worst.outcome.caveats;
         caveats.retain(|caveat| !pairs[group[0]].worst.outcome.caveats.contains(caveat));
         for &index in group {
             pairs[index].worst.outcome.caveats.extend_from_slice(&caveats);
+            pairs[index].doubts.clone_from(&doubts);
         }
     }
     Ok(())

@@ -1,15 +1,18 @@
 //! Folds the cases of a survival table into rows, and puts the worst first.
 
+use super::bench::Bench;
 use super::judge::Judged;
 use crate::studies::comparison::Outage;
+use crate::studies::results::availability::Risk;
 use crate::studies::results::survival::{CaseResult, Outcome, Section, SurvivalRow};
 use std::cmp::Reverse;
 use winstorm_base::sort_by_key;
 
-/// The cases of one row, the worst first.
+/// The cases of one row, in the order of [`SurvivalRow::cases`].
 pub(super) struct Fold {
     pub section: Section,
     pub cases: Vec<Judged>,
+    pub risk: Option<Risk>,
 }
 
 impl Fold {
@@ -19,12 +22,13 @@ impl Fold {
             outcome: judged.worst.outcome.clone(),
             stand_in: judged.stand_in,
         };
-        SurvivalRow { section: self.section, cases: self.cases.iter().map(result).collect() }
+        let cases = self.cases.iter().map(result).collect();
+        SurvivalRow { section: self.section, risk: self.risk.clone(), returns: Vec::new(), cases }
     }
 }
 
 /// Returns the rows in the order of the table. `cases` must begin with the single failures, in order.
-pub(super) fn fold(cases: Vec<Judged>) -> Vec<Fold> {
+pub(super) fn fold(cases: Vec<Judged>, bench: &Bench) -> Vec<Fold> {
     let sections = Vec::from_iter(cases.iter().map(|judged| section_of(judged, &cases)));
     let mut sorted = Vec::from_iter(sections.into_iter().zip(cases));
     sort_by_key(&mut sorted, |(section, judged)| {
@@ -33,15 +37,18 @@ pub(super) fn fold(cases: Vec<Judged>) -> Vec<Fold> {
         (*section, Reverse(badness), judged.stand_in.is_some(), outcome.worst_if.len(), judged.case)
     });
 
+    // Patching is planned, and so has other remedies than a failure.
+    let is_patching = |judged: &Judged| bench.failures[judged.case.first()].label.is_patching;
     let mut folds: Vec<Fold> = Vec::new();
     for (section, judged) in sorted {
         let is_home = |fold: &&mut Fold| {
             fold.section == section
+                && is_patching(&fold.cases[0]) == is_patching(&judged)
                 && are_alike(&fold.cases[0].worst.outcome, &judged.worst.outcome)
         };
         match folds.iter_mut().find(is_home) {
             Some(fold) => fold.cases.push(judged),
-            None => folds.push(Fold { section, cases: vec![judged] }),
+            None => folds.push(Fold { section, cases: vec![judged], risk: None }),
         }
     }
     folds

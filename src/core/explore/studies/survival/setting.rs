@@ -14,7 +14,7 @@ use std::sync::Arc;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, unique_in_order};
 use winstorm_scenario::metrics::{ClientKind, ClusteredService, RunResult, Violation};
-use winstorm_scenario::{FindRecoveries, Plan, Resilience, UnavailableService};
+use winstorm_scenario::{FindRecoveries, Plan, Remember, Resilience, UnavailableService};
 
 /// The least time for which lookups are watched after a failure. It outlasts the usual caches.
 const WATCH_MIN: SimDuration = SimDuration::from_mins(30);
@@ -39,6 +39,13 @@ pub(super) struct Setting {
     pub client_patience: SimDuration,
     /// See [`Resilience::clients_fail_late`].
     pub clients_fail_late: bool,
+    /// See [`Resilience::cache_time`].
+    pub cache_time: SimDuration,
+    /// The longest time that a host takes to boot.
+    pub boot_time: SimDuration,
+    /// Whether the runs are for an estimate, which needs the [`Memory`](winstorm_scenario::Memory) of the
+    /// protocols, and no reasons.
+    pub is_for_estimate: bool,
     /// The time for which lookups and other services are watched after the first failure, if they are.
     pub watch: Option<SimDuration>,
     /// Whether the memory suffices for snapshots. Otherwise each stage starts at time zero.
@@ -51,6 +58,7 @@ pub(super) struct Setting {
     /// The invariants that are violated even without a failure.
     pub known_violations: Vec<&'static str>,
     pub recoveries: Vec<FindRecoveries>,
+    pub memories: Vec<Remember>,
     /// See [`Resilience::reasons`].
     pub reasons: Vec<(&'static str, &'static str)>,
 }
@@ -76,7 +84,8 @@ impl Setting {
         let (reaction_time, client_delay) = timeouts(&plugins);
 
         let boots = plan.groups.iter().map(|group| group.boot_takes.high);
-        let booted = SimTime::ZERO + boots.fold(SimDuration::ZERO, SimDuration::max);
+        let boot_time = boots.fold(SimDuration::ZERO, SimDuration::max);
+        let booted = SimTime::ZERO + boot_time;
         let mut started = last_start(plan).max(booted);
         let hosts_up = started.min(SimTime::ZERO + planned / 2).max(booted);
         let has_services = plugins.iter().any(|plugin| !plugin.reaction_time.is_zero());
@@ -131,10 +140,14 @@ impl Setting {
             patience,
             client_patience: patience + client_delay,
             clients_fail_late: plugins.iter().any(|plugin| plugin.clients_fail_late),
+            cache_time: cache_time(&plugins),
+            boot_time,
+            is_for_estimate: false,
             services,
             clients,
             known_violations,
             recoveries: plugins.iter().filter_map(|plugin| plugin.recoveries).collect(),
+            memories: plugins.iter().filter_map(|plugin| plugin.memory).collect(),
             reasons: plugins.iter().flat_map(|plugin| plugin.reasons).copied().collect(),
         })
     }
@@ -148,6 +161,13 @@ impl Setting {
         self.patience += added * 2;
         self.client_patience = self.patience + client_delay;
         self.clients_fail_late |= plugins.iter().any(|plugin| plugin.clients_fail_late);
+        self.cache_time = cache_time(plugins);
+    }
+
+    /// Returns the setting of the runs for an estimate, which judge only the services and the programs.
+    pub(super) fn for_estimate(&self) -> Setting {
+        let columns = self.columns[..self.services.len() + self.clients.len()].to_vec();
+        Setting { columns, watch: None, is_for_estimate: true, ..self.clone() }
     }
 
     /// Returns the positions of the columns of one `kind`.
@@ -175,6 +195,10 @@ fn timeouts(plugins: &[Resilience]) -> (SimDuration, SimDuration) {
         plugins.iter().map(time).fold(SimDuration::ZERO, |sum, time| sum + time).min(WAIT_MAX)
     };
     (sum(|plugin| plugin.reaction_time).max(STAGE_MIN), sum(|plugin| plugin.client_delay))
+}
+
+fn cache_time(plugins: &[Resilience]) -> SimDuration {
+    plugins.iter().map(|plugin| plugin.cache_time).max().unwrap_or_default().min(WAIT_MAX)
 }
 
 /// Returns the counterpart in `result` of the service of another run.

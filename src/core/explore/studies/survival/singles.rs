@@ -58,7 +58,7 @@ impl SingleFailures {
 
         let context = Context::new(&quiet, false, runner, Vec::new(), &|_| {});
         let judge = Judge::new(&context, bench.clone(), Vec::new(), Vec::new());
-        let folds = fold(runner.map(&cases, |&case| judge.judge(case, &[], &KINDS))?);
+        let folds = fold(runner.map(&cases, |&case| judge.judge(case, &[], &KINDS))?, &bench);
         let common = common_assumptions(&judge)?;
         Ok(Some(SingleFailures { quiet: quiet.clone(), bench, common, folds }))
     }

@@ -42,7 +42,8 @@ pub(super) fn quiet_plan(
 
     let mut edits =
         vec![Edit::set(Keys::DURATION, (flat.duration + EXTRA_DURATION).to_exact_string())];
-    for key in [Keys::STEP, Keys::EXPECT, Keys::PROBE, Keys::SWARM, Keys::IMPACT] {
+    for key in [Keys::STEP, Keys::EXPECT, Keys::PROBE, Keys::SWARM, Keys::IMPACT, Keys::RELIABILITY]
+    {
         edits.extend(flat.source.get(key).map(|_| Edit::remove(key)));
     }
     for (index, fault) in flat.faults.iter().enumerate() {

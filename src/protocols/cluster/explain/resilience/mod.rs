@@ -1,19 +1,20 @@
 //! The clusters' part in a survival table: their timeouts, how a node is patched, what an operator does
 //! about a group that stays down ([`recovery`]), and the usual changes of configuration ([`remedies`]).
 
+mod memory;
 mod placement;
 mod recovery;
 mod remedies;
 
 use crate::host::resources::can_crash;
-use crate::keys::describe::risks_of;
+use crate::keys::describe::{describe_profile, risks_of, witness_noun};
 use crate::keys::grammar::ClusterKeys;
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
 use crate::machines::config::{FIRST_OWNER_WAIT, HostRecord, ResourceConfig, ResourceKind};
 use crate::machines::membership::HeartbeatTiming;
 use crate::machines::profile::ClusterVersion;
 use crate::machines::wire::GroupId;
-use winstorm_base::figures::abbreviate_list;
+use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_language::document::{quoted, quoted_list};
 use winstorm_language::tables::{HostKeys, ScenarioKeys};
@@ -124,6 +125,7 @@ pub(crate) fn resilience(plan: &Plan) -> Resilience {
         recoveries: Some(recovery::recoveries),
         reasons: REASONS,
         placement: Some(placement::placement),
+        memory: Some(memory::remember),
         ..Resilience::default()
     };
     for cluster in plan.clusters() {
@@ -135,9 +137,10 @@ pub(crate) fn resilience(plan: &Plan) -> Resilience {
                 "A cluster without resources is given the group `assumed`, with one application.";
             all.adjustments.push(Variation::new(note, [Edit::set(resource, keys)]));
         }
+        all.designs.push(design(plan, cluster));
         all.adjustments.extend(early_boots(plan, cluster));
         all.reaction_time = all.reaction_time.max(reaction_time(cluster));
-        all.client_delay = all.client_delay.max(longest_ttl(cluster));
+        all.cache_time = all.cache_time.max(longest_ttl(cluster));
         all.maintenance.extend(cluster.hosts.iter().map(|&host| maintenance(plan, cluster, host)));
         all.remedies.extend(remedies::remedies(plan, cluster));
         all.safeguards.extend(safeguards(cluster));
@@ -146,7 +149,25 @@ pub(crate) fn resilience(plan: &Plan) -> Resilience {
         all.defects.extend(paused_nodes(plan, cluster));
         all.application_failures.extend(application_failures(plan, cluster));
     }
+    all.client_delay = all.cache_time;
     all
+}
+
+/// Returns the [design](Resilience::designs) of `cluster`.
+fn design(plan: &Plan, ClusterPlan { name, config, hosts, .. }: &ClusterPlan) -> String {
+    let nodes = pluralize(config.nodes.len() as u64, "node");
+    let sites =
+        plan.sites.iter().filter(|site| hosts.iter().any(|&host| site.has_host(host))).count();
+    let sites = if sites > 1 { format!(" in {sites} sites") } else { String::new() };
+    let quorum = match config.witness_kind() {
+        Some(kind) => format!("a {}", witness_noun(kind)),
+        None if config.quorum_disk().is_some() => "a quorum disk".into(),
+        None => "no witness".into(),
+    };
+    format!(
+        "cluster {name}: {nodes} of {}{sites}, with {quorum}",
+        describe_profile(&config.profile)
+    )
 }
 
 /// Returns the [margins](Resilience::margins) of `cluster`.
@@ -255,16 +276,17 @@ fn early_boots(plan: &Plan, cluster: &ClusterPlan) -> Option<Variation> {
 
 fn maintenance(plan: &Plan, cluster: &ClusterPlan, host: HostId) -> Maintenance {
     let node = quoted(plan.name_of(host));
-    let hand_over = if cluster.config.profile.version >= ClusterVersion::W2012 {
-        format!("pause_node = {{ node = {node}, drain = true }}")
+    let step = |after, keys| TimedStep { after, keys };
+    let steps = if cluster.config.profile.version >= ClusterVersion::W2012 {
+        // After the restart, the cluster may be down, and could then not resume the node.
+        vec![
+            step(SimDuration::ZERO, format!("pause_node = {{ node = {node}, drain = true }}")),
+            step(DRAIN_TIME - SimDuration::from_secs(1), format!("resume_node = {node}")),
+        ]
     } else {
-        format!("stop_cluster_service = {node}")
+        vec![step(SimDuration::ZERO, format!("stop_cluster_service = {node}"))]
     };
-    let steps = vec![
-        TimedStep { after: SimDuration::ZERO, keys: hand_over },
-        TimedStep { after: DRAIN_TIME, keys: format!("shut_down = {node}") },
-    ];
-    Maintenance { host, steps }
+    Maintenance { host, steps, takes: DRAIN_TIME }
 }
 
 fn paused_nodes(plan: &Plan, cluster: &ClusterPlan) -> Vec<Defect> {
@@ -311,11 +333,10 @@ fn application_failures(plan: &Plan, cluster: &ClusterPlan) -> Vec<ApplicationFa
             for (fault, effect) in
                 [("application_crash", "crashes"), ("application_broken", "cannot start")]
             {
-                let keys = format!("{fault} = {}", quoted(&name));
                 failures.push(ApplicationFailure {
                     name: name.clone(),
                     title: format!("application {name} {effect}"),
-                    edits: Box::new(move |at| vec![Edit::fault(at, &keys)]),
+                    fault: format!("{fault} = {}", quoted(&name)),
                 });
             }
         }

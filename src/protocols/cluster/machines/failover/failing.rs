@@ -127,13 +127,17 @@ impl Failover {
 
     fn retry_later(&mut self, id: ResourceId, cx: &mut Context<'_>) {
         self.set_hold(id, Hold::GivenUp);
-        let profile = &cx.config.profile;
-        let is_witness = cx.config.witness_resource() == Some(id);
-        let period =
-            if is_witness { profile.witness_restart_interval } else { profile.retry_period };
+        let period = cx.config.retry_period_of(id);
         if !period.is_zero() {
             self.timers.set(Timer::Retry(id), cx.now.time + period);
         }
+    }
+
+    /// Returns `true` if a failover of `group` still counts toward its threshold at the time `now`.
+    pub(crate) fn has_failed_over(&self, group: GroupId, now: SimTime) -> bool {
+        self.groups.get(&group).is_some_and(|group| {
+            group.failovers.back().is_some_and(|&last| now < last + group.config.failover_period)
+        })
     }
 
     /// Fails over the group of a resource that has failed too often, unless the group has exceeded

@@ -36,6 +36,7 @@ mod routes;
 mod tests;
 
 pub(crate) use discovery::{QuorumState, Standing};
+pub(crate) use quarantine::QUARANTINE_PERIOD;
 pub(crate) use routes::{HeartbeatTiming, RouteScope};
 
 use super::context::{Context, Notice};

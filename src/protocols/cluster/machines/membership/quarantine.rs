@@ -11,7 +11,7 @@ use crate::machines::wire::{NodeExit, NodeId, NodeSet, Wire};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 
 /// The period over which the exits of a node are counted.
-const PERIOD: SimDuration = SimDuration::from_hours(1);
+pub(crate) const QUARANTINE_PERIOD: SimDuration = SimDuration::from_hours(1);
 
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Quarantine {
@@ -95,7 +95,7 @@ impl Quarantine {
         for node in std::mem::take(&mut self.dropped).iter() {
             let exits = self.exits.entry(node).or_default();
             exits.retain(|&until| now < until);
-            exits.push(now + PERIOD);
+            exits.push(now + QUARANTINE_PERIOD);
             if exits.len() >= profile.quarantine_threshold as usize
                 && self.until.len() < quarantined_max
             {

@@ -264,6 +264,11 @@ impl ClusterNode {
         self.service.failover.is_wanted(group)
     }
 
+    /// Returns `true` if a failover of `group` still counts toward its threshold at the time `now`.
+    pub(crate) fn has_failed_over(&self, group: GroupId, now: SimTime) -> bool {
+        self.service.failover.has_failed_over(group, now)
+    }
+
     /// Returns `true` if this node is handing `group` over although nothing has failed.
     pub(crate) fn is_in_planned_move(&self, group: GroupId) -> bool {
         self.service.failover.is_in_planned_move(group)

@@ -1,0 +1,325 @@
+//! Simulates the events that lead from one state of the chain to the next.
+
+use crate::run::snapshots::Snapshots;
+use crate::studies::results::survival::Survival;
+use crate::studies::runner::{TrialError, TrialRunner};
+use crate::studies::survival::bench::{Bench, Leg, Wait};
+use crate::studies::survival::exposure::{Absences, Client, Exposure, Status, clients};
+use crate::studies::survival::failures::{length_of, step_edits};
+use crate::studies::survival::observation::Observation;
+use crate::studies::survival::setting::{STAGE_MIN, Setting};
+use std::sync::Arc;
+use winstorm_base::{SimDuration, SimTime, hash_bytes, sorted_by_key};
+use winstorm_language::tables::ScenarioKeys;
+use winstorm_scenario::{Edit, Memory, Plan, Procedure, YEAR};
+
+/// The shortest rest. It suffices to see whether a client has one outage after another.
+const REST_MIN: SimDuration = SimDuration::from_mins(4);
+/// The longest wait for a retry or for the end of a threshold's period, whatever the settings are.
+const TIMER_MAX: SimDuration = SimDuration::from_hours(24);
+/// The time within which an event occurs. It is the period of the slowest health check.
+const PHASE_MAX: SimDuration = SimDuration::from_mins(1);
+
+/// Something that changes a state.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum Event {
+    /// The failure with this index occurs, or the patching of a node begins.
+    Failure(usize),
+    /// That part returns.
+    Repair(usize),
+    Operator,
+    /// A slow timer expires, such as that of a retry or a cache.
+    Timer,
+}
+
+/// All that tells two states apart.
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) struct Key {
+    /// The failures that have not been repaired, ascending.
+    failed: Vec<usize>,
+    memory: u64,
+    pub statuses: Vec<Status>,
+}
+
+/// A run that has settled, and from which others can continue.
+#[derive(Clone)]
+pub(super) struct Moment {
+    pub key: Key,
+    pub memory: Memory,
+    at: SimTime,
+    script: Script,
+    /// A snapshot of this moment or, to save memory, of an earlier one.
+    pub snapshot: Arc<Snapshots>,
+    /// What an operator could do about the services that are down.
+    procedures: Vec<Procedure>,
+    /// The number of simulation events since the time zero.
+    pub work: u64,
+}
+
+/// The faults and steps of a run, in order.
+#[derive(Clone, Default)]
+struct Script(Vec<Entry>);
+
+#[derive(Clone)]
+enum Entry {
+    Failure { index: usize, at: SimTime, repaired: Option<SimTime> },
+    Step(Edit),
+}
+
+/// A stretch of a run.
+#[derive(Clone)]
+pub(super) struct Passage {
+    pub length: SimDuration,
+    /// What each client has suffered.
+    pub exposures: Vec<Exposure>,
+}
+
+/// What happens if a state is left alone.
+pub(super) enum Rest {
+    /// The state stays. For each client, `recurs` says whether its outages keep coming.
+    Stable { end: Moment, passage: Passage, recurs: Vec<bool> },
+    /// The state changes after about the time `after`.
+    Changes { end: Moment, passage: Passage, after: SimDuration },
+}
+
+/// One variation of the scenario, on which events are tried.
+pub(super) struct Simulator<'a> {
+    pub bench: Bench,
+    pub clients: Vec<Client>,
+    pub runner: &'a TrialRunner<'a>,
+}
+
+impl Moment {
+    /// Returns the failures that have not been repaired, in the order in which they occurred.
+    pub(super) fn failed(&self) -> Vec<usize> {
+        self.script.failed()
+    }
+
+    pub(super) fn has_procedures(&self) -> bool {
+        !self.procedures.is_empty()
+    }
+}
+
+impl Script {
+    fn failed(&self) -> Vec<usize> {
+        let mut failed = Vec::new();
+        for entry in &self.0 {
+            if let Entry::Failure { index, repaired: None, .. } = *entry {
+                failed.push(index);
+            }
+        }
+        failed
+    }
+
+    fn edits(&self, bench: &Bench) -> Vec<Edit> {
+        let mut edits = Vec::new();
+        for entry in &self.0 {
+            match *entry {
+                // A fault that ends after the run can be ended earlier in a run that resumes from a snapshot.
+                Entry::Failure { index, at, repaired } => {
+                    let failure = &bench.failures[index];
+                    let until = repaired.unwrap_or(at + failure.takes + bench.plan.duration);
+                    edits.extend(failure.edits_until(at, until));
+                }
+                Entry::Step(ref step) => edits.push(step.clone()),
+            }
+        }
+        edits
+    }
+}
+
+impl<'a> Simulator<'a> {
+    /// Prepares the `quiet` plan with `edits`. `setting` is that of its table.
+    pub(super) fn new(
+        quiet: &Plan,
+        edits: &[Edit],
+        setting: &Setting,
+        runner: &'a TrialRunner<'a>,
+    ) -> Result<Simulator<'a>, TrialError> {
+        let mut edits = edits.to_vec();
+        // A state may lie at the end of many rests. The table has checked the invariants.
+        edits.push(Edit::set(ScenarioKeys::DURATION, YEAR.max(quiet.duration).to_exact_string()));
+        edits.extend(
+            quiet.source.get(ScenarioKeys::EXPECT).map(|_| Edit::remove(ScenarioKeys::EXPECT)),
+        );
+        let bench = Bench::new(quiet, &edits, setting.for_estimate(), runner)?;
+        Ok(Simulator { clients: clients(&bench.plan, &bench.setting), bench, runner })
+    }
+
+    /// Returns a moment at which nothing has failed yet.
+    pub(super) fn start(&self) -> Result<Moment, TrialError> {
+        let at = self.bench.setting.fails_at;
+        let run =
+            self.run_until(&Script::default(), at + STAGE_MIN, &self.bench.healthy.snapshot)?;
+        Ok(self.conclude(Script::default(), at, run).0)
+    }
+
+    /// Lets `event` occur after the moment `from`, and runs until all has settled. Returns `None` if the event
+    /// is an operator who cannot help.
+    pub(super) fn apply(
+        &self,
+        from: &Moment,
+        event: Event,
+    ) -> Result<Option<(Moment, Passage)>, TrialError> {
+        // Events at whole minutes would always meet the heartbeats and the requests in the same phase.
+        let draw = hash_bytes(
+            format!("{} {} {event:?}", self.bench.plan.seed, from.at.nanos()).as_bytes(),
+        );
+        let at = from.at + SimDuration::from_millis(draw % (PHASE_MAX.nanos() / 1_000_000));
+        let mut script = from.script.clone();
+        let takes = match event {
+            Event::Failure(index) => {
+                script.0.push(Entry::Failure { index, at, repaired: None });
+                self.bench.failures[index].takes
+            }
+            Event::Repair(part) => {
+                for entry in &mut script.0 {
+                    if let Entry::Failure { index, repaired: repaired @ None, .. } = entry
+                        && *index == part
+                    {
+                        *repaired = Some(at);
+                    }
+                }
+                self.bench.setting.boot_time
+            }
+            Event::Operator => return self.call_operator(from, at),
+            Event::Timer => unreachable!("a timer expires during a rest"),
+        };
+        let run = self.settle(&script, at, at + takes, &from.snapshot)?;
+        Ok(Some(self.conclude(script, at, run)))
+    }
+
+    /// Follows the first procedure that brings all services back.
+    fn call_operator(
+        &self,
+        from: &Moment,
+        at: SimTime,
+    ) -> Result<Option<(Moment, Passage)>, TrialError> {
+        for Procedure { steps, .. } in &from.procedures {
+            let mut script = from.script.clone();
+            script.0.extend(step_edits(steps, at).into_iter().map(Entry::Step));
+            let run = self.settle(&script, at, at + length_of(steps), &from.snapshot)?;
+            if run.0.outcome.verdict != Survival::StaysDown {
+                return Ok(Some(self.conclude(script, at, run)));
+            }
+        }
+        Ok(None)
+    }
+
+    /// Leaves a new state alone, for two purposes. Slow timers may yet change it. And if they do not, the next
+    /// event should meet it as it would after hours or months, rather than minutes.
+    pub(super) fn rest(&self, from: &Moment) -> Result<Rest, TrialError> {
+        let mut script = from.script.clone();
+        let mut last = from.clone();
+        let ends = self.stages_of_rest(from);
+        for (stage, &until) in ends.iter().enumerate() {
+            // Programs that connect often then refill their caches, which are half expired at the end of the
+            // rest, as they are on average. Those that keep their connection have nothing cached, as usual.
+            if stage + 1 == ends.len() {
+                script.0.extend(self.bench.cache_flushes(last.at).into_iter().map(Entry::Step));
+            }
+            let began = last.at;
+            let until = until.max(began + STAGE_MIN);
+            let mut run = self.run_until(&script, until, &last.snapshot)?;
+            if self.key(&script, &run.0) != from.key {
+                run = self.settle(&script, from.at, until, &run.1)?;
+            }
+            let recent = self.absences(&run.0).since(from.at + until.since(from.at) / 2);
+            let (end, passage) = self.conclude(script.clone(), from.at, run);
+            if end.key != from.key {
+                let after = (began + until.since(began) / 2).since(from.at);
+                return Ok(Rest::Changes { end, passage, after });
+            }
+            if stage + 1 == ends.len() {
+                let recurs = recent.iter().map(|exposure| exposure.outages > 1).collect();
+                return Ok(Rest::Stable { end, passage, recurs });
+            }
+            last = end;
+        }
+        unreachable!("a rest has a last stage")
+    }
+
+    /// Returns the ends of the stages of a rest. The last stage lasts for half the life of a cached name.
+    fn stages_of_rest(&self, from: &Moment) -> Vec<SimTime> {
+        let setting = &self.bench.setting;
+        let half_life = setting.cache_time / 2;
+        let Memory { retries_in, forgets_in, .. } = from.memory;
+        // With several failed parts, a repair mostly comes before the retry, and the states are many.
+        let timer = match from.key.failed.len() {
+            0 => retries_in.max(forgets_in),
+            1 => retries_in,
+            _ => SimDuration::ZERO,
+        };
+        let mut wait =
+            if timer.is_zero() { timer } else { timer.min(TIMER_MAX) + setting.reaction_time };
+        if setting.clients_fail_late {
+            wait = wait.max(half_life);
+        }
+        wait = wait.max(REST_MIN.saturating_sub(half_life));
+
+        let mut ends = Vec::new();
+        let mut elapsed = SimDuration::ZERO;
+        while elapsed < wait {
+            elapsed = wait.min((elapsed * 2).max(REST_MIN));
+            ends.push(from.at + elapsed);
+        }
+        ends.push(from.at + wait + half_life);
+        ends
+    }
+
+    fn run_until(
+        &self,
+        script: &Script,
+        until: SimTime,
+        trunk: &Snapshots,
+    ) -> Result<(Observation, Snapshots), TrialError> {
+        let plan = Arc::new(self.bench.plan.varied(&script.edits(&self.bench))?);
+        self.bench.run_stage(&plan, None, until, until, trunk, self.runner)
+    }
+
+    fn settle(
+        &self,
+        script: &Script,
+        since: SimTime,
+        last_entry: SimTime,
+        trunk: &Snapshots,
+    ) -> Result<(Observation, Snapshots), TrialError> {
+        let leg = Leg { edits: &script.edits(&self.bench), since, last_entry, wait: Wait::Clients };
+        self.bench.follow(&leg, trunk, self.runner)
+    }
+
+    fn absences(&self, seen: &Observation) -> Absences {
+        Absences::of(&self.clients, seen, &self.bench.setting)
+    }
+
+    fn key(&self, script: &Script, seen: &Observation) -> Key {
+        Key {
+            failed: sorted_by_key(script.failed(), |&failure| failure),
+            memory: seen.memory.digest.value(),
+            statuses: self.absences(seen).statuses(),
+        }
+    }
+
+    /// Returns the moment at the end of a run, and the passage to it from the time `since`.
+    fn conclude(
+        &self,
+        script: Script,
+        since: SimTime,
+        (seen, snapshot): (Observation, Snapshots),
+    ) -> (Moment, Passage) {
+        let passage = Passage {
+            length: seen.ended.since(since),
+            exposures: self.absences(&seen).since(since),
+        };
+        let moment = Moment {
+            key: self.key(&script, &seen),
+            memory: seen.memory,
+            at: seen.ended,
+            script,
+            snapshot: Arc::new(snapshot),
+            procedures: seen.procedures,
+            work: seen.events,
+        };
+        (moment, passage)
+    }
+}

@@ -1,0 +1,281 @@
+//! Solves a chain for given rates, and divides the minutes of outage among their causes.
+
+use super::chain::{Chain, State, Transition};
+use super::events::Event;
+use super::markov::Generator;
+use super::rates::{Rates, per_year};
+use crate::studies::survival::exposure::Status;
+use winstorm_base::{SimDuration, SortedMap};
+use winstorm_scenario::YEAR;
+
+/// The rate a year at which the chain begins anew. Without it, the chain could stay in some states for good,
+/// and a way into them that is taken once in a million years would decide the mean.
+const RESTARTS_PER_YEAR: f64 = 0.01;
+
+pub(super) const MINUTES_PER_YEAR: f64 = (YEAR.secs() / 60) as f64;
+
+/// A chain with its rates and its stationary probabilities.
+pub(super) struct Solution<'a> {
+    chain: &'a Chain<'a>,
+    rates: &'a Rates,
+    edges: Vec<Edge<'a>>,
+    pub shares: Vec<f64>,
+}
+
+struct Edge<'a> {
+    from: usize,
+    to: usize,
+    per_year: f64,
+    /// The event and its run, unless the edge only leads back to state 0.
+    run: Option<(Event, &'a Transition)>,
+}
+
+/// A failure that was not simulated in some state.
+pub(super) struct Gap {
+    pub state: usize,
+    pub failure: usize,
+    /// The most that the failure could add.
+    pub minutes_per_year: f64,
+}
+
+/// The minutes a year of one client.
+#[derive(Copy, Clone, Default)]
+pub(super) struct Minutes {
+    pub out: f64,
+    /// The part of `out` that ends by itself.
+    pub failovers: f64,
+    pub apart: f64,
+}
+
+/// The outages that have one cause.
+#[derive(Copy, Clone, Default)]
+pub(crate) struct Tally {
+    pub minutes_per_year: f64,
+    pub outages_per_year: f64,
+}
+
+/// The outages of one client, by the failures with which they began, in order.
+pub(crate) type Causes = SortedMap<Vec<usize>, Tally>;
+
+impl std::ops::AddAssign for Tally {
+    fn add_assign(&mut self, other: Tally) {
+        self.minutes_per_year += other.minutes_per_year;
+        self.outages_per_year += other.outages_per_year;
+    }
+}
+
+impl<'a> Solution<'a> {
+    pub(super) fn new(chain: &'a Chain<'a>, rates: &'a Rates) -> Solution<'a> {
+        let mut solution = Solution { chain, rates, edges: Vec::new(), shares: Vec::new() };
+        for from in 0..chain.states.len() {
+            solution.add_edges(from);
+        }
+        let mut generator = Generator::new(chain.states.len());
+        for edge in &solution.edges {
+            generator.add(edge.from, edge.to, edge.per_year);
+        }
+        solution.shares = generator.stationary();
+        solution
+    }
+
+    fn add_edges(&mut self, from: usize) {
+        let state = &self.chain.states[from];
+        let mut transitions = Vec::from_iter(&state.transitions);
+        // Until a failure has been simulated with these owners, it is taken to do what it does at the start.
+        if state.failed.is_empty() {
+            let is_missing = |event| {
+                matches!(event, Event::Failure(_)) && !state.transitions.contains_key(&event)
+            };
+            transitions.extend(
+                self.chain.states[0].transitions.iter().filter(|&(&event, _)| is_missing(event)),
+            );
+        }
+        for (&event, transition) in transitions {
+            let mean = match event {
+                Event::Failure(failure) => self.rates.mttf(failure),
+                Event::Repair(failure) => self.rates.mttr(failure),
+                Event::Operator => self.rates.operator,
+                Event::Timer => state.timer,
+            };
+            if let Some((mean, transition)) = mean.zip(transition.as_ref()) {
+                let run = Some((event, transition));
+                self.edges.push(Edge { from, to: transition.to, per_year: per_year(mean), run });
+            }
+        }
+        let operator = self.rates.operator.filter(|_| self.is_left_in_disorder(state));
+        self.edges.push(Edge {
+            from,
+            to: 0,
+            per_year: operator.map_or(RESTARTS_PER_YEAR, per_year),
+            run: None,
+        });
+    }
+
+    /// Returns whether all parts work in `state`, but something stays wrong that no simulated action mends.
+    /// An operator is assumed to restore the first state then.
+    pub(super) fn is_left_in_disorder(&self, state: &State) -> bool {
+        let is_mended = state.timer.is_some()
+            || matches!(state.transitions.get(&Event::Operator), Some(Some(_)));
+        let has_defects = state.moment.memory.defects > self.chain.states[0].moment.memory.defects;
+        state.failed.is_empty() && !is_mended && (has_defects || has_clients_out(state))
+    }
+
+    /// Returns the failures that were not simulated, the one that could add most first.
+    pub(super) fn gaps(&self) -> Vec<Gap> {
+        let failures = &self.chain.simulator.bench.failures;
+        let intact =
+            self.chain.states.iter().zip(&self.shares).filter(|(state, _)| state.failed.is_empty());
+        let intact: f64 = intact.map(|(_, share)| share).sum();
+        let mut gaps = Vec::new();
+        for (index, state) in self.chain.states.iter().enumerate() {
+            for (failure, planned) in failures.iter().enumerate() {
+                let Some(mttf) = self.rates.mttf(failure) else { continue };
+                // Patching is planned, so it waits until all is in order.
+                let may_begin = state.failed.is_empty() && state.timer.is_none() || index == 0;
+                if planned.label.is_patching && !may_begin
+                    || state.failed.iter().any(|&other| failures[other].part == planned.part)
+                    || state.transitions.contains_key(&Event::Failure(failure))
+                {
+                    continue;
+                }
+                // At worst, the clients are out until all parts work again. Further failures put that off.
+                let failed = [&state.failed[..], &[failure]].concat();
+                let recovery =
+                    self.chain.simulator.bench.setting.client_patience.as_secs_f64() / 60.0;
+                let minutes =
+                    (self.time_of_repairs(&failed) * MINUTES_PER_YEAR + recovery) / intact;
+                let minutes_per_year = self.shares[index] * per_year(mttf) * minutes;
+                gaps.push(Gap { state: index, failure, minutes_per_year });
+            }
+        }
+        gaps.sort_by(|one, other| other.minutes_per_year.total_cmp(&one.minutes_per_year));
+        gaps
+    }
+
+    /// Returns the mean time, in years, until the last of the `failed` parts is repaired.
+    fn time_of_repairs(&self, failed: &[usize]) -> f64 {
+        let repairs =
+            Vec::from_iter(failed.iter().filter_map(|&part| self.rates.mttr(part)).map(per_year));
+        // The mean of a maximum follows from those of the minima, by inclusion and exclusion.
+        let mut years = 0.0;
+        for subset in 1..1_u32 << repairs.len() {
+            let members = repairs.iter().enumerate().filter(|&(bit, _)| subset >> bit & 1 == 1);
+            let first_repair = 1.0 / members.map(|(_, rate)| rate).sum::<f64>();
+            years += if subset.count_ones() % 2 == 1 { first_repair } else { -first_repair };
+        }
+        years
+    }
+
+    pub(super) fn minutes(&self, client: usize) -> Minutes {
+        let mut minutes = Minutes::default();
+        for (state, share) in self.chain.states.iter().zip(&self.shares) {
+            minutes.out += share * state.steady[client].out * MINUTES_PER_YEAR;
+            minutes.apart += share * state.steady[client].apart * MINUTES_PER_YEAR;
+        }
+        for edge in &self.edges {
+            let (out, apart) = self.extra_minutes(edge, client);
+            let flow = self.shares[edge.from] * edge.per_year;
+            minutes.out += flow * out;
+            minutes.apart += flow * apart;
+            if !self.is_in_outage(edge.from, client) && !self.is_in_outage(edge.to, client) {
+                minutes.failovers += flow * out;
+            }
+        }
+        // With a repair that is shorter than the life of a cache, the negative extras can outweigh the rest.
+        Minutes {
+            out: minutes.out.clamp(0.0, MINUTES_PER_YEAR),
+            apart: minutes.apart.max(0.0),
+            ..minutes
+        }
+    }
+
+    /// Divides the minutes of `client` among the failures with which the outages begin. A combination that
+    /// was simulated is listed even if it does no harm.
+    pub(super) fn causes(&self, client: usize) -> Causes {
+        let remaining = self.remaining_minutes(client);
+        let mut causes = Causes::new();
+        for edge in &self.edges {
+            let Some((event, transition)) = edge.run else { continue };
+            let mut failed = self.chain.states[edge.from].failed.clone();
+            if let Event::Failure(failure) = event {
+                failed.push(failure);
+            }
+            let tally = causes.entry(failed).or_default();
+            if self.is_in_outage(edge.from, client) {
+                continue;
+            }
+            let flow = self.shares[edge.from] * edge.per_year;
+            tally.minutes_per_year +=
+                flow * (self.extra_minutes(edge, client).0 + remaining[edge.to]);
+            if transition.passage.exposures[client].outages > 0
+                || self.is_in_outage(edge.to, client)
+            {
+                tally.outages_per_year += flow;
+            }
+        }
+        for (index, state) in self.chain.states.iter().enumerate() {
+            let (steady, share) = (state.steady[client], self.shares[index]);
+            if steady.out > 0.0 && !self.is_in_outage(index, client) {
+                let tally = causes.entry(Vec::new()).or_default();
+                tally.minutes_per_year += share * steady.out * MINUTES_PER_YEAR;
+                tally.outages_per_year += share * steady.outages_per_s * YEAR.as_secs_f64();
+            }
+        }
+        causes
+    }
+
+    /// Returns for each state the minutes for which `client` is still going to be out in its present outage.
+    fn remaining_minutes(&self, client: usize) -> Vec<f64> {
+        // The states in an outage are numbered from 1, and all others are one state with the number 0.
+        let mut numbers = vec![0; self.chain.states.len()];
+        let mut rewards = vec![0.0];
+        for (index, state) in self.chain.states.iter().enumerate() {
+            if self.is_in_outage(index, client) {
+                numbers[index] = rewards.len();
+                rewards.push(state.steady[client].out * MINUTES_PER_YEAR);
+            }
+        }
+        let mut generator = Generator::new(rewards.len());
+        for edge in &self.edges {
+            generator.add(numbers[edge.from], numbers[edge.to], edge.per_year);
+            rewards[numbers[edge.from]] += edge.per_year * self.extra_minutes(edge, client).0;
+        }
+        let totals = generator.rewards_until_first(rewards);
+        numbers.iter().map(|&number| totals[number]).collect()
+    }
+
+    /// Returns whether `client` is in an outage for as long as the state lasts. A client that is slow although
+    /// all parts work has many short outages instead.
+    fn is_in_outage(&self, index: usize, client: usize) -> bool {
+        let state = &self.chain.states[index];
+        let steady = state.steady[client];
+        index > 0 && steady.out > 0.0 && (steady.outages_per_s == 0.0 || !state.failed.is_empty())
+    }
+
+    fn extra_minutes(&self, edge: &Edge<'_>, client: usize) -> (f64, f64) {
+        let Some((event, transition)) = edge.run else { return (0.0, 0.0) };
+        let states = &self.chain.states;
+        let (out, apart) = states[edge.from].extra(event, transition, &states[edge.to], client);
+        (out / 60.0, apart / 60.0)
+    }
+
+    /// Returns the longest outage that `failure` begins and that ends by itself.
+    pub(super) fn longest_reaction(&self, failure: usize) -> SimDuration {
+        let mut longest = SimDuration::ZERO;
+        for edge in self.edges.iter().filter(|edge| self.chain.states[edge.from].failed.is_empty())
+        {
+            if let Some((event, transition)) = edge.run
+                && event == Event::Failure(failure)
+                && !has_clients_out(&self.chain.states[edge.to])
+            {
+                let outages = transition.passage.exposures.iter().map(|exposure| exposure.out);
+                longest = outages.fold(longest, SimDuration::max);
+            }
+        }
+        longest
+    }
+}
+
+pub(super) fn has_clients_out(state: &State) -> bool {
+    state.moment.key.statuses.contains(&Status::Out)
+}

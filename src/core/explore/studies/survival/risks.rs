@@ -1,0 +1,177 @@
+//! Gives the rows of a table their minutes a year, puts the largest first, and weighs the guesses that could
+//! change the estimate.
+
+use super::estimate::{Causes, Effort, Estimate, Tally};
+use super::judge::{Doubt, Judge, Judged};
+use super::rows::Fold;
+use crate::studies::comparison::MATERIAL_DIVISOR;
+use crate::studies::results::availability::{Availability, Risk};
+use crate::studies::results::survival::{Case, Failure};
+use crate::studies::runner::TrialError;
+use crate::studies::weighing::weigh;
+use std::slice::from_ref;
+use winstorm_base::figures::{abbreviate_list, two_digits};
+use winstorm_base::{SortedMap, unique_in_order};
+use winstorm_scenario::{Assumption, Reliability};
+
+/// The number of guesses for which the estimate is repeated.
+const GUESSES_MAX: usize = 4;
+/// The share of the estimate that a row must have for its guesses to be weighed, unless it is a single failure.
+const PAIR_SHARE_MIN: f64 = 0.05;
+
+/// Orders `folds` within their sections, and the cases of each, by their minutes. Returns the estimate of each
+/// kind of client with its risks, the worst kind first.
+pub(super) fn rank(
+    folds: &mut [Fold],
+    kinds: Vec<(Availability, Causes)>,
+    failures: &[Failure],
+) -> Vec<Availability> {
+    // The clients that fare worst count. A row without a rate may be a large risk, so it precedes harmless ones.
+    let minutes = |cases: &[Judged]| {
+        let risks = kinds.iter().filter_map(|(own, causes)| risk_of(cases, own, causes, failures));
+        risks.map(|risk| risk.minutes_per_year).reduce(f64::max).unwrap_or(f64::MIN_POSITIVE)
+    };
+    for fold in folds.iter_mut() {
+        // A case for which another one was run has no scenario of its own, so it cannot head the row.
+        fold.cases.sort_by(|one, other| {
+            let by_minutes = minutes(from_ref(other)).total_cmp(&minutes(from_ref(one)));
+            one.stand_in.is_some().cmp(&other.stand_in.is_some()).then(by_minutes)
+        });
+    }
+    folds.sort_by(|one, other| {
+        one.section.cmp(&other.section).then(minutes(&other.cases).total_cmp(&minutes(&one.cases)))
+    });
+
+    let mut all = Vec::new();
+    for (mut availability, mut causes) in kinds {
+        let mut risks = Vec::new();
+        for (row, fold) in folds.iter_mut().enumerate() {
+            let Some(mut risk) = risk_of(&fold.cases, &availability, &causes, failures) else {
+                continue;
+            };
+            risk.row = Some(row);
+            if fold.risk.as_ref().is_none_or(|other| risk.minutes_per_year > other.minutes_per_year)
+            {
+                fold.risk = Some(risk.clone());
+            }
+            risks.push(risk);
+            for cause in fold.cases.iter().filter_map(|judged| cause_of(judged.case)) {
+                causes.remove(&cause);
+            }
+        }
+        let mut without_row = SortedMap::<String, Tally>::new();
+        for (cause, tally) in causes {
+            *without_row.entry(title_of(&cause, failures)).or_default() += tally;
+        }
+        risks.extend(without_row.into_iter().map(|part| sum(vec![part], &availability)));
+        risks.retain(|risk| risk.minutes_per_year > 0.0);
+        risks.sort_by(|one, other| other.minutes_per_year.total_cmp(&one.minutes_per_year));
+        availability.risks = risks;
+        all.push(availability);
+    }
+    all.sort_by(|one, other| other.minutes_per_year.total_cmp(&one.minutes_per_year));
+    all
+}
+
+/// Returns the failures of `case` in order, unless they occur at once, which independent failures never do.
+fn cause_of(case: Case) -> Option<Vec<usize>> {
+    match case {
+        Case::Alone { first } => Some(vec![first]),
+        Case::InTurn { first, second, .. } => Some(vec![first, second]),
+        Case::AtOnce { .. } => None,
+    }
+}
+
+fn title_of(cause: &[usize], failures: &[Failure]) -> String {
+    match *cause {
+        [] => "waits without any failure".into(),
+        [only] => failures[only].title.clone(),
+        [first, second] => Case::InTurn { first, second, second_at_ns: 0 }.title(failures),
+        _ => "three or more failures".into(),
+    }
+}
+
+/// Returns the risk of `cases` for one kind of client, or `None` if its `causes` include none of them.
+fn risk_of(
+    cases: &[Judged],
+    kind: &Availability,
+    causes: &Causes,
+    failures: &[Failure],
+) -> Option<Risk> {
+    let mut parts = Vec::new();
+    for cause in cases.iter().filter_map(|judged| cause_of(judged.case)) {
+        parts.extend(causes.get(&cause).map(|&tally| (title_of(&cause, failures), tally)));
+    }
+    (!parts.is_empty()).then(|| sum(parts, kind))
+}
+
+/// Adds up the outages of several causes, each with its title. The risk has no row yet.
+fn sum(mut parts: Vec<(String, Tally)>, kind: &Availability) -> Risk {
+    parts.retain(|(_, tally)| tally.minutes_per_year > 0.0);
+    parts.sort_by(|(_, one), (_, other)| other.minutes_per_year.total_cmp(&one.minutes_per_year));
+    let mut total = Tally::default();
+    let mut causes = Vec::new();
+    for (title, tally) in parts {
+        total += tally;
+        causes.push(title);
+    }
+    let Tally { minutes_per_year, outages_per_year } = total;
+    let minutes_each = (outages_per_year > 0.0).then(|| minutes_per_year / outages_per_year);
+    Risk {
+        clients: kind.clients.clone(),
+        row: None,
+        causes,
+        minutes_per_year,
+        outages_per_year,
+        minutes_each,
+    }
+}
+
+/// Repeats the estimate with each guess that changes a row which matters to it. Returns a sentence for each
+/// guess that changes the estimate materially, and for those that were not tried.
+pub(super) fn weigh_guesses(
+    judge: &Judge<'_>,
+    folds: &[Fold],
+    availability: &[Availability],
+    reliability: &Reliability,
+) -> Result<Vec<String>, TrialError> {
+    let mut doubts = Vec::new();
+    for fold in folds {
+        let Some(risk) = &fold.risk else { continue };
+        let is_single = fold.cases[0].case.second().is_none();
+        if is_single || risk.minutes_per_year >= PAIR_SHARE_MIN * availability[0].minutes_per_year {
+            doubts.extend(fold.cases.iter().flat_map(|judged| judged.doubts.clone()));
+        }
+    }
+    // A guess that changes a verdict can turn seconds into hours.
+    doubts.sort_by_key(|doubt| !doubt.changes_verdict);
+    let doubts = unique_in_order(doubts.into_iter().map(Doubt::into_assumption));
+    let (tried, untried): (&[Assumption], _) = doubts.split_at(doubts.len().min(GUESSES_MAX));
+    let weighing = weigh(tried, judge.context.runner, |other| {
+        judge.estimate(&other.edits, reliability, Effort::BRIEF)
+    })?;
+
+    let mut sentences = Vec::new();
+    for weighed in &weighing.tried {
+        let Estimate { kinds, .. } = &weighed.outcome;
+        let changed = availability.iter().find_map(|own| {
+            let (other, _) = kinds.iter().find(|(other, _)| other.clients == own.clients)?;
+            let [less, more] =
+                [f64::min, f64::max].map(|pick| pick(own.minutes_per_year, other.minutes_per_year));
+            (more - less > less / MATERIAL_DIVISOR as f64).then_some(other)
+        });
+        if let Some(other) = changed {
+            let result =
+                format!("{} min a year for {}", two_digits(other.minutes_per_year), other.clients);
+            sentences.push(weighed.caveat(&result) + ".");
+        }
+    }
+    let left_out = weighing.left_out.iter().map(|left_out| left_out.assumption).chain(untried);
+    let subjects = abbreviate_list(unique_in_order(left_out.map(|assumption| &assumption.subject)));
+    if !subjects.is_empty() {
+        sentences.push(format!(
+            "These guesses change some rows, but were not tried on the estimate: {subjects}."
+        ));
+    }
+    Ok(sentences)
+}

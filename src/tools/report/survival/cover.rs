@@ -1,0 +1,136 @@
+//! The first screen of the page. It is for a reader who has not run winstorm, and may read nothing else.
+
+use super::wording::{minutes, occurrence, prospects, risk_title};
+use super::{estimate, text};
+use crate::document::Document;
+use crate::format::escape;
+use winstorm_explore::studies::comparison::Outage;
+use winstorm_explore::studies::results::survival::{CaseResult, Effect, Survival, SurvivalTable};
+use winstorm_results::labels::capitalize;
+
+/// The number of risks, and of kinds of client, on the first screen.
+const SHOWN_MAX: usize = 3;
+
+/// Appends the first screen. `picture` is the map as SVG.
+pub(super) fn append(out: &mut Document, table: &SurvivalTable, picture: Option<&str>) {
+    let estimates = table.availability.iter().take(SHOWN_MAX).map(estimate::statement);
+    let answer = if table.availability.is_empty() {
+        text::about_singles(table)
+    } else {
+        estimates.collect()
+    };
+    for statement in text::about_start(table).into_iter().chain(answer) {
+        out.headline(capitalize(&statement));
+    }
+
+    let mut html = String::from("<div class=\"cover\">");
+    html.extend(picture.map(|svg| format!("<figure class=\"chart\">{svg}</figure>")));
+    html += "<div>";
+    let heading =
+        if table.availability.is_empty() { "The worst failures" } else { "The largest risks" };
+    html += &box_of(heading, "ol", &risks(table));
+    html += &format!("<h3>The best remedy that was tried</h3><p>{}</p></div>", best_remedy(table));
+
+    let (mut guessed, mut left_out) = (Vec::new(), Vec::new());
+    if let Some(basis) = table.basis.as_ref().filter(|_| !table.availability.is_empty()) {
+        guessed.extend(estimate::guessed_rates(basis));
+        guessed.extend_from_slice(&basis.caveats);
+        left_out = estimate::left_out(table, basis);
+    }
+    if !table.guessed.is_empty() {
+        guessed.push(format!("The scenario marks as guessed: {}.", table.guessed.join("; ")));
+    }
+    guessed.push(
+        "This is a simulation, and its model was never compared with a real Windows computer or cluster.".into(),
+    );
+    left_out.extend_from_slice(&table.warnings);
+    for (heading, sentences) in [("What is guessed", guessed), ("What is left out", left_out)] {
+        let items = Vec::from_iter(sentences.iter().map(|sentence| prose(sentence)));
+        html += &format!("<div class=\"limits\">{}</div>", box_of(heading, "ul", &items));
+    }
+    out.markup(&(html + "</div>"));
+}
+
+/// Returns an item of HTML for each of the largest risks or, without an estimate, for the worst rows.
+fn risks(table: &SurvivalTable) -> Vec<String> {
+    let mut items = Vec::new();
+    for risk in table.largest_risks() {
+        let mut figures = format!("{} a year", minutes(risk.minutes_per_year));
+        figures.extend((table.availability.len() > 1).then(|| format!(" for {}", risk.clients)));
+        figures.extend(occurrence(risk).map(|text| format!(" ({text})")));
+        items.push(item(&risk_title(risk, table), &figures, risk.row, table));
+    }
+    for (index, row) in table.rows.iter().enumerate().filter(|_| table.availability.is_empty()) {
+        let CaseResult { case, outcome, .. } = row.first();
+        let figures = match outcome.longest_outage() {
+            Outage::Endless => outcome.verdict.words().into(),
+            outage @ Outage::Ended { .. } => format!("an outage of {outage}"),
+            Outage::None | Outage::NotMeasured | Outage::HostsLost => continue,
+        };
+        items.push(item(&case.title(&table.failures), &figures, Some(index), table));
+    }
+    items.truncate(SHOWN_MAX);
+    items
+}
+
+/// Describes a risk, the reason that its `row` gives, and whether a remedy helps.
+fn item(title: &str, figures: &str, row: Option<usize>, table: &SurvivalTable) -> String {
+    let mut sentences = Vec::new();
+    if let Some(outcome) = row.map(|row| &table.rows[row].first().outcome) {
+        sentences.extend(outcome.reason.as_ref().map(|reason| reason.brief.clone()));
+        if !outcome.operator.is_empty() {
+            sentences.push(format!("An operator must {}.", outcome.operator.join(", then ")));
+        }
+        let helps = |effect: &Effect| effect.row == row && !effect.change.is_harm();
+        sentences.push(
+            match table.advice.iter().position(|advice| advice.effects.iter().any(helps)) {
+                Some(0) => "The remedy below helps.".into(),
+                Some(other) => format!("Remedy: {}.", table.advice[other].description),
+                None if outcome.verdict == Survival::Survives => {
+                    "No remedy that was tried helps.".into()
+                }
+                None => "No remedy that was tried helps; it takes a spare part or a faster repair."
+                    .into(),
+            },
+        );
+    }
+    let (title, sentences) = (escape(title), prose(&sentences.join(" ")));
+    format!("<b>{title}</b>: {}. <span class=\"soft\">{sentences}</span>", escape(figures))
+}
+
+/// Returns the best remedy with its gain and its costs, as HTML.
+fn best_remedy(table: &SurvivalTable) -> String {
+    let Some(best) = table.advice.first() else { return "None has a net gain.".into() };
+    let mut gain = prospects(best, table);
+    gain.truncate(SHOWN_MAX);
+    let gain =
+        if gain.is_empty() { String::new() } else { format!("For {}. ", gain.join("; for ")) };
+    let mut costs =
+        Vec::from_iter(text::side_effects(best).map(|predicate| format!("But it {predicate}.")));
+    costs.extend(
+        best.drawback.as_ref().or(best.caveats.first()).map(|text| format!("Caveat: {text}")),
+    );
+    let description = escape(&capitalize(&best.description));
+    format!(
+        "<b>{description}.</b> {}<span class=\"soft\">{}</span>",
+        escape(&gain),
+        prose(&costs.join(" "))
+    )
+}
+
+/// Returns `text` as HTML, in which the words between backticks are code.
+fn prose(text: &str) -> String {
+    let mut html = String::new();
+    for (index, part) in text.split('`').map(escape).enumerate() {
+        html += &if index % 2 == 1 { format!("<code>{part}</code>") } else { part };
+    }
+    html
+}
+
+/// Returns a heading and a list with the given `tag`, or nothing if there are no `items`. They are HTML.
+fn box_of(heading: &str, tag: &str, items: &[String]) -> String {
+    if items.is_empty() {
+        return String::new();
+    }
+    format!("<h3>{heading}</h3><{tag}><li>{}</li></{tag}>", items.join("</li><li>"))
+}

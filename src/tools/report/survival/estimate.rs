@@ -1,0 +1,215 @@
+//! The sections on the minutes of outage a year, and on patching.
+
+use super::wording::{NOTABLE_BOUND, frequency, minutes, occurrence, risk_title, verdict_paint};
+use crate::document::{Column, Document, row};
+use crate::format::{duration, pluralize};
+use crate::limits::Limits;
+use crate::sections::rows::seconds;
+use crate::style::Paint;
+use winstorm_base::SimDuration;
+use winstorm_base::figures::{abbreviate_list, two_digits};
+use winstorm_explore::studies::comparison::Outage;
+use winstorm_explore::studies::results::availability::{Availability, Basis};
+use winstorm_explore::studies::results::survival::{Case, ColumnKind, Survival, SurvivalTable};
+use winstorm_scenario::YEAR;
+
+/// The number of risks in the short summary, and in the full one.
+const RISKS_MAX: [usize; 2] = [5, 10];
+
+/// Returns a clause such as `the clients "office" are out for about 41 min a year (4.1 nines), in 2 outages`.
+pub(super) fn statement(kind: &Availability) -> String {
+    let Availability { clients, minutes_per_year, bound_minutes_per_year, .. } = kind;
+    let of = if kind.kind == ColumnKind::Service { " of" } else { "" };
+    let subject = format!("the clients{of} \"{clients}\"");
+    let mut text = match kind.nines {
+        Some(nines) => format!(
+            "{subject} are out for about {} a year ({nines:.1} nines), in {} outages",
+            minutes(*minutes_per_year),
+            two_digits(kind.outages_per_year)
+        ),
+        None => format!("no failure with a rate was found to put {subject} out"),
+    };
+    if *bound_minutes_per_year > NOTABLE_BOUND * minutes_per_year {
+        text += &format!(
+            "; failures that were not simulated may add {}",
+            minutes(*bound_minutes_per_year)
+        );
+    }
+    if let Some(apart) =
+        kind.apart_minutes_per_year.filter(|&apart| apart > NOTABLE_BOUND * minutes_per_year)
+    {
+        text += &format!("; plus {} while their own site is lost or cut off", minutes(apart));
+    }
+    text
+}
+
+/// Appends the estimate and its largest risks, or says why there are none.
+pub(super) fn append(out: &mut Document, table: &SurvivalTable, limits: Limits) {
+    let Some(basis) = &table.basis else { return };
+    if table.availability.is_empty() {
+        out.section("estimate");
+        out.paragraph("There is none, because `[reliability]` gives no part a rate.");
+        basis.caveats.iter().for_each(|caveat| out.paragraph(caveat));
+        return;
+    }
+
+    out.section_with("estimate", "minutes of outage a year, as a mean over many years");
+    let figure = |value: f64| if value > 0.0 { two_digits(value) } else { String::new() };
+    let mut rows = Vec::new();
+    for kind in &table.availability {
+        rows.push(row![
+            &kind.clients,
+            two_digits(kind.minutes_per_year),
+            kind.nines.map(|nines| format!("{nines:.1}")).unwrap_or_default(),
+            two_digits(kind.outages_per_year),
+            figure(kind.failover_minutes_per_year),
+            figure(kind.patching_minutes_per_year),
+            two_digits(kind.bound_minutes_per_year),
+            figure(kind.apart_minutes_per_year.unwrap_or_default())
+        ]);
+    }
+    let figures = [
+        "minutes",
+        "nines",
+        "outages",
+        "in failovers",
+        "in patching",
+        "bound for rest",
+        "own site lost",
+    ];
+    out.table(Column::all(&["clients"], &figures), rows);
+    if let Some(sentence) = most_important_rate(&table.availability[0]) {
+        out.labelled("key rate", sentence);
+    }
+    // A page has these on its first screen.
+    if !limits.is_page {
+        guessed_rates(basis).into_iter().for_each(|sentence| out.labelled("guessed", sentence));
+        out.labelled("left out", left_out(table, basis).join(" "));
+        basis.caveats.iter().for_each(|caveat| out.labelled("but", Paint::Open.text(caveat)));
+    }
+
+    out.section_with("largest risks", "each for the clients that it hits hardest");
+    let mut rows = Vec::new();
+    for risk in table.largest_risks().into_iter().take(RISKS_MAX[usize::from(limits.verbose)]) {
+        rows.push(row![
+            risk.row.map(|index| (index + 1).to_string()).unwrap_or_default(),
+            risk_title(risk, table),
+            if table.availability.len() > 1 { &risk.clients } else { "" },
+            occurrence(risk).unwrap_or_default(),
+            two_digits(risk.minutes_per_year)
+        ]);
+    }
+    out.table(Column::all(&["row", "failure", "clients", "outages"], &["min/year"]), rows);
+}
+
+/// Appends the rates, for those who want to check or replace them.
+pub(super) fn append_rates(out: &mut Document, table: &SurvivalTable) {
+    let Some(basis) = table.basis.as_ref().filter(|basis| !basis.rates.is_empty()) else { return };
+    out.section_with("rates", "set your own in the table [reliability] of the scenario");
+    let time = |nanos| duration(seconds(nanos));
+    let mut rows = Vec::new();
+    for rate in &basis.rates {
+        let per_year = YEAR.as_secs_f64() / SimDuration(rate.mttf_ns).as_secs_f64();
+        let origin = rate.guessed_from.as_ref().map(|source| format!("a guess from {source}"));
+        rows.push(row![
+            &rate.key,
+            format!("{}, for {}", frequency(per_year), time(rate.mttr_ns)),
+            origin.unwrap_or_else(|| "the scenario".into())
+        ]);
+    }
+    if let Some(nanos) = basis.operator_ns {
+        let origin = if basis.is_operator_guessed { "a guess" } else { "the scenario" };
+        rows.push(row!["operator", format!("acts after {}", time(nanos)), origin]);
+    }
+    out.table(Column::all(&["key", "each part is down", "origin"], &[]), rows);
+}
+
+/// Returns a sentence about the time in `[reliability]` on which the estimate of `kind` depends most.
+fn most_important_rate(kind: &Availability) -> Option<String> {
+    let best =
+        kind.sensitivities.first().filter(|best| best.minutes_per_year < kind.minutes_per_year)?;
+    let (key, change, clients) = (&best.key, &best.change, &kind.clients);
+    let result = minutes(best.minutes_per_year);
+    Some(format!("`{key}` matters most: {result} a year for {clients} if {change}."))
+}
+
+/// Returns a sentence about the rates that are defaults, if any are.
+pub(super) fn guessed_rates(basis: &Basis) -> Option<String> {
+    let guessed = basis.rates.iter().filter(|rate| rate.guessed_from.is_some());
+    let mut keys = Vec::from_iter(guessed.map(|rate| rate.key.replace('_', " ")));
+    keys.extend(basis.is_operator_guessed.then(|| "operator".into()));
+    let advice =
+        "Trust the ranking more than the minutes, or set your own rates in `[reliability]`.";
+    (!keys.is_empty()).then(|| format!("These rates are defaults: {}. {advice}", keys.join(", ")))
+}
+
+/// Returns sentences about what the estimate does not include.
+pub(super) fn left_out(table: &SurvivalTable, basis: &Basis) -> Vec<String> {
+    let (mut fatal, mut survived) = (Vec::new(), Vec::new());
+    let mut only_new = Vec::new();
+    let mut events = Vec::new();
+    for (_, result) in table.cases() {
+        let Case::Alone { first } = result.case else { continue };
+        let failure = &table.failures[first];
+        if !basis.left_out.contains(&first) {
+            only_new.extend(
+                (result.outcome.verdict == Survival::NewConnectionsFail).then_some(&failure.title),
+            );
+        } else if failure.is_patching {
+            events = vec!["patching"];
+        } else if result.outcome.verdict == Survival::Survives {
+            survived.push(&*failure.title);
+        } else {
+            fatal.push(&*failure.title);
+        }
+    }
+    let mut sentences = Vec::new();
+    if !fatal.is_empty() {
+        sentences.push(format!(
+            "These failures have no rate, and are not survived: {}.",
+            fatal.join(", ")
+        ));
+    }
+    if !survived.is_empty() {
+        sentences
+            .push(format!("These have no rate, and are survived: {}.", abbreviate_list(survived)));
+    }
+    if !only_new.is_empty() {
+        let titles = abbreviate_list(only_new);
+        sentences.push(format!(
+            "Only running programs count, but new ones cannot connect without {titles}."
+        ));
+    }
+    events.extend(basis.operator_ns.is_none().then_some("help from an operator"));
+    events
+        .extend((!table.defects.is_empty()).then_some("the repair of what is wrong at the start"));
+    events.push("software bugs and human error");
+    sentences.push(format!("Not included: {}.", events.join("; ")));
+    sentences
+}
+
+/// Appends the answer for each node whose patching was tried.
+pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits: Limits) {
+    out.section("may I patch this node now?");
+    for answer in table.patch_answers() {
+        let row = answer.row + 1;
+        let at_best =
+            answer.at_best.map(|result| format!("; at best {result}")).unwrap_or_default();
+        let (word, result) = match (answer.verdict, answer.outage) {
+            (Survival::Survives, Outage::None) => ("yes", "No outage".into()),
+            (Survival::Survives, outage) => ("yes", format!("An outage of up to {outage}")),
+            (verdict, _) => ("no", format!("Not survived: {}", verdict.words())),
+        };
+        let text = format!("{result} (row {row}){at_best}.");
+        let word = if answer.is_doubtful && word == "yes" { "probably" } else { word };
+        let mut line = row![answer.node, verdict_paint(answer.verdict).text(word), text];
+        if answer.verdict == Survival::Survives && !answer.single_points.is_empty() {
+            let count = pluralize(answer.single_points.len() as u64, "more single point");
+            let titles = &answer.single_points;
+            let list = if limits.verbose { titles.join(", ") } else { abbreviate_list(titles) };
+            line = line
+                .with_notes(vec![format!("While it is down, the cluster has {count}: {list}.")]);
+        }
+        out.item(line);
+    }
+}

@@ -1,0 +1,341 @@
+//! Tests the estimate of minutes a year, and the page that presents it.
+
+use super::{Table, list, one_subnet, text, with_scenario};
+use crate::support::assert_contains;
+use crate::support::files::read_file;
+use crate::support::workspace::Workspace;
+use serde_json::Value;
+use std::collections::BTreeMap;
+
+const MINUTES_PER_YEAR: f64 = 525_600.0;
+const QUICK: &str = "case.toml --depth 2 --weigh none";
+
+/// Two nodes and a witness in two subnets, with a program that follows the name. Only the servers fail.
+const TWO_SUBNETS: &str = r#"title = "two subnets"
+duration = "10min"
+subnet = { east = "10.1.0.0/24", west = "10.2.0.0/24" }
+router.core.on = ["east", "west"]
+[host]
+a = { on = "east", profile = "w2022", dns = { servers = ["files"], domain = "corp.example" } }
+b = { on = "west", profile = "w2022", dns = { servers = ["files"], domain = "corp.example" } }
+files = { on = "east", profile = "w2022", dns_server.zones = [{ name = "corp.example" }] }
+pc = { on = "east", profile = "w11", dns = { servers = ["files"], domain = "corp.example" } }
+[cluster.prod]
+nodes = ["a", "b"]
+networks = { east = "all", west = "all" }
+file_share_witness = "files"
+[cluster.prod.group.shop.resource]
+ip-1 = { type = "ip-address", address = "10.1.0.50" }
+ip-2 = { type = "ip-address", address = "10.2.0.50" }
+name = { type = "network-name", name = "SHOP", depends_on = ["ip-1 or ip-2"] }
+app = { type = "generic-application", command = "app.exe", depends_on = ["name"] }
+[workload]
+tills.connections = { hosts = "pc", to = "SHOP", client = "windows-sqlclient", every = "5s" }
+[reliability]
+defaults = false
+server = { mttf = "4380h", mttr = "4h" }
+"#;
+
+/// Returns a cluster on one subnet that has only the `rates`.
+fn with_rates(nodes: u32, has_witness: bool, rates: &str) -> Workspace {
+    let here = one_subnet("w2022", nodes, has_witness);
+    here.write(
+        "case.toml",
+        &format!("{}[reliability]\ndefaults = false\n{rates}\n", here.read("case.toml")),
+    );
+    here
+}
+
+fn number(value: &Value) -> f64 {
+    value.as_f64().expect("a number")
+}
+
+#[track_caller]
+fn assert_near(value: f64, expected: f64, tolerance: f64) {
+    assert!(
+        (value / expected - 1.0).abs() <= tolerance,
+        "{value} is not within {tolerance} of {expected}"
+    );
+}
+
+impl Table {
+    /// Returns a figure of the kind of client that fares worst.
+    fn estimate(&self, key: &str) -> f64 {
+        number(&self.0["availability"][0][key])
+    }
+
+    fn caveats_of_estimate(&self) -> String {
+        self.0["basis"]["caveats"].to_string()
+    }
+
+    fn row_of(&self, titles: &[&str]) -> &Value {
+        let has_case =
+            |row: &&Value| list(&row["cases"]).iter().any(|case| self.failures(case) == titles);
+        list(&self.0["rows"]).iter().find(has_case).expect("the case has a row")
+    }
+}
+
+/// A state of the voting rules in `docs/protocols/failover-clusters.md`. Each set has a bit for each node, and
+/// the bit after those for the witness.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
+struct Voting {
+    up: u32,
+    voters: u32,
+    /// The nodes that had quorum last, and so have the newest database.
+    current: u32,
+}
+
+impl Voting {
+    fn has_quorum(self) -> bool {
+        2 * (self.up & self.voters).count_ones() > self.voters.count_ones()
+            && self.up & self.current != 0
+    }
+
+    /// Returns the state after `part` has failed or returned. `witness` is its bit, or 0.
+    fn toggle(mut self, part: u32, witness: u32) -> Voting {
+        self.up ^= part;
+        if !self.has_quorum() {
+            return self;
+        }
+        self.current = self.up & !witness;
+        let count = self.current.count_ones();
+        if witness == 0 {
+            // The lowest node gives up its vote to make the total odd.
+            self.voters = if count.is_multiple_of(2) {
+                self.current & (self.current - 1)
+            } else {
+                self.current
+            };
+        } else if count > 1 {
+            self.voters =
+                if count.is_multiple_of(2) { self.current | witness } else { self.current };
+        }
+        self
+    }
+}
+
+/// Returns the minutes a year without quorum, by Gaussian elimination on the balance equations.
+fn exact_minutes(nodes: u32, has_witness: bool, mttf: f64, mttr: f64) -> f64 {
+    let witness = u32::from(has_witness) << nodes;
+    let all = ((1 << nodes) - 1) | witness;
+    let mut states = vec![Voting { up: all, voters: all, current: all }.toggle(0, witness)];
+    let mut rates = BTreeMap::new();
+    let mut from = 0;
+    while let Some(&state) = states.get(from) {
+        for part in (0..all.count_ones()).map(|bit| 1 << bit) {
+            let next = state.toggle(part, witness);
+            if !states.contains(&next) {
+                states.push(next);
+            }
+            let to = states.iter().position(|&other| other == next).unwrap();
+            rates.insert((from, to), 1.0 / if state.up & part == 0 { mttr } else { mttf });
+        }
+        from += 1;
+    }
+
+    // The first equation is replaced by the condition that the probabilities add up to 1.
+    let count = states.len();
+    let mut equations = vec![vec![0.0; count + 1]; count];
+    for (&(from, to), rate) in &rates {
+        equations[to][from] += rate;
+        equations[from][from] -= rate;
+    }
+    equations[0] = vec![1.0; count + 1];
+    for column in 0..count {
+        let size = |row: &usize| f64::abs(equations[*row][column]);
+        let best = (column..count).max_by(|one, other| size(one).total_cmp(&size(other))).unwrap();
+        equations.swap(column, best);
+        let pivot = equations[column].clone();
+        for (_, equation) in equations.iter_mut().enumerate().filter(|&(row, _)| row != column) {
+            let factor = equation[column] / pivot[column];
+            equation.iter_mut().zip(&pivot).for_each(|(value, own)| *value -= factor * own);
+        }
+    }
+    let down = (0..count).filter(|&state| !states[state].has_quorum());
+    MINUTES_PER_YEAR
+        * down.map(|state| equations[state][count] / equations[state][state]).sum::<f64>()
+}
+
+#[test]
+#[ignore = "makes eight estimates"]
+fn the_time_without_quorum_agrees_with_exact_chains() {
+    for (nodes, has_witness) in [(2, false), (2, true), (3, false), (3, true)] {
+        for (mttf, mttr) in [(4380, 4), (240, 24)] {
+            let rate = format!("server = {{ mttf = '{mttf}h', mttr = '{mttr}h' }}");
+            let table = Table::of(&with_rates(nodes, has_witness, &rate), QUICK);
+            let lasting =
+                table.estimate("minutes_per_year") - table.estimate("failover_minutes_per_year");
+            let exact = exact_minutes(nodes, has_witness, mttf.into(), mttr.into());
+            println!(
+                "{nodes} nodes, witness {has_witness}, {mttf} h, {mttr} h: {lasting:.4} against {exact:.4}"
+            );
+            // Three failures at once are so rare that the estimate leaves them to its bound.
+            if (nodes, has_witness, mttf) == (3, true, 4380) {
+                assert!(
+                    (lasting..=lasting + table.estimate("bound_minutes_per_year")).contains(&exact)
+                );
+            } else {
+                assert_near(lasting, exact, 0.02);
+            }
+        }
+    }
+}
+
+#[test]
+fn two_nodes_without_a_witness_are_no_better_than_one_server() {
+    let rate = "server = { mttf = '4380h', mttr = '4h' }";
+    let table = Table::of(&with_rates(2, false, rate), QUICK);
+    let minutes = table.estimate("minutes_per_year");
+    assert_near(minutes, MINUTES_PER_YEAR * 4.0 / 4384.0, 0.02);
+    assert_eq!(table.estimate("nines"), 3.0);
+    assert!(table.estimate("bound_minutes_per_year") <= 0.01 * minutes);
+
+    // The risks add up, and the largest is the loss of the only voter.
+    let risks = list(&table.0["availability"][0]["risks"]);
+    assert_near(risks.iter().map(|risk| number(&risk["minutes_per_year"])).sum(), minutes, 0.001);
+    assert_near(number(&risks[0]["outages_per_year"]), 2.0, 0.02);
+    assert_near(number(&risks[0]["minutes_each"]), 240.0, 0.02);
+    assert_eq!(table.0["rows"][0]["risk"], risks[0]);
+    assert_eq!(table.0["rows"][0]["returns"][0]["were_out"], true);
+    let rate_that_matters = &table.0["availability"][0]["sensitivities"][0];
+    assert_contains(text(&rate_that_matters["key"]), &["server.mtt"]);
+    assert_near(number(&rate_that_matters["minutes_per_year"]), minutes / 2.0, 0.02);
+
+    let best = &table.0["advice"][0];
+    assert_contains(text(&best["description"]), &["add a file share witness"]);
+    assert!(number(&best["availability"][0]["minutes_per_year"]) < minutes / 100.0);
+
+    // The outage now ends with the repair or with the operator, whichever comes first.
+    let helped = Table::of(&with_rates(2, false, &format!("{rate}\noperator = '30min'")), QUICK);
+    assert_near(helped.estimate("minutes_per_year"), 2.0 * 60.0 / (1.0 / 4.0 + 2.0), 0.05);
+}
+
+#[test]
+fn a_named_part_has_its_own_rate_and_the_others_are_listed_as_left_out() {
+    let here = with_rates(2, true, "part.'subnet lan' = { mttf = '1y', mttr = '1h' }");
+    let table = Table::of(&here, QUICK);
+    assert_near(table.estimate("minutes_per_year"), 60.0, 0.05);
+    let left_out = list(&table.0["basis"]["left_out"]).iter();
+    let titles = left_out.map(|index| text(&table.0["failures"][number(index) as usize]["title"]));
+    let titles = Vec::from_iter(titles);
+    assert!(titles.contains(&"node-1") && !titles.contains(&"subnet lan"), "{titles:?}");
+    assert_eq!(table.row_of(&["node-1"])["risk"], Value::Null);
+}
+
+#[test]
+#[ignore = "waits for many TTLs"]
+fn clients_in_two_subnets_lose_a_ttl_in_every_failover_whoever_owns_the_group() {
+    let here = with_scenario(TWO_SUBNETS);
+    let table = Table::of(&here, QUICK);
+    assert_eq!(table.0["availability"][0]["clients"], "tills");
+    // The owner fails twice a year, and the program then keeps the old address for 20 min.
+    assert_near(table.estimate("failover_minutes_per_year"), 40.0, 0.03);
+    let minutes = |advice: &Value| number(&advice["availability"][0]["minutes_per_year"]);
+    assert!(list(&table.0["advice"]).iter().map(minutes).is_sorted());
+    assert!(minutes(&table.0["advice"][0]) < 5.0);
+
+    // A program that connects for each request has, on average, a name that is half expired.
+    let table = Table::of(
+        &here,
+        &format!("{QUICK} --set workload.tills.connections.keeps_connection=false"),
+    );
+    let node = number(&table.row_of(&["a"])["risk"]["minutes_each"]);
+    assert_near(node, 10.0, 0.15);
+}
+
+#[test]
+fn patching_is_reported_apart_and_has_an_answer_for_each_node() {
+    let rates =
+        "server = { mttf = '4380h', mttr = '4h' }\npatching = { every = '730h', takes = '20min' }";
+    let here = with_rates(2, true, rates);
+    let table = Table::of(&here, QUICK);
+    // The other node or the witness fails during one of 24 restarts, and the cluster is then down until the
+    // first of two parts is back. If the other node has failed, it alone has the newest database.
+    let windows = 24.0 * 20.0 / MINUTES_PER_YEAR;
+    let expected = windows * 2.0 * (240.0 + 1.0 / (1.0 / 240.0 + 1.0 / 20.0));
+    let drains = number(&table.row_of(&["patching node-1"])["risk"]["minutes_per_year"]);
+    assert!(table.estimate("patching_minutes_per_year") > expected + drains);
+    assert!(table.estimate("patching_minutes_per_year") < 1.2 * expected + 2.5 * drains);
+
+    let answer = &table.0["patching"][0];
+    assert_eq!([&answer["node"], &answer["verdict"]], ["node-1", "survives"]);
+    assert_contains(&answer["single_points"].to_string(), &["\"node-2\"", "\"files\""]);
+    // Patching shares no row with a failure, under which it would be hidden.
+    let row = table.row_of(&["patching node-1", "node-2"]);
+    assert!(list(&row["cases"]).iter().all(|case| table.failures(case)[0].starts_with("patching")));
+
+    let summary = here.run(0, &format!("survive {QUICK}")).stdout;
+    assert_contains(&summary, &["may I patch this node now?", "when patching node-"]);
+}
+
+#[test]
+fn bad_rates_get_an_error_or_a_caveat() {
+    let rates = "server = { mttf = '0h', mttr = '4h' }\nrouter = true";
+    let errors = with_rates(2, true, rates).run(2, "check case.toml").stderr;
+    assert_contains(&errors, &["mttf", "there is no default for this rate"]);
+    let errors =
+        with_rates(2, true, "part.node-3 = { mttf = '1y', mttr = '4h' }").run(2, "check case.toml");
+    assert_contains(&errors.stderr, &["unknown part `node-3`", "case.toml:"]);
+
+    let rates = "server = { mttf = '1y', mttr = '5s' }\nlink = { mttf = '1y', mttr = '1h' }";
+    let caveats = Table::of(&with_rates(2, true, rates), QUICK).caveats_of_estimate();
+    assert_contains(
+        &caveats,
+        &["`server` is back after 5 s", "apply to no part that the table fails: `link`"],
+    );
+
+    let here = with_rates(2, true, "");
+    assert_contains(&here.run(0, &format!("survive {QUICK}")).stdout, &["gives no part a rate"]);
+    let errors = here
+        .run(2, &format!("survive {QUICK} --set host.node-1.boot=off --set host.node-2.boot=off"));
+    assert_contains(&errors.stderr, &["nothing works even without a failure"]);
+}
+
+#[test]
+#[ignore = "spends the whole budget"]
+fn with_too_many_states_the_bound_says_how_much_is_missing() {
+    let here = with_rates(6, true, "server = { mttf = '20h', mttr = '4h' }");
+    let table = Table::of(&here, QUICK);
+    assert!(table.estimate("bound_minutes_per_year") > 0.1 * table.estimate("minutes_per_year"));
+    assert_contains(text(&table.0["statements"][0]), &["failures that were not simulated may add"]);
+}
+
+#[test]
+fn a_scenario_without_a_cluster_has_no_estimate() {
+    let here = with_scenario(
+        "title = 'names'\nduration = '10min'\nsubnet.lan = '10.1.0.0/24'\nhost.wins = { on = 'lan', wins = {} }\n\
+         host.'pc-{1..2}' = { on = 'lan', nbt.servers = ['wins'] }",
+    );
+    let table = Table::of(&here, QUICK);
+    assert!(table.cases().count() > 1);
+    assert_eq!((list(&table.0["availability"]).len(), &table.0["basis"]), (0, &Value::Null));
+}
+
+#[test]
+fn the_page_of_an_import_opens_with_what_was_examined_guessed_and_left_out() {
+    let here = Workspace::with(&[]);
+    let networks = "PS C:\\> Get-ClusterNetwork | Format-List Name,Role,Address,AddressMask\n\n\
+                    Name        : Storage\nRole        : None\nAddress     : 172.20.0.0\n\
+                    AddressMask : 255.255.255.0\n";
+    here.write(
+        "paste.txt",
+        &format!("{}\n{networks}", read_file("tests/suite/data/clusters/two-nodes.txt")),
+    );
+    here.run(0, "import paste.txt --out case.toml");
+    assert_contains(&here.read("case.toml"), &["the cluster does not use the network Storage"]);
+    here.run(0, "survive case.toml --weigh none");
+    let page = here.read("out/case-survive/report.html");
+    let (first_screen, _) = page.split_once("<nav>").expect("the sections follow");
+    assert_contains(
+        first_screen,
+        &[
+            "<svg",
+            "2 nodes of Server",
+            concat!("winstorm ", env!("CARGO_PKG_VERSION")),
+            "never compared with a real Windows",
+            "how long the applications take to start",
+            "the network Storage",
+            "add a file share witness",
+        ],
+    );
+}
