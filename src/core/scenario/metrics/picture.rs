@@ -10,6 +10,9 @@ use winstorm_sim::HostId;
 use winstorm_sim::net::{DropCause, SubnetId};
 use winstorm_wire::NetbiosName;
 
+/// The aspect of a resource that is online on several hosts.
+const SPLIT_BRAIN: &str = "split brain";
+
 /// The state of a host or resource, which determines the colour of its lane in the timeline. If
 /// several states apply at once, the one declared last in this enum is shown.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, ts_rs::TS)]
@@ -55,6 +58,21 @@ impl LaneText {
         let mut clauses = Vec::from_iter(condition.map(LaneClause::new));
         clauses.push(LaneClause::new(format!("on {owner}")));
         LaneText { clauses, owner: Some(owner.into()) }
+    }
+
+    /// Describes a resource that is online on all of `hosts` at once.
+    pub fn split_brain(hosts: &[&str]) -> LaneText {
+        let aspect = Some((SPLIT_BRAIN, LaneTone::Troubled));
+        let place = LaneClause::new(format!("online on {}", hosts.join(" and ")));
+        LaneText {
+            clauses: vec![LaneClause { text: SPLIT_BRAIN.into(), aspect }, place],
+            owner: None,
+        }
+    }
+
+    /// Returns whether the description is that of a [split brain](LaneText::split_brain).
+    pub fn is_split_brain(&self) -> bool {
+        self.clauses.iter().any(|clause| matches!(clause.aspect, Some((SPLIT_BRAIN, _))))
     }
 }
 
@@ -103,6 +121,31 @@ impl TimeLane {
         if current != Some((tone, &description)) {
             self.spans.push((at, tone, description));
         }
+    }
+
+    /// Marks a finished lane as troubled during a period, wherever its tone `is_replaced`. The lane stays
+    /// as it is if it begins after the start of the period.
+    pub fn mark_trouble(
+        &mut self,
+        (from, until): Period,
+        trouble: &LaneText,
+        is_replaced: fn(LaneTone) -> bool,
+    ) {
+        let begun = self.spans.partition_point(|(start, ..)| *start <= from);
+        let Some(first) = begun.checked_sub(1) else { return };
+        let mut during = self.spans.split_off(first);
+        let end = until.unwrap_or(SimTime::MAX);
+        let later = during.split_off(during.partition_point(|(start, ..)| *start <= end));
+        for (start, tone, description) in &during {
+            self.set(*start, *tone, description.clone());
+            if is_replaced(*tone) {
+                self.set(from.max(*start), LaneTone::Troubled, trouble.clone());
+            }
+        }
+        if let (Some(until), Some((_, tone, description))) = (until, during.pop()) {
+            self.set(until, tone, description);
+        }
+        self.spans.extend(later);
     }
 }
 
@@ -299,6 +342,8 @@ pub struct CompositePart {
     /// The name of the [`TimeLane`] of the group, or of the disk's group. `None` for a disk that is
     /// in no group.
     pub lane: Option<String>,
+    /// The name of the site in which a disk stands, if it is known. `None` for the other kinds.
+    pub site: Option<String>,
     /// The node that a cable connects. `None` for the other kinds.
     pub host: Option<HostId>,
     /// The indices in [`Plan::faults`](crate::Plan::faults) of the faults that name this disk, or that

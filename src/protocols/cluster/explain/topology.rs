@@ -125,6 +125,7 @@ fn disk(plan: &Plan, of: ClusterRef, id: DiskId) -> CompositePart {
         name: disk.name.clone(),
         detail: format!("{}:{quorum}", disk.letter),
         lane: group.map(|group| lane_name(plan, cluster, &group.name)),
+        site: cluster.site_of_disk(usize::from(id.0), plan).cloned(),
         host: None,
         faults: (0..plan.faults.len()).filter(affects).collect(),
         actions,
@@ -150,6 +151,7 @@ fn group(plan: &Plan, cluster: &ClusterPlan, id: GroupId) -> CompositePart {
         name: group.into(),
         detail: Vec::from_iter(resources.map(|resource| resource.name.as_str())).join(", "),
         lane: Some(lane_name(plan, cluster, group)),
+        site: None,
         host: None,
         faults: Vec::new(),
         actions,
@@ -171,6 +173,7 @@ fn cable(plan: &Plan, host: HostId) -> CompositePart {
         name: plan.name_of(host).into(),
         detail: "to the shared disks".into(),
         lane: None,
+        site: None,
         host: Some(host),
         faults: (0..plan.faults.len()).filter(pulls_cables).collect(),
         actions: vec![OfferedAction {

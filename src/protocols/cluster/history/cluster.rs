@@ -23,7 +23,7 @@ use crate::keys::describe::describe_votes;
 use crate::keys::plan::ClusterPlan;
 use crate::machines::availability::{RefusedReplica, ReplicaEvent, TICK};
 use crate::machines::io::{ClusterObservation, ResourceState};
-use crate::machines::wire::{GroupId, NodeId, ResourceId};
+use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap, keyword_of};
 use winstorm_scenario::metrics::Counts;
@@ -45,8 +45,8 @@ pub(crate) struct ObservedCluster {
     pub stages: NodeStates,
     pub guesses: Guesses,
     pub owners: Owners,
-    /// The first time at which a failover cluster had a group other than the Cluster Group online twice.
-    pub overlap: Option<Overlap>,
+    /// The split brains of a failover cluster, in order of their start. The Cluster Group has none.
+    pub split_brains: Vec<SplitBrain>,
     /// The first halt of a node of a failover cluster that was cut off from a peer, but not from its clients.
     pub halt_while_serving: Option<HaltWhileServing>,
     /// The first move of an availability group that was refused because of its replica, and its time.
@@ -62,10 +62,14 @@ pub(crate) struct ObservedCluster {
     claimed: Option<GroupId>,
 }
 
+/// A period in which a group was online on several nodes.
 #[derive(Copy, Clone, Debug)]
-pub(crate) struct Overlap {
-    pub at: SimTime,
+pub(crate) struct SplitBrain {
+    pub from: SimTime,
+    pub until: Option<SimTime>,
     pub group: GroupId,
+    /// The nodes on which the group was online at the start.
+    pub nodes: NodeSet,
 }
 
 #[derive(Copy, Clone, Debug)]
@@ -87,7 +91,7 @@ impl ObservedCluster {
             stages: NodeStates::new(plan.config.nodes.len()),
             guesses: Guesses::new(&plan.config),
             owners: Owners::default(),
-            overlap: None,
+            split_brains: Vec::new(),
             halt_while_serving: None,
             refused_move: None,
             keys: KeyTracker::new(&plan.config),
@@ -206,6 +210,11 @@ impl ObservedCluster {
         let kind = event.kind;
         let site = now.site;
         let group_of = |id: ResourceId| resource(id, site, now.world).map(|config| config.group);
+        for split in &mut self.split_brains {
+            if split.until.is_none() && online_nodes(split.group, site, now.world).len() <= 1 {
+                split.until = Some(now.at);
+            }
+        }
         match kind.protocol_event() {
             Some(&Observed(GroupClaimed(group))) => self.claimed = Some(group),
             Some(&Observed(GroupTaken(group))) => {
@@ -225,9 +234,14 @@ impl ObservedCluster {
                 if now.plan.config.is_failover_cluster()
                     && let Some(group) = group_of(resource)
                         .filter(|group| (1..self.groups.len()).contains(&group.0.into()))
-                    && online_nodes(group, site, now.world).len() > 1
+                    && let nodes = online_nodes(group, site, now.world)
+                    && nodes.len() > 1
+                    && !self
+                        .split_brains
+                        .iter()
+                        .any(|one| one.group == group && one.until.is_none())
                 {
-                    self.overlap.get_or_insert(Overlap { at: now.at, group });
+                    self.split_brains.push(SplitBrain { from: now.at, until: None, group, nodes });
                 }
                 self.update_groups(group_of(resource), event, node, now, run);
             }

@@ -51,7 +51,7 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
             let own_servers = virtual_servers.remove(&group.id).unwrap_or_default();
             out.services.push(measurement.service(group, own_servers));
             measurement.failovers(group, out);
-            out.resource_lanes.push(measurement.lane(group, ""));
+            out.resource_lanes.push(measurement.own_lane(group));
             out.resource_lanes.extend(measurement.client_lanes(group));
         }
         measurement.totals(out);
@@ -208,7 +208,11 @@ impl Measurement<'_> {
             not_simulated: self.plan.not_simulated[usize::from(group.id.0)].clone(),
             first_served: downtime.first_served(),
             served_by: server.map(|node| self.plan.host(node)),
-            ran_twice: self.observed.overlap.is_some_and(|overlap| overlap.group == group.id),
+            ran_twice: self
+                .observed
+                .split_brains
+                .first()
+                .is_some_and(|split| split.group == group.id),
             lost_data: self.lost_data(group),
             lost_data_caveats: self.lost_data_caveats(group),
             downtime_metric: GROUP_DOWNTIME.named(&[self.name, &slug(self.group_name(group))]),
@@ -331,6 +335,17 @@ impl Measurement<'_> {
             lanes.push(self.lane(history, &format!(" for {who}")));
         }
         lanes
+    }
+
+    /// Returns the lane of `group` itself, which unlike those of its clients shows split brains.
+    fn own_lane(&self, group: &GroupHistory) -> TimeLane {
+        let mut lane = self.lane(group, "");
+        for split in self.observed.split_brains.iter().filter(|split| split.group == group.id) {
+            let hosts = split.nodes.iter().map(|node| self.view.plan.name_of(self.plan.host(node)));
+            let description = LaneText::split_brain(&Vec::from_iter(hosts));
+            lane.mark_trouble((split.from, split.until), &description, |_| true);
+        }
+        lane
     }
 
     fn lane(&self, group: &GroupHistory, suffix: &str) -> TimeLane {
@@ -464,9 +479,9 @@ impl Measurement<'_> {
                 clauses.push(format!("{noun} {} {state}", names.join(", ")));
             }
         }
-        if let Some(overlap) = self.observed.overlap {
-            let group = group_key(self.group_name(self.observed.group(overlap.group)));
-            clauses.push(format!("group \"{group}\" was online on two nodes at {}", overlap.at));
+        if let Some(split) = self.observed.split_brains.first() {
+            let group = group_key(self.group_name(self.observed.group(split.group)));
+            clauses.push(format!("group \"{group}\" was online on two nodes at {}", split.from));
         }
         let access = &self.view.world.clusters()[self.cluster.index()].access;
         if let Some(host) = access.separated_bystander {
