@@ -1,6 +1,6 @@
 """Measures the processor time that `winstorm view` needs for a click, or for the tables after it.
 
-`cargo xtask bench` runs it as: click.py WINSTORM click|tables SCENARIO. The scenario is a generated site.
+`cargo xtask bench` runs it as: click.py WINSTORM click|tables SCENARIO [MINUTE]. The scenario is a generated site.
 """
 
 import json
@@ -12,7 +12,7 @@ import urllib.request
 from pathlib import Path
 
 HOST = "dc-1"
-# The fault is added at this minute. The cost of tables depends on the distance to a snapshot, so it is averaged.
+# The fault is added at this minute by default. The cost of tables depends on the distance to a snapshot, so it is averaged.
 CLICK_MINUTE = 300
 TABLE_MINUTES = (300, 303, 311, 319, 327, 335)
 
@@ -23,7 +23,7 @@ def processor_seconds(process):
     return (user_ticks + system_ticks) / os.sysconf("SC_CLK_TCK")
 
 
-def measure(view, question, scenario):
+def measure(view, question, scenario, click_minute):
     for line in view.stdout:
         if url := re.search(r"(?P<origin>http://[^/]+)/\w+/", line):
             break
@@ -38,7 +38,7 @@ def measure(view, question, scenario):
         return processor_seconds(view) - before
 
     opened = {"name": scenario.name, "is_example": False, "text": scenario.read_text(), "generation": 0}
-    fault = f"\n[[fault]]\nat = '{CLICK_MINUTE}min'\nlasts = '10min'\npower_cut = '{HOST}'\n"
+    fault = f"\n[[fault]]\nat = '{click_minute}min'\nlasts = '10min'\npower_cut = '{HOST}'\n"
     clicked = opened | {"text": opened["text"] + fault}
     seconds_for("run", {"source": opened})
     click = seconds_for("run", {"source": clicked, "previous": opened})
@@ -50,11 +50,11 @@ def measure(view, question, scenario):
     return total / len(TABLE_MINUTES)
 
 
-def main(winstorm, question, scenario):
+def main(winstorm, question, scenario, click_minute=CLICK_MINUTE):
     command = [winstorm, "view", scenario, "--no-open"]
     with subprocess.Popen(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as view:
         try:
-            print(json.dumps({"seconds": measure(view, question, Path(scenario))}))
+            print(json.dumps({"seconds": measure(view, question, Path(scenario), click_minute)}))
         finally:
             view.kill()
 

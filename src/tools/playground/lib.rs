@@ -5,7 +5,7 @@
 #![cfg(target_family = "wasm")]
 #![expect(unsafe_code, reason = "the module exchanges bytes with JavaScript")]
 
-use serde_json::{Value, json};
+use serde_json::json;
 use std::time::Duration;
 use winstorm_view::{Client, Session, SessionOptions};
 
@@ -27,7 +27,7 @@ unsafe extern "C" {
 extern "C" fn start() -> &'static Session {
     // A panic cannot be caught in WebAssembly, so it is reported before the module aborts.
     std::panic::set_hook(Box::new(|panic| {
-        Page.send(json!({ "error": format!("internal error in winstorm: {panic}") }));
+        Page.send(json!({ "error": format!("internal error in winstorm: {panic}") }).to_string());
     }));
     let options = SessionOptions { memory: Some(MEMORY), ..SessionOptions::default() };
     Box::leak(Box::new(Session::new(winstorm::plugins(), options)))
@@ -45,10 +45,9 @@ extern "C" fn handle(session: &Session, length: usize) {
 struct Page;
 
 impl Client for Page {
-    fn send(&self, message: Value) {
-        let text = message.to_string();
+    fn send(&self, message: String) {
         // SAFETY: The worker copies the bytes before it returns.
-        unsafe { send(text.as_ptr(), text.len()) };
+        unsafe { send(message.as_ptr(), message.len()) };
     }
 
     fn is_gone(&self) -> bool {

@@ -2,7 +2,6 @@
 
 use crate::jobs::Item;
 use serde::Serialize;
-use serde_json::Value;
 use std::time::Duration;
 use ts_rs::TS;
 
@@ -11,9 +10,9 @@ pub(crate) type Answer<T> = Result<T, Box<dyn std::error::Error>>;
 
 /// The page that waits for the answer to a request.
 pub trait Client: Sync {
-    /// Sends one message, an object with a single key. Any number of `progress` and `item` messages
-    /// is followed by one `answer` or `error`.
-    fn send(&self, message: Value);
+    /// Sends one message, a JSON object on one line. Any number of messages with the key `progress` or
+    /// `item` is followed by one with `answer` or `error`.
+    fn send(&self, message: String);
 
     /// Returns `true` if the page has canceled the request or has been closed. Long work polls this
     /// method often.
@@ -35,7 +34,7 @@ pub(crate) enum Message {
 
 impl Message {
     pub(crate) fn send_to(self, client: &dyn Client) {
-        client.send(serde_json::to_value(self).expect("a message has only strings as keys"));
+        client.send(serde_json::to_string(&self).expect("a message has only strings as keys"));
     }
 }
 

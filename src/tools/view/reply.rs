@@ -6,12 +6,11 @@ use crate::settings::{Suggestion, VariedSetting};
 use crate::victims::Victims;
 use crate::{examples, inspect, jobs, messages};
 use serde::Serialize;
-use serde_json::Value;
 use ts_rs::TS;
 use winstorm_report::data;
 use winstorm_scenario::metrics::OfferedAction;
 
-/// The answer to the request of the same name. The `kind` only pairs the two in TypeScript, and is not sent.
+/// The answer to the request of the same name. The `kind` pairs the two in TypeScript.
 #[derive(Serialize, TS)]
 #[serde(rename_all = "snake_case", tag = "kind", content = "answer")]
 pub(crate) enum Reply {
@@ -42,14 +41,6 @@ pub(crate) enum Reply {
     Search(Vec<String>),
     Survive(Vec<String>),
     Shrink(Vec<String>),
-}
-
-impl Reply {
-    /// Returns the `answer` message for the page.
-    pub(crate) fn into_message(self) -> serde_json::Result<Value> {
-        let mut tagged = serde_json::to_value(self)?;
-        Ok(Value::from_iter([("answer", tagged["answer"].take())]))
-    }
 }
 
 /// The options of the command line.

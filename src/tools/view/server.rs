@@ -12,7 +12,6 @@ use http_body_util::{BodyExt, Either, Full, Limited};
 use hyper::body::{Body, Bytes, Frame, Incoming};
 use hyper::{Method, Request, Response, StatusCode, header};
 use hyper_util::rt::{TokioIo, TokioTimer};
-use serde_json::Value;
 use std::convert::Infallible;
 use std::io;
 use std::net::{Ipv4Addr, TcpListener};
@@ -198,9 +197,9 @@ struct Connection {
 }
 
 impl Client for Connection {
-    fn send(&self, message: Value) {
+    fn send(&self, message: String) {
         // Sending fails only if the page is gone, which the work notices by itself.
-        let _ = self.sender.blocking_send(format!("{message}\n").into());
+        let _ = self.sender.blocking_send((message + "\n").into());
     }
 
     fn is_gone(&self) -> bool {

@@ -10,7 +10,6 @@ use crate::folder::Folder;
 use crate::reply::{Launch, LookupChanges, Reply, RunSummary};
 use crate::{actions, edit, examples, faults, inspect, jobs, lookups, messages, settings, victims};
 use serde::Deserialize;
-use serde_json::Value;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex};
 use ts_rs::TS;
@@ -31,6 +30,11 @@ const RUNS_KEPT: usize = 6;
 const SPARE_FAULTS: u32 = 8;
 /// The largest number of snapshots of a run.
 const SNAPSHOTS_MAX: usize = 20;
+/// The memory for the snapshots of a large run, in bytes, by the estimate of its plan. With fewer snapshots,
+/// a click repeats more of the past, but has fewer snapshots to take for the rest of the run.
+const SNAPSHOT_BYTES_MAX: u64 = 128 << 20;
+/// The number of snapshots that a run gets despite [`SNAPSHOT_BYTES_MAX`], if the machine has the memory.
+const SNAPSHOTS_MIN: usize = 4;
 /// The maximum number of state changes in the lanes of the timeline, and again in all other lanes.
 const SPANS_MAX: usize = 400_000;
 /// The number of events that the alternatives of assumptions may take while the user waits for a run.
@@ -128,10 +132,10 @@ impl Session {
     /// Answers one request, a JSON object such as `{"examples": {}}`, by sending messages to `client`.
     /// An invalid request, a cancellation and a panic all end in an `error` message.
     pub fn handle(&self, request: &[u8], client: &dyn Client) {
-        let outcome = catch_panic(|| -> Answer<Value> {
+        let outcome = catch_panic(|| -> Answer<String> {
             let answer = self.answer(serde_json::from_slice(request)?, client)?;
             ensure_wanted(client)?;
-            Ok(answer.into_message()?)
+            Ok(serde_json::to_string(&answer)?)
         });
         match outcome {
             Ok(Ok(answer)) => client.send(answer),
@@ -397,7 +401,9 @@ impl Session {
     /// Asks for evenly spaced snapshots of a run of `plan`, and for one before the fault that was
     /// added last, where the user is most likely to look.
     fn snapshots_for(&self, plan: &Plan) -> Snapshots {
-        let count = Snapshots::count_max(plan, self.options.memory).min(SNAPSHOTS_MAX);
+        let affordable = (SNAPSHOT_BYTES_MAX / plan.memory().bytes_per_snapshot()) as usize;
+        let wanted = affordable.clamp(SNAPSHOTS_MIN, SNAPSHOTS_MAX);
+        let count = Snapshots::count_max(plan, self.options.memory).min(wanted);
         let spaced = (1..count as u64).map(|nth| SimTime(plan.duration.0 / count as u64 * nth));
         let times = spaced.chain(Snapshots::fault_times(plan, plan.seed)).take(count);
         Snapshots::at(times, SPARE_FAULTS)

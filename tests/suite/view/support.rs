@@ -34,8 +34,8 @@ struct Recorder {
 }
 
 impl Client for Recorder {
-    fn send(&self, message: Value) {
-        self.messages.lock().unwrap().push(message);
+    fn send(&self, message: String) {
+        self.messages.lock().unwrap().push(serde_json::from_str(&message).unwrap());
     }
 
     fn is_gone(&self) -> bool {
