@@ -43,6 +43,14 @@ pub(crate) fn offered(plan: &Plan, target: &Target) -> Answer<Vec<OfferedAction>
             on_hosts(plan, &Vec::from_iter(hosts.map(HostId)))?
         }
         "link" => vec![action("Cut the link", Fault, format!("link_down = {name}")), lossy()],
+        "site" => vec![
+            action(
+                "Cut power",
+                Fault,
+                format!("power_cut = {}", quoted(&format!("site {}", target.name))),
+            ),
+            action("Cut off", Fault, format!("site_cut_off = {name}")),
+        ],
         "router" => vec![action("Switch off", Fault, format!("router_down = {name}"))],
         "subnet" => {
             let mut actions = vec![action("Lose all packets", Fault, loss(&name, 100)), lossy()];

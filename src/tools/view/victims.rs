@@ -15,10 +15,11 @@ use winstorm_wire::NetbiosName;
 /// The largest number of names or subnets that are listed rather than counted.
 const LISTED_MAX: usize = 3;
 
-/// The hosts whose lookups went wrong in one way. Times are in microseconds.
+/// The hosts whose lookups went wrong in one way, or whose programs got no answers. Times are in microseconds.
 #[derive(Serialize, TS)]
 pub(crate) struct Victims {
-    harm: Harm,
+    /// Null for the outages of programs.
+    harm: Option<Harm>,
     /// The hosts, as in `12 hosts in subnet branch-31`.
     who: String,
     /// The names that the hosts looked up, or their number.
@@ -27,22 +28,24 @@ pub(crate) struct Victims {
     from: u64,
     /// The time at which the last host recovered, or else the end of the run.
     until: u64,
-    /// The longest time for which one host lacked one name. For other harm, that of the slowest lookup.
+    /// The longest time for which one host lacked one name or service. For other harm, that of the slowest
+    /// lookup.
     longest: u64,
     hosts: usize,
-    /// The number of hosts that still lacked a name when the run ended.
+    /// The number of hosts that still lacked a name or service when the run ended.
     unrecovered: usize,
 }
 
-/// A period in which one host suffered with one name.
+/// A period in which one host suffered with one name, or had no service for a program.
 struct Case {
     host: HostId,
-    name: NetbiosName,
+    name: Option<NetbiosName>,
     from: SimTime,
     until: Option<SimTime>,
 }
 
-/// Returns the victims for each kind of harm that occurred, the worst kind first.
+/// Returns the victims for each kind of harm that occurred, the worst kind first. Programs come before
+/// lookups.
 ///
 /// A lost name counts if it is charged to the fault of the opening. If the opening has no fault, a lost
 /// name counts if it is charged to none and was lost in the opening's period. Other harm counts only while
@@ -64,25 +67,40 @@ pub(crate) fn victims(plan: &Plan, result: &RunResult, opening: &Opening) -> Vec
         };
         if is_counted {
             let &LostName { client: host, name, from, until, .. } = loss;
-            cases.entry(loss.harm).or_default().push(Case { host, name, from, until });
+            cases.entry(loss.harm).or_default().push(Case { host, name: Some(name), from, until });
         }
     }
     for &(ended, ref lookup) in result.activity.lookup_log.iter().flatten() {
         let &FailedLookup { client: host, name, started: from, .. } = lookup;
         let Some(harm) = Harm::of(lookup.result, ended.since(from)) else { continue };
         if !harm.is_failure() && micros(ended) >= *during.start() && micros(from) <= *during.end() {
-            cases.entry(harm).or_default().push(Case { host, name, from, until: Some(ended) });
+            cases.entry(harm).or_default().push(Case {
+                host,
+                name: Some(name),
+                from,
+                until: Some(ended),
+            });
         }
     }
     let worst_first =
         [Harm::Failed, Harm::WrongAddress, Harm::ClientDown, Harm::OwnerDown, Harm::Slow];
     let end = SimTime::ZERO + result.sim_time;
-    let of_kind = |harm| Some(describe(harm, cases.get(&harm)?, plan, end));
-    worst_first.into_iter().filter_map(of_kind).collect()
+    let mut outages = Vec::new();
+    for outage in result.clients.iter().flat_map(|kind| &kind.outages) {
+        let (from, ended) = (outage.from, outage.from + outage.length());
+        // As in the headline figures, the clients in a site that is lost as a whole do not count.
+        if !outage.is_apart && micros(ended) > *during.start() && micros(from) <= *during.end() {
+            let until = (!outage.is_open).then_some(ended);
+            outages.push(Case { host: outage.host, name: None, from, until });
+        }
+    }
+    let of_programs = (!outages.is_empty()).then(|| describe(None, &outages, plan, end));
+    let of_kind = |harm| Some(describe(Some(harm), cases.get(&harm)?, plan, end));
+    of_programs.into_iter().chain(worst_first.into_iter().filter_map(of_kind)).collect()
 }
 
 /// Sums up `cases`, of which there is at least one, in a run that ended at `end`.
-fn describe(harm: Harm, cases: &[Case], plan: &Plan, end: SimTime) -> Victims {
+fn describe(harm: Option<Harm>, cases: &[Case], plan: &Plan, end: SimTime) -> Victims {
     let mut hosts = SortedSet::new();
     let mut unrecovered = SortedSet::new();
     let mut names = SortedSet::new();
@@ -91,7 +109,7 @@ fn describe(harm: Harm, cases: &[Case], plan: &Plan, end: SimTime) -> Victims {
     let mut longest = SimDuration::ZERO;
     for case in cases {
         hosts.insert(case.host);
-        names.insert(case.name);
+        names.extend(case.name);
         if case.until.is_none() {
             unrecovered.insert(case.host);
         }

@@ -3,14 +3,16 @@
 import math
 import pathlib
 import re
+import subprocess
 import tempfile
 import time
 import unittest
 
 import networks
-from driver import PATIENCE, digest_of, expect, factory, served
+from driver import PATIENCE, WINSTORM, digest_of, expect, factory, served
 
 TWO_HOSTS = pathlib.Path("scenarios/basics/two-hosts.toml").read_text()
+ROOMS = pathlib.Path("tests/suite/data/rooms.toml").read_text()
 TWO_SITES = """title = "two sites"
 duration = "1h"
 subnet = { north = "10.1.0.0/24", south = "10.2.0.0/24", island = "10.3.0.0/24" }
@@ -374,6 +376,38 @@ class Tests(unittest.TestCase):
         photograph(view, "200-sites")
         view.button("Damage").click()
         expect(view.node("wins-131")).to_be_in_viewport()
+
+    def test_a_site_that_is_cut_off_shows_its_cut_its_split_brain_and_its_victims(self):
+        cut = 'partition = ["main", ["annex", "office", "internet"]]'
+        self.file.write_text(f'{ROOMS}[[fault]]\nat = "00:10"\nlasts = "10min"\n{cut}\n')
+        view = self.view(self.file)
+        view.settle()
+        # The sites are in the order of their names.
+        site, node = view.page.locator(".frame.is-site").last.bounding_box(), view.node("db-1").bounding_box()
+        self.assertEqual(common_area(site, node), common_area(node, node))
+        self.assertEqual([cut.bounding_box() for cut in view.page.locator(".world .cut").all()], [site])
+        self.assertEqual(view.page.locator(".node b").evaluate_all(ILLEGIBLE), [])
+        expect(view.page.locator("h1")).to_contain_text("Split brain at 00:10:36")
+        expect(view.page.locator(".node.split-brain")).to_contain_text("db-1 and db-2")
+        expect(view.node("cloud")).to_contain_text("witness with a vote")
+        expect(view.page.locator(".synopsis")).to_contain_text("Host pc in subnet office")
+        expect(view.panel.locator("time").first).to_have_text("00:10:00")
+        photograph(view, "split-brain")
+        view.enter("Time", "00:25")
+        expect(view.page.locator(".world .cut, .map .split-brain")).to_have_count(0)
+        view.act("site annex", "Cut power")
+        expect(view.node("db-2")).to_contain_text("✕ off")
+
+    def test_a_row_of_the_survival_table_opens_on_its_failure(self):
+        self.file.write_text(ROOMS)
+        subprocess.run([WINSTORM, "survive", self.file, "--out", self.folder / "out"], capture_output=True)
+        from_file, clicked = self.view(self.folder / "out/rows/1.toml"), self.view(self.file)
+        clicked.tab("Explore")
+        clicked.button("Find single points of failure").click()
+        clicked.page.get_by_role("button", name="router office-router").first.click()
+        for view in [from_file, clicked]:
+            expect(view.page.locator(".synopsis")).to_contain_text(re.compile("office-router.*Host pc"))
+            expect(view.node("link office-main")).to_contain_text("↯")
 
     def test_a_cut_link_is_repaired_or_deleted_on_the_map(self):
         self.file.write_text(TWO_SITES)

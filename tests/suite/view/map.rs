@@ -4,6 +4,9 @@ use super::support::*;
 use serde_json::{Value, json};
 use winstorm_test_support::digests::on_two_threads;
 
+/// A cluster with a node in each of two sites, and a cloud witness behind the office.
+const ROOMS: &str = include_str!("../data/rooms.toml");
+
 /// Returns the left, top, right and bottom edge of a place.
 fn edges(place: &Value) -> [f64; 4] {
     let [x, y, width, height] =
@@ -11,40 +14,57 @@ fn edges(place: &Value) -> [f64; 4] {
     [x, y, x + width, y + height]
 }
 
-/// Checks that no two boxes of one level overlap in any layout, and that each member is inside its site.
+/// Checks that each node lies inside its frame and its site in every layout, and overlaps no other node.
 fn assert_tidy(name: &str, picture: &Value) {
+    let nodes = list(&picture["nodes"]);
     for layout in list(&picture["layouts"]) {
         let places = list(&layout["places"]);
-        for (index, place) in places.iter().enumerate().filter(|(_, place)| !place.is_null()) {
-            let [left, top, right, bottom] = edges(place);
-            if place["form"] == "member" {
-                let parent = picture["nodes"][index]["parent"].as_u64().unwrap() as usize;
-                let site = edges(&places[parent]);
-                assert!(
-                    site[0] < left && site[1] < top && right < site[2] && bottom < site[3],
-                    "{name}"
-                );
-            }
-            for other in places[..index].iter().filter(|other| !other.is_null()) {
-                let forms = [place, other].map(|place| text(&place["form"]));
-                let is_same_level = (forms[0] == "member") == (forms[1] == "member");
-                let other = edges(other);
+        let is_inside = |inner: usize, outer: usize| {
+            let node = &nodes[inner];
+            node["site"] == outer || (places[inner]["form"] == "member" && node["parent"] == outer)
+        };
+        let is_box = |&index: &usize| !places[index].is_null() && places[index]["form"] != "dot";
+        let boxes = Vec::from_iter((0..places.len()).filter(is_box));
+        let all_edges = Vec::from_iter(boxes.iter().map(|&index| edges(&places[index])));
+        for (&one, &[left, top, right, bottom]) in boxes.iter().zip(&all_edges) {
+            for (&other, around) in boxes.iter().zip(&all_edges).filter(|(other, _)| **other != one)
+            {
                 let overlaps =
-                    left < other[2] && other[0] < right && top < other[3] && other[1] < bottom;
-                assert!(
-                    !overlaps || !is_same_level || forms.contains(&"dot"),
-                    "{name}: node {index}"
-                );
+                    left < around[2] && around[0] < right && top < around[3] && around[1] < bottom;
+                let is_contained =
+                    around[0] < left && around[1] < top && right < around[2] && bottom < around[3];
+                // A link has no site, but its label may lie in one.
+                let is_link_in_site = |link: usize, site: usize| {
+                    let ends = list(&nodes[link]["joins"]).iter();
+                    nodes[link]["kind"] == "link"
+                        && ends
+                            .map(|end| end.as_u64().unwrap() as usize)
+                            .all(|end| is_inside(end, site))
+                };
+                if is_inside(one, other) {
+                    assert!(is_contained, "{name}: node {one} is outside node {other}");
+                } else if overlaps && !is_inside(other, one) {
+                    let is_allowed = is_link_in_site(one, other) || is_link_in_site(other, one);
+                    assert!(is_allowed, "{name}: node {one} overlaps node {other}");
+                }
             }
         }
     }
 }
 
+/// Returns the nodes for which `test` holds, as in `site main, link fibre`.
+fn names(picture: &Value, test: impl Fn(&Value) -> bool) -> String {
+    let nodes = list(&picture["nodes"]).iter().filter(|node| test(node));
+    Vec::from_iter(nodes.map(|node| format!("{} {}", text(&node["kind"]), text(&node["name"]))))
+        .join(", ")
+}
+
 /// Returns a scenario with `count` subnets of one host each, and the given `links` between them.
-fn sites(count: usize, links: impl Iterator<Item = [usize; 2]>) -> Value {
-    let mut text = String::from("title = 'sites'\nduration = '1s'\n");
-    for site in 0..count {
-        text += &format!("subnet.s{site} = '10.{site}.0.0/24'\nhost.h{site}.on = 's{site}'\n");
+fn subnets(count: usize, links: impl Iterator<Item = [usize; 2]>) -> Value {
+    let mut text = String::from("title = 'subnets'\nduration = '1s'\n");
+    for subnet in 0..count {
+        text +=
+            &format!("subnet.s{subnet} = '10.{subnet}.0.0/24'\nhost.h{subnet}.on = 's{subnet}'\n");
     }
     for [a, b] in links {
         text += &format!("link.l{a}-{b} = {{ joins = ['s{a}', 's{b}'], delay = '1ms' }}\n");
@@ -56,17 +76,17 @@ fn sites(count: usize, links: impl Iterator<Item = [usize; 2]>) -> Value {
 fn nothing_overlaps_in_any_shape_of_network() {
     let page = Page::new(None);
     for (name, scenario) in [
-        ("hub", sites(200, (1..200).map(|site| [0, site]))),
-        ("two hubs", sites(42, (2..42).flat_map(|site| [[0, site], [1, site]]))),
-        ("ring", sites(40, (0..40).map(|site| [site, (site + 1) % 40]))),
-        ("chain", sites(30, (1..30).map(|site| [site - 1, site]))),
-        ("tree", sites(40, (1..40).map(|site| [(site - 1) / 3, site]))),
-        ("mesh", sites(12, (0..12).flat_map(|a| (0..a).map(move |b| [a, b])))),
-        ("pieces", sites(20, (0..6).map(|pair| [2 * pair, 2 * pair + 1]))),
+        ("hub", subnets(200, (1..200).map(|site| [0, site]))),
+        ("two hubs", subnets(42, (2..42).flat_map(|site| [[0, site], [1, site]]))),
+        ("ring", subnets(40, (0..40).map(|site| [site, (site + 1) % 40]))),
+        ("chain", subnets(30, (1..30).map(|site| [site - 1, site]))),
+        ("tree", subnets(40, (1..40).map(|site| [(site - 1) / 3, site]))),
+        ("mesh", subnets(12, (0..12).flat_map(|a| (0..a).map(move |b| [a, b])))),
+        ("pieces", subnets(20, (0..6).map(|pair| [2 * pair, 2 * pair + 1]))),
     ] {
         let picture = &page.run(&scenario)["picture"];
         assert_tidy(name, picture);
-        // At the size of the page's map, the names of 40 sites must still fit into their shapes.
+        // At the size of the page's map, the names of 40 subnets must still fit into their shapes.
         let width = picture["layouts"][0]["width"].as_f64().unwrap();
         assert!(width < if name == "hub" { 6000.0 } else { 4500.0 }, "{name} is {width} wide");
     }
@@ -74,6 +94,94 @@ fn nothing_overlaps_in_any_shape_of_network() {
         let page = Page::new(None);
         assert_tidy(name, &page.run(&page.example(name))["picture"]);
     });
+}
+
+#[test]
+fn hosts_stand_in_their_sites_and_a_small_cluster_needs_no_zoom() {
+    let page = Page::new(None);
+    let stretched = "subnet.both = { network = '10.9.0.0/24', site = ['main', 'annex'] }
+        host.near = { on = 'both', site = 'main' }
+        host.far = { on = 'both', site = 'annex' }
+        link.spare.joins = ['main', 'annex']";
+    let mut branches = String::new();
+    for n in 1..=20 {
+        branches += &format!(
+            "subnet.b{n} = {{ network = '10.{n}.0.0/24', site = 'b{n}' }}
+            host.h{n}.on = 'b{n}'
+            link.l{n}.joins = ['office', 'b{n}']\n"
+        );
+    }
+    for (more, in_main) in [
+        ("", "subnet main, hosts db-1, hosts kiosk"),
+        (stretched, "subnet main, hosts db-1, hosts kiosk, hosts near"),
+        (&branches, "subnet main, hosts db-1, hosts kiosk"),
+    ] {
+        let picture = &page.run(&source(&format!("{ROOMS}{more}")))["picture"];
+        assert_tidy(more, picture);
+        let is_main = |node: &Value| node["kind"] == "site" && node["name"] == "main";
+        let main = list(&picture["nodes"]).iter().position(is_main).unwrap();
+        assert_eq!(names(picture, |node| node["site"] == main), in_main);
+    }
+
+    // The map of a window of 1440 by 900 pixels has 960 by 420, and shows whole names down to 90 %.
+    let layout = &page.run(&source(ROOMS))["picture"]["layouts"][0];
+    let [width, height] = ["width", "height"].map(|key| layout[key].as_f64().unwrap());
+    assert!(0.9 * width <= 960.0 && 0.9 * height <= 420.0, "{width} by {height}");
+}
+
+#[test]
+fn a_cut_lies_on_the_border_of_what_it_cuts_off() {
+    let page = Page::new(None);
+    let border = "link fibre, link office-main, site main";
+    for (keys, marked, cut_off) in [
+        ("partition = ['main', ['annex', 'office', 'internet']]", border, "site main"),
+        ("partition = [['annex', 'office', 'internet'], 'main']", border, "site main"),
+        ("site_cut_off = 'main'", border, "site main"),
+        (
+            "partition = ['main', 'annex']",
+            "link fibre, site annex, site main",
+            "site annex, site main",
+        ),
+        ("partition = ['kiosk', 'pc']", "hosts kiosk, hosts pc", "hosts kiosk, hosts pc"),
+        ("router_down = 'main-router'", "subnet main, link fibre, link office-main", ""),
+        ("link_down = 'fibre'", "link fibre", ""),
+        ("loss = { on = ['kiosk', 'pc'], odds = '5%' }", "hosts kiosk, hosts pc", ""),
+        (
+            "power_cut = 'site annex'",
+            "subnet annex, link fibre, link office-annex, site annex, hosts db-2",
+            "",
+        ),
+        ("power_cut = 'db-2'", "hosts db-2", ""),
+    ] {
+        let picture = &page.run(&page.fault(&source(ROOMS), keys, 10, None))["picture"];
+        assert_eq!(names(picture, |node| node["faults"] == json!([0])), marked, "{keys}");
+        assert_eq!(names(picture, |node| node["cuts"] == json!([0])), cut_off, "{keys}");
+    }
+}
+
+#[test]
+fn the_page_opens_on_a_split_brain_and_shows_a_client_as_out_from_the_start() {
+    let page = Page::new(None);
+    let split_brains = |run: &Value| {
+        let marks = list(&run["picture"]["marks"]).iter();
+        Vec::from_iter(marks.filter(|mark| mark["kind"] == "split-brain").cloned())
+    };
+    let cut = "partition = ['main', ['annex', 'office', 'internet']]";
+    let run = page.run(&page.fault(&source(ROOMS), cut, 10, Some(10)));
+    let [mark] = &split_brains(&run)[..] else { panic!("one split brain") };
+    assert_eq!(mark["title"], r#"group "sales": split brain, online on db-1 and db-2"#);
+    let times = [&mark["at"], &run["picture"]["opening"]["at"], &mark["until"]];
+    let [from, opening, until] = times.map(|time| time.as_u64().unwrap());
+    assert!([10 * MINUTE, from, opening, until, 21 * MINUTE].is_sorted(), "{mark}");
+
+    let victims = &run["victims"][0];
+    assert_eq!(victims["who"], "Host pc in subnet office");
+    let times = |key: &str| victims[key].as_u64().unwrap();
+    assert_eq!(marked_times(&run, "pc"), [times("from"), times("until")]);
+    assert_eq!(times("from"), 10 * MINUTE);
+
+    let failover = page.run(&page.fault(&source(ROOMS), "power_cut = 'db-1'", 10, None));
+    assert_eq!(split_brains(&failover), [] as [Value; 0]);
 }
 
 #[test]
@@ -86,16 +194,21 @@ fn a_fault_moves_nothing() {
 
 /// Returns the minutes at which `host` begins and ceases to be marked as lacking a name.
 fn marked_minutes(run: &Value, host: &str) -> Vec<u64> {
+    marked_times(run, host).into_iter().map(|time| time / MINUTE).collect()
+}
+
+/// Returns the microseconds at which `host` begins and ceases to be marked as troubled.
+fn marked_times(run: &Value, host: &str) -> Vec<u64> {
     let picture = &run["picture"];
     let lane = list(&picture["lanes"]).iter().find(|lane| lane["name"] == host).unwrap();
-    let (mut minutes, mut was_marked) = (Vec::new(), false);
+    let (mut times, mut was_marked) = (Vec::new(), false);
     for (time, state) in list(&lane["times"]).iter().zip(list(&lane["states"])) {
         let is_marked = picture["states"][state.as_u64().unwrap() as usize][0] == "troubled";
         if std::mem::replace(&mut was_marked, is_marked) != is_marked {
-            minutes.push(time.as_u64().unwrap() / MINUTE);
+            times.push(time.as_u64().unwrap());
         }
     }
-    minutes
+    times
 }
 
 /// Returns [`SITES`] in which `far-1` looks up nothing but the given names at the given minutes.

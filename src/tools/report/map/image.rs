@@ -3,7 +3,7 @@
 use super::Map;
 use super::nodes::{Node, SUBNETS_MAX};
 use super::places::{Form, MapLayout, Place};
-use crate::charts::canvas::{Anchor, Colour, Point, Shape, along, segment, text_width};
+use crate::charts::canvas::{Anchor, Colour, Point, Shape, along, segment, svg, text_width};
 use crate::charts::chart::{Chart, Placement, WIDTH};
 use crate::charts::draw::{AXIS, INK, MARGIN, PALETTE, SOFT, TEXT, shorten, text};
 use crate::format::pluralize;
@@ -14,14 +14,20 @@ use winstorm_scenario::Plan;
 const AREA_MAX: Point = (2400.0, 1500.0);
 /// The scale at which a small layout is drawn.
 const SCALE_MAX: f64 = 1.3;
-/// The scale below which a site is drawn as one box, without its members.
+/// The scale below which a frame is drawn as one box, without its members.
 const DETAILED_FROM: f64 = 0.9;
 /// The size of the text in a box at a scale of 1.
 const LABEL: f64 = 12.0;
-/// The largest size of the name of a site that is drawn as one box.
+/// The largest size of the name of a frame that is drawn as one box.
 const NAME_MAX: f64 = 24.0;
 /// The height reserved for the title and the legend.
 const TOP: f64 = 112.0;
+/// The size in pixels to which the bare [`picture`] of a small network is fitted.
+const PICTURE: Point = (600.0, 480.0);
+/// The size of the text in a [`picture`], which is usually shown somewhat smaller than it is drawn.
+const PICTURE_LABEL: f64 = 13.0;
+/// The width above which the members of the frames in a [`picture`] would be too small to read.
+const PICTURE_DETAILED_MAX: f64 = 2.0 * PICTURE.0;
 const FLOW: Colour = PALETTE[1];
 
 /// The appearance of one kind of node.
@@ -60,45 +66,88 @@ pub(crate) fn diagrams(plan: &Plan, subtitle: &str) -> Vec<Chart> {
     charts
 }
 
+/// Returns the network as an SVG element without title, legend or margins, or `None` if it is empty.
+///
+/// The element has a `viewBox`. A small cluster is readable at a width of about 520 pixels.
+#[expect(dead_code, reason = "the survival page is about to use it")]
+pub(crate) fn picture(plan: &Plan) -> Option<String> {
+    let Map { nodes, layouts } = Map::within(PICTURE, plan, &[]);
+    if nodes.is_empty() {
+        return None;
+    }
+    let layout = &layouts[0];
+    let is_detailed = layout.width <= PICTURE_DETAILED_MAX;
+    let scale = if is_detailed { 1.0 } else { PICTURE.0 / layout.width };
+    let (shapes, _) = draw_map(&nodes, layout, &[], (1.0, 1.0), scale, PICTURE_LABEL, is_detailed);
+    let [width, height] = [layout.width, layout.height].map(|length| (length * scale) as u32 + 2);
+    Some(svg(&shapes, (width, height), "The network"))
+}
+
 /// Returns the shapes of `layout` with `arrows` and a legend, and the size of the image.
 fn draw(nodes: &[Node], layout: &MapLayout, arrows: &[[usize; 2]]) -> (Vec<Shape>, (u32, u32)) {
     let (width_max, height_max) = AREA_MAX;
     let scale = SCALE_MAX.min(width_max / layout.width).min(height_max / layout.height);
-    let is_detailed = scale >= DETAILED_FROM;
     let width = (layout.width * scale + 2.0 * MARGIN).max(f64::from(WIDTH)).ceil();
-    let left = (width - layout.width * scale) / 2.0;
+    let origin = ((width - layout.width * scale) / 2.0, TOP);
+    let (mut out, styles) = draw_map(
+        nodes,
+        layout,
+        arrows,
+        origin,
+        scale,
+        LABEL * scale.max(1.0),
+        scale >= DETAILED_FROM,
+    );
+    legend(&mut out, &styles, !arrows.is_empty());
+    (out, (width as u32, (TOP + layout.height * scale + MARGIN) as u32))
+}
+
+/// Returns the shapes of `layout` with `arrows` at the given position, and the styles that they use.
+fn draw_map(
+    nodes: &[Node],
+    layout: &MapLayout,
+    arrows: &[[usize; 2]],
+    (left, top): Point,
+    scale: f64,
+    text_size: f64,
+    is_detailed: bool,
+) -> (Vec<Shape>, Vec<Style>) {
     let place_of = |node: usize| {
         let Place { x, y, width, height, form } = layout.places[node]?;
         let (width, height) = (width * scale, height * scale);
-        let place = Place { x: left + x * scale, y: TOP + y * scale, width, height, form };
+        let place = Place { x: left + x * scale, y: top + y * scale, width, height, form };
         (is_detailed || form != Form::Member).then_some(place)
     };
     let ends = |pair: &[usize; 2]| pair.map(|node| place_of(node).expect("lines end at boxes"));
 
-    let mut out = Vec::new();
+    let mut lines = Vec::new();
     for [from, to] in layout.cables.iter().map(ends) {
-        out.push(segment(from.center(), to.center(), 2.5, AXIS));
+        lines.push(segment(from.center(), to.center(), 2.5, AXIS));
     }
     for [from, to] in arrows.iter().map(ends) {
-        arrow(&mut out, exit(&from, to.center()), exit(&to, from.center()));
+        arrow(&mut lines, exit(&from, to.center()), exit(&to, from.center()));
     }
-    // Sites precede their members, so the members are drawn on top.
-    let mut styles = Vec::new();
+    // Frames precede their members, so the members are drawn on top.
+    let (mut sites, mut boxes, mut styles) = (Vec::new(), Vec::new(), Vec::new());
     for (index, node) in nodes.iter().enumerate() {
         let Some(place) = place_of(index) else { continue };
-        frame(&mut out, &place, style_of(node));
-        labels(&mut out, node, &place, LABEL * scale.max(1.0), is_detailed);
+        frame(
+            if place.form == Form::Site { &mut sites } else { &mut boxes },
+            &place,
+            style_of(node),
+        );
+        labels(&mut boxes, node, &place, text_size, is_detailed);
         // The parts of a composite have its colors, and need no entry of their own in the legend.
         if styles.iter().all(|known: &Style| known.fill != style_of(node).fill) {
             styles.push(style_of(node));
         }
     }
-    legend(&mut out, &styles, !arrows.is_empty());
-    (out, (width as u32, (TOP + layout.height * scale + MARGIN) as u32))
+    ([sites, lines, boxes].concat(), styles)
 }
 
 fn style_of(node: &Node) -> Style {
     let (name, fill, border) = match node.kind {
+        "site" => ("site", RGBColor(0xF4, 0xF1, 0xEA), RGBColor(0x8C, 0x82, 0x6B)),
         "subnet" => ("subnet", RGBColor(0xEA, 0xF2, 0xFB), PALETTE[0]),
         "link" => ("link", RGBColor(0xFF, 0xF8, 0xE6), PALETTE[4]),
         "hosts" if node.is_server => {
@@ -117,15 +166,28 @@ fn labels(out: &mut Vec<Shape>, node: &Node, place: &Place, mut size: f64, is_de
         "subnet" | "hosts" | "router" | "link" => node.name.clone(),
         kind => format!("{kind} {}", node.name),
     }];
-    let hosts: u32 = node.hosts.iter().map(|[first, end]| end - first).sum();
+    let hosts = node.host_count();
     let (x, mut y) = place.center();
     match place.form {
         Form::Dot => return,
+        // Unless it is drawn in detail, a site has no room for a title above its contents.
+        Form::Site if !is_detailed => return,
+        Form::Site => {
+            let title = shorten(&lines[0], size + 1.0, place.width - 12.0);
+            return text(
+                out,
+                (place.x + 8.0, place.y + size * 1.1),
+                &title,
+                size + 1.0,
+                Anchor::Start,
+                INK,
+            );
+        }
         _ if !is_detailed => {
             let fitting = size * (place.width - 12.0) / text_width(&lines[0], size);
             size = fitting.min(place.height / 2.0).clamp(size, NAME_MAX).floor();
         }
-        Form::Site => {
+        Form::Frame => {
             lines = vec![[&lines[..], &node.details].concat().join("  ")];
             y = place.y + size * 1.1;
         }
@@ -133,7 +195,11 @@ fn labels(out: &mut Vec<Shape>, node: &Node, place: &Place, mut size: f64, is_de
             if hosts > 1 {
                 lines.push(pluralize(hosts.into(), "host"));
             }
-            lines.extend(node.details.iter().cloned());
+            // The label of a link has room for one line below its name.
+            match node.kind {
+                "link" => lines.push(node.details.join(", ")),
+                _ => lines.extend(node.details.iter().cloned()),
+            }
         }
     }
     for (row, line) in lines.iter().enumerate() {

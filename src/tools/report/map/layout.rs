@@ -20,7 +20,7 @@ const HUB_DEGREE: usize = 8;
 /// The multiple of [`AREA`] up to which a graph without a hub keeps its exact shape.
 const EXACT_UP_TO: f64 = 4.5;
 /// The area that a layout tries to fill, in pixels.
-const AREA: Vector = Vector::new(960.0, 420.0);
+pub(super) const AREA: Vector = Vector::new(960.0, 420.0);
 /// The width above which a layout that is nearly a straight line is folded into rows.
 const FOLD_FROM: f64 = 1700.0;
 /// The ratio of width to height from which a layout counts as nearly a straight line.
@@ -338,7 +338,7 @@ fn at_origin(centers: Vec<Vector>, sizes: &[Vector]) -> Layout {
 
 /// A position, a size, or a scale along each axis.
 #[derive(Copy, Clone)]
-struct Vector {
+pub(super) struct Vector {
     x: f64,
     y: f64,
 }
@@ -362,6 +362,12 @@ impl Vector {
 impl From<Point> for Vector {
     fn from((x, y): Point) -> Vector {
         Vector { x, y }
+    }
+}
+
+impl From<Vector> for Point {
+    fn from(Vector { x, y }: Vector) -> Point {
+        (x, y)
     }
 }
 

@@ -1,7 +1,8 @@
 //! The map of a network, as the view, `report.html` and the image files draw it.
 //!
-//! [`nodes`] decides what is on the map, [`places`] arranges it with the help of [`layout`], and
-//! [`image`] draws it into a file. The pages draw the same places with `src/tools/web/shared/NetworkMap.tsx`.
+//! [`nodes`] decides what is on the map, [`places`] arranges it with the help of [`rows`] or [`layout`],
+//! and [`image`] draws it into a file. The pages draw the same places with
+//! `src/tools/web/shared/NetworkMap.tsx`.
 //!
 //! The nodes, their order and their places depend only on the network, never on the faults, so nothing
 //! moves when a fault is added.
@@ -10,11 +11,15 @@ mod image;
 mod layout;
 mod nodes;
 mod places;
+mod rows;
 
 pub(super) use image::diagrams;
+#[expect(unused_imports, reason = "the survival page is about to use it")]
+pub(super) use image::picture;
 pub(super) use nodes::{Node, SUBNETS_MAX};
 pub(super) use places::MapLayout;
 
+use crate::charts::canvas::Point;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::FaultSpan;
 
@@ -31,12 +36,17 @@ pub(crate) struct Map {
 impl Map {
     /// Returns the map of `plan`, whose nodes refer by index to the `faults` that act on them.
     pub(super) fn new(plan: &Plan, faults: &[FaultSpan]) -> Map {
+        Map::within(layout::AREA.into(), plan, faults)
+    }
+
+    /// Like [`Map::new`], but a small network tries to fit into `area`, which is in pixels.
+    fn within(area: Point, plan: &Plan, faults: &[FaultSpan]) -> Map {
         let mut topologies = Vec::new();
         for plugin in plan.plugins.iter() {
             topologies.push((plugin.reporting.topology)(plan));
         }
         let graph = nodes::Graph::new(plan, &topologies, faults);
-        let mut layouts = vec![places::network(&graph.nodes)];
+        let mut layouts = vec![places::network(&graph.nodes, area)];
         for topology in &topologies {
             let flows = graph.flows(topology);
             if !flows.is_empty() {

@@ -4,13 +4,14 @@ use crate::format::{duration, grouped, number};
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key, unique_in_order};
+use winstorm_language::document::override_value;
 use winstorm_scenario::metrics::{FaultSpan, HostComposite, Topology};
 use winstorm_scenario::observation::serving::is_server;
-use winstorm_scenario::{AffectedPart, Plan};
+use winstorm_scenario::{AffectedPart, Fault, Plan};
 use winstorm_sim::HostId;
 use winstorm_sim::net::{Carrier, LinkId, MediumConfig, RouterId, SubnetId};
 
-/// The maximum number of subnets on the map.
+/// The maximum number of subnets on the map, and of sites.
 pub(crate) const SUBNETS_MAX: usize = 250;
 /// The number of boxes for the servers of one subnet, and again for its other hosts, above which
 /// the hosts are folded further.
@@ -19,20 +20,22 @@ const BOXES_MAX: usize = 12;
 const UNFOLDED_SERVERS_MAX: usize = 64;
 /// The same limit for the other hosts, in a network of up to [`SMALL_NETWORK_MAX`] subnets.
 const UNFOLDED_CLIENTS_MAX: usize = 4;
-/// The number of subnets above which similar clients always share a box, to keep the sites small.
+/// The number of subnets above which similar clients always share a box, to keep the subnets small.
 const SMALL_NETWORK_MAX: usize = 8;
 
-/// A subnet, router, link, box of hosts, cluster, shared disk, disk cable or cluster group.
+/// A site, subnet, router, link, box of hosts, cluster, shared disk, disk cable or cluster group.
 #[derive(Default, Serialize, TS)]
 #[ts(rename = "MapNode")]
 pub(crate) struct Node {
-    /// `subnet`, `router`, `link`, `hosts`, or a kind that a plugin supplies.
+    /// `site`, `subnet`, `router`, `link`, `hosts`, or a kind that a plugin supplies.
     pub kind: &'static str,
     pub name: String,
     /// Short facts that do not change, such as a role, a product version or a delay.
     pub details: Vec<String>,
     /// The index of the subnet or cluster to which the node belongs.
     pub parent: Option<usize>,
+    /// The index of the site in which the node stands. Null for a stretched subnet, a link and a cluster.
+    pub site: Option<usize>,
     /// The indices of the other nodes to which the node is connected.
     pub joins: Vec<usize>,
     /// The hosts of a box or cluster, as half-open ranges of host indices.
@@ -41,6 +44,8 @@ pub(crate) struct Node {
     lane: Option<String>,
     /// The indices of the run's faults that act on the node.
     faults: Vec<usize>,
+    /// Those of `faults` that cut the node off, so that the cut runs along its border.
+    cuts: Vec<usize>,
     /// Whether the node is a box of servers.
     #[serde(skip)]
     pub is_server: bool,
@@ -52,11 +57,21 @@ pub(crate) struct Node {
     part: Option<AffectedPart>,
 }
 
+impl Node {
+    pub(super) fn host_count(&self) -> u32 {
+        self.hosts.iter().map(|[first, end]| end - first).sum()
+    }
+}
+
 /// The nodes of a map.
 pub(super) struct Graph {
     pub nodes: Vec<Node>,
     /// For each host, the index of its box, unless its subnet is not shown.
     box_of: Vec<Option<usize>>,
+    /// For each router, the index of its node or of the subnet that stands in for it, if that is shown.
+    routers: Vec<Option<usize>>,
+    /// The index of each site by its name.
+    sites: SortedMap<String, usize>,
 }
 
 /// A node on which a fault of the plan acts.
@@ -65,23 +80,54 @@ struct Effect {
     node: usize,
     /// A host that an occurrence of the fault must hit to act on the node.
     condition: Option<HostId>,
+    /// Whether the fault cuts the node off.
+    is_cut: bool,
+}
+
+impl Effect {
+    fn on(node: usize) -> Effect {
+        Effect { node, condition: None, is_cut: false }
+    }
+
+    fn cut(node: usize) -> Effect {
+        Effect { is_cut: true, ..Effect::on(node) }
+    }
 }
 
 impl Graph {
     pub(super) fn new(plan: &Plan, topologies: &[Topology], faults: &[FaultSpan]) -> Graph {
-        let mut nodes = network(plan);
-        nodes.extend(host_boxes(plan, topologies));
+        let (mut nodes, routers) = network(plan);
+        let mut sites = SortedMap::new();
+        let mut site_of = vec![None; plan.hosts.len()];
+        for site in plan.sites.iter().take(SUBNETS_MAX) {
+            let index = nodes.len();
+            for node in &mut nodes {
+                let is_inside = match node.part {
+                    Some(AffectedPart::Subnet(id)) => site.subnets.contains(&id),
+                    Some(AffectedPart::Carrier(Carrier::Router(id))) => site.routers.contains(&id),
+                    _ => false,
+                };
+                if is_inside {
+                    node.site = Some(index);
+                }
+            }
+            for host in &site.hosts {
+                site_of[host.index()] = Some(index);
+            }
+            sites.insert(site.name.clone(), index);
+            nodes.push(node("site", &site.name, Vec::new()));
+        }
+        nodes.extend(host_boxes(plan, topologies, &site_of));
         let mut box_of = vec![None; plan.hosts.len()];
         for (index, node) in nodes.iter().enumerate() {
             for &[first, end] in &node.hosts {
                 box_of[first as usize..end as usize].fill(Some(index));
             }
         }
-        let mut graph = Graph { nodes, box_of };
+        let mut graph = Graph { nodes, box_of, routers, sites };
         let mut effects = Vec::new();
         for fault in &plan.faults {
-            let nodes = fault.what.facts.of().flat_map(|part| graph.nodes_of(part));
-            effects.push(Vec::from_iter(nodes.map(|node| Effect { node, condition: None })));
+            effects.push(graph.effects_of(&fault.what));
         }
         for composite in topologies.iter().flat_map(|topology| &topology.composites) {
             graph.add_composite(composite, &mut effects);
@@ -112,10 +158,96 @@ impl Graph {
     fn nodes_of(&self, part: &AffectedPart) -> Vec<usize> {
         match part {
             AffectedPart::Hosts(hosts) => self.boxes_of(hosts),
+            AffectedPart::Carrier(Carrier::Router(router)) => {
+                let Some(own) = self.routers[router.index()] else { return Vec::new() };
+                let mut nodes = vec![own];
+                // A mark on a subnet alone would not tell that it is the way out that has failed.
+                if self.nodes[own].kind == "subnet" {
+                    let is_own_link = |&index: &usize| {
+                        self.nodes[index].kind == "link" && self.nodes[index].joins.contains(&own)
+                    };
+                    nodes.extend((0..self.nodes.len()).filter(is_own_link));
+                }
+                nodes
+            }
             _ => {
                 Vec::from_iter(self.nodes.iter().position(|node| node.part.as_ref() == Some(part)))
             }
         }
+    }
+
+    /// Returns the effects of `fault` on the sites, the network and the boxes of hosts.
+    fn effects_of(&self, fault: &Fault) -> Vec<Effect> {
+        let parts = Vec::from_iter(fault.facts.of::<AffectedPart>());
+        let nodes_of = |parts: &[&AffectedPart]| {
+            Vec::from_iter(parts.iter().flat_map(|part| self.nodes_of(part)))
+        };
+        let entry = override_value(0, 0, &fault.source);
+        let keys = entry.keys();
+        if keys.get("partition").is_some() {
+            // Each side lists its subnets, and then its hosts.
+            let mut sides = parts.split_inclusive(|part| matches!(part, AffectedPart::Hosts(_)));
+            let sides =
+                [(); 2].map(|()| nodes_of(sides.next().expect("a partition has two sides")));
+            return self.partition(sides);
+        }
+
+        let mut effects = Vec::from_iter(nodes_of(&parts).into_iter().map(Effect::on));
+        let site = |name: Option<&str>| self.sites.get(name?).copied();
+        if let Some(site) = site(keys.text("site_cut_off")) {
+            // The hosts of the site are unharmed.
+            effects.retain(|effect| self.nodes[effect.node].kind != "hosts");
+            effects.push(Effect::cut(site));
+        }
+        let without_power = keys.text("power_cut").and_then(|target| target.strip_prefix("site "));
+        effects.extend(site(without_power).map(Effect::on));
+        effects
+    }
+
+    /// Returns the effects of a partition whose `sides` consist of subnets and boxes of hosts.
+    ///
+    /// The cut crosses the links between the sides. It surrounds the side with fewer hosts if the other
+    /// side is all the rest, and both sides otherwise.
+    fn partition(&self, sides: [Vec<usize>; 2]) -> Vec<Effect> {
+        let side_of = |node: usize| {
+            let has = |side: &Vec<usize>| {
+                side.contains(&node) || self.nodes[node].parent.is_some_and(|up| side.contains(&up))
+            };
+            sides.iter().position(has)
+        };
+        let mut effects = Vec::new();
+        let mut sizes = [0, 0];
+        let mut has_bystander = false;
+        // The sides on which each site has hosts.
+        let mut sides_in: SortedMap<usize, SortedSet<Option<usize>>> = SortedMap::new();
+        for (index, node) in self.nodes.iter().enumerate() {
+            if node.kind == "hosts" {
+                match side_of(index) {
+                    Some(side) => sizes[side] += node.host_count(),
+                    None => has_bystander = true,
+                }
+                if let Some(site) = node.site {
+                    sides_in.entry(site).or_default().insert(side_of(index));
+                }
+            } else if let ("link", &[a, b]) = (node.kind, &node.joins[..])
+                && matches!([a, b].map(side_of), [Some(one), Some(other)] if one != other)
+            {
+                effects.push(Effect::on(index));
+            }
+        }
+
+        let smaller = usize::from(sizes[1] < sizes[0]);
+        for side in (0..2).filter(|&side| has_bystander || side == smaller) {
+            let is_wholly_on_side = |site: &usize| {
+                sides_in.get(site).is_some_and(|all| all.iter().all(|&one| one == Some(side)))
+            };
+            for &node in &sides[side] {
+                effects.push(Effect::cut(
+                    self.nodes[node].site.filter(is_wholly_on_side).unwrap_or(node),
+                ));
+            }
+        }
+        effects
     }
 
     /// Adds a cluster and its parts. `effects` has the effects of each fault of the plan.
@@ -136,10 +268,12 @@ impl Graph {
                 Some(None) => continue,
             };
             for &fault in &part.faults {
-                effects[fault].push(Effect { node: self.nodes.len(), condition: part.host });
+                effects[fault]
+                    .push(Effect { condition: part.host, ..Effect::on(self.nodes.len()) });
             }
             self.nodes.push(Node {
                 parent: Some(parent),
+                site: part.site.as_ref().and_then(|name| self.sites.get(name).copied()),
                 joins,
                 lane: part.lane.clone(),
                 ..node(part.kind, &part.name, vec![part.detail.clone()])
@@ -147,7 +281,7 @@ impl Graph {
         }
     }
 
-    /// Fills in [`Node::faults`]. `effects` has the effects of each fault of the plan, by its label.
+    /// Fills in [`Node::faults`] and [`Node::cuts`]. `effects` has the effects of each fault, by its label.
     fn mark_faults(&mut self, faults: &[FaultSpan], effects: &SortedMap<&str, Vec<Effect>>) {
         for (index, span) in faults.iter().enumerate() {
             if span.had_no_effect {
@@ -157,6 +291,10 @@ impl Graph {
             for effect in effects.get(&*span.name).into_iter().flatten() {
                 if effect.condition.is_none_or(|host| span.hosts.contains(&host)) {
                     affected.insert(effect.node);
+                    let cuts = &mut self.nodes[effect.node].cuts;
+                    if effect.is_cut && cuts.last() != Some(&index) {
+                        cuts.push(index);
+                    }
                 }
             }
             for node in affected {
@@ -170,12 +308,17 @@ fn node(kind: &'static str, name: &str, details: Vec<String>) -> Node {
     Node { kind, name: name.into(), details, ..Node::default() }
 }
 
-/// Returns the subnets, routers and links. A subnet stands in for a router that a link implies.
-fn network(plan: &Plan) -> Vec<Node> {
+/// Returns the subnets, routers and links, and [`Graph::routers`]. A subnet stands in for a router that a
+/// link implies.
+fn network(plan: &Plan) -> (Vec<Node>, Vec<Option<usize>>) {
     let mut nodes = Vec::new();
     for (subnet, id) in plan.subnets.iter().take(SUBNETS_MAX).zip(0..) {
         let part = Some(AffectedPart::Subnet(SubnetId(id)));
-        nodes.push(Node { part, ..node("subnet", &subnet.name, vec![subnet.prefix.to_string()]) });
+        let mut details = vec![subnet.prefix.to_string()];
+        if subnet.sites.len() > 1 {
+            details.insert(0, "stretched".into());
+        }
+        nodes.push(Node { part, ..node("subnet", &subnet.name, details) });
     }
     let mut routers = Vec::new();
     for (router, id) in plan.routers.iter().zip(0..) {
@@ -201,7 +344,7 @@ fn network(plan: &Plan) -> Vec<Node> {
             nodes.push(Node { joins: vec![a, b], part, ..node("link", &link.name, details) });
         }
     }
-    nodes
+    (nodes, routers)
 }
 
 /// Returns the delay of a link and, if it is limited, the bandwidth.
@@ -224,22 +367,23 @@ fn describe_medium(medium: &MediumConfig) -> Vec<String> {
     [delay].into_iter().chain(bandwidth).collect()
 }
 
-/// Returns the boxes of hosts, by subnet, with the servers first.
-fn host_boxes(plan: &Plan, topologies: &[Topology]) -> Vec<Node> {
+/// Returns the boxes of hosts, by subnet and site, with the servers first. `site_of` has the node of each
+/// host's site.
+fn host_boxes(plan: &Plan, topologies: &[Topology], site_of: &[Option<usize>]) -> Vec<Node> {
     let mut roles: SortedMap<u32, Vec<&str>> = SortedMap::new();
     for (host, role) in topologies.iter().flat_map(|topology| &topology.roles) {
         roles.entry(host.0).or_default().push(role);
     }
-    let mut sets: SortedMap<(usize, bool), Vec<HostId>> = SortedMap::new();
+    let mut sets: SortedMap<(usize, Option<usize>, bool), Vec<HostId>> = SortedMap::new();
     for (id, host) in plan.host_refs().zip(&plan.hosts).take(plan.host_count()) {
         let is_client = !is_server(host) && !roles.contains_key(&id.0);
         if host.subnet.index() < SUBNETS_MAX {
-            sets.entry((host.subnet.index(), is_client)).or_default().push(id);
+            sets.entry((host.subnet.index(), site_of[id.index()], is_client)).or_default().push(id);
         }
     }
 
     let mut nodes = Vec::new();
-    for ((subnet, is_client), all) in sets {
+    for ((subnet, site, is_client), all) in sets {
         for (name, hosts) in fold(plan, &all, is_client) {
             let first = hosts[0];
             let is_single = hosts.len() == 1;
@@ -256,6 +400,7 @@ fn host_boxes(plan: &Plan, topologies: &[Topology]) -> Vec<Node> {
             let others = adapters.map(|adapter| adapter.subnet.index());
             nodes.push(Node {
                 parent: Some(subnet),
+                site,
                 joins: unique_in_order(
                     others.filter(|&other| other < SUBNETS_MAX && other != subnet),
                 ),

@@ -3,10 +3,12 @@
 use super::messages::{Interner, micros};
 use crate::format::pluralize;
 use serde::Serialize;
+use std::borrow::Cow;
 use ts_rs::TS;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::catalogue::DIFFERING_RECORDS;
 use winstorm_scenario::metrics::{
-    EventOrigin, FaultSpan, LaneText, LaneTone, RunResult, Tally, TimeLane,
+    ClientOutage, EventOrigin, FaultSpan, LaneText, LaneTone, RunResult, Tally, TimeLane,
 };
 
 /// The maximum number of faults that are marked. The same limit applies separately to steps.
@@ -45,7 +47,8 @@ pub struct Mark {
     pub(super) kind: MarkKind,
     /// The start.
     pub at: u64,
-    /// The end, which equals the start unless the marker is that of a lasting fault or a storm.
+    /// The end, which equals the start unless the marker is that of a lasting fault, a storm or a
+    /// split brain.
     pub until: u64,
     pub(super) title: String,
     /// The label of the scenario's fault of which the marker is an occurrence.
@@ -53,11 +56,12 @@ pub struct Mark {
 }
 
 #[derive(Serialize, TS)]
-#[serde(rename_all = "lowercase")]
+#[serde(rename_all = "kebab-case")]
 pub(super) enum MarkKind {
     Fault,
     Step,
     Failure,
+    SplitBrain,
 }
 
 /// The bar charts that share the time axis of the lanes.
@@ -93,8 +97,22 @@ pub(super) fn micros_of(seconds: f64) -> u64 {
 pub(super) fn lanes(result: &RunResult, spans_max: usize) -> Lanes {
     let mut states = Interner::default();
     let mut lanes = Vec::new();
+    let mut outages: SortedMap<u32, Vec<&ClientOutage>> = SortedMap::new();
+    for outage in result.clients.iter().flat_map(|kind| &kind.outages) {
+        outages.entry(outage.host.0).or_default().push(outage);
+    }
+    let waiting = LaneText::from("waiting for an answer");
     for (all, is_listed) in [(&result.lanes, true), (&result.activity.other_lanes, false)] {
-        for TimeLane { name, host, spans } in all {
+        for recorded in all {
+            // A program notices an outage only at its timeout, but has been without service since the start.
+            let mut marked = Cow::Borrowed(recorded);
+            for outage in recorded.host.and_then(|host| outages.get(&host.0)).into_iter().flatten()
+            {
+                let period =
+                    (outage.from, (!outage.is_open).then(|| outage.from + outage.length()));
+                marked.to_mut().mark_trouble(period, &waiting, |tone| tone < LaneTone::Troubled);
+            }
+            let TimeLane { name, host, spans } = &*marked;
             let (shown, rest) = spans.split_at(spans.len().min(spans_max / all.len()));
             let mut lane = Lane {
                 name: name.clone(),
@@ -118,8 +136,8 @@ pub(super) fn lanes(result: &RunResult, spans_max: usize) -> Lanes {
     Lanes { lanes, states: states.into_list() }
 }
 
-/// Returns the markers of the faults, steps and failures. The faults come first, in the order of
-/// [`RunResult::faults`].
+/// Returns the markers of the faults, steps, failures and split brains. The faults come first, in the
+/// order of [`RunResult::faults`].
 pub(super) fn marks(result: &RunResult) -> Vec<Mark> {
     let mut marks = Vec::from_iter(result.faults.iter().take(MARKS_MAX).map(fault_mark));
     let steps = result.notable.iter().filter(|event| event.by == EventOrigin::Step);
@@ -140,7 +158,30 @@ pub(super) fn marks(result: &RunResult) -> Vec<Mark> {
             marks.push(Mark { kind: MarkKind::Failure, at, until: at, title, fault: None });
         }
     }
+    marks.extend(split_brains(result).into_iter().take(MARKS_MAX));
     marks
+}
+
+/// Returns a marker for each period in which a resource was online on several hosts, in order of time.
+fn split_brains(result: &RunResult) -> Vec<Mark> {
+    let mut marks = Vec::new();
+    for lane in result.lanes.iter().filter(|lane| lane.host.is_none()) {
+        for (index, (at, _, text)) in lane.spans.iter().enumerate() {
+            if text.is_split_brain() {
+                let next = lane.spans.get(index + 1);
+                marks.push(Mark {
+                    kind: MarkKind::SplitBrain,
+                    at: micros(*at),
+                    until: micros(
+                        next.map_or(SimTime::ZERO + result.sim_time, |&(until, ..)| until),
+                    ),
+                    title: format!("{}: {text}", lane.name),
+                    fault: None,
+                });
+            }
+        }
+    }
+    winstorm_base::sorted_by_key(marks, |mark| mark.at)
 }
 
 pub(super) fn fault_mark(fault: &FaultSpan) -> Mark {

@@ -290,8 +290,10 @@ fn worst_moment(result: &RunResult, from: u64, until: u64) -> u64 {
     let mut changes = SortedMap::from_iter([(from, 0), (until, 0)]);
     for lane in result.lanes.iter().chain(&result.activity.other_lanes) {
         let mut previous = 0;
-        for (at, tone, _) in lane.spans.iter().take_while(|(at, ..)| micros(*at) < until) {
+        for (at, tone, text) in lane.spans.iter().take_while(|(at, ..)| micros(*at) < until) {
             let damage: i64 = match tone {
+                // Two owners can corrupt data, which is worse than any number of outages.
+                LaneTone::Troubled if lane.host.is_none() && text.is_split_brain() => 1 << 32,
                 LaneTone::Troubled => 400,
                 // Without its owner, a resource is out of service. A host may be off on purpose.
                 LaneTone::Off if lane.host.is_none() => 400,

@@ -147,7 +147,7 @@ routine: boolean, };
 /**
  * The way in which a node is drawn.
  */
-export type Form = "site" | "member" | "free" | "dot";
+export type Form = "site" | "frame" | "member" | "free" | "dot";
 
 /**
  * The way in which a lookup fell short of a prompt and correct answer.
@@ -277,7 +277,7 @@ export type MapLayout = { title: string, width: number, height: number,
  */
 places: Array<Place | null>,
 /**
- * The pairs of nodes between which a cable is drawn. Neither is a member of a site.
+ * The pairs of nodes between which a cable is drawn. Neither is a member of a frame.
  */
 cables: Array<[number, number]>,
 /**
@@ -286,11 +286,11 @@ cables: Array<[number, number]>,
 arrows: Array<[number, number]>, };
 
 /**
- * A subnet, router, link, box of hosts, cluster, shared disk, disk cable or cluster group.
+ * A site, subnet, router, link, box of hosts, cluster, shared disk, disk cable or cluster group.
  */
 export type MapNode = {
 /**
- * `subnet`, `router`, `link`, `hosts`, or a kind that a plugin supplies.
+ * `site`, `subnet`, `router`, `link`, `hosts`, or a kind that a plugin supplies.
  */
 kind: string, name: string,
 /**
@@ -301,6 +301,10 @@ details: Array<string>,
  * The index of the subnet or cluster to which the node belongs.
  */
 parent: number | null,
+/**
+ * The index of the site in which the node stands. Null for a stretched subnet, a link and a cluster.
+ */
+site: number | null,
 /**
  * The indices of the other nodes to which the node is connected.
  */
@@ -316,7 +320,11 @@ lane: string | null,
 /**
  * The indices of the run's faults that act on the node.
  */
-faults: Array<number>, };
+faults: Array<number>,
+/**
+ * Those of `faults` that cut the node off, so that the cut runs along its border.
+ */
+cuts: Array<number>, };
 
 /**
  * A marker on the time axis. Times are in microseconds.
@@ -327,7 +335,8 @@ export type Mark = { kind: MarkKind,
  */
 at: number,
 /**
- * The end, which equals the start unless the marker is that of a lasting fault or a storm.
+ * The end, which equals the start unless the marker is that of a lasting fault, a storm or a
+ * split brain.
  */
 until: number, title: string,
 /**
@@ -335,7 +344,7 @@ until: number, title: string,
  */
 fault: string | null, };
 
-export type MarkKind = "fault" | "step" | "failure";
+export type MarkKind = "fault" | "step" | "failure" | "split-brain";
 
 /**
  * A message to the page other than the answer.
@@ -556,7 +565,7 @@ export type RegistryTable = { rows: Array<RegistryRow>,
 count: number, };
 
 /**
- * The answer to the request of the same name. The `kind` only pairs the two in TypeScript, and is not sent.
+ * The answer to the request of the same name. The `kind` pairs the two in TypeScript.
  */
 export type Reply = { "kind": "start", "answer": Launch } | { "kind": "examples", "answer": Array<Example> } | { "kind": "open", "answer": { text: string, revision: string | null, generation: number, } } | { "kind": "poll", "answer": { revision: string | null, generation: number, } } | { "kind": "save", "answer": string } | { "kind": "check", "answer": Check } | { "kind": "append", "answer": string } | { "kind": "change_fault", "answer": string } | { "kind": "variant", "answer": string } | { "kind": "extend", "answer": string } | { "kind": "variants", "answer": Array<VariedSetting> } | { "kind": "settings", "answer": Array<Suggestion> } | { "kind": "run", "answer": RunSummary } | { "kind": "actions", "answer": Array<OfferedAction> } | { "kind": "tables", "answer": Tables } | { "kind": "history", "answer": History } | { "kind": "messages", "answer": Messages } | { "kind": "packet", "answer": Packet } | { "kind": "why", "answer": Explanation } | { "kind": "why_lookup", "answer": Explanation } | { "kind": "sweep", "answer": SweepSummary } | { "kind": "search", "answer": Array<string> } | { "kind": "survive", "answer": Array<string> } | { "kind": "shrink", "answer": Array<string> };
 
@@ -751,9 +760,13 @@ export type VariedSetting = { name: string, variants: Array<Variant>, };
 export type Verdict = "pass" | "inconclusive" | "fail";
 
 /**
- * The hosts whose lookups went wrong in one way. Times are in microseconds.
+ * The hosts whose lookups went wrong in one way, or whose programs got no answers. Times are in microseconds.
  */
-export type Victims = { harm: Harm,
+export type Victims = {
+/**
+ * Null for the outages of programs.
+ */
+harm: Harm | null,
 /**
  * The hosts, as in `12 hosts in subnet branch-31`.
  */
@@ -771,10 +784,11 @@ from: number,
  */
 until: number,
 /**
- * The longest time for which one host lacked one name. For other harm, that of the slowest lookup.
+ * The longest time for which one host lacked one name or service. For other harm, that of the slowest
+ * lookup.
  */
 longest: number, hosts: number,
 /**
- * The number of hosts that still lacked a name when the run ended.
+ * The number of hosts that still lacked a name or service when the run ended.
  */
 unrecovered: number, };

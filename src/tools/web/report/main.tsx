@@ -9,6 +9,7 @@ import { Lanes } from "../shared/Lanes";
 import { parties, type Row, sentence, unpack } from "../shared/messages";
 import { NetworkMap } from "../shared/NetworkMap";
 import { including, type Period } from "../shared/period";
+import { firstSplitBrain } from "../shared/picture";
 
 const byId = (id: string) => document.getElementById(id) as HTMLElement;
 const [picture, packed]: [Picture, PackedMessages] = JSON.parse(byId("data").textContent);
@@ -195,4 +196,13 @@ for (const link of document.querySelectorAll<HTMLElement>("a[data-at]")) {
     </button>,
     cell.appendChild(document.createElement("div")),
   );
+}
+
+// A split brain matters more than any headline figure, so it goes above them.
+const splitBrain = firstSplitBrain(picture);
+if (splitBrain) {
+  const textContent = `From ${clock(splitBrain.at)} to ${clock(splitBrain.until)}, ${splitBrain.title}`;
+  document
+    .querySelector("h1")
+    ?.after(Object.assign(document.createElement("p"), { className: "split-brain", textContent }));
 }

@@ -1,4 +1,4 @@
-// The rows of faults, steps and failures on the timeline. A fault can be dragged if the page can edit it.
+// The rows of faults, steps, failures and split brains on the timeline. A fault can be dragged if the page can edit it.
 import { useState } from "preact/hooks";
 import type { FaultChange } from "../generated/types";
 import { followDrag } from "./drag";
@@ -7,7 +7,7 @@ import { lengthOf, type Period, placed, stepOf } from "./period";
 import type { Mark } from "./picture";
 import { Track } from "./Track";
 
-const TITLES = { fault: "faults", step: "steps", failure: "failed checks" };
+const TITLES = { fault: "faults", step: "steps", failure: "failed checks", "split-brain": "split brain" };
 const FAULT_ROWS = 3;
 /** The width in pixels of the ends of a fault's bar, at which a drag changes its length. */
 const HANDLE = 8;
@@ -48,7 +48,7 @@ export function Marks(props: Props) {
   }
   const rows = [
     ...faultRows.map((row) => row.marks),
-    ...["step", "failure"].map((kind) => visible.filter((mark) => mark.kind === kind)),
+    ...["split-brain", "step", "failure"].map((kind) => visible.filter((mark) => mark.kind === kind)),
   ];
   return rows.map(
     (row, index) =>

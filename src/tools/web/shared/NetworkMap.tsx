@@ -6,14 +6,14 @@ import { followDrag, wheelZoom } from "./drag";
 import { clamp } from "./format";
 import { arrow, bounds, center, outermost, overlaps, type Point, polyline, type Rect } from "./geometry";
 import { elide, widthOf } from "./label";
-import { fitLines, isDamaged, type NodeState, nodeStates, siteState, titleOf } from "./nodeState";
+import { fitLines, frameState, isDamaged, type NodeState, nodeStates, titleOf } from "./nodeState";
 import { type MapNode, type Picture, sizeOf, TONES } from "./picture";
 import { useSize } from "./size";
 
 const SCALE = {
-  /** The scale below which the names of sites do not fit into their shapes. */
+  /** The scale below which the names of subnets do not fit into their shapes. */
   named: 0.14,
-  /** The scale below which a site is drawn as one shape. */
+  /** The scale below which a frame is drawn as one shape. */
   detailed: 0.45,
   /** The largest scale at which a part of the map is fitted into the window. */
   fittedMax: 1.15,
@@ -28,8 +28,10 @@ const LINE_HEIGHT = 1.25;
 const MARGIN = 10;
 /** The largest number of replication arrows that are all drawn across the network. */
 const ARROWS_MAX = 4;
-/** The number of cables above which they are drawn faintly, so that the sites stand out. */
+/** The number of cables above which they are drawn faintly, so that the subnets stand out. */
 const CABLES_MAX = 100;
+/** The factor by which the label of a link may outgrow its place. */
+const LINK_GROWTH_MAX = 1.5;
 /** The distance in pixels that an arrow key moves the map. */
 const KEY_STEP = 80;
 
@@ -141,7 +143,7 @@ function MapWindow(props: Props & { layout: MapLayout; children: ComponentChildr
   const handlers = useRef({ onClick(_: Shown) {}, onFocus(_: Shown) {} });
   handlers.current = {
     onClick({ node, place }) {
-      if (place.form === "site" && !isDetailed) setCamera(fitted(place));
+      if (["site", "frame"].includes(place.form) && !isDetailed) setCamera(fitted(place));
       onSelect(node);
     },
     onFocus({ place }) {
@@ -152,11 +154,9 @@ function MapWindow(props: Props & { layout: MapLayout; children: ComponentChildr
   const drawing = useMemo(
     () => (
       <>
+        {shown.filter(({ place }) => place.form === "site").map(frame)}
         <Cables layout={layout} shown={shown} selected={selected} />
-        {shown.map(({ index, node, place }) => {
-          const hasFrame = place.form === "site" && isDetailed;
-          return hasFrame && <div key={index} class={`frame is-${node.kind}`} style={position(place)} />;
-        })}
+        {shown.filter(({ place }) => place.form === "frame" && isDetailed).map(frame)}
         <svg width={layout.width} height={layout.height} aria-hidden="true">
           <marker id="arrowhead" viewBox="0 0 8 8" refX="8" refY="4" markerWidth="6" markerHeight="6" orient="auto">
             <path d="M0 0L8 4L0 8Z" />
@@ -169,13 +169,16 @@ function MapWindow(props: Props & { layout: MapLayout; children: ComponentChildr
           <NodeButton
             key={item.index}
             item={item}
-            isTitle={item.place.form === "site" && isDetailed}
+            isTitle={item.place.form === "site" || (item.place.form === "frame" && isDetailed)}
             isSelected={item.node === selected}
             fontSize={fontSize}
             onClick={() => handlers.current.onClick(item)}
             onFocus={() => handlers.current.onFocus(item)}
           />
         ))}
+        {shown.map(
+          ({ index, place, state }) => state.isCutOff && <div key={index} class="cut" style={position(place)} />,
+        )}
       </>
     ),
     [layout, shown, arrows, selected, isDetailed, fontSize],
@@ -222,22 +225,26 @@ function MapWindow(props: Props & { layout: MapLayout; children: ComponentChildr
 
 const position = ({ x, y, width, height }: Rect) => `left:${x}px;top:${y}px;width:${width}px;height:${height}px`;
 
-/** Returns the nodes to draw, with each site before its members. Without detail, a site stands for its members. */
+const frame = ({ index, node, place }: Shown) => (
+  <div key={index} class={`frame is-${node.kind}`} style={position(place)} />
+);
+
+/** Returns the nodes to draw, with each frame before its members. Without detail, a frame stands for its members. */
 function shownNodes(picture: Picture, layout: MapLayout, states: NodeState[], isDetailed: boolean): Shown[] {
   const all = picture.nodes.flatMap((node, index) => {
     const [place, state] = [layout.places[index], states[index]];
     return place && state ? { node, index, place, state } : [];
   });
-  const sites = [...Map.groupBy(all, ({ index }) => outermost(picture, layout, index)).values()];
-  if (isDetailed) return sites.flat();
-  return sites.flatMap(([first, ...members]) => {
-    if (first?.place.form !== "site") return first ?? [];
+  const frames = [...Map.groupBy(all, ({ index }) => outermost(picture, layout, index)).values()];
+  if (isDetailed) return frames.flat();
+  return frames.flatMap(([first, ...members]) => {
+    if (first?.place.form !== "frame") return first ?? [];
     const memberStates = members.map((member) => member.state);
-    return { ...first, state: siteState(first.state, memberStates) };
+    return { ...first, state: frameState(first.state, memberStates) };
   });
 }
 
-/** Returns the rectangle around the sites and nodes that are damaged, if there are any. */
+/** Returns the rectangle around the frames and nodes that are damaged, if there are any. */
 function damagedArea(picture: Picture, layout: MapLayout, states: NodeState[]) {
   const places = states.flatMap((state, index) => {
     return (isDamaged(state) && layout.places[outermost(picture, layout, index)]) || [];
@@ -276,7 +283,7 @@ function Cables({ layout, shown, selected }: { layout: MapLayout; shown: Shown[]
 
 interface ButtonProps {
   item: Shown;
-  /** Whether the button is only the title of a site whose members are drawn too. */
+  /** Whether the button is only the title of a site, or of a frame whose members are drawn too. */
   isTitle: boolean;
   isSelected: boolean;
   fontSize: number;
@@ -284,23 +291,33 @@ interface ButtonProps {
   onFocus(): void;
 }
 
-function NodeButton({ item: { node, place, state }, isTitle, isSelected, fontSize, onClick, onFocus }: ButtonProps) {
+/** Returns the place of a node. When the map is zoomed out, the label of a link grows along its cable to keep its name. */
+function grown({ node, place }: Shown, fontSize: number): Place {
+  if (node.kind !== "link" || place.form === "dot") return place;
+  const width = clamp((widthOf(node.name) + 1.3) * fontSize, place.width, LINK_GROWTH_MAX * place.width);
+  return { ...place, x: center(place).x - width / 2, width };
+}
+
+function NodeButton({ item, isTitle, isSelected, fontSize, onClick, onFocus }: ButtonProps) {
+  const [{ node, state }, place] = [item, grown(item, fontSize)];
   const { tone, lines, faults } = state;
   const texts = [titleOf(node), ...lines.map((line) => line.text), ...faults.map((fault) => fault.title)];
   const label = texts.filter(Boolean);
   const lineCount = Math.floor(place.height / (fontSize * LINE_HEIGHT) - 1.1);
-  // A site has no padding, so its borders and the padding of its name take less than a character.
-  const room = place.width / fontSize - (place.form === "site" && !isTitle ? 0.5 : 1.2);
+  // A frame has no padding, so its borders and the padding of its name take less than a character.
+  const room = place.width / fontSize - (place.form === "frame" && !isTitle ? 0.5 : 1.2);
   const namesKind = !["link", "router", "subnet"].includes(node.kind) && widthOf(titleOf(node)) <= room;
   const name = elide(namesKind ? titleOf(node) : node.name, room);
   const shownLines = fitLines(lines, place.form === "dot" ? 0 : isTitle ? 1 : lineCount);
-  // The most alarming state may use a spare line.
-  const wrapped = shownLines.length < lineCount ? shownLines.findIndex((line) => !line.isDetail) : -1;
+  // The most alarming state may use a spare line, and so may the nodes of a split brain.
+  const urgent = state.isSplitBrain ? shownLines.length - 1 : shownLines.findIndex((line) => !line.isDetail);
+  const wrapped = shownLines.length < lineCount ? urgent : -1;
   const classes = [
     `node is-${node.kind} as-${isTitle ? "title" : place.form}`,
     tone,
     node.kind === "hosts" && sizeOf(node.hosts) > 1 && "folded",
     faults.length && "faulty",
+    state.isSplitBrain && "split-brain",
   ];
   return (
     <button
@@ -338,6 +355,8 @@ function Legend({ shown, hasArrows }: { shown: Shown[]; hasArrows: boolean }) {
   return (
     <p class="legend">
       {shown.some(({ state }) => state.faults.length) && <span class="fail">↯ fault</span>}
+      {shown.some(({ state }) => state.isCutOff) && <span class="cut">cut off</span>}
+      {shown.some(({ state }) => state.isSplitBrain) && <span class="split-brain">! split brain</span>}
       {Object.entries(TONES).map(
         ([tone, words]) =>
           tones.has(tone as keyof typeof TONES) && (

@@ -51,7 +51,7 @@ function exit(rect: Rect, target: Point): Point {
   return { x: x + dx * share, y: y + dy * share };
 }
 
-/** Returns the index of the site that contains a node in `layout`, or else the node's own index. */
+/** Returns the index of the frame that contains a node in `layout`, or else the node's own index. */
 export const outermost = (picture: Picture, layout: MapLayout, node: number) =>
   layout.places[node]?.form === "member" ? (picture.nodes[node]?.parent ?? node) : node;
 

@@ -36,6 +36,10 @@ export interface NodeState {
   lines: Line[];
   /** The faults that act on the node at this moment. */
   faults: Mark[];
+  /** Whether one of those faults cuts the node off. */
+  isCutOff?: boolean;
+  /** Whether the node is a group that is online on several hosts. */
+  isSplitBrain?: boolean;
   worst?: WorstState;
 }
 
@@ -66,9 +70,11 @@ export function nodeStates(picture: Picture, at: number): NodeState[] {
     const lane = lanesOf(picture, group)[0];
     return lane && stateAt(picture, lane, at)[1].owner;
   });
-  return picture.nodes.map((node) => {
+  const stateOf = (node: MapNode): NodeState => {
     const faults = faultsOf(picture, node).filter((mark) => isActive(picture, mark, at));
-    const details = node.details.map((text) => ({ text, isDetail: true }));
+    // The label of a link and the title of a subnet have one line for their details.
+    const facts = ["link", "subnet"].includes(node.kind) ? [node.details.join(", ")] : node.details;
+    const details = facts.map((text) => ({ text, isDetail: true }));
     if (!["hosts", "disk", "group"].includes(node.kind)) return { tone: null, lines: details, faults };
     const states = lanesOf(picture, node).map((lane) => stateAt(picture, lane, at));
     if (sizeOf(node.hosts) > 1) return foldedState(node, states, faults);
@@ -86,12 +92,18 @@ export function nodeStates(picture: Picture, at: number): NodeState[] {
     const owned = node.kind === "hosts" && groupsByOwner.get(node.name);
     if (owned) lines.push({ text: `◆ ${owned.map((group) => group.name).join(", ")}`, role: "group owner" });
     const isDown = faults.length > 0 || node.kind === "group";
-    return { tone: state[0], lines: [...details, ...lines], faults, worst: ranked(state, isDown, 1, node.name) };
+    const isSplitBrain = state[1].clauses.some(({ aspect }) => aspect?.[0] === "split brain");
+    const worst = ranked(state, isDown, 1, node.name);
+    return { tone: state[0], lines: isSplitBrain ? lines : [...details, ...lines], faults, isSplitBrain, worst };
+  };
+  return picture.nodes.map((node) => {
+    const cuts = node.cuts.flatMap((index) => picture.marks[index] ?? []);
+    return { ...stateOf(node), isCutOff: cuts.some((mark) => isActive(picture, mark, at)) };
   });
 }
 
-/** Returns the state of a site that is drawn as one shape: the worst among its `members`. */
-export function siteState(own: NodeState, members: NodeState[]): NodeState {
+/** Returns the state of a frame that is drawn as one shape: the worst among its `members`. */
+export function frameState(own: NodeState, members: NodeState[]): NodeState {
   const all = members.flatMap((member) => member.worst ?? []).sort((a, b) => a.rank - b.rank);
   const [worst] = all;
   const abnormal = all.filter(({ rank }) => rank < RANKS.indexOf("serving"));
@@ -100,12 +112,14 @@ export function siteState(own: NodeState, members: NodeState[]): NodeState {
     const who = (count === 1 && alike[0]?.name) || grouped(count);
     return { text: `${symbolOf(alike[0]?.tone ?? null)} ${who} ${text}` };
   });
-  // A site is not switched off because one of its hosts is.
+  // A subnet is not switched off because one of its hosts is.
   const isPartlyOff = worst?.rank === 0 && all.some(({ tone }) => tone !== "off");
   return {
     tone: isPartlyOff ? "troubled" : (worst?.tone ?? null),
     lines,
     faults: [...new Set([own, ...members].flatMap((state) => state.faults))],
+    isCutOff: own.isCutOff,
+    isSplitBrain: members.some((member) => member.isSplitBrain),
     worst,
   };
 }

@@ -73,6 +73,9 @@ export function stateAt(picture: Picture, lane: Lane, at: number): State {
 export const isActive = (picture: Picture, mark: Mark, at: number) =>
   mark.kind === "fault" && mark.at <= at && (at < mark.until || mark.until === picture.end);
 
+/** Returns the marker of the first split brain, if the run has one. */
+export const firstSplitBrain = (picture: Picture) => picture.marks.find((mark) => mark.kind === "split-brain");
+
 /** Returns the clauses of a description. Those that explain an alarming symbol come first. */
 export function clausesOf([tone, { clauses }]: State) {
   const isNormal = ({ aspect }: LaneClause) =>

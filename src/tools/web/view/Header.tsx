@@ -1,10 +1,11 @@
 // The verdict, the commands on the scenario as a whole, and messages about its state.
-import { plural } from "../shared/format";
+import { plural, shortClock } from "../shared/format";
+import { firstSplitBrain } from "../shared/picture";
 import { ask } from "./api";
 import { showsExamples } from "./Examples";
 import { conflict, download, isDisconnected, isModified, reload, save } from "./files";
 import { check, history, notice, progress, rewrite, run, runError, showError, travel, version } from "./scenario";
-import { show } from "./state";
+import { seek, show } from "./state";
 import { Variants } from "./Variants";
 import { assign, Field, Link, VerdictWord } from "./widgets";
 
@@ -28,10 +29,19 @@ function setSeed(seed: string) {
 
 export function Header() {
   const [outcome, current, { versions, index }] = [run.value?.outcome, version.value, history.value];
+  const splitBrain = run.value && firstSplitBrain(run.value.picture);
   return (
     <header>
       <h1 title={outcome?.title}>
-        {outcome && <VerdictWord verdict={outcome.verdict} />} {outcome?.title ?? "winstorm"}
+        {outcome && <VerdictWord verdict={outcome.verdict} />}{" "}
+        {splitBrain && (
+          <>
+            <button type="button" class="split-brain" title={splitBrain.title} onClick={() => seek(splitBrain.at)}>
+              Split brain at {shortClock(splitBrain.at)}
+            </button>{" "}
+          </>
+        )}
+        {outcome?.title ?? "winstorm"}
       </h1>
       {run.value && <Variants run={run.value} />}
       {current && (

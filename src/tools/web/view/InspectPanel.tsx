@@ -67,6 +67,7 @@ function SelectedPart({ run }: { run: ShownRun }) {
       <p class="soft">
         {[
           ...node.details,
+          node.site !== null && `in site ${picture.nodes[node.site]?.name}`,
           state && describeState(state),
           node.joins.length && `connected to ${node.joins.map((index) => picture.nodes[index]?.name).join(", ")}`,
           partners.length && `replicates from ${partners.join(", ")}`,

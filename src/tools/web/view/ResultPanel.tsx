@@ -41,6 +41,7 @@ function WholeRun({ run }: { run: ShownRun }) {
   const failedFirst = [...expectations.entries()].sort(
     ([, a], [, b]) => +(a.verdict === "pass") - +(b.verdict === "pass"),
   );
+  const earlier = events.filter((event) => event.at < (run.picture.opening.cause?.at ?? 0));
   const metric = (measured: Metric) => [measured.title, metricText(measured)];
   return (
     <>
@@ -60,7 +61,12 @@ function WholeRun({ run }: { run: ShownRun }) {
         <List items={metrics} limit={100} row={metric} />
       </Disclosure>
       <h3>Timeline</h3>
-      <Events events={events} />
+      {earlier.length > 0 && (
+        <Disclosure summary={plural(earlier.length, "earlier event")}>
+          <Events events={earlier} />
+        </Disclosure>
+      )}
+      <Events events={events.slice(earlier.length)} />
       <Notes lines={[omitted_events > 0 && `Messages has ${plural(omitted_events, "more event")}.`]} />
     </>
   );

@@ -103,7 +103,7 @@ function Hurt({ run }: { run: ShownRun }) {
 /** States when the victims were hurt, and for how long. */
 function period({ harm, from, until, longest, hosts, unrecovered }: Victims) {
   const between = `between ${shortClock(from)} and ${shortClock(until)}`;
-  if (harm !== "failed" && harm !== "wrong-address") return between;
+  if (harm !== null && harm !== "failed" && harm !== "wrong-address") return between;
   if (!unrecovered)
     return `for ${hosts > 1 ? "up to " : ""}${duration(longest)} until the next good answer, ${between}`;
   const who = unrecovered < hosts ? `; ${grouped(unrecovered)} had not recovered at` : " to";
@@ -112,6 +112,8 @@ function period({ harm, from, until, longest, hosts, unrecovered }: Victims) {
 
 function sentence({ harm, who, names, longest }: Victims) {
   switch (harm) {
+    case null:
+      return `${who} had no service`;
     case "slow":
       return `${who} waited up to ${duration(longest)} for an answer`;
     case "owner-down":

@@ -32,8 +32,9 @@ export const editedKey = signal("");
 
 /** The selection is kept by name, so that it carries over to the next run. */
 export const selected = signal<{ node: string; host?: string }>();
-const parentOf = (node: MapNode) => run.value?.picture.nodes[node.parent ?? -1]?.name;
-const keyOf = (node: MapNode) => [node.kind, parentOf(node), node.name].filter(Boolean).join("/");
+const nameOf = (index: number | null) => run.value?.picture.nodes[index ?? -1]?.name;
+const keyOf = (node: MapNode) =>
+  [node.kind, nameOf(node.site), nameOf(node.parent), node.name].filter(Boolean).join("/");
 
 /** The selected node, the lanes of its hosts, the one selected host if any, and the target of actions. */
 export const selection = computed(() => {
@@ -47,7 +48,7 @@ export const selection = computed(() => {
     node,
     members,
     lane,
-    target: { kind: node.kind, name: (lane ?? node).name, hosts, cluster: parentOf(node) },
+    target: { kind: node.kind, name: (lane ?? node).name, hosts, cluster: nameOf(node.parent) },
   };
 });
 
