@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use winstorm_test_support::digests::on_two_threads;
 
 /// A cluster with a node in each of two sites, and a cloud witness behind the office.
-const ROOMS: &str = include_str!("../data/rooms.toml");
+pub(super) const ROOMS: &str = include_str!("../data/rooms.toml");
 
 /// Returns the left, top, right and bottom edge of a place.
 fn edges(place: &Value) -> [f64; 4] {

@@ -49,6 +49,16 @@ fn a_harmless_fault_is_not_blamed_for_what_a_step_did() {
 }
 
 #[test]
+fn a_step_that_empties_a_cache_is_not_blamed_for_the_loss_of_dns() {
+    let page = Page::new(None);
+    let steps = "step = [{ at = '7min', flush_dns = 'pc' }, { at = '7min', reconnect = 'office' }]";
+    let rooms = source(&format!("{}{steps}", super::map::ROOMS));
+    let run = page.run(&page.fault(&rooms, "power_cut = 'dc'", 4, None));
+    assert_eq!(run["picture"]["opening"]["cause"]["fault"], "power_cut dc");
+    assert_eq!(run["victims"][0]["who"], "Host pc in subnet office");
+}
+
+#[test]
 fn a_point_of_a_sweep_opens_on_the_fault_behind_its_metric() {
     let page = Page::new(None);
     for (metric, fault) in [("fault.split.convergence_time", "split"), ("failover.time", "outage")]

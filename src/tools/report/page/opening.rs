@@ -11,7 +11,7 @@ use ts_rs::TS;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::{
-    FaultSpan, LaneTone, LostName, RunResult, Subject, TimeLane, ValueLoss, Violation,
+    FaultSpan, LaneTone, LostName, OutagePhase, RunResult, Subject, TimeLane, ValueLoss, Violation,
 };
 use winstorm_scenario::{PerformsLookups, Plan};
 
@@ -147,6 +147,9 @@ impl Chooser<'_> {
         if main_fault.as_ref().is_some_and(is_harmful) {
             return main_fault;
         }
+        if let Some(focus) = self.lost_name_resolution() {
+            return Some(focus);
+        }
         let losses = result.activity.lost_names.iter();
         if let Some(loss) =
             losses.min_by_key(|loss| Reverse(result.length_of(&(loss.from, loss.until))))
@@ -159,6 +162,35 @@ impl Chooser<'_> {
         let interruption = longest.filter(|period| !result.length_of(period).is_zero());
         let first_step = || Some(self.steps_at(*self.step_times().first()?));
         interruption.map(|period| self.last_event(period)).or(main_fault).or_else(first_step)
+    }
+
+    /// Returns the focus on a fault for the rest of which a program found no address of its running service.
+    ///
+    /// Caches hide such a fault for a while, so the last event before the outage merely reveals it.
+    fn lost_name_resolution(&self) -> Option<Focus> {
+        for outage in self.result.clients.iter().flat_map(|kind| &kind.outages) {
+            let ended = outage.from + outage.length();
+            let is_unresolved =
+                outage.phases[OutagePhase::NameResolution as usize] * 2 > outage.length();
+            // The phases before name resolution are those in which the service itself is out of reach.
+            let was_running = outage.phases[..OutagePhase::NameResolution as usize]
+                .iter()
+                .all(|phase| phase.is_zero());
+            let ends_within_outage = |fault: &FaultSpan| {
+                let (from, until) = (outage.from.as_secs_f64(), ended.as_secs_f64());
+                !fault.had_no_effect
+                    && fault.from <= from
+                    && from < fault.until
+                    && (outage.is_open || fault.until <= until)
+            };
+            if is_unresolved
+                && was_running
+                && let Some(index) = self.result.faults.iter().rposition(ends_within_outage)
+            {
+                return Some(Focus::on_fault(self.result, index));
+            }
+        }
+        None
     }
 
     /// Returns the focus on the fault that is charged with `loss`, or else on the last step before it.
