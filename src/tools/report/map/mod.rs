@@ -23,10 +23,6 @@ use crate::charts::canvas::Point;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::FaultSpan;
 
-pub(crate) fn picture(plan: &Plan) -> Option<String> {
-    Some(diagrams(plan, "").first()?.svg())
-}
-
 /// The parts of a network, and the ways in which they can be drawn.
 pub(crate) struct Map {
     pub nodes: Vec<Node>,
