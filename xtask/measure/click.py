@@ -1,6 +1,7 @@
 """Measures the processor time that `winstorm view` needs for a click, or for the tables after it.
 
-`cargo xtask bench` runs it as: click.py WINSTORM click|tables SCENARIO [MINUTE]. The scenario is a generated site.
+`cargo xtask bench` runs it as: click.py WINSTORM click|tables SCENARIO [MINUTE].
+The scenario is a generated site.
 """
 
 import json
@@ -12,7 +13,8 @@ import urllib.request
 from pathlib import Path
 
 HOST = "dc-1"
-# The fault is added at this minute by default. The cost of tables depends on the distance to a snapshot, so it is averaged.
+# The fault is added at this minute by default.
+# The cost of tables depends on the distance to a snapshot, so it is averaged.
 CLICK_MINUTE = 300
 TABLE_MINUTES = (300, 303, 311, 319, 327, 335)
 

@@ -15,7 +15,7 @@ use winstorm_wire::NetbiosName;
 /// The largest number of names or subnets that are listed rather than counted.
 const LISTED_MAX: usize = 3;
 
-/// The hosts whose lookups went wrong in one way, or whose programs got no answers. Times are in microseconds.
+/// The hosts whose lookups went wrong in one way, or that had no service. Times are in microseconds.
 #[derive(Serialize, TS)]
 pub(crate) struct Victims {
     /// Null for the outages of programs.

@@ -383,7 +383,8 @@ class Tests(unittest.TestCase):
         view = self.view(self.file)
         view.settle()
         # The sites are in the order of their names.
-        site, node = view.page.locator(".frame.is-site").last.bounding_box(), view.node("db-1").bounding_box()
+        site = view.page.locator(".frame.is-site").last.bounding_box()
+        node = view.node("db-1").bounding_box()
         self.assertEqual(common_area(site, node), common_area(node, node))
         self.assertEqual([cut.bounding_box() for cut in view.page.locator(".world .cut").all()], [site])
         self.assertEqual(view.page.locator(".node b").evaluate_all(ILLEGIBLE), [])

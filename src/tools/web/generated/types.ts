@@ -760,7 +760,7 @@ export type VariedSetting = { name: string, variants: Array<Variant>, };
 export type Verdict = "pass" | "inconclusive" | "fail";
 
 /**
- * The hosts whose lookups went wrong in one way, or whose programs got no answers. Times are in microseconds.
+ * The hosts whose lookups went wrong in one way, or that had no service. Times are in microseconds.
  */
 export type Victims = {
 /**

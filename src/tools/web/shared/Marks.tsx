@@ -1,4 +1,5 @@
-// The rows of faults, steps, failures and split brains on the timeline. A fault can be dragged if the page can edit it.
+// The rows of faults, steps, failures and split brains on the timeline.
+// A fault can be dragged if the page can edit it.
 import { useState } from "preact/hooks";
 import type { FaultChange } from "../generated/types";
 import { followDrag } from "./drag";

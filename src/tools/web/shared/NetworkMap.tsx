@@ -229,7 +229,7 @@ const frame = ({ index, node, place }: Shown) => (
   <div key={index} class={`frame is-${node.kind}`} style={position(place)} />
 );
 
-/** Returns the nodes to draw, with each frame before its members. Without detail, a frame stands for its members. */
+/** Returns the nodes to draw, each frame before its members. Without detail, a frame stands for them. */
 function shownNodes(picture: Picture, layout: MapLayout, states: NodeState[], isDetailed: boolean): Shown[] {
   const all = picture.nodes.flatMap((node, index) => {
     const [place, state] = [layout.places[index], states[index]];
@@ -291,7 +291,7 @@ interface ButtonProps {
   onFocus(): void;
 }
 
-/** Returns the place of a node. When the map is zoomed out, the label of a link grows along its cable to keep its name. */
+/** Returns the place of a node. When the map is zoomed out, the label of a link widens to keep its name. */
 function grown({ node, place }: Shown, fontSize: number): Place {
   if (node.kind !== "link" || place.form === "dot") return place;
   const width = clamp((widthOf(node.name) + 1.3) * fontSize, place.width, LINK_GROWTH_MAX * place.width);
