@@ -91,9 +91,9 @@ pub use observation::invariant::{Checking, InvariantLog, InvariantSet};
 pub use plan::entry::EntryRef;
 pub use plan::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 pub use plan::facts::{
-    AffectedPart, Boots, ConnectsToHost, CoversIncidents, DependsOnHistory, Edits, Facts, Moves,
-    NamesWanted, NeedsFixedAddress, ObservesPackets, PerformsLookups, PropagationDelay,
-    RelaysRequests, SetsClocks,
+    AffectedPart, Boots, ConnectsToHost, CoversIncidents, DependsOnHistory, Edits, Facts,
+    FailsSite, Moves, NamesWanted, NeedsFixedAddress, ObservesPackets, PartitionSides,
+    PerformsLookups, PropagationDelay, RelaysRequests, SetsClocks,
 };
 pub use plan::fault::{Fault, FaultPlan, FaultSchedule, off_already};
 pub use plan::installed::{InstalledPlan, InstalledService};

@@ -1,7 +1,7 @@
 //! The `partition` fault: nothing passes between two sides, in both directions or in one.
 
 use crate::lower::PlanBuilder;
-use crate::plan::facts::{AffectedPart, PartitionedHosts};
+use crate::plan::facts::{AffectedPart, PartitionSides, PartitionedHosts};
 use crate::plan::fault::Fault;
 use crate::plugin::keyword::{Keyword, keyword};
 use crate::runtime::occurrence::Undo;
@@ -94,7 +94,7 @@ fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
     } else {
         format!("{senders} are cut off from {receivers}")
     };
-    let parts = [from.parts(), to.parts()].concat();
+    let sides = [from.parts(), to.parts()];
     let named = PartitionedHosts([&from.hosts[..], &to.hosts].concat());
     let hosts = Side::first_role([&from, &to]);
     let fault = Fault::new(description, move |hit, context| {
@@ -105,7 +105,8 @@ fn partition(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Fault> {
         hit.add_rule("", RuleEffect::Partition { from, to, both_ways: !one_way }, context);
         Undo::NOTHING
     });
-    Some(Fault { hosts, ..fault }.with_facts(parts).with_facts(vec![named]))
+    let fault = Fault { hosts, ..fault }.with_facts(sides.concat()).with_facts(vec![named]);
+    Some(fault.with_facts(vec![PartitionSides(sides)]))
 }
 
 impl Side {

@@ -3,7 +3,7 @@
 
 use super::subnet_down::take_subnet_down;
 use crate::lower::PlanBuilder;
-use crate::plan::facts::{AffectedPart, PartitionedHosts};
+use crate::plan::facts::{AffectedPart, FailsSite, PartitionedHosts};
 use crate::plan::fault::Fault;
 use crate::plugin::keyword::{Keyword, keyword};
 use crate::plugin::setup::Setup;
@@ -35,6 +35,7 @@ pub(super) fn with_parts_of(site: SitePlan, fault: Fault, builder: &PlanBuilder<
     let mut parts = Vec::from_iter(carriers.iter().copied().map(AffectedPart::Carrier));
     parts.extend(subnets.iter().copied().map(AffectedPart::Subnet));
 
+    let fact = FailsSite(site.name.clone(), SiteFailure::PowerCut);
     let lost = LostSite::new(site, SiteFailure::PowerCut, builder);
     let stop_hosts = fault.begin;
     let whole = Fault::new(String::new(), move |hit, context| {
@@ -47,7 +48,7 @@ pub(super) fn with_parts_of(site: SitePlan, fault: Fault, builder: &PlanBuilder<
         }
         lost.begin(boot_hosts, context)
     });
-    Fault { begin: whole.begin, ..fault }.with_facts(parts)
+    Fault { begin: whole.begin, ..fault }.with_facts(parts).with_facts(vec![fact])
 }
 
 fn site_cut_off(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Fault> {
@@ -60,6 +61,7 @@ fn site_cut_off(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Fault> {
     let partitioned = PartitionedHosts(plan.host_refs().take(plan.host_count()).collect());
 
     let description = format!("site {} is cut off", site.name);
+    let fact = FailsSite(site.name.clone(), SiteFailure::CutOff);
     let lost = LostSite::new(site, SiteFailure::CutOff, builder);
     let fault = Fault::new(description, move |hit, context| {
         hit.add_rule("", partition.clone(), context);
@@ -68,7 +70,7 @@ fn site_cut_off(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Fault> {
         }
         lost.begin(Undo::NOTHING, context)
     });
-    Some(fault.with_facts(parts).with_facts(vec![partitioned]))
+    Some(fault.with_facts(parts).with_facts(vec![partitioned]).with_facts(vec![fact]))
 }
 
 /// Returns the links and the attachments of routers that cross the border of `site`.

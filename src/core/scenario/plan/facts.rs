@@ -87,6 +87,12 @@ pub enum AffectedPart {
     Carrier(Carrier),
 }
 
+/// Records the two sides of a partition, so that the map can draw the cut. A side that is a role has no parts.
+pub struct PartitionSides(pub [Vec<AffectedPart>; 2]);
+
+/// Records that a fault takes out the site with this name as a whole.
+pub struct FailsSite(pub String, pub crate::world::site::SiteFailure);
+
 /// Declares that a condition needs [`ObservedPacket`](winstorm_sim::ObservedPacket) events.
 pub struct ObservesPackets;
 

@@ -69,7 +69,6 @@ pub(crate) fn diagrams(plan: &Plan, subtitle: &str) -> Vec<Chart> {
 /// Returns the network as an SVG element without title, legend or margins, or `None` if it is empty.
 ///
 /// The element has a `viewBox`. A small cluster is readable at a width of about 520 pixels.
-#[expect(dead_code, reason = "the survival page is about to use it")]
 pub(crate) fn picture(plan: &Plan) -> Option<String> {
     let Map { nodes, layouts } = Map::within(PICTURE, plan, &[]);
     if nodes.is_empty() {

@@ -13,9 +13,7 @@ mod nodes;
 mod places;
 mod rows;
 
-pub(super) use image::diagrams;
-#[expect(unused_imports, reason = "the survival page is about to use it")]
-pub(super) use image::picture;
+pub(super) use image::{diagrams, picture};
 pub(super) use nodes::{Node, SUBNETS_MAX};
 pub(super) use places::MapLayout;
 

@@ -4,10 +4,9 @@ use crate::format::{duration, grouped, number};
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_base::{SortedMap, SortedSet, sorted_by_key, unique_in_order};
-use winstorm_language::document::override_value;
 use winstorm_scenario::metrics::{FaultSpan, HostComposite, Topology};
 use winstorm_scenario::observation::serving::is_server;
-use winstorm_scenario::{AffectedPart, Fault, Plan};
+use winstorm_scenario::{AffectedPart, FailsSite, Fault, PartitionSides, Plan, SiteFailure};
 use winstorm_sim::HostId;
 use winstorm_sim::net::{Carrier, LinkId, MediumConfig, RouterId, SubnetId};
 
@@ -178,29 +177,25 @@ impl Graph {
 
     /// Returns the effects of `fault` on the sites, the network and the boxes of hosts.
     fn effects_of(&self, fault: &Fault) -> Vec<Effect> {
-        let parts = Vec::from_iter(fault.facts.of::<AffectedPart>());
-        let nodes_of = |parts: &[&AffectedPart]| {
-            Vec::from_iter(parts.iter().flat_map(|part| self.nodes_of(part)))
-        };
-        let entry = override_value(0, 0, &fault.source);
-        let keys = entry.keys();
-        if keys.get("partition").is_some() {
-            // Each side lists its subnets, and then its hosts.
-            let mut sides = parts.split_inclusive(|part| matches!(part, AffectedPart::Hosts(_)));
-            let sides =
-                [(); 2].map(|()| nodes_of(sides.next().expect("a partition has two sides")));
-            return self.partition(sides);
+        if let Some(PartitionSides(sides)) = fault.facts.of().next() {
+            let nodes_of = |side: &Vec<AffectedPart>| {
+                side.iter().flat_map(|part| self.nodes_of(part)).collect()
+            };
+            return self.partition(sides.each_ref().map(nodes_of));
         }
 
-        let mut effects = Vec::from_iter(nodes_of(&parts).into_iter().map(Effect::on));
-        let site = |name: Option<&str>| self.sites.get(name?).copied();
-        if let Some(site) = site(keys.text("site_cut_off")) {
-            // The hosts of the site are unharmed.
-            effects.retain(|effect| self.nodes[effect.node].kind != "hosts");
-            effects.push(Effect::cut(site));
+        let nodes = fault.facts.of().flat_map(|part| self.nodes_of(part));
+        let mut effects = Vec::from_iter(nodes.map(Effect::on));
+        for FailsSite(name, failure) in fault.facts.of() {
+            let Some(&site) = self.sites.get(name) else { continue };
+            if *failure == SiteFailure::CutOff {
+                // The hosts of the site are unharmed.
+                effects.retain(|effect| self.nodes[effect.node].kind != "hosts");
+                effects.push(Effect::cut(site));
+            } else {
+                effects.push(Effect::on(site));
+            }
         }
-        let without_power = keys.text("power_cut").and_then(|target| target.strip_prefix("site "));
-        effects.extend(site(without_power).map(Effect::on));
         effects
     }
 

@@ -10,6 +10,8 @@ use winstorm_results::labels::capitalize;
 
 /// The number of risks, and of kinds of client, on the first screen.
 const SHOWN_MAX: usize = 3;
+/// The number of the scenario's guesses that are named.
+const GUESSES_MAX: usize = 8;
 
 /// Appends the first screen. `picture` is the map as SVG.
 pub(super) fn append(out: &mut Document, table: &SurvivalTable, picture: Option<&str>) {
@@ -38,7 +40,10 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, picture: Option<
         left_out = estimate::left_out(table, basis);
     }
     if !table.guessed.is_empty() {
-        guessed.push(format!("The scenario marks as guessed: {}.", table.guessed.join("; ")));
+        let (named, rest) = table.guessed.split_at(table.guessed.len().min(GUESSES_MAX));
+        let more =
+            if rest.is_empty() { String::new() } else { format!("; and {} more", rest.len()) };
+        guessed.push(format!("The scenario marks as guessed: {}{more}.", named.join("; ")));
     }
     guessed.push(
         "This is a simulation, and its model was never compared with a real Windows computer or cluster.".into(),

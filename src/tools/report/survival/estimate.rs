@@ -177,7 +177,7 @@ pub(super) fn left_out(table: &SurvivalTable, basis: &Basis) -> Vec<String> {
     if !only_new.is_empty() {
         let titles = abbreviate_list(only_new);
         sentences.push(format!(
-            "Only running programs count, but new ones cannot connect without {titles}."
+            "Only running programs count, but new ones cannot connect while these are down: {titles}."
         ));
     }
     events.extend(basis.operator_ns.is_none().then_some("help from an operator"));

@@ -346,7 +346,8 @@ pub(super) fn notes(table: &SurvivalTable, row: &SurvivalRow, limits: Limits) ->
         notes.push(format!("operator: {}", outcome.operator.join(", then ")));
     }
 
-    notes.extend(row.returns.iter().map(return_words));
+    let opening = if outcome.operator.is_empty() { "" } else { "after that, " };
+    notes.extend(row.returns.iter().map(|part| format!("{opening}{}", return_words(part))));
     if let Some(risk) = &row.risk {
         let clients = if table.availability.len() > 1 {
             format!(" for {}", risk.clients)

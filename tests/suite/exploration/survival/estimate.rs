@@ -196,7 +196,11 @@ fn two_nodes_without_a_witness_are_no_better_than_one_server() {
     assert_near(number(&risks[0]["outages_per_year"]), 2.0, 0.02);
     assert_near(number(&risks[0]["minutes_each"]), 240.0, 0.02);
     assert_eq!(table.0["rows"][0]["risk"], risks[0]);
-    assert_eq!(table.0["rows"][0]["returns"][0]["were_out"], true);
+    let on_return = &table.row_of(&["subnet lan"])["returns"][0];
+    assert!(
+        on_return["were_out"] == true && on_return["outage"]["outage"] == "ended",
+        "{on_return}"
+    );
     let rate_that_matters = &table.0["availability"][0]["sensitivities"][0];
     assert_contains(text(&rate_that_matters["key"]), &["server.mtt"]);
     assert_near(number(&rate_that_matters["minutes_per_year"]), minutes / 2.0, 0.02);
@@ -228,8 +232,9 @@ fn clients_in_two_subnets_lose_a_ttl_in_every_failover_whoever_owns_the_group() 
     let here = with_scenario(TWO_SUBNETS);
     let table = Table::of(&here, QUICK);
     assert_eq!(table.0["availability"][0]["clients"], "tills");
-    // The owner fails twice a year, and the program then keeps the old address for 20 min.
-    assert_near(table.estimate("failover_minutes_per_year"), 40.0, 0.03);
+    // The owner fails twice a year, and the program then keeps the old address for its TTL and one more
+    // connect call. A plain run shows 21 min 20 s, except in the few cases in which the failover wins the race.
+    assert_near(table.estimate("failover_minutes_per_year"), 2.0 * 21.3, 0.1);
     let minutes = |advice: &Value| number(&advice["availability"][0]["minutes_per_year"]);
     assert!(list(&table.0["advice"]).iter().map(minutes).is_sorted());
     assert!(minutes(&table.0["advice"][0]) < 5.0);
@@ -335,7 +340,7 @@ fn the_page_of_an_import_opens_with_what_was_examined_guessed_and_left_out() {
             "never compared with a real Windows",
             "how long the applications take to start",
             "the network Storage",
-            "add a file share witness",
+            "Add a file share witness",
         ],
     );
 }

@@ -1,4 +1,4 @@
-//! Builds the survival table of a scenario. The user guide is `docs/guide/survival.md`.
+//! Builds the survival table of a scenario. The user reference is `docs/reference/survival.md`.
 //!
 //! | step | module |
 //! | --- | --- |

@@ -110,10 +110,12 @@ impl<'a> Chain<'a> {
     /// Rests the states that were `found`, and those into which they change.
     fn rest(&mut self, mut found: Vec<(usize, Origin)>) -> Result<(), TrialError> {
         while !found.is_empty() {
+            let mut conditions = self.states.iter().flat_map(|state| &state.steady);
+            let is_slow = conditions.any(|steady| steady.outages_per_s > 0.0);
             let simulator = &self.simulator;
             let rests = simulator
                 .runner
-                .map(&found, |&(index, _)| simulator.rest(&self.states[index].moment))?;
+                .map(&found, |&(index, _)| simulator.rest(&self.states[index].moment, is_slow))?;
             for ((index, origin), rest) in std::mem::take(&mut found).into_iter().zip(rests) {
                 match rest {
                     Rest::Stable { end, passage, recurs } => {

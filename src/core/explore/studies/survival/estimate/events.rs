@@ -15,10 +15,16 @@ use winstorm_scenario::{Edit, Memory, Plan, Procedure, YEAR};
 
 /// The shortest rest. It suffices to see whether a client has one outage after another.
 const REST_MIN: SimDuration = SimDuration::from_mins(4);
+/// The length of a rest that measures such outages, in lives of a cached name and at least.
+const SLOW_REST_LIVES: u64 = 12;
+const SLOW_REST_MIN: SimDuration = SimDuration::from_hours(1);
 /// The longest wait for a retry or for the end of a threshold's period, whatever the settings are.
 const TIMER_MAX: SimDuration = SimDuration::from_hours(24);
 /// The time within which an event occurs. It is the period of the slowest health check.
 const PHASE_MAX: SimDuration = SimDuration::from_mins(1);
+
+/// The number of runs for a single failure whose outage may depend on a race with a cache.
+const SAMPLES: u32 = 4;
 
 /// Something that changes a state.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -161,11 +167,48 @@ impl<'a> Simulator<'a> {
         from: &Moment,
         event: Event,
     ) -> Result<Option<(Moment, Passage)>, TrialError> {
+        let Some((end, mut passage)) = self.sample(from, event, 0)? else { return Ok(None) };
+        // A program that looks its server up a moment too early keeps the old address for a whole TTL.
+        let is_race = |((client, exposure), status): ((&Client, &Exposure), &Status)| {
+            client.program.is_some() && exposure.outages > 0 && *status == Status::Served
+        };
+        let mut clients = self.clients.iter().zip(&passage.exposures).zip(&end.key.statuses);
+        if !from.key.failed.is_empty()
+            || self.bench.setting.cache_time.is_zero()
+            || !clients.any(is_race)
+        {
+            return Ok(Some((end, passage)));
+        }
+
+        let mut count = 1;
+        for number in 1..SAMPLES {
+            let (other, next) =
+                self.sample(from, event, number)?.expect("only an operator can be of no use");
+            if other.key == end.key {
+                count += 1;
+                passage.length += next.length;
+                for (sum, exposure) in passage.exposures.iter_mut().zip(next.exposures) {
+                    (sum.out, sum.apart) = (sum.out + exposure.out, sum.apart + exposure.apart);
+                }
+            }
+        }
+        passage.length = passage.length / count;
+        for sum in &mut passage.exposures {
+            (sum.out, sum.apart) = (sum.out / count, sum.apart / count);
+        }
+        Ok(Some((end, passage)))
+    }
+
+    /// Like [`Simulator::apply`], with one run. Each `number` gives the event another time.
+    fn sample(
+        &self,
+        from: &Moment,
+        event: Event,
+        number: u32,
+    ) -> Result<Option<(Moment, Passage)>, TrialError> {
         // Events at whole minutes would always meet the heartbeats and the requests in the same phase.
-        let draw = hash_bytes(
-            format!("{} {} {event:?}", self.bench.plan.seed, from.at.nanos()).as_bytes(),
-        );
-        let at = from.at + SimDuration::from_millis(draw % (PHASE_MAX.nanos() / 1_000_000));
+        let path = format!("{} {} {event:?} {number}", self.bench.plan.seed, from.at.nanos());
+        let at = from.at + SimDuration(hash_bytes(path.as_bytes()) % PHASE_MAX.nanos());
         let mut script = from.script.clone();
         let takes = match event {
             Event::Failure(index) => {
@@ -208,10 +251,25 @@ impl<'a> Simulator<'a> {
 
     /// Leaves a new state alone, for two purposes. Slow timers may yet change it. And if they do not, the next
     /// event should meet it as it would after hours or months, rather than minutes.
-    pub(super) fn rest(&self, from: &Moment) -> Result<Rest, TrialError> {
+    ///
+    /// If a client is slow again and again, here or in another state, the rest also measures its share of the time.
+    pub(super) fn rest(&self, from: &Moment, is_slow_elsewhere: bool) -> Result<Rest, TrialError> {
+        if !is_slow_elsewhere {
+            let rest = self.rest_for(from, REST_MIN)?;
+            if !matches!(&rest, Rest::Stable { recurs, .. } if recurs.contains(&true)) {
+                return Ok(rest);
+            }
+        }
+        // The order of a name's addresses, and so the wait, can change whenever a cache expires.
+        let length =
+            (self.bench.setting.cache_time * SLOW_REST_LIVES).clamp(SLOW_REST_MIN, TIMER_MAX);
+        self.rest_for(from, length)
+    }
+
+    fn rest_for(&self, from: &Moment, shortest: SimDuration) -> Result<Rest, TrialError> {
         let mut script = from.script.clone();
         let mut last = from.clone();
-        let ends = self.stages_of_rest(from);
+        let ends = self.stages_of_rest(from, shortest);
         for (stage, &until) in ends.iter().enumerate() {
             // Programs that connect often then refill their caches, which are half expired at the end of the
             // rest, as they are on average. Those that keep their connection have nothing cached, as usual.
@@ -240,7 +298,7 @@ impl<'a> Simulator<'a> {
     }
 
     /// Returns the ends of the stages of a rest. The last stage lasts for half the life of a cached name.
-    fn stages_of_rest(&self, from: &Moment) -> Vec<SimTime> {
+    fn stages_of_rest(&self, from: &Moment, shortest: SimDuration) -> Vec<SimTime> {
         let setting = &self.bench.setting;
         let half_life = setting.cache_time / 2;
         let Memory { retries_in, forgets_in, .. } = from.memory;
@@ -255,7 +313,7 @@ impl<'a> Simulator<'a> {
         if setting.clients_fail_late {
             wait = wait.max(half_life);
         }
-        wait = wait.max(REST_MIN.saturating_sub(half_life));
+        wait = wait.max(shortest.saturating_sub(half_life));
 
         let mut ends = Vec::new();
         let mut elapsed = SimDuration::ZERO;
