@@ -1,9 +1,10 @@
-"""Takes the pictures of `winstorm view` for the README and the book. Run it with `cargo xtask screenshots`."""
+"""Takes the pictures of `winstorm view` and of a survival page. Run it with `cargo xtask screenshots`."""
 
+import subprocess
 import tempfile
 
 import networks
-from driver import served
+from driver import WINSTORM, browser, served
 
 with served("scenarios/wins/primary-failover.toml") as view:
     view.settle()
@@ -30,3 +31,11 @@ with served() as view:
     view.act("node-1", "Set Limit to")
     view.act("group stock", "Bring online")
     view.page.screenshot(path="docs/images/tutorial-view.png")
+
+with tempfile.TemporaryDirectory() as folder:
+    scenario = f"{folder}/prod.toml"
+    subprocess.run([WINSTORM, "import", "docs/guide/your-cluster/cluster.json", "--out", scenario], check=True)
+    subprocess.run([WINSTORM, "survive", scenario, "--depth", "2", "--out", f"{folder}/out"], check=True)
+    page = browser().new_page(viewport={"width": 1140, "height": 900})
+    page.goto(f"file://{folder}/out/report.html")
+    page.screenshot(path="docs/images/survival-page.png")

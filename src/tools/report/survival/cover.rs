@@ -4,12 +4,18 @@ use super::wording::{minutes, occurrence, prospects, risk_title};
 use super::{estimate, text};
 use crate::document::Document;
 use crate::format::escape;
+use crate::style::Paint;
 use winstorm_explore::studies::comparison::Outage;
-use winstorm_explore::studies::results::survival::{CaseResult, Effect, Survival, SurvivalTable};
+use winstorm_explore::studies::results::survival::{
+    CaseResult, Effect, SurvivalRow, SurvivalTable,
+};
 use winstorm_results::labels::capitalize;
 
 /// The number of risks, and of kinds of client, on the first screen.
 const SHOWN_MAX: usize = 3;
+/// The share of a risk's minutes below which a remedy must bring them to be named for it.
+const HELPS_BELOW: f64 = 0.9;
+const NO_REMEDY: &str = "No setting that was tried helps.";
 /// The number of the scenario's guesses that are named.
 const GUESSES_MAX: usize = 8;
 
@@ -24,6 +30,10 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, picture: Option<
     for statement in text::about_start(table).into_iter().chain(answer) {
         out.headline(capitalize(&statement));
     }
+
+    estimate::about_missing_parts(table).into_iter().for_each(|clause| {
+        out.paragraph(Paint::Bad.text(capitalize(&clause) + "; see below."));
+    });
 
     let mut html = String::from("<div class=\"cover\">");
     html.extend(picture.map(|svg| format!("<figure class=\"chart\">{svg}</figure>")));
@@ -63,7 +73,27 @@ fn risks(table: &SurvivalTable) -> Vec<String> {
         let mut figures = format!("{} a year", minutes(risk.minutes_per_year));
         figures.extend((table.availability.len() > 1).then(|| format!(" for {}", risk.clients)));
         figures.extend(occurrence(risk).map(|text| format!(" ({text})")));
-        items.push(item(&risk_title(risk, table), &figures, risk.row, table));
+        let helps = |advice| {
+            table.remaining(risk, advice).filter(|&rest| rest < HELPS_BELOW * risk.minutes_per_year)
+        };
+        let remedy = table
+            .advice
+            .iter()
+            .enumerate()
+            .find_map(|(index, advice)| Some((index, helps(advice)?)));
+        let remedy = match remedy {
+            Some((0, rest)) => format!("With the remedy below: {}.", minutes(rest)),
+            Some((other, rest)) => {
+                format!("Remedy: {} ({}).", table.advice[other].description, minutes(rest))
+            }
+            None => NO_REMEDY.into(),
+        };
+        items.push(item(
+            &risk_title(risk, table),
+            &figures,
+            risk.row.map(|row| &table.rows[row]),
+            &remedy,
+        ));
     }
     for (index, row) in table.rows.iter().enumerate().filter(|_| table.availability.is_empty()) {
         let CaseResult { case, outcome, .. } = row.first();
@@ -72,33 +102,26 @@ fn risks(table: &SurvivalTable) -> Vec<String> {
             outage @ Outage::Ended { .. } => format!("an outage of {outage}"),
             Outage::None | Outage::NotMeasured | Outage::HostsLost => continue,
         };
-        items.push(item(&case.title(&table.failures), &figures, Some(index), table));
+        let helps = |effect: &Effect| effect.row == Some(index) && !effect.change.is_harm();
+        let remedy = table.advice.iter().find(|advice| advice.effects.iter().any(helps));
+        let remedy =
+            remedy.map_or(NO_REMEDY.into(), |advice| format!("Remedy: {}.", advice.description));
+        items.push(item(&case.title(&table.failures), &figures, Some(row), &remedy));
     }
     items.truncate(SHOWN_MAX);
     items
 }
 
-/// Describes a risk, the reason that its `row` gives, and whether a remedy helps.
-fn item(title: &str, figures: &str, row: Option<usize>, table: &SurvivalTable) -> String {
+/// Describes a risk, the reason that its `row` gives, and its `remedy`.
+fn item(title: &str, figures: &str, row: Option<&SurvivalRow>, remedy: &str) -> String {
     let mut sentences = Vec::new();
-    if let Some(outcome) = row.map(|row| &table.rows[row].first().outcome) {
+    if let Some(outcome) = row.map(|row| &row.first().outcome) {
         sentences.extend(outcome.reason.as_ref().map(|reason| reason.brief.clone()));
         if !outcome.operator.is_empty() {
             sentences.push(format!("An operator must {}.", outcome.operator.join(", then ")));
         }
-        let helps = |effect: &Effect| effect.row == row && !effect.change.is_harm();
-        sentences.push(
-            match table.advice.iter().position(|advice| advice.effects.iter().any(helps)) {
-                Some(0) => "The remedy below helps.".into(),
-                Some(other) => format!("Remedy: {}.", table.advice[other].description),
-                None if outcome.verdict == Survival::Survives => {
-                    "No remedy that was tried helps.".into()
-                }
-                None => "No remedy that was tried helps; it takes a spare part or a faster repair."
-                    .into(),
-            },
-        );
     }
+    sentences.push(remedy.into());
     let (title, sentences) = (escape(title), prose(&sentences.join(" ")));
     format!("<b>{title}</b>: {}. <span class=\"soft\">{sentences}</span>", escape(figures))
 }

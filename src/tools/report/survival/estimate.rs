@@ -1,16 +1,20 @@
 //! The sections on the minutes of outage a year, and on patching.
 
-use super::wording::{NOTABLE_BOUND, frequency, minutes, occurrence, risk_title, verdict_paint};
+use super::wording::{
+    NOTABLE_BOUND, figure, frequency, minutes, occurrence, risk_title, verdict_paint,
+};
 use crate::document::{Column, Document, row};
 use crate::format::{duration, pluralize};
 use crate::limits::Limits;
 use crate::sections::rows::seconds;
 use crate::style::Paint;
 use winstorm_base::SimDuration;
-use winstorm_base::figures::{abbreviate_list, two_digits};
+use winstorm_base::figures::abbreviate_list;
 use winstorm_explore::studies::comparison::Outage;
 use winstorm_explore::studies::results::availability::{Availability, Basis};
-use winstorm_explore::studies::results::survival::{Case, ColumnKind, Survival, SurvivalTable};
+use winstorm_explore::studies::results::survival::{
+    Case, CaseResult, ColumnKind, Survival, SurvivalTable,
+};
 use winstorm_scenario::YEAR;
 
 /// The number of risks in the short summary, and in the full one.
@@ -25,7 +29,7 @@ pub(super) fn statement(kind: &Availability) -> String {
         Some(nines) => format!(
             "{subject} are out for about {} a year ({nines:.1} nines), in {} outages",
             minutes(*minutes_per_year),
-            two_digits(kind.outages_per_year)
+            figure(kind.outages_per_year)
         ),
         None => format!("no failure with a rate was found to put {subject} out"),
     };
@@ -43,6 +47,19 @@ pub(super) fn statement(kind: &Availability) -> String {
     text
 }
 
+/// Returns a clause about the failures that are not survived, and that the estimate leaves out.
+pub(super) fn about_missing_parts(table: &SurvivalTable) -> Option<String> {
+    let basis = table.basis.as_ref().filter(|_| !table.availability.is_empty())?;
+    let is_missing = |result: &CaseResult| {
+        matches!(result.case, Case::Alone { first } if basis.left_out.contains(&first))
+            && result.outcome.verdict != Survival::Survives
+    };
+    let count = table.cases().filter(|(_, result)| is_missing(result)).count() as u64;
+    (count > 0).then(|| {
+        format!("that leaves out {}, for lack of a rate", pluralize(count, "fatal failure"))
+    })
+}
+
 /// Appends the estimate and its largest risks, or says why there are none.
 pub(super) fn append(out: &mut Document, table: &SurvivalTable, limits: Limits) {
     let Some(basis) = &table.basis else { return };
@@ -54,18 +71,18 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, limits: Limits) 
     }
 
     out.section_with("estimate", "minutes of outage a year, as a mean over many years");
-    let figure = |value: f64| if value > 0.0 { two_digits(value) } else { String::new() };
+    let part = |value: f64| if value > 0.0 { figure(value) } else { String::new() };
     let mut rows = Vec::new();
     for kind in &table.availability {
         rows.push(row![
             &kind.clients,
-            two_digits(kind.minutes_per_year),
+            figure(kind.minutes_per_year),
             kind.nines.map(|nines| format!("{nines:.1}")).unwrap_or_default(),
-            two_digits(kind.outages_per_year),
-            figure(kind.failover_minutes_per_year),
-            figure(kind.patching_minutes_per_year),
-            two_digits(kind.bound_minutes_per_year),
-            figure(kind.apart_minutes_per_year.unwrap_or_default())
+            figure(kind.outages_per_year),
+            part(kind.failover_minutes_per_year),
+            part(kind.patching_minutes_per_year),
+            figure(kind.bound_minutes_per_year),
+            part(kind.apart_minutes_per_year.unwrap_or_default())
         ]);
     }
     let figures = [
@@ -96,7 +113,7 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, limits: Limits) 
             risk_title(risk, table),
             if table.availability.len() > 1 { &risk.clients } else { "" },
             occurrence(risk).unwrap_or_default(),
-            two_digits(risk.minutes_per_year)
+            figure(risk.minutes_per_year)
         ]);
     }
     out.table(Column::all(&["row", "failure", "clients", "outages"], &["min/year"]), rows);

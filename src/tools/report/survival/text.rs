@@ -1,8 +1,8 @@
 //! The document of a survival table: the answer, the rows, the advice, and the caveats.
 
 use super::wording::{
-    SHOWN_ELSEWHERE, change_verb, effect_words, minutes, occurrence, prospects, return_words,
-    risk_title, verdict_paint,
+    SHOWN_ELSEWHERE, change_verb, effect_words, figure, minutes, occurrence, prospects,
+    return_words, risk_title, verdict_paint,
 };
 use super::{SurvivalReport, advice, cover, estimate, matrix};
 use crate::document::{Column, Document, Row, Text, TextKind, row};
@@ -10,7 +10,7 @@ use crate::format::{clock, duration, grouped, pluralize};
 use crate::limits::{self, Limits};
 use crate::sections::rows::seconds;
 use crate::style::Paint;
-use winstorm_base::figures::{abbreviate_list, two_digits};
+use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{sorted_by_key, unique_in_order};
 use winstorm_explore::studies::comparison::Outage;
 use winstorm_explore::studies::results::survival::{
@@ -114,6 +114,7 @@ fn append_details(out: &mut Document, report: &SurvivalReport, limits: Limits) {
 pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
     let mut statements = about_start(table);
     statements.extend(table.availability.first().map(estimate::statement));
+    statements.extend(estimate::about_missing_parts(table));
     if let Some(risk) = table.largest_risks().first() {
         let (title, minutes) = (risk_title(risk, table), minutes(risk.minutes_per_year));
         statements.push(format!("the largest risk: {title}; {minutes} a year"));
@@ -439,7 +440,7 @@ impl RowWriter<'_> {
         line =
             line.and(cells(self.table, outcome).into_iter().map(|(_, outage)| outage.to_string()));
         line = line.and([match &row.risk {
-            Some(risk) => two_digits(risk.minutes_per_year),
+            Some(risk) => figure(risk.minutes_per_year),
             None if self.table.availability.is_empty() => String::new(),
             None => "left out".into(),
         }]);

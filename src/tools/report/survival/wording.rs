@@ -40,9 +40,14 @@ pub(super) fn effect_words(Effect { row, case, of, before, after, .. }: &Effect)
     format!("{case} ({place}{column}: {before} → {after})")
 }
 
-/// Returns a time in minutes with two digits, such as `41 min`.
+/// Returns a figure of an estimate with two digits, unless it is too small to matter.
+pub(super) fn figure(value: f64) -> String {
+    if 0.0 < value && value < 0.01 { "<0.01".into() } else { two_digits(value.max(0.0)) }
+}
+
+/// Returns a time such as `41 min`.
 pub(super) fn minutes(minutes: f64) -> String {
-    format!("{} min", two_digits(minutes))
+    format!("{} min", figure(minutes))
 }
 
 /// Returns a phrase such as `4 times a year` or `once in 90 years`.

@@ -75,6 +75,9 @@ pub struct Prospect {
     pub minutes_per_year: f64,
     /// See [`Availability::bound_minutes_per_year`].
     pub bound_minutes_per_year: f64,
+    /// The minutes a year that remain of each of [`Availability::risks`], or `None` if its main cause was not
+    /// simulated with the remedy.
+    pub risks: Vec<Option<f64>>,
 }
 
 /// What an estimate rests on, and what it leaves out.
@@ -111,15 +114,4 @@ pub struct AppliedRate {
     pub mttr_ns: u64,
     /// The publication from which the rate was guessed, or `None` if the scenario gives it.
     pub guessed_from: Option<String>,
-}
-
-impl Availability {
-    /// Returns the figures by which a remedy is compared with this estimate.
-    pub(crate) fn to_prospect(&self) -> Prospect {
-        Prospect {
-            clients: self.clients.clone(),
-            minutes_per_year: self.minutes_per_year,
-            bound_minutes_per_year: self.bound_minutes_per_year,
-        }
-    }
 }

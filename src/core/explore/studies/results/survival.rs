@@ -349,6 +349,14 @@ impl SurvivalTable {
         all
     }
 
+    /// Returns the minutes a year that remain of `risk` with `advice`, if that was estimated.
+    pub fn remaining(&self, risk: &Risk, advice: &Advice) -> Option<f64> {
+        let kind = self.availability.iter().position(|kind| kind.clients == risk.clients)?;
+        let index =
+            self.availability[kind].risks.iter().position(|own| own.causes == risk.causes)?;
+        *advice.availability.get(kind)?.risks.get(index)?
+    }
+
     /// Returns an answer for each node whose patching was tried.
     pub fn patch_answers(&self) -> Vec<PatchAnswer<'_>> {
         let mut verdicts = SortedMap::new();

@@ -4,8 +4,8 @@
 //! single failures are judged as thoroughly as those of the table.
 
 use super::bench::Bench;
-use super::estimate::Effort;
 use super::judge::{Context, Judge, Judged};
+use super::risks::prospects;
 use super::rows::Fold;
 use super::setting::Setting;
 use super::start::{Remarks, contributions, defects, overrides_in};
@@ -105,11 +105,7 @@ pub(super) fn try_remedies(
             continue;
         };
         if !table.availability.is_empty() {
-            let kinds = changed.estimate(&[], &original.reliability, Effort::BRIEF)?.kinds;
-            for own in &table.availability {
-                let same = kinds.iter().filter(|(other, _)| other.clients == own.clients);
-                advice.availability.extend(same.map(|(other, _)| other.to_prospect()));
-            }
+            advice.availability = prospects(&changed, &table.availability, &original.reliability)?;
         }
         offered.push((Merit { is_repair, ..merit }, advice));
     }

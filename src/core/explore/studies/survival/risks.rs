@@ -5,7 +5,7 @@ use super::estimate::{Causes, Effort, Estimate, Tally};
 use super::judge::{Doubt, Judge, Judged};
 use super::rows::Fold;
 use crate::studies::comparison::MATERIAL_DIVISOR;
-use crate::studies::results::availability::{Availability, Risk};
+use crate::studies::results::availability::{Availability, Prospect, Risk};
 use crate::studies::results::survival::{Case, Failure};
 use crate::studies::runner::TrialError;
 use crate::studies::weighing::weigh;
@@ -59,10 +59,7 @@ pub(super) fn rank(
                 causes.remove(&cause);
             }
         }
-        let mut without_row = SortedMap::<String, Tally>::new();
-        for (cause, tally) in causes {
-            *without_row.entry(title_of(&cause, failures)).or_default() += tally;
-        }
+        let without_row = by_title(&causes, failures);
         risks.extend(without_row.into_iter().map(|part| sum(vec![part], &availability)));
         risks.retain(|risk| risk.minutes_per_year > 0.0);
         risks.sort_by(|one, other| other.minutes_per_year.total_cmp(&one.minutes_per_year));
@@ -125,6 +122,48 @@ fn sum(mut parts: Vec<(String, Tally)>, kind: &Availability) -> Risk {
         outages_per_year,
         minutes_each,
     }
+}
+
+/// Estimates the scenario of `judge`, which has a remedy, for each kind of client in `availability`.
+pub(super) fn prospects(
+    judge: &Judge<'_>,
+    availability: &[Availability],
+    reliability: &Reliability,
+) -> Result<Vec<Prospect>, TrialError> {
+    let estimate = judge.estimate(&[], reliability, Effort::BRIEF)?;
+    let failures = Vec::from_iter(judge.bench.failures.iter().map(|failure| failure.label.clone()));
+    let mut all = Vec::new();
+    for now in availability {
+        let mut kinds = estimate.kinds.iter();
+        let (then, causes) =
+            kinds.find(|(then, _)| then.clients == now.clients).expect("the same columns");
+        // A remedy can add parts, so only the titles of the causes stay the same.
+        let tallies = by_title(causes, &failures);
+        let remaining = |risk: &Risk| {
+            tallies.contains_key(&risk.causes[0]).then(|| {
+                risk.causes
+                    .iter()
+                    .filter_map(|title| tallies.get(title))
+                    .map(|own| own.minutes_per_year)
+                    .sum()
+            })
+        };
+        all.push(Prospect {
+            clients: now.clients.clone(),
+            minutes_per_year: then.minutes_per_year,
+            bound_minutes_per_year: then.bound_minutes_per_year,
+            risks: now.risks.iter().map(remaining).collect(),
+        });
+    }
+    Ok(all)
+}
+
+fn by_title(causes: &Causes, failures: &[Failure]) -> SortedMap<String, Tally> {
+    let mut tallies = SortedMap::<String, Tally>::new();
+    for (cause, &tally) in causes {
+        *tallies.entry(title_of(cause, failures)).or_default() += tally;
+    }
+    tallies
 }
 
 /// Repeats the estimate with each guess that changes a row which matters to it. Returns a sentence for each
