@@ -547,7 +547,7 @@ pub fn describe(kind: &Kind) -> String {
         Kind::Switch => "a boolean".into(),
         Kind::Number(low, high) => format!("an integer from {low} to {high}"),
         Kind::Duration | Kind::Interval => "a duration such as \"30min\", \"1h 5min\" or \
-                                            \"500ms\" (units: d, h, min, s, ms, us, ns)"
+                                            \"500ms\" (units: y, d, h, min, s, ms, us, ns)"
             .into(),
         Kind::Range => "a duration such as \"30ms\" or a range such as \"20ms..40ms\"".into(),
         Kind::Signed => "a signed duration such as \"+2h\" or \"-30min\"".into(),

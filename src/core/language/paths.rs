@@ -299,7 +299,9 @@ pub fn set(
     // A named entry must already exist before keys inside it can be set.
     let top = path.first().and_then(|(key, _)| ScenarioKeys::SPEC.find(vocabulary, key));
     let named = top.is_some_and(|key| matches!(key.kind, Kind::Named(..)));
-    set_in(root, path, node, if named { ENTRY_DEPTH } else { 1 })
+    // Every scenario has failure rates, whether or not it writes any.
+    let is_implied = top.is_some_and(|key| key.name == ScenarioKeys::RELIABILITY);
+    set_in(root, path, node, if named { ENTRY_DEPTH } else { usize::from(!is_implied) })
 }
 
 /// Gives the host or subnet that `path` leads into a table of its own, if it only has a shorthand.

@@ -456,7 +456,7 @@ fn seed_until_and_set_change_the_run_as_they_say() {
     1 | workload.work.lookups.every=10x
       |                             ^^^ unknown unit of time `x`
       |
-      = help: write a duration such as "30min", "1h 5min" or "500ms" (units: d, h, min, s, ms, us, ns)
+      = help: write a duration such as "30min", "1h 5min" or "500ms" (units: y, d, h, min, s, ms, us, ns)
 
     1 error in 1 file
     "#);

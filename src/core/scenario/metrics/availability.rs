@@ -43,6 +43,9 @@ pub struct ClusteredService {
     pub outages: Vec<ServiceOutage>,
     /// The outages for each host that runs a program which connects to the service, in order.
     pub outages_by_host: SortedMap<HostId, Vec<ServiceOutage>>,
+    /// The outages of the other clients, in order. Each list comes with the numbers of the clients that have
+    /// had it. A client keeps its number in all runs of a scenario.
+    pub other_outages: Vec<(Vec<usize>, Vec<ServiceOutage>)>,
     /// The longest outage of each client, the worst first, and then those that are apart. The list is
     /// empty if the only client is the one that is assumed beside the owner.
     pub by_client: Vec<ClientDowntime>,

@@ -71,7 +71,7 @@ pub struct Resilience {
     pub reasons: &'static [(&'static str, &'static str)],
 }
 
-/// Returns the procedures that might bring all of the given services back in the given world, the least
+/// Returns the procedures that might bring some of the given services back in the given world, the least
 /// drastic first. None of them repairs anything.
 pub type FindRecoveries = fn(&Plan, &World, &[ClusteredService]) -> Vec<Procedure>;
 
@@ -116,7 +116,7 @@ pub struct Memory {
     pub digest: Digest,
     /// The number of things that an operator would put right, such as forced quorum or a failed group.
     pub defects: u32,
-    /// The time within which everything that has failed is tried again.
+    /// The time within which everything that has failed is tried again, and every failback is made.
     pub retries_in: SimDuration,
     /// The time after which earlier failures no longer count toward any threshold.
     pub forgets_in: SimDuration,

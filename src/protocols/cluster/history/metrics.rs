@@ -187,15 +187,24 @@ impl Measurement<'_> {
     ) -> ClusteredService {
         let downtime = self.downtime_of(group);
         let mut outages_by_host = SortedMap::new();
+        let mut other_outages = Vec::new();
         for experience in &downtime.experiences {
             // Only programs need the phases, and the clients of an experience share them.
             let mut outages = None;
+            let mut others = Vec::new();
             for &client in &experience.clients {
                 if let Client::Named { host, port: Some(_) } = downtime.client_set.clients[client] {
                     let with_phases = |outage| self.observed.with_phases(outage, self.end);
                     let all = || Vec::from_iter(experience.outages.iter().map(with_phases));
                     outages_by_host.insert(host, outages.get_or_insert_with(all).clone());
+                } else {
+                    others.push(client);
                 }
+            }
+            if !others.is_empty() {
+                let outages =
+                    experience.outages.iter().map(|own| self.observed.without_phases(own));
+                other_outages.push((others, outages.collect()));
             }
         }
         let outages = downtime.outages();
@@ -218,6 +227,7 @@ impl Measurement<'_> {
             downtime_metric: GROUP_DOWNTIME.named(&[self.name, &slug(self.group_name(group))]),
             outages: outages.iter().map(|outage| self.observed.without_phases(outage)).collect(),
             outages_by_host,
+            other_outages,
             by_client: downtime.by_client((SimTime::ZERO, self.end), self.view.plan),
         }
     }

@@ -1,14 +1,14 @@
 //! Lists the remedies that have a net gain, each with its side effects first.
 
 use super::SurvivalReport;
-use super::wording::{SHOWN_ELSEWHERE, change_verb, effect_words, prospects};
+use super::wording::{SHOWN_ELSEWHERE, change_verb, effect_words};
 use crate::document::{Document, Row, Text, row};
 use crate::limits::Limits;
 use crate::style::Paint;
 use winstorm_explore::studies::results::survival::{Advice, Change, Section};
 
 /// The number of remedies in the short summary.
-const SHOWN_MAX: usize = 3;
+pub(super) const SHOWN_MAX: usize = 3;
 /// The number of effects of one kind, and of caveats, that the short summary describes.
 const EFFECTS_MAX: usize = 2;
 
@@ -41,13 +41,6 @@ pub(super) fn append(out: &mut Document, report: &SurvivalReport, limits: Limits
 fn remedy(number: usize, advice: &Advice, report: &SurvivalReport, limits: Limits) -> Vec<Row> {
     let shown = if limits.verbose { usize::MAX } else { EFFECTS_MAX };
     let mut rows = vec![row![format!("{number}."), Paint::Strong.text(&advice.description)]];
-    if !advice.availability.is_empty() {
-        rows.push(row![
-            "",
-            Paint::Dim.text("estimate"),
-            prospects(advice, &report.table).join("; ")
-        ]);
-    }
     if !advice.restores.is_empty() {
         rows.push(row!["", Paint::Dim.text("restores"), advice.restores.join(", ")]);
     }

@@ -1,6 +1,6 @@
 //! The first screen of the page. It is for a reader who has not run winstorm, and may read nothing else.
 
-use super::wording::{minutes, occurrence, prospects, risk_title};
+use super::wording::{lacks_gain, minutes, occurrence, prospects, risk_title};
 use super::{estimate, text};
 use crate::document::Document;
 use crate::format::escape;
@@ -131,6 +131,11 @@ fn best_remedy(table: &SurvivalTable) -> String {
     let Some(best) = table.advice.first() else { return "None has a net gain.".into() };
     let mut gain = prospects(best, table);
     gain.truncate(SHOWN_MAX);
+    let verdict = if lacks_gain(best, table) {
+        "None lowers the estimate noticeably. The best is: "
+    } else {
+        ""
+    };
     let gain =
         if gain.is_empty() { String::new() } else { format!("For {}. ", gain.join("; for ")) };
     let mut costs =
@@ -140,7 +145,7 @@ fn best_remedy(table: &SurvivalTable) -> String {
     );
     let description = escape(&capitalize(&best.description));
     format!(
-        "<b>{description}.</b> {}<span class=\"soft\">{}</span>",
+        "{verdict}<b>{description}.</b> {}<span class=\"soft\">{}</span>",
         escape(&gain),
         prose(&costs.join(" "))
     )

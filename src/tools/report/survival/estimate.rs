@@ -1,8 +1,7 @@
 //! The sections on the minutes of outage a year, and on patching.
 
-use super::wording::{
-    NOTABLE_BOUND, figure, frequency, minutes, occurrence, risk_title, verdict_paint,
-};
+use super::advice;
+use super::wording::{figure, frequency, minutes, occurrence, prospects, risk_title};
 use crate::document::{Column, Document, row};
 use crate::format::{duration, pluralize};
 use crate::limits::Limits;
@@ -11,7 +10,7 @@ use crate::style::Paint;
 use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_explore::studies::comparison::Outage;
-use winstorm_explore::studies::results::availability::{Availability, Basis};
+use winstorm_explore::studies::results::availability::{Availability, Basis, NOTABLE_SHARE};
 use winstorm_explore::studies::results::survival::{
     Case, CaseResult, ColumnKind, Survival, SurvivalTable,
 };
@@ -19,30 +18,34 @@ use winstorm_scenario::YEAR;
 
 /// The number of risks in the short summary, and in the full one.
 const RISKS_MAX: [usize; 2] = [5, 10];
+/// The longest outage with which a node may be patched without a second thought.
+const BRIEF_OUTAGE_MAX: SimDuration = SimDuration::from_mins(2);
 
 /// Returns a clause such as `the clients "office" are out for about 41 min a year (4.1 nines), in 2 outages`.
 pub(super) fn statement(kind: &Availability) -> String {
     let Availability { clients, minutes_per_year, bound_minutes_per_year, .. } = kind;
     let of = if kind.kind == ColumnKind::Service { " of" } else { "" };
     let subject = format!("the clients{of} \"{clients}\"");
+    let outages = figure(kind.outages_per_year);
+    let noun = if outages == "1" { "outage" } else { "outages" };
     let mut text = match kind.nines {
         Some(nines) => format!(
-            "{subject} are out for about {} a year ({nines:.1} nines), in {} outages",
-            minutes(*minutes_per_year),
-            figure(kind.outages_per_year)
+            "{subject} are out for about {} a year ({nines:.1} nines), in {outages} {noun}",
+            minutes(*minutes_per_year)
         ),
         None => format!("no failure with a rate was found to put {subject} out"),
     };
-    if *bound_minutes_per_year > NOTABLE_BOUND * minutes_per_year {
+    if *bound_minutes_per_year > NOTABLE_SHARE * minutes_per_year {
         text += &format!(
             "; failures that were not simulated may add {}",
             minutes(*bound_minutes_per_year)
         );
     }
-    if let Some(apart) =
-        kind.apart_minutes_per_year.filter(|&apart| apart > NOTABLE_BOUND * minutes_per_year)
+    if let Some(cause) = &kind.apart_cause
+        && kind.apart_minutes_per_year > NOTABLE_SHARE * minutes_per_year
     {
-        text += &format!("; plus {} while their own site is lost or cut off", minutes(apart));
+        let apart = minutes(kind.apart_minutes_per_year);
+        text += &format!("; plus {apart} while their own site is cut off or lost (mostly {cause})");
     }
     text
 }
@@ -82,7 +85,7 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, limits: Limits) 
             part(kind.failover_minutes_per_year),
             part(kind.patching_minutes_per_year),
             figure(kind.bound_minutes_per_year),
-            part(kind.apart_minutes_per_year.unwrap_or_default())
+            part(kind.apart_minutes_per_year)
         ]);
     }
     let figures = [
@@ -91,7 +94,7 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, limits: Limits) 
         "outages",
         "in failovers",
         "in patching",
-        "bound for rest",
+        "may be missing",
         "own site lost",
     ];
     out.table(Column::all(&["clients"], &figures), rows);
@@ -117,6 +120,20 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, limits: Limits) 
         ]);
     }
     out.table(Column::all(&["row", "failure", "clients", "outages"], &["min/year"]), rows);
+}
+
+/// Appends the remedies with their minutes, without their effects on the rows.
+pub(super) fn append_remedies(out: &mut Document, table: &SurvivalTable, limits: Limits) {
+    if table.availability.is_empty() || table.advice.is_empty() {
+        return;
+    }
+    out.section_with("remedies", "the advice below has their side effects");
+    let shown = if limits.verbose { usize::MAX } else { advice::SHOWN_MAX };
+    for (number, advice) in (1..).zip(table.advice.iter().take(shown)) {
+        out.item(
+            row![format!("{number}."), &advice.description].with_notes(prospects(advice, table)),
+        );
+    }
 }
 
 /// Appends the rates, for those who want to check or replace them.
@@ -147,7 +164,9 @@ fn most_important_rate(kind: &Availability) -> Option<String> {
         kind.sensitivities.first().filter(|best| best.minutes_per_year < kind.minutes_per_year)?;
     let (key, change, clients) = (&best.key, &best.change, &kind.clients);
     let result = minutes(best.minutes_per_year);
-    Some(format!("`{key}` matters most: {result} a year for {clients} if {change}."))
+    Some(format!(
+        "The estimate depends most on {key}. It would be {result} for {clients} if {change}."
+    ))
 }
 
 /// Returns a sentence about the rates that are defaults, if any are.
@@ -212,16 +231,40 @@ pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits:
         let row = answer.row + 1;
         let at_best =
             answer.at_best.map(|result| format!("; at best {result}")).unwrap_or_default();
-        let (word, result) = match (answer.verdict, answer.outage) {
-            (Survival::Survives, Outage::None) => ("yes", "No outage".into()),
-            (Survival::Survives, outage) => ("yes", format!("An outage of up to {outage}")),
-            (verdict, _) => ("no", format!("Not survived: {}", verdict.words())),
+        let mut text = match (answer.verdict, answer.outage) {
+            (Survival::Survives, Outage::None) => "No outage".into(),
+            (Survival::Survives, outage) => format!("An outage of up to {outage}"),
+            (verdict, _) => format!("Not survived: {}", verdict.words()),
         };
-        let text = format!("{result} (row {row}){at_best}.");
-        let word = if answer.is_doubtful && word == "yes" { "probably" } else { word };
-        let mut line = row![answer.node, verdict_paint(answer.verdict).text(word), text];
+        text += &format!(" (row {row}){at_best}.");
+        let (word, paint) = match (answer.verdict, answer.on_return) {
+            (Survival::Survives, Outage::Endless) => {
+                text += " But when the node returns, clients go out and stay out.";
+                ("no", Paint::Bad)
+            }
+            (Survival::Survives, on_return) => {
+                if on_return > Outage::None {
+                    text += &format!(" When the node returns, there is an outage of {on_return}.");
+                }
+                let is_long = answer.outage.max(on_return) > Outage::of(BRIEF_OUTAGE_MAX);
+                if is_long || answer.is_doubtful {
+                    ("yes, but", Paint::Open)
+                } else {
+                    ("yes", Paint::Good)
+                }
+            }
+            _ => {
+                text.extend(table.defects.first().map(|defect| format!(" Note that {defect}.")));
+                ("no", Paint::Bad)
+            }
+        };
+        if answer.is_doubtful {
+            text += " The row's caveats say that it may be worse.";
+        }
+        let mut line = row![answer.node, paint.text(word), text];
         if answer.verdict == Survival::Survives && !answer.single_points.is_empty() {
-            let count = pluralize(answer.single_points.len() as u64, "more single point");
+            let count =
+                pluralize(answer.single_points.len() as u64, "more single point") + " of failure";
             let titles = &answer.single_points;
             let list = if limits.verbose { titles.join(", ") } else { abbreviate_list(titles) };
             line = line

@@ -1,7 +1,7 @@
 //! The document of a survival table: the answer, the rows, the advice, and the caveats.
 
 use super::wording::{
-    SHOWN_ELSEWHERE, change_verb, effect_words, figure, minutes, occurrence, prospects,
+    SHOWN_ELSEWHERE, change_verb, effect_words, figure, lacks_gain, minutes, occurrence, prospects,
     return_words, risk_title, verdict_paint,
 };
 use super::{SurvivalReport, advice, cover, estimate, matrix};
@@ -14,7 +14,7 @@ use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{sorted_by_key, unique_in_order};
 use winstorm_explore::studies::comparison::Outage;
 use winstorm_explore::studies::results::survival::{
-    Advice, CaseResult, Change, ColumnKind, LOST_DATA, Outcome, RowCaveat, Section, Survival,
+    Advice, Case, CaseResult, Change, ColumnKind, LOST_DATA, Outcome, RowCaveat, Section, Survival,
     SurvivalRow, SurvivalTable,
 };
 use winstorm_explore::studies::results::sweep::VERSION;
@@ -48,7 +48,9 @@ pub(super) fn summary(report: &SurvivalReport, limits: Limits) -> Document {
 /// Returns the document for a page, with the map `picture` as SVG.
 pub(super) fn page(report: &SurvivalReport, picture: Option<&str>) -> Document {
     let table = &report.table;
-    let facts = [&table.designs[..], &[format!("simulated by winstorm {VERSION}")]].concat();
+    let cases = pluralize(table.cases().count() as u64, "case");
+    let facts =
+        [&table.designs[..], &[format!("{cases} simulated by winstorm {VERSION}")]].concat();
     let mut out = match &report.gate {
         Some(gate) => Document::new(Some(gate.verdict), title(report), facts),
         None => Document::without_verdict(title(report), facts),
@@ -66,6 +68,7 @@ fn title(report: &SurvivalReport) -> &str {
 fn append_details(out: &mut Document, report: &SurvivalReport, limits: Limits) {
     let table = &report.table;
     estimate::append(out, table, limits);
+    estimate::append_remedies(out, table, limits);
     estimate::append_patching(out, table, limits);
     if limits.verbose {
         estimate::append_rates(out, table);
@@ -105,6 +108,12 @@ fn append_details(out: &mut Document, report: &SurvivalReport, limits: Limits) {
 
     advice::append(out, report, limits);
     out.section("notes");
+    if limits.verbose && !table.guessed.is_empty() {
+        out.paragraph(format!("The scenario marks as guessed: {}.", table.guessed.join("; ")));
+    }
+    if limits.is_page {
+        out.paragraph("To watch a row, open its scenario: winstorm view rows/1.toml");
+    }
     for note in legend(table).iter().chain(&table.notes) {
         out.paragraph(note);
     }
@@ -204,7 +213,9 @@ fn about_best_remedy(table: &SurvivalTable) -> Option<String> {
         effect.change == Change::Cures
             && effect.row.is_some_and(|row| table.rows[row].section == Section::Singles)
     });
-    let opening = if has_fatal_single && !cures_a_single && best.restores.is_empty() {
+    let opening = if lacks_gain(best, table) && best.restores.is_empty() {
+        "no remedy lowers the estimate noticeably; the best is"
+    } else if has_fatal_single && !cures_a_single && best.restores.is_empty() {
         "no remedy cures a single failure; the best is"
     } else {
         "the best remedy that was tried"
@@ -224,6 +235,17 @@ pub(super) fn side_effects(advice: &Advice) -> Option<String> {
         text += &format!(", and makes {} worse", pluralize(others.len() as u64, "other case"));
     }
     Some(text)
+}
+
+/// Returns whether some case of `row` could be part of the estimate.
+fn has_rate(row: &SurvivalRow, table: &SurvivalTable) -> bool {
+    let is_rated =
+        |failure| table.basis.as_ref().is_some_and(|basis| !basis.left_out.contains(&failure));
+    row.cases.iter().any(|CaseResult { case, .. }| {
+        !matches!(case, Case::AtOnce { .. })
+            && is_rated(case.first())
+            && case.second().is_none_or(is_rated)
+    })
 }
 
 fn is_patching(result: &CaseResult, table: &SurvivalTable) -> bool {
@@ -283,7 +305,8 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
     }
     if !table.availability.is_empty() {
         let estimate = "\"min/year\" is the estimate for all cases of a row, in which parts are repaired and \
-                        owners change. A row is \"left out\" if it has no rate, or is too rare to be simulated.";
+                        owners change. A row that is \"too rare\" was not simulated for it, and is covered by \
+                        the bound. Failovers during patching count in both of those columns.";
         sentences.push(estimate.into());
     }
     if of_kind(ColumnKind::Lookups).next().is_some() {
@@ -349,13 +372,24 @@ pub(super) fn notes(table: &SurvivalTable, row: &SurvivalRow, limits: Limits) ->
 
     let opening = if outcome.operator.is_empty() { "" } else { "after that, " };
     notes.extend(row.returns.iter().map(|part| format!("{opening}{}", return_words(part))));
-    if let Some(risk) = &row.risk {
+    if let Some(risk) = &row.risk
+        && let Some(occurrence) = occurrence(risk)
+    {
         let clients = if table.availability.len() > 1 {
             format!(" for {}", risk.clients)
         } else {
             String::new()
         };
-        notes.extend(occurrence(risk).map(|text| format!("outages{clients}: {text}")));
+        let mean =
+            Outage::Ended { duration_ns: (risk.minutes_each.unwrap_or_default() * 60e9) as u64 };
+        let shown =
+            row.returns.iter().map(|own| own.outage).fold(outcome.longest_outage(), Outage::max);
+        let reason = if shown <= Outage::None || mean.exceeds(shown) {
+            ", because the owners change over time"
+        } else {
+            ""
+        };
+        notes.push(format!("outages{clients}: {occurrence}{reason}"));
     }
 
     for kind in [ColumnKind::Service, ColumnKind::NewConnections] {
@@ -442,7 +476,8 @@ impl RowWriter<'_> {
         line = line.and([match &row.risk {
             Some(risk) => figure(risk.minutes_per_year),
             None if self.table.availability.is_empty() => String::new(),
-            None => "left out".into(),
+            None if has_rate(row, self.table) => "too rare".into(),
+            None => "no rate".into(),
         }]);
         if self.limits.is_page {
             line = line.and([Text::of_kind(TextKind::File, SurvivalReport::row_file(index))]);

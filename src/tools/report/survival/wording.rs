@@ -4,7 +4,9 @@ use crate::format::pluralize;
 use crate::style::Paint;
 use winstorm_base::figures::two_digits;
 use winstorm_explore::studies::comparison::Outage;
-use winstorm_explore::studies::results::availability::Risk;
+use winstorm_explore::studies::results::availability::{
+    Availability, NOTABLE_SHARE, Prospect, Risk,
+};
 use winstorm_explore::studies::results::survival::{
     Advice, Change, Effect, Return, Section, Survival, SurvivalTable,
 };
@@ -12,8 +14,8 @@ use winstorm_explore::studies::results::survival::{
 /// The end of a line that counts what the short summary leaves out.
 pub(super) const SHOWN_ELSEWHERE: &str = ", which --verbose and the report show";
 
-/// The share of an estimate above which its bound is stated wherever the estimate is.
-pub(super) const NOTABLE_BOUND: f64 = 0.1;
+/// The share of an estimate that a remedy must save for the gain to exceed the precision of its own estimate.
+const GAIN_MIN: f64 = 0.05;
 
 pub(super) fn verdict_paint(verdict: Survival) -> Paint {
     match verdict {
@@ -80,25 +82,47 @@ pub(super) fn risk_title(risk: &Risk, table: &SurvivalTable) -> String {
     title
 }
 
-/// Returns a phrase such as `office: 41 → 2.8 min a year`, for each kind of client.
+/// Returns a phrase such as `office: 41 → 2.8 min a year` for each kind of client, the largest gain first.
 pub(super) fn prospects(advice: &Advice, table: &SurvivalTable) -> Vec<String> {
+    let mut pairs = Vec::from_iter(table.availability.iter().zip(&advice.availability));
+    pairs.sort_by(|&one, &other| saving(other).total_cmp(&saving(one)));
     let mut phrases = Vec::new();
-    for (now, then) in table.availability.iter().zip(&advice.availability) {
-        let (before, after) = (two_digits(now.minutes_per_year), two_digits(then.minutes_per_year));
-        let saving = now.minutes_per_year - then.minutes_per_year;
-        let doubt = if then.bound_minutes_per_year > NOTABLE_BOUND * then.minutes_per_year {
-            format!(
-                ", or up to {}",
-                two_digits(then.minutes_per_year + then.bound_minutes_per_year)
-            )
-        } else if before != after && (0.0..=then.bound_minutes_per_year).contains(&saving) {
-            ", which is no clear gain".into()
-        } else {
-            String::new()
-        };
-        phrases.push(format!("{}: {before} → {after} min a year{doubt}", now.clients));
+    for (now, then) in pairs {
+        let (before, after) = (figure(now.minutes_per_year), figure(then.minutes_per_year));
+        let mut phrase = format!("{}: {before} → {after} min a year", now.clients);
+        if then.apart_minutes_per_year.max(now.apart_minutes_per_year)
+            > NOTABLE_SHARE * then.minutes_per_year
+        {
+            let (before, after) =
+                (figure(now.apart_minutes_per_year), figure(then.apart_minutes_per_year));
+            phrase += &format!(", plus {before} → {after} while their site is cut off or lost");
+        }
+        if then.bound_minutes_per_year
+            > NOTABLE_SHARE * then.minutes_per_year.max(saving((now, then)))
+        {
+            phrase += &format!(
+                ", but what was not simulated may add {}",
+                figure(then.bound_minutes_per_year)
+            );
+        }
+        phrases.push(phrase);
     }
     phrases
+}
+
+/// Returns whether the table has an estimate, and `advice` lowers it noticeably for no kind of client.
+pub(super) fn lacks_gain(advice: &Advice, table: &SurvivalTable) -> bool {
+    let is_small =
+        |pair: (&Availability, &Prospect)| saving(pair) <= GAIN_MIN * pair.0.minutes_per_year;
+    !table.availability.is_empty()
+        && table.availability.iter().zip(&advice.availability).all(is_small)
+}
+
+/// Returns the minutes a year that a remedy saves.
+fn saving((now, then): (&Availability, &Prospect)) -> f64 {
+    now.minutes_per_year + now.apart_minutes_per_year
+        - then.minutes_per_year
+        - then.apart_minutes_per_year
 }
 
 /// Returns a clause such as `when node-1 returns: no outage`.
@@ -108,6 +132,7 @@ pub(super) fn return_words(
     let event = if *is_patching { format!("{part} ends") } else { format!("{part} is repaired") };
     let result = match (were_out, outage) {
         (true, Outage::Endless) => "clients stay out".into(),
+        (true, Outage::None) => "clients are back at once".into(),
         (true, outage) => format!("clients are back after {outage}"),
         (false, Outage::None) => "no outage".into(),
         (false, Outage::Endless) => "clients go out, and stay out".into(),

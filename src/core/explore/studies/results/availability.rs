@@ -4,9 +4,13 @@
 //! that are seldom known well, so reports print two digits.
 
 use super::survival::ColumnKind;
+use crate::studies::comparison::Outage;
 use serde::{Deserialize, Serialize};
 
-/// The estimate for one kind of client: the programs of a workload, or the clients of a service without any.
+/// The share of an estimate above which a doubt about it, or a further figure, is stated beside it.
+pub const NOTABLE_SHARE: f64 = 0.1;
+
+/// The estimate for one kind of client: the programs of a workload, or the other clients of a service.
 /// Of several hosts, the figures are those of the one that fares worst.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Availability {
@@ -27,9 +31,10 @@ pub struct Availability {
     pub failover_minutes_per_year: f64,
     /// The part of the minutes in outages that begin while a node is patched.
     pub patching_minutes_per_year: f64,
-    /// The further time for which the clients are out because their own site is lost or cut off. `None` for
-    /// a service without programs, where that is not measured.
-    pub apart_minutes_per_year: Option<f64>,
+    /// The further time for which clients are out because their own site is lost or cut off.
+    pub apart_minutes_per_year: f64,
+    /// The title of the failure that causes most of that time.
+    pub apart_cause: Option<String>,
     /// The parts of the minutes, the largest first.
     pub risks: Vec<Risk>,
     /// The estimate with each rate twice as good, the lowest first.
@@ -42,7 +47,8 @@ pub struct Availability {
 pub struct Risk {
     /// The name of the clients; see [`Availability::clients`].
     pub clients: String,
-    /// The index of the row, or `None` if the table has no row for the cause.
+    /// The index of the row, or `None` if the table has no row for the cause. In [`Availability::risks`], the
+    /// first row of the patching of a node stands for all such rows.
     pub row: Option<usize>,
     /// The cases that cause outages, the largest first, such as `node-1` or `link wan, then node-1`. Without a
     /// row, there is one phrase, such as `three or more failures`.
@@ -75,9 +81,10 @@ pub struct Prospect {
     pub minutes_per_year: f64,
     /// See [`Availability::bound_minutes_per_year`].
     pub bound_minutes_per_year: f64,
-    /// The minutes a year that remain of each of [`Availability::risks`], or `None` if its main cause was not
-    /// simulated with the remedy.
-    pub risks: Vec<Option<f64>>,
+    /// See [`Availability::apart_minutes_per_year`].
+    pub apart_minutes_per_year: f64,
+    /// The minutes a year that remain of each of [`Availability::risks`].
+    pub risks: Vec<f64>,
 }
 
 /// What an estimate rests on, and what it leaves out.
@@ -114,4 +121,10 @@ pub struct AppliedRate {
     pub mttr_ns: u64,
     /// The publication from which the rate was guessed, or `None` if the scenario gives it.
     pub guessed_from: Option<String>,
+}
+
+/// Returns whether two estimates in minutes differ as much as two outages must in order to count.
+pub(crate) fn differ_materially(one: f64, other: f64) -> bool {
+    let outage = |minutes: f64| Outage::Ended { duration_ns: (minutes * 60e9) as u64 };
+    outage(one).exceeds(outage(other)) || outage(other).exceeds(outage(one))
 }

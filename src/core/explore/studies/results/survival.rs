@@ -1,10 +1,11 @@
 //! A survival table: what each failure, and each pair of failures, does to the services of a scenario and to
 //! their clients, and which remedies change that.
 
-use super::availability::{Availability, Basis, Prospect, Risk};
+use super::availability::{Availability, Basis, Prospect, Risk, differ_materially};
 use crate::studies::comparison::{Difference, Figure, Figures, MATERIAL_DIVISOR, Outage, compare};
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
+use winstorm_base::figures::two_digits;
 use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key, sorted_by_key};
 use winstorm_scenario::Variation;
 use winstorm_scenario::metrics::CaveatKind;
@@ -122,7 +123,8 @@ pub struct SurvivalRow {
     /// The outages that the cases give the kind of client which they hit hardest. `None` if the estimate
     /// includes none of the cases.
     pub risk: Option<Risk>,
-    /// What happens when each part of the first case returns. Empty without a [`SurvivalTable::basis`].
+    /// What happens when each part of the first case returns, or each node that is patched. Empty without a
+    /// [`SurvivalTable::basis`].
     pub returns: Vec<Return>,
     /// The cases. There is at least one. The first has the most minutes a year or, without an estimate, the
     /// worst outcome.
@@ -157,6 +159,8 @@ pub struct PatchAnswer<'a> {
     pub is_doubtful: bool,
     /// The longest outage that the drain and shutdown cause, with the worst owners and luck.
     pub outage: Outage,
+    /// The outage when the node returns, such as that of a failback.
+    pub on_return: Outage,
     /// See [`Outcome::at_best`].
     pub at_best: Option<&'a str>,
     /// The titles of the failures that are survived alone, but not while the node is down.
@@ -354,7 +358,7 @@ impl SurvivalTable {
         let kind = self.availability.iter().position(|kind| kind.clients == risk.clients)?;
         let index =
             self.availability[kind].risks.iter().position(|own| own.causes == risk.causes)?;
-        *advice.availability.get(kind)?.risks.get(index)?
+        advice.availability.get(kind)?.risks.get(index).copied()
     }
 
     /// Returns an answer for each node whose patching was tried.
@@ -365,7 +369,12 @@ impl SurvivalTable {
             let Case::Alone { first } = *case else { continue };
             verdicts.insert(first, outcome.verdict);
             if self.failures[first].is_patching {
+                let own = self.rows[row]
+                    .returns
+                    .iter()
+                    .find(|own| own.part == self.failures[first].title);
                 let answer = PatchAnswer {
+                    on_return: own.map_or(Outage::NotMeasured, |own| own.outage),
                     node: &self.failures[first].name,
                     row,
                     verdict: outcome.verdict,
@@ -377,7 +386,12 @@ impl SurvivalTable {
                 answers.insert(first, answer);
             }
         }
-        for (_, CaseResult { case, outcome, .. }) in self.cases() {
+        // A site comes before the parts in it.
+        let is_in_site =
+            |case: Case| case.second().is_some_and(|second| self.failures[second].kind != "site");
+        for (_, CaseResult { case, outcome, .. }) in
+            sorted_by_key(self.cases(), |(_, own)| is_in_site(own.case))
+        {
             if let Case::InTurn { first, second, .. } = *case
                 && let Some(answer) = answers.get_mut(&first)
                 && outcome.verdict != Survival::Survives
@@ -453,6 +467,9 @@ impl SurvivalTable {
                 &self.columns,
             ));
         }
+        changes.effects.extend(
+            self.availability.iter().filter_map(|new| new.effect_since(&base.availability)),
+        );
         changes.missing_cases.extend(known.values().map(|old| old.case.title(&base.failures)));
         // What is out from the start cannot be harmed, which is no gain.
         changes.newly_out = self.already_out.clone();
@@ -473,6 +490,26 @@ impl SurvivalTable {
             titles.sort_unstable();
         }
         (is_in_turn, titles)
+    }
+}
+
+impl Availability {
+    /// Returns the material change of this estimate since that of the same clients in `base`, if there is one.
+    fn effect_since(&self, base: &[Availability]) -> Option<Effect> {
+        let old = base.iter().find(|old| (&old.clients, old.kind) == (&self.clients, self.kind))?;
+        let is_worse = self.minutes_per_year > old.minutes_per_year;
+        let words = |own: &Availability| format!("{} min a year", two_digits(own.minutes_per_year));
+        differ_materially(old.minutes_per_year, self.minutes_per_year).then(|| Effect {
+            change: if is_worse { Change::Lengthens } else { Change::Shortens },
+            row: None,
+            case: "the estimate".into(),
+            of: Some(self.clients.clone()),
+            before: words(old),
+            after: words(self),
+            difference_ns: Some(
+                ((self.minutes_per_year - old.minutes_per_year).abs() * 60e9) as u64,
+            ),
+        })
     }
 }
 

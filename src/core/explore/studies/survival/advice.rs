@@ -5,7 +5,7 @@
 
 use super::bench::Bench;
 use super::judge::{Context, Judge, Judged};
-use super::risks::prospects;
+use super::risks::Baseline;
 use super::rows::Fold;
 use super::setting::Setting;
 use super::start::{Remarks, contributions, defects, overrides_in};
@@ -56,6 +56,7 @@ pub(super) fn try_remedies(
     original: &Plan,
     kinds: &[AssumptionKind],
     folds: &[Fold],
+    baseline: Option<&Baseline<'_>>,
     table: &mut SurvivalTable,
 ) -> Result<(), TrialError> {
     let Judge { context, bench, .. } = judge;
@@ -104,18 +105,25 @@ pub(super) fn try_remedies(
             table.rejected.push(advice);
             continue;
         };
-        if !table.availability.is_empty() {
-            advice.availability = prospects(&changed, &table.availability, &original.reliability)?;
+        if let Some(baseline) = baseline {
+            advice.availability = baseline.prospects(&changed, &[])?;
         }
         offered.push((Merit { is_repair, ..merit }, advice));
     }
     sort_by_key(&mut offered, |&(merit, _)| Reverse(merit));
-    // What is out from the start is missing from the estimate, and is out all year.
+    // What is out from the start is missing from the estimate, and a repair costs no change of the design.
+    let precedence = |merit: &Merit| Reverse((merit.restored, merit.is_repair));
+    let minutes = |advice: &Advice| -> f64 {
+        advice
+            .availability
+            .iter()
+            .map(|own| own.minutes_per_year + own.apart_minutes_per_year)
+            .sum()
+    };
     offered.sort_by(|(one_merit, one), (other_merit, other)| {
-        let minutes = |advice: &Advice| {
-            advice.availability.iter().map(|own| own.minutes_per_year).sum::<f64>()
-        };
-        other_merit.restored.cmp(&one_merit.restored).then(minutes(one).total_cmp(&minutes(other)))
+        precedence(one_merit)
+            .cmp(&precedence(other_merit))
+            .then(minutes(one).total_cmp(&minutes(other)))
     });
     table.advice = offered.into_iter().map(|(_, advice)| advice).collect();
     Ok(())
@@ -179,7 +187,7 @@ pub(super) fn comparisons<'a>(
     changed: &Bench,
     folds: &'a [Fold],
 ) -> Vec<Comparison<'a>> {
-    let labels = Vec::from_iter(bench.failures.iter().map(|failure| failure.label.clone()));
+    let labels = bench.labels();
     let mut all = Vec::new();
     for (row, fold) in folds.iter().enumerate() {
         for (index, judged) in fold.cases.iter().enumerate() {

@@ -9,13 +9,15 @@ use super::failures::{PlannedFailure, failures, length_of, step_edits};
 use super::harm::{Reference, with_lookups};
 use super::leases::{Renewal, renew};
 use super::observation::{HOSTS_DOWN, Observation, observe};
-use super::setting::{STAGE_MIN, START_MAX, Setting, next_minute, slow_clients};
+use super::setting::{STAGE_MIN, START_MAX, Setting, TIMER_MAX, next_minute, slow_clients};
 use super::start::contributions;
 use crate::run::RunOptions;
 use crate::run::results::investigation::Investigation;
 use crate::run::snapshots::Snapshots;
 use crate::studies::comparison::{MATERIAL_DIFFERENCE, Outage};
-use crate::studies::results::survival::{Case, ColumnKind, Outcome, Return, RowCaveat, Survival};
+use crate::studies::results::survival::{
+    Case, ColumnKind, Failure, Outcome, Return, RowCaveat, Survival,
+};
 use crate::studies::runner::{TrialError, TrialRunner, lock};
 use serde::{Deserialize, Serialize};
 use std::sync::{Arc, Mutex};
@@ -180,6 +182,10 @@ impl Bench {
         }
     }
 
+    pub(super) fn labels(&self) -> Vec<Failure> {
+        self.failures.iter().map(|failure| failure.label.clone()).collect()
+    }
+
     /// Returns the steps that empty the name caches at the time `at`.
     pub(super) fn cache_flushes(&self, at: SimTime) -> Vec<Edit> {
         self.client_steps.cache_flushes.iter().map(|keys| Edit::step(at, keys)).collect()
@@ -337,7 +343,11 @@ impl Bench {
                 last_entry: since + self.setting.boot_time,
                 wait: Wait::Clients,
             };
-            let (seen, _) = self.follow(&leg, &self.healthy.snapshot, runner)?;
+            let (mut seen, settled) = self.follow(&leg, &self.healthy.snapshot, runner)?;
+            if !seen.memory.retries_in.is_zero() {
+                let last_entry = seen.ended + seen.memory.retries_in.min(TIMER_MAX);
+                (seen, _) = self.follow(&Leg { last_entry, ..leg }, &settled, runner)?;
+            }
 
             let absences = Absences::of(&clients, &seen, &self.setting);
             let longest =

@@ -7,15 +7,24 @@ use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::ServiceOutage;
 use winstorm_sim::HostId;
 
-/// One client, or all clients of a service that has no programs.
+/// A host with a program, or another client of a service.
 #[derive(Copy, Clone)]
 pub(super) struct Client {
     /// The index of the column that has the client's outages.
     pub column: usize,
     /// The index in [`Setting::services`], or `None` if the server is a plain host.
     service: Option<usize>,
-    /// The index in [`Setting::clients`] and the host, if the client is a program.
-    pub program: Option<(usize, HostId)>,
+    identity: Identity,
+    /// Whether the client uses a name whose address changes with the owner.
+    pub follows_name: bool,
+}
+
+#[derive(Copy, Clone)]
+enum Identity {
+    /// The program of the kind with this index in [`Setting::clients`], on this host.
+    Program(usize, HostId),
+    /// The client with this number among the other clients of its service.
+    Other(usize),
 }
 
 /// The state of a client at one moment.
@@ -54,18 +63,26 @@ struct Absence {
     is_lasting: bool,
 }
 
-/// Returns the hosts of each judged workload, and then a client for each service that none of them uses.
+/// Returns the hosts of each judged workload, and then the other clients of each service.
 pub(super) fn clients(plan: &Plan, setting: &Setting) -> Vec<Client> {
     let mut all = Vec::new();
     for (index, judged) in setting.clients.iter().enumerate() {
         let (column, service) = (setting.services.len() + index, judged.service);
+        let name = judged.kind.virtual_server.map(|name| &plan.virtual_servers()[name.index()]);
+        let follows_name = name.is_some_and(|name| !name.alternatives.is_empty());
         for &host in hosts_of(judged, plan) {
-            all.push(Client { column, service, program: Some((index, host)) });
+            all.push(Client {
+                column,
+                service,
+                identity: Identity::Program(index, host),
+                follows_name,
+            });
         }
     }
-    for index in 0..setting.services.len() {
-        if setting.clients.iter().all(|judged| judged.service != Some(index)) {
-            all.push(Client { column: index, service: Some(index), program: None });
+    for (column, service) in setting.services.iter().enumerate() {
+        for &number in service.other_outages.iter().flat_map(|(numbers, _)| numbers) {
+            let identity = Identity::Other(number);
+            all.push(Client { column, service: Some(column), identity, follows_name: false });
         }
     }
     all
@@ -92,17 +109,32 @@ impl Absences {
             is_apart: outage.is_apart,
             is_lasting: outage.until.is_none(),
         };
+        let mut of_others = SortedMap::new();
+        for (index, service) in seen.services.iter().enumerate() {
+            for (numbers, outages) in &service.other_outages {
+                of_others.extend(numbers.iter().map(|&number| ((Some(index), number), outages)));
+            }
+        }
+
         let mut by_client = Vec::new();
         for client in clients {
-            let mut own =
-                client.program.and_then(|key| of_programs.remove(&key)).unwrap_or_default();
-            // A program whose host has lost power with the servers reports nothing, but is out all the same.
-            if let Some(service) = client.service.map(|index| &seen.services[index]) {
-                let outages = match client.program {
-                    Some((_, host)) => &service.outages_by_host[&host],
-                    None => &service.outages,
-                };
-                own.extend(outages.iter().map(absence));
+            let mut own = Vec::new();
+            match client.identity {
+                Identity::Other(number) => {
+                    let outages = of_others.get(&(client.service, number));
+                    own.extend(outages.into_iter().copied().flatten().map(absence));
+                }
+                Identity::Program(kind, host) => {
+                    own = of_programs.remove(&(kind, host)).unwrap_or_default();
+                    // A program that has lost power with its servers reports nothing, but is out all the same.
+                    if let Some(index) = client.service {
+                        own.extend(seen.services[index].outages_by_host[&host].iter().map(absence));
+                    }
+                    // If programs run on elsewhere, no cluster could have helped this one.
+                    if !seen.running.is_empty() && !seen.running.contains(&host) {
+                        own.iter_mut().for_each(|absence| absence.is_apart |= absence.is_lasting);
+                    }
+                }
             }
             by_client.push(sorted_by_key(own, |absence| absence.from));
         }
@@ -121,9 +153,9 @@ impl Absences {
         all
     }
 
-    /// Returns whether some client was out just before the time `at`, and still at that time.
+    /// Returns whether some client was out just before the time `at`.
     pub(super) fn is_any_out_before(&self, at: SimTime) -> bool {
-        self.by_client.iter().flatten().any(|own| !own.is_apart && own.from < at && at < own.until)
+        self.by_client.iter().flatten().any(|own| !own.is_apart && own.from < at && at <= own.until)
     }
 
     /// Returns what each client has suffered from the time `since` to the end of the run.

@@ -5,6 +5,7 @@
 
 use super::bench::{Bench, Trial};
 use super::estimate::{Effort, Estimate, estimate};
+use super::rows::Fold;
 use crate::studies::comparison::Outage;
 use crate::studies::results::survival::{Case, ColumnKind, Outcome, Return, RowCaveat, Survival};
 use crate::studies::runner::{TrialError, TrialRunner, lock};
@@ -181,10 +182,18 @@ impl<'a> Judge<'a> {
         Ok(finished.judged)
     }
 
-    /// Returns what happens when each part of a case returns, with the owners and the luck that it shows.
-    pub(super) fn try_returns(&self, judged: &Judged) -> Result<Vec<Return>, TrialError> {
-        let (bench, case) = self.counterpart(judged.case, &judged.worst.outcome.worst_if)?;
-        bench.try_returns(case, &judged.worst, self.context.runner)
+    /// Returns what happens when each part of the first case of a row returns, with the owners and the luck that
+    /// it shows. Of the patching of nodes, every case is tried, because each node gets an answer of its own.
+    pub(super) fn try_returns(&self, Fold { cases, .. }: &Fold) -> Result<Vec<Return>, TrialError> {
+        let case = cases[0].case;
+        let is_patching =
+            case.second().is_none() && self.bench.failures[case.first()].label.is_patching;
+        let mut returns = Vec::new();
+        for judged in if is_patching { &cases[..] } else { &cases[..1] } {
+            let (bench, case) = self.counterpart(judged.case, &judged.worst.outcome.worst_if)?;
+            returns.extend(bench.try_returns(case, &judged.worst, self.context.runner)?);
+        }
+        Ok(returns)
     }
 
     /// Estimates the minutes of outage a year, with the further `edits`.

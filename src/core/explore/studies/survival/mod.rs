@@ -42,8 +42,9 @@ use super::scenario_text::comment;
 use super::scenario_text::layout::pretty_toml_of;
 use super::scenario_text::node::ScenarioNode;
 use bench::{Bench, Trial};
-use estimate::Effort;
+use estimate::{Effort, Estimate};
 use judge::{Context, Judge, OTHER_SEEDS};
+use risks::Baseline;
 use setting::Setting;
 use start::Remarks;
 use std::path::{Path, PathBuf};
@@ -181,8 +182,7 @@ impl SurvivalStudy {
 
         let context = Context::new(&quiet, options.is_exhaustive, runner, finished, save);
         let judge = Judge::new(&context, bench.clone(), Vec::new(), original.guesses());
-        let mut failures =
-            Vec::from_iter(bench.failures.iter().map(|failure| failure.label.clone()));
+        let mut failures = bench.labels();
         // Patching comes last, so the others keep their indices.
         failures.retain(|failure| options.tries_pairs || !failure.is_patching);
         let singles = Vec::from_iter((0..failures.len()).map(|first| Case::Alone { first }));
@@ -194,21 +194,25 @@ impl SurvivalStudy {
 
         let mut folds = rows::fold(cases, &bench);
         let setting = &bench.setting;
-        let (mut availability, mut basis) = (Vec::new(), None);
+        let (mut baseline, mut basis) = (None, None);
         if options.tries_pairs && !setting.services.is_empty() {
-            let mut estimate = judge.estimate(&[], &original.reliability, Effort::FULL)?;
-            if !estimate.basis.rates.is_empty() {
-                availability = risks::rank(&mut folds, estimate.kinds, &failures);
-                let doubts =
-                    risks::weigh_guesses(&judge, &folds, &availability, &original.reliability)?;
-                estimate.basis.caveats.splice(0..0, doubts);
+            let reliability = &original.reliability;
+            let Estimate { kinds, basis: mut own, .. } =
+                judge.estimate(&[], reliability, Effort::FULL)?;
+            if !own.rates.is_empty() {
+                let availability = risks::rank(&mut folds, &kinds, &failures);
+                let found =
+                    baseline.insert(Baseline { judge: &judge, reliability, availability, kinds });
+                let doubts = found.weigh_guesses(&folds)?;
+                own.caveats.splice(0..0, risks::about_lost_data(&folds).into_iter().chain(doubts));
             }
-            basis = Some(estimate.basis);
+            basis = Some(own);
         }
         let mut rows = Vec::from_iter(folds.iter().map(rows::Fold::to_row));
         if basis.is_some() {
-            let returns = runner.map(&folds, |fold| judge.try_returns(&fold.cases[0]))?;
-            for (row, returns) in rows.iter_mut().zip(returns) {
+            for (row, returns) in
+                rows.iter_mut().zip(runner.map(&folds, |fold| judge.try_returns(fold))?)
+            {
                 row.returns = returns;
             }
         }
@@ -225,14 +229,21 @@ impl SurvivalStudy {
             failures,
             columns: setting.columns.clone(),
             rows,
-            availability,
+            availability: baseline.as_ref().map(|own| own.availability.clone()).unwrap_or_default(),
             basis,
             advice: Vec::new(),
             rejected: Vec::new(),
             warnings: unique_in_order(remarks.warnings.into_iter()),
             notes: unique_in_order(remarks.notes.into_iter()),
         };
-        advice::try_remedies(&judge, original, &options.kinds, &folds, &mut table)?;
+        advice::try_remedies(
+            &judge,
+            original,
+            &options.kinds,
+            &folds,
+            baseline.as_ref(),
+            &mut table,
+        )?;
         let trials = folds.iter().map(|fold| fold.cases[0].worst.clone()).collect();
         Ok(SurvivalStudy { table, quiet: quiet.clone(), trials })
     }

@@ -40,7 +40,8 @@ pub(super) struct Observation {
     /// The judged services and kinds of client, in the order of the setting.
     pub services: Vec<ClusteredService>,
     pub clients: Vec<ClientKind>,
-    /// Empty unless the run [is for an estimate](Setting::is_for_estimate).
+    /// The hosts of the programs that are running.
+    pub running: SortedSet<HostId>,
     pub memory: Memory,
     /// The number of simulation events since the time zero.
     pub events: u64,
@@ -97,7 +98,7 @@ pub(super) fn observe(
     let mut procedures = Vec::new();
     let mut memory = Memory::default();
     let mut at_end = |world: &World| {
-        for remember in setting.memories.iter().filter(|_| setting.is_for_estimate) {
+        for remember in &setting.memories {
             remember(plan, world, ended, &mut memory);
         }
         running = running_clients(plan, setting, world, ended);
@@ -171,6 +172,7 @@ pub(super) fn observe(
         can_connect,
         services: services.into_iter().cloned().collect(),
         clients: kinds,
+        running: running.keys().copied().collect(),
         memory,
         events: result.events,
         assumptions: result.assumptions,

@@ -1,29 +1,30 @@
 //! Gives the rows of a table their minutes a year, puts the largest first, and weighs the guesses that could
 //! change the estimate.
 
-use super::estimate::{Causes, Effort, Estimate, Tally};
+use super::estimate::{Causes, Effort, Tally, lend_to_new_parts};
 use super::judge::{Doubt, Judge, Judged};
 use super::rows::Fold;
-use crate::studies::comparison::MATERIAL_DIVISOR;
-use crate::studies::results::availability::{Availability, Prospect, Risk};
+use crate::studies::results::availability::{Availability, Prospect, Risk, differ_materially};
 use crate::studies::results::survival::{Case, Failure};
 use crate::studies::runner::TrialError;
 use crate::studies::weighing::weigh;
 use std::slice::from_ref;
 use winstorm_base::figures::{abbreviate_list, two_digits};
 use winstorm_base::{SortedMap, unique_in_order};
-use winstorm_scenario::{Assumption, Reliability};
+use winstorm_scenario::{Edit, InvalidEdit, Reliability};
 
 /// The number of guesses for which the estimate is repeated.
 const GUESSES_MAX: usize = 4;
 /// The share of the estimate that a row must have for its guesses to be weighed, unless it is a single failure.
 const PAIR_SHARE_MIN: f64 = 0.05;
+/// The number of failovers a year with lost data from which the estimate mentions them.
+const LOSSES_PER_YEAR_MIN: f64 = 0.01;
 
 /// Orders `folds` within their sections, and the cases of each, by their minutes. Returns the estimate of each
 /// kind of client with its risks, the worst kind first.
 pub(super) fn rank(
     folds: &mut [Fold],
-    kinds: Vec<(Availability, Causes)>,
+    kinds: &[(Availability, Causes)],
     failures: &[Failure],
 ) -> Vec<Availability> {
     // The clients that fare worst count. A row without a rate may be a large risk, so it precedes harmless ones.
@@ -42,9 +43,17 @@ pub(super) fn rank(
         one.section.cmp(&other.section).then(minutes(&other.cases).total_cmp(&minutes(&one.cases)))
     });
 
+    let is_patching = |case| matches!(case, Case::Alone { first } if failures[first].is_patching);
+    let first_patching = folds.iter().position(|fold| is_patching(fold.cases[0].case));
+    let mut patching = Vec::from_iter(folds.iter().flat_map(|fold| &fold.cases).cloned());
+    patching.retain(|judged| is_patching(judged.case));
+
     let mut all = Vec::new();
-    for (mut availability, mut causes) in kinds {
-        let mut risks = Vec::new();
+    for (mut availability, mut causes) in kinds.iter().cloned() {
+        // The nodes are patched in turn, so that is one risk with one remedy.
+        let of_patching = risk_of(&patching, &availability, &causes, failures);
+        let mut risks =
+            Vec::from_iter(of_patching.map(|risk| Risk { row: first_patching, ..risk }));
         for (row, fold) in folds.iter_mut().enumerate() {
             let Some(mut risk) = risk_of(&fold.cases, &availability, &causes, failures) else {
                 continue;
@@ -54,7 +63,7 @@ pub(super) fn rank(
             {
                 fold.risk = Some(risk.clone());
             }
-            risks.push(risk);
+            risks.extend((!is_patching(fold.cases[0].case)).then_some(risk));
             for cause in fold.cases.iter().filter_map(|judged| cause_of(judged.case)) {
                 causes.remove(&cause);
             }
@@ -124,38 +133,121 @@ fn sum(mut parts: Vec<(String, Tally)>, kind: &Availability) -> Risk {
     }
 }
 
-/// Estimates the scenario of `judge`, which has a remedy, for each kind of client in `availability`.
-pub(super) fn prospects(
-    judge: &Judge<'_>,
-    availability: &[Availability],
-    reliability: &Reliability,
-) -> Result<Vec<Prospect>, TrialError> {
-    let estimate = judge.estimate(&[], reliability, Effort::BRIEF)?;
-    let failures = Vec::from_iter(judge.bench.failures.iter().map(|failure| failure.label.clone()));
-    let mut all = Vec::new();
-    for now in availability {
-        let mut kinds = estimate.kinds.iter();
-        let (then, causes) =
-            kinds.find(|(then, _)| then.clients == now.clients).expect("the same columns");
-        // A remedy can add parts, so only the titles of the causes stay the same.
-        let tallies = by_title(causes, &failures);
-        let remaining = |risk: &Risk| {
-            tallies.contains_key(&risk.causes[0]).then(|| {
-                risk.causes
-                    .iter()
-                    .filter_map(|title| tallies.get(title))
-                    .map(|own| own.minutes_per_year)
-                    .sum()
-            })
-        };
-        all.push(Prospect {
-            clients: now.clients.clone(),
-            minutes_per_year: then.minutes_per_year,
-            bound_minutes_per_year: then.bound_minutes_per_year,
-            risks: now.risks.iter().map(remaining).collect(),
-        });
+/// The estimate of the scenario itself, with which those of remedies and guesses are compared.
+pub(super) struct Baseline<'a> {
+    pub judge: &'a Judge<'a>,
+    pub reliability: &'a Reliability,
+    /// The estimate with its risks, as the table has it.
+    pub availability: Vec<Availability>,
+    /// The causes of each kind of client, in any order.
+    pub kinds: Vec<(Availability, Causes)>,
+}
+
+impl Baseline<'_> {
+    /// Estimates the scenario of `judge` with the further `edits`, for each kind of client.
+    pub(super) fn prospects(
+        &self,
+        judge: &Judge<'_>,
+        edits: &[Edit],
+    ) -> Result<Vec<Prospect>, TrialError> {
+        let reliability = lend_to_new_parts(self.reliability, &self.judge.bench, &judge.bench);
+        let estimate = judge.estimate(edits, &reliability, Effort::BRIEF)?;
+        let old_failures = self.judge.bench.labels();
+        let mut all = Vec::new();
+        for now in &self.availability {
+            let is_same = |(other, _): &&(Availability, Causes)| {
+                (&other.clients, other.kind) == (&now.clients, now.kind)
+            };
+            let (_, old) =
+                self.kinds.iter().find(is_same).expect("the availability was made from these");
+            let missing = || InvalidEdit(format!("`{}` then has no clients", now.clients));
+            let (then, new) = estimate.kinds.iter().find(is_same).ok_or_else(missing)?;
+
+            // A remedy can add parts, so only the titles of the causes stay the same. This estimate has had
+            // fewer runs, and what it has not come to is no gain.
+            let mut tallies = by_title(new, &estimate.failures);
+            let mut minutes_per_year = then.minutes_per_year;
+            for (title, tally) in by_title(old, &old_failures) {
+                tallies.entry(title).or_insert_with(|| {
+                    minutes_per_year += tally.minutes_per_year;
+                    tally
+                });
+            }
+            let remaining =
+                |risk: &Risk| risk.causes.iter().map(|title| tallies[title].minutes_per_year).sum();
+            all.push(Prospect {
+                clients: now.clients.clone(),
+                minutes_per_year,
+                bound_minutes_per_year: then.bound_minutes_per_year,
+                apart_minutes_per_year: then.apart_minutes_per_year,
+                risks: now.risks.iter().map(remaining).collect(),
+            });
+        }
+        Ok(all)
     }
-    Ok(all)
+
+    /// Repeats the estimate with each guess that changes a row which matters to it. Returns a sentence for each
+    /// guess that changes the estimate materially, and for those that were not tried.
+    pub(super) fn weigh_guesses(&self, folds: &[Fold]) -> Result<Vec<String>, TrialError> {
+        let mut doubts = Vec::new();
+        for fold in folds {
+            let Some(risk) = &fold.risk else { continue };
+            let is_single = fold.cases[0].case.second().is_none();
+            if is_single
+                || risk.minutes_per_year >= PAIR_SHARE_MIN * self.availability[0].minutes_per_year
+            {
+                doubts.extend(fold.cases.iter().flat_map(|judged| judged.doubts.clone()));
+            }
+        }
+        // A guess that changes a verdict can turn seconds into hours.
+        doubts.sort_by_key(|doubt| !doubt.changes_verdict);
+        let doubts = unique_in_order(doubts.into_iter().map(Doubt::into_assumption));
+        let (tried, untried) = doubts.split_at(doubts.len().min(GUESSES_MAX));
+        let runner = self.judge.context.runner;
+        let weighing = weigh(tried, runner, |other| self.prospects(self.judge, &other.edits))?;
+
+        let mut sentences = Vec::new();
+        for weighed in &weighing.tried {
+            let differs = |(now, then): &(&Availability, &Prospect)| {
+                differ_materially(now.minutes_per_year, then.minutes_per_year)
+            };
+            if let Some((_, then)) = self.availability.iter().zip(&weighed.outcome).find(differs) {
+                let minutes = two_digits(then.minutes_per_year);
+                sentences.push(
+                    weighed.caveat(&format!("The estimate for {} is {minutes} min", then.clients))
+                        + ".",
+                );
+            }
+        }
+        let left_out = weighing.left_out.iter().map(|left_out| left_out.assumption).chain(untried);
+        let subjects =
+            abbreviate_list(unique_in_order(left_out.map(|assumption| &assumption.subject)));
+        if !subjects.is_empty() {
+            sentences.push(format!(
+                "These guesses change some rows, but were not tried on the estimate: {subjects}."
+            ));
+        }
+        Ok(sentences)
+    }
+}
+
+/// Returns a sentence about the failovers that the estimate counts on although they lose data, unless they are
+/// very rare.
+pub(super) fn about_lost_data(folds: &[Fold]) -> Option<String> {
+    let (mut per_year, mut rows) = (0.0, Vec::new());
+    for (row, fold) in (1..).zip(folds) {
+        let loses_data = fold.cases[0].worst.outcome.lost_data_ns.is_some_and(|nanos| nanos > 0);
+        if let Some(risk) =
+            fold.risk.as_ref().filter(|risk| loses_data && risk.outages_per_year > 0.0)
+        {
+            per_year += risk.outages_per_year;
+            rows.push(format!("row {row}"));
+        }
+    }
+    let (often, rows) = (two_digits(per_year), abbreviate_list(rows));
+    (per_year >= LOSSES_PER_YEAR_MIN).then(|| {
+        format!("Up to {often} outages a year end only by a failover that loses data ({rows}).")
+    })
 }
 
 fn by_title(causes: &Causes, failures: &[Failure]) -> SortedMap<String, Tally> {
@@ -164,53 +256,4 @@ fn by_title(causes: &Causes, failures: &[Failure]) -> SortedMap<String, Tally> {
         *tallies.entry(title_of(cause, failures)).or_default() += tally;
     }
     tallies
-}
-
-/// Repeats the estimate with each guess that changes a row which matters to it. Returns a sentence for each
-/// guess that changes the estimate materially, and for those that were not tried.
-pub(super) fn weigh_guesses(
-    judge: &Judge<'_>,
-    folds: &[Fold],
-    availability: &[Availability],
-    reliability: &Reliability,
-) -> Result<Vec<String>, TrialError> {
-    let mut doubts = Vec::new();
-    for fold in folds {
-        let Some(risk) = &fold.risk else { continue };
-        let is_single = fold.cases[0].case.second().is_none();
-        if is_single || risk.minutes_per_year >= PAIR_SHARE_MIN * availability[0].minutes_per_year {
-            doubts.extend(fold.cases.iter().flat_map(|judged| judged.doubts.clone()));
-        }
-    }
-    // A guess that changes a verdict can turn seconds into hours.
-    doubts.sort_by_key(|doubt| !doubt.changes_verdict);
-    let doubts = unique_in_order(doubts.into_iter().map(Doubt::into_assumption));
-    let (tried, untried): (&[Assumption], _) = doubts.split_at(doubts.len().min(GUESSES_MAX));
-    let weighing = weigh(tried, judge.context.runner, |other| {
-        judge.estimate(&other.edits, reliability, Effort::BRIEF)
-    })?;
-
-    let mut sentences = Vec::new();
-    for weighed in &weighing.tried {
-        let Estimate { kinds, .. } = &weighed.outcome;
-        let changed = availability.iter().find_map(|own| {
-            let (other, _) = kinds.iter().find(|(other, _)| other.clients == own.clients)?;
-            let [less, more] =
-                [f64::min, f64::max].map(|pick| pick(own.minutes_per_year, other.minutes_per_year));
-            (more - less > less / MATERIAL_DIVISOR as f64).then_some(other)
-        });
-        if let Some(other) = changed {
-            let result =
-                format!("{} min a year for {}", two_digits(other.minutes_per_year), other.clients);
-            sentences.push(weighed.caveat(&result) + ".");
-        }
-    }
-    let left_out = weighing.left_out.iter().map(|left_out| left_out.assumption).chain(untried);
-    let subjects = abbreviate_list(unique_in_order(left_out.map(|assumption| &assumption.subject)));
-    if !subjects.is_empty() {
-        sentences.push(format!(
-            "These guesses change some rows, but were not tried on the estimate: {subjects}."
-        ));
-    }
-    Ok(sentences)
 }

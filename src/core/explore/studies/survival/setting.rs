@@ -20,6 +20,8 @@ use winstorm_scenario::{FindRecoveries, Plan, Remember, Resilience, UnavailableS
 const WATCH_MIN: SimDuration = SimDuration::from_mins(30);
 /// The longest time for which a run waits for a reaction, or for clients, whatever the timeouts are.
 const WAIT_MAX: SimDuration = SimDuration::from_hours(6);
+/// The longest wait for a retry, a failback or the end of a threshold's period, whatever the settings are.
+pub(super) const TIMER_MAX: SimDuration = SimDuration::from_hours(24);
 /// The longest time that a service may take for its first start, and a client for its first answer.
 pub(super) const START_MAX: SimDuration = SimDuration::from_mins(30);
 /// The shortest stage, and the time for which a service must have been back before a run ends.
@@ -43,8 +45,7 @@ pub(super) struct Setting {
     pub cache_time: SimDuration,
     /// The longest time that a host takes to boot.
     pub boot_time: SimDuration,
-    /// Whether the runs are for an estimate, which needs the [`Memory`](winstorm_scenario::Memory) of the
-    /// protocols, and no reasons.
+    /// Whether the runs are for an estimate, which needs no reasons.
     pub is_for_estimate: bool,
     /// The time for which lookups and other services are watched after the first failure, if they are.
     pub watch: Option<SimDuration>,

@@ -6,6 +6,7 @@ use crate::host::current::{group_online, is_quarantined, member_service, stored_
 use crate::host::site::ClusterSite;
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
 use crate::machines::availability::ReplicaState;
+use crate::machines::config::Failback;
 use crate::machines::io::ResourceState;
 use crate::machines::membership::QUARANTINE_PERIOD;
 use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId, Weights};
@@ -82,6 +83,14 @@ impl Reader<'_> {
             let Some(member) = member else { continue };
             if !is_online && member.is_wanted(id) {
                 self.memory.defects += 1;
+            }
+            let mut preferred = group.preferred_owners.iter().copied();
+            let home = preferred.find(|&node| member.members().contains(node));
+            if matches!(group.failback, Failback::Window { .. })
+                && home.is_some()
+                && home != self.site.owner(id)
+            {
+                self.retry_in(SimDuration::from_days(1));
             }
             if member.has_failed_over(id, self.now) {
                 self.memory.forgets_in = self.memory.forgets_in.max(group.failover_period);

@@ -45,9 +45,7 @@ pub(super) fn recoveries(
             by_cluster.push(Situation { plan, cluster, site, world, down }.procedures());
         }
     }
-    if by_cluster.iter().any(Vec::is_empty) {
-        return Vec::new();
-    }
+    by_cluster.retain(|procedures| !procedures.is_empty());
 
     // Clusters recover independently, so attempt `n` combines the `n`th procedure of each.
     let attempts = by_cluster.iter().map(Vec::len).max().unwrap_or(0);
@@ -123,7 +121,7 @@ impl Situation<'_> {
     }
 
     /// Returns the procedure that brings the groups to `node`. A group that may not run there goes to the
-    /// first of the `usable` nodes on which it may. Returns `None` if there is no such node.
+    /// first of the `usable` nodes on which it may. Returns `None` if no group has such a node.
     fn procedure_on(&self, node: NodeId, usable: &[NodeId]) -> Option<Procedure> {
         let mut script = Script::default();
         let is_forced = !self.is_member(node);
@@ -133,11 +131,13 @@ impl Situation<'_> {
         }
 
         let mut to_start = Vec::new();
+        let mut helps = false;
         for &group in &self.down {
             let may_run = |&other: &NodeId| {
                 self.resources(group).all(|(_, resource)| resource.listed_owners().contains(other))
             };
-            let target = [node].iter().chain(usable).copied().find(may_run)?;
+            let Some(target) = [node].iter().chain(usable).copied().find(may_run) else { continue };
+            helps = true;
             let name = &self.cluster.config.groups[usize::from(group.0)].name;
             let name = reference(self.plan, self.cluster, group_key(name));
             let keys = format!(
@@ -167,7 +167,7 @@ impl Situation<'_> {
         for name in to_start {
             script.act("bring the group online", format!("online_group = {name}"));
         }
-        Some(script.procedure)
+        helps.then_some(script.procedure)
     }
 
     /// Adds the steps that make `node` form a cluster by itself.

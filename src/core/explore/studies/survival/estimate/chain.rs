@@ -71,6 +71,7 @@ impl<'a> Chain<'a> {
             .map(jobs, |&(from, event)| simulator.apply(&self.states[from].moment, event))?;
         let mut found = Vec::new();
         for (&(from, event), end) in jobs.iter().zip(ends) {
+            self.work += end.as_ref().map_or(0, |(_, passage)| passage.work);
             let transition = end.map(|(end, passage)| Transition {
                 to: self.enter(end, Some((from, event)), &mut found),
                 passage,
@@ -87,7 +88,6 @@ impl<'a> Chain<'a> {
 
     /// Returns the state of `moment`. If that is new, it is added to `found`.
     fn enter(&mut self, moment: Moment, origin: Origin, found: &mut Vec<(usize, Origin)>) -> usize {
-        self.work += moment.work - origin.map_or(0, |(from, _)| self.states[from].moment.work);
         let index = *self.index.entry(moment.key.clone()).or_insert(self.states.len());
         if index == self.states.len() {
             let steady = moment.key.statuses.iter().map(|&status| Steady {
@@ -119,11 +119,12 @@ impl<'a> Chain<'a> {
             for ((index, origin), rest) in std::mem::take(&mut found).into_iter().zip(rests) {
                 match rest {
                     Rest::Stable { end, passage, recurs } => {
-                        self.work += end.work - self.states[index].moment.work;
+                        self.work += passage.work;
                         self.states[index].moment = end;
                         self.enter_rest(index, origin, &passage, &recurs);
                     }
                     Rest::Changes { end, passage, after } => {
+                        self.work += passage.work;
                         let to = self.enter(end, Some((index, Event::Timer)), &mut found);
                         self.states[index].timer = Some(after);
                         self.states[index]

@@ -1,30 +1,29 @@
 //! Simulates the events that lead from one state of the chain to the next.
 
 use crate::run::snapshots::Snapshots;
-use crate::studies::results::survival::Survival;
 use crate::studies::runner::{TrialError, TrialRunner};
 use crate::studies::survival::bench::{Bench, Leg, Wait};
 use crate::studies::survival::exposure::{Absences, Client, Exposure, Status, clients};
 use crate::studies::survival::failures::{length_of, step_edits};
 use crate::studies::survival::observation::Observation;
-use crate::studies::survival::setting::{STAGE_MIN, Setting};
+use crate::studies::survival::setting::{STAGE_MIN, Setting, TIMER_MAX};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, hash_bytes, sorted_by_key};
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::{Edit, Memory, Plan, Procedure, YEAR};
+use winstorm_sim::HostId;
 
 /// The shortest rest. It suffices to see whether a client has one outage after another.
 const REST_MIN: SimDuration = SimDuration::from_mins(4);
 /// The length of a rest that measures such outages, in lives of a cached name and at least.
 const SLOW_REST_LIVES: u64 = 12;
 const SLOW_REST_MIN: SimDuration = SimDuration::from_hours(1);
-/// The longest wait for a retry or for the end of a threshold's period, whatever the settings are.
-const TIMER_MAX: SimDuration = SimDuration::from_hours(24);
 /// The time within which an event occurs. It is the period of the slowest health check.
 const PHASE_MAX: SimDuration = SimDuration::from_mins(1);
 
-/// The number of runs for a single failure whose outage may depend on a race with a cache.
-const SAMPLES: u32 = 4;
+/// The number of runs for a failover in which programs race with the update of a name. It is prime to 60, so
+/// that the runs are evenly spaced within any period that divides [`PHASE_MAX`].
+const SAMPLES: u64 = 11;
 
 /// Something that changes a state.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -42,7 +41,7 @@ pub(super) enum Event {
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Key {
     /// The failures that have not been repaired, ascending.
-    failed: Vec<usize>,
+    pub failed: Vec<usize>,
     memory: u64,
     pub statuses: Vec<Status>,
 }
@@ -58,8 +57,10 @@ pub(super) struct Moment {
     pub snapshot: Arc<Snapshots>,
     /// What an operator could do about the services that are down.
     procedures: Vec<Procedure>,
+    /// The node that serves each service.
+    servers: Vec<Option<HostId>>,
     /// The number of simulation events since the time zero.
-    pub work: u64,
+    work: u64,
 }
 
 /// The faults and steps of a run, in order.
@@ -78,6 +79,10 @@ pub(super) struct Passage {
     pub length: SimDuration,
     /// What each client has suffered.
     pub exposures: Vec<Exposure>,
+    /// If these are the means of several runs, the most by which the mean of an outage may be off.
+    pub error: SimDuration,
+    /// The number of simulation events in the runs.
+    pub work: u64,
 }
 
 /// What happens if a state is left alone.
@@ -157,7 +162,7 @@ impl<'a> Simulator<'a> {
         let at = self.bench.setting.fails_at;
         let run =
             self.run_until(&Script::default(), at + STAGE_MIN, &self.bench.healthy.snapshot)?;
-        Ok(self.conclude(Script::default(), at, run).0)
+        Ok(self.conclude(Script::default(), at, 0, run).0)
     }
 
     /// Lets `event` occur after the moment `from`, and runs until all has settled. Returns `None` if the event
@@ -167,36 +172,35 @@ impl<'a> Simulator<'a> {
         from: &Moment,
         event: Event,
     ) -> Result<Option<(Moment, Passage)>, TrialError> {
-        let Some((end, mut passage)) = self.sample(from, event, 0)? else { return Ok(None) };
+        let Some((end, mut mean)) = self.sample(from, event, 0)? else { return Ok(None) };
         // A program that looks its server up a moment too early keeps the old address for a whole TTL.
-        let is_race = |((client, exposure), status): ((&Client, &Exposure), &Status)| {
-            client.program.is_some() && exposure.outages > 0 && *status == Status::Served
-        };
-        let mut clients = self.clients.iter().zip(&passage.exposures).zip(&end.key.statuses);
+        let has_moved = end.servers != from.servers && !end.key.statuses.contains(&Status::Out);
         if !from.key.failed.is_empty()
-            || self.bench.setting.cache_time.is_zero()
-            || !clients.any(is_race)
+            || !has_moved
+            || !self.clients.iter().any(|own| own.follows_name)
         {
-            return Ok(Some((end, passage)));
+            return Ok(Some((end, mean)));
         }
 
-        let mut count = 1;
+        let mut passages = vec![mean.clone()];
         for number in 1..SAMPLES {
-            let (other, next) =
-                self.sample(from, event, number)?.expect("only an operator can be of no use");
-            if other.key == end.key {
-                count += 1;
-                passage.length += next.length;
-                for (sum, exposure) in passage.exposures.iter_mut().zip(next.exposures) {
-                    (sum.out, sum.apart) = (sum.out + exposure.out, sum.apart + exposure.apart);
-                }
-            }
+            let (other, passage) = self.sample(from, event, number)?.expect("this is a failure");
+            mean.work += passage.work;
+            passages.extend((other.key == end.key).then_some(passage));
         }
-        passage.length = passage.length / count;
-        for sum in &mut passage.exposures {
-            (sum.out, sum.apart) = (sum.out / count, sum.apart / count);
+        let count = passages.len() as u64;
+        let average = |value: &dyn Fn(&Passage) -> SimDuration| {
+            SimDuration(passages.iter().map(|passage| value(passage).nanos()).sum::<u64>() / count)
+        };
+        mean.length = average(&|passage| passage.length);
+        for (client, exposure) in mean.exposures.iter_mut().enumerate() {
+            exposure.out = average(&|passage| passage.exposures[client].out);
+            exposure.apart = average(&|passage| passage.exposures[client].apart);
+            let outages =
+                sorted_by_key(passages.iter().map(|own| own.exposures[client].out), |&out| out);
+            mean.error = mean.error.max((outages[outages.len() - 1] - outages[0]) / count);
         }
-        Ok(Some((end, passage)))
+        Ok(Some((end, mean)))
     }
 
     /// Like [`Simulator::apply`], with one run. Each `number` gives the event another time.
@@ -204,11 +208,14 @@ impl<'a> Simulator<'a> {
         &self,
         from: &Moment,
         event: Event,
-        number: u32,
+        number: u64,
     ) -> Result<Option<(Moment, Passage)>, TrialError> {
         // Events at whole minutes would always meet the heartbeats and the requests in the same phase.
-        let path = format!("{} {} {event:?} {number}", self.bench.plan.seed, from.at.nanos());
-        let at = from.at + SimDuration(hash_bytes(path.as_bytes()) % PHASE_MAX.nanos());
+        let draw = hash_bytes(
+            format!("{} {} {event:?}", self.bench.plan.seed, from.at.nanos()).as_bytes(),
+        );
+        let period = PHASE_MAX.nanos();
+        let at = from.at + SimDuration((draw % period + period / SAMPLES * number) % period);
         let mut script = from.script.clone();
         let takes = match event {
             Event::Failure(index) => {
@@ -229,30 +236,38 @@ impl<'a> Simulator<'a> {
             Event::Timer => unreachable!("a timer expires during a rest"),
         };
         let run = self.settle(&script, at, at + takes, &from.snapshot)?;
-        Ok(Some(self.conclude(script, at, run)))
+        Ok(Some(self.conclude(script, at, from.work, run)))
     }
 
-    /// Follows the first procedure that brings all services back.
+    /// Follows the first of the procedures that bring the most services back.
     fn call_operator(
         &self,
         from: &Moment,
         at: SimTime,
     ) -> Result<Option<(Moment, Passage)>, TrialError> {
+        let down =
+            |moment: &Moment| moment.servers.iter().filter(|server| server.is_none()).count();
+        let (mut best, mut fewest) = (None, down(from));
         for Procedure { steps, .. } in &from.procedures {
+            if fewest == 0 {
+                break;
+            }
             let mut script = from.script.clone();
             script.0.extend(step_edits(steps, at).into_iter().map(Entry::Step));
             let run = self.settle(&script, at, at + length_of(steps), &from.snapshot)?;
-            if run.0.outcome.verdict != Survival::StaysDown {
-                return Ok(Some(self.conclude(script, at, run)));
+            let (end, passage) = self.conclude(script, at, from.work, run);
+            if down(&end) < fewest {
+                fewest = down(&end);
+                best = Some((end, passage));
             }
         }
-        Ok(None)
+        Ok(best)
     }
 
     /// Leaves a new state alone, for two purposes. Slow timers may yet change it. And if they do not, the next
     /// event should meet it as it would after hours or months, rather than minutes.
     ///
-    /// If a client is slow again and again, here or in another state, the rest also measures its share of the time.
+    /// If a client is slow again and again, here or in another state, the rest measures for how long.
     pub(super) fn rest(&self, from: &Moment, is_slow_elsewhere: bool) -> Result<Rest, TrialError> {
         if !is_slow_elsewhere {
             let rest = self.rest_for(from, REST_MIN)?;
@@ -283,7 +298,7 @@ impl<'a> Simulator<'a> {
                 run = self.settle(&script, from.at, until, &run.1)?;
             }
             let recent = self.absences(&run.0).since(from.at + until.since(from.at) / 2);
-            let (end, passage) = self.conclude(script.clone(), from.at, run);
+            let (end, passage) = self.conclude(script.clone(), from.at, from.work, run);
             if end.key != from.key {
                 let after = (began + until.since(began) / 2).since(from.at);
                 return Ok(Rest::Changes { end, passage, after });
@@ -305,7 +320,8 @@ impl<'a> Simulator<'a> {
         // With several failed parts, a repair mostly comes before the retry, and the states are many.
         let timer = match from.key.failed.len() {
             0 => retries_in.max(forgets_in),
-            1 => retries_in,
+            // A repair then comes halfway between two retries, as it does on average.
+            1 => (retries_in * 3 / 2).saturating_sub(half_life + setting.patience).max(retries_in),
             _ => SimDuration::ZERO,
         };
         let mut wait =
@@ -358,16 +374,20 @@ impl<'a> Simulator<'a> {
         }
     }
 
-    /// Returns the moment at the end of a run, and the passage to it from the time `since`.
+    /// Returns the moment at the end of a run, and the passage to it from the time `since`, by which the run had
+    /// done `work`.
     fn conclude(
         &self,
         script: Script,
         since: SimTime,
+        work: u64,
         (seen, snapshot): (Observation, Snapshots),
     ) -> (Moment, Passage) {
         let passage = Passage {
             length: seen.ended.since(since),
             exposures: self.absences(&seen).since(since),
+            error: SimDuration::ZERO,
+            work: seen.events - work,
         };
         let moment = Moment {
             key: self.key(&script, &seen),
@@ -376,6 +396,7 @@ impl<'a> Simulator<'a> {
             script,
             snapshot: Arc::new(snapshot),
             procedures: seen.procedures,
+            servers: seen.services.iter().map(|service| service.served_by).collect(),
             work: seen.events,
         };
         (moment, passage)

@@ -30,16 +30,18 @@ mod rates;
 mod solution;
 
 pub use history::{Downtime, predict_outages};
+pub(super) use rates::lend_to_new_parts;
 pub(super) use solution::{Causes, Tally};
 
 use super::setting::Setting;
-use crate::studies::results::availability::{Availability, Basis, Sensitivity};
+use crate::studies::results::availability::{Availability, Basis, NOTABLE_SHARE, Sensitivity};
+use crate::studies::results::survival::Failure;
 use crate::studies::runner::{TrialError, TrialRunner};
 use chain::Chain;
 use events::{Event, Simulator};
 use rates::Rates;
 use solution::{MINUTES_PER_YEAR, Minutes, Solution, has_clients_out};
-use winstorm_base::figures::{abbreviate_list, duration};
+use winstorm_base::figures::{abbreviate_list, duration, two_digits};
 use winstorm_base::{SimDuration, SortedMap};
 use winstorm_scenario::{Edit, Plan, Reliability};
 
@@ -66,13 +68,15 @@ impl Effort {
         Effort { tolerance: 0.01, work_max: 100_000_000, states_max: 2_000 };
     /// The effort for each remedy and guess.
     pub(super) const BRIEF: Effort =
-        Effort { tolerance: 0.05, work_max: 25_000_000, states_max: 1_000 };
+        Effort { tolerance: 0.05, work_max: 50_000_000, states_max: 1_000 };
 }
 
 /// The estimate for one variation of a scenario.
 pub(super) struct Estimate {
     /// The figures of each kind of client, still without their risks, and the causes of its outages.
     pub kinds: Vec<(Availability, Causes)>,
+    /// The failures to which the causes refer.
+    pub failures: Vec<Failure>,
     pub basis: Basis,
 }
 
@@ -112,7 +116,11 @@ pub(super) fn estimate(
         states: chain.states.len() as u64,
         transitions: chain.transition_count() as u64,
     };
-    Ok(Estimate { kinds: figures(&chain, &solution, &rates), basis })
+    Ok(Estimate {
+        kinds: figures(&chain, &solution, &rates),
+        failures: chain.simulator.bench.labels(),
+        basis,
+    })
 }
 
 /// Returns the repairs and the operator's actions that have not been simulated. No state may lack them.
@@ -158,17 +166,22 @@ fn likeliest_failures(chain: &Chain<'_>, rates: &Rates, effort: Effort) -> Vec<(
     gaps.iter().map(|gap| (gap.state, Event::Failure(gap.failure))).collect()
 }
 
-/// Returns the client that fares worst and its minutes, for each column that has clients.
+/// Returns the client that is out longest and its minutes, for each column that has clients.
 fn worst_clients(chain: &Chain<'_>, solution: &Solution<'_>) -> SortedMap<usize, (usize, Minutes)> {
+    worst_by(|minutes| minutes.out, chain, solution)
+}
+
+fn worst_by(
+    figure: fn(&Minutes) -> f64,
+    chain: &Chain<'_>,
+    solution: &Solution<'_>,
+) -> SortedMap<usize, (usize, Minutes)> {
     let mut worst = SortedMap::<usize, (usize, Minutes)>::new();
     for (index, client) in chain.simulator.clients.iter().enumerate() {
         let own = solution.minutes(index);
-        let (known, minutes) = worst.entry(client.column).or_insert((index, own));
-        let apart = minutes.apart.max(own.apart);
-        if own.out > minutes.out {
-            (*known, *minutes) = (index, own);
+        if worst.get(&client.column).is_none_or(|(_, known)| figure(&own) > figure(known)) {
+            worst.insert(client.column, (index, own));
         }
-        minutes.apart = apart;
     }
     worst
 }
@@ -179,7 +192,8 @@ fn figures(
     solution: &Solution<'_>,
     rates: &Rates,
 ) -> Vec<(Availability, Causes)> {
-    let Simulator { bench, clients, .. } = &chain.simulator;
+    let bench = &chain.simulator.bench;
+    let most_apart = worst_by(|minutes| minutes.apart, chain, solution);
     let bound = solution.gaps().iter().fold(0.0, |sum, gap| sum + gap.minutes_per_year);
     let mut kinds = Vec::new();
     for (column, (client, minutes)) in worst_clients(chain, solution) {
@@ -191,6 +205,7 @@ fn figures(
                 patching_minutes_per_year += tally.minutes_per_year;
             }
         }
+        let (apart, Minutes { apart: apart_minutes_per_year, .. }) = most_apart[&column];
         let nines = (minutes.out > 0.0).then(|| (MINUTES_PER_YEAR / minutes.out).log10());
         let availability = Availability {
             clients: bench.setting.columns[column].name.clone(),
@@ -201,7 +216,10 @@ fn figures(
             outages_per_year,
             failover_minutes_per_year: minutes.failovers,
             patching_minutes_per_year,
-            apart_minutes_per_year: clients[client].program.map(|_| minutes.apart),
+            apart_minutes_per_year,
+            apart_cause: solution
+                .main_cause_of_apart(apart)
+                .map(|own| bench.failures[own].label.title.clone()),
             risks: Vec::new(),
             sensitivities: Vec::new(),
         };
@@ -249,6 +267,23 @@ fn caveats(
                 time(reaction)
             ));
         }
+    }
+
+    if let Some(operator) =
+        rates.operator.filter(|&time| time < chain.simulator.bench.setting.reaction_time)
+    {
+        sentences.push(format!(
+            "The operator acts after {}, but the cluster may take longer to react. The estimate is then too low.",
+            time(operator)
+        ));
+    }
+    let worst = worst_clients(chain, solution).into_values().map(|(_, minutes)| minutes.out);
+    if solution.sampling_error() > NOTABLE_SHARE * worst.fold(0.0, f64::max) {
+        sentences.push(format!(
+            "Luck decides whether a program looks its server up before or after a failover. The mean of that \
+             may be off by {} min a year.",
+            two_digits(solution.sampling_error())
+        ));
     }
 
     let mut disordered = chain.states.iter().filter(|state| solution.is_left_in_disorder(state));

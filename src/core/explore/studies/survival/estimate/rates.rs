@@ -2,6 +2,7 @@
 
 use crate::studies::parts::{Part, domain};
 use crate::studies::results::availability::AppliedRate;
+use crate::studies::survival::bench::Bench;
 use crate::studies::survival::failures::PlannedFailure;
 use winstorm_base::SimDuration;
 use winstorm_language::document::quoted_key;
@@ -127,6 +128,27 @@ impl Rates {
         }
         all
     }
+}
+
+/// Returns `reliability` with rates for the parts that only the bench `changed` has. Unless their kind has a rate,
+/// they get that of the first named part of their kind, so that a remedy cannot gain by parts that never fail.
+pub(in crate::studies::survival) fn lend_to_new_parts(
+    reliability: &Reliability,
+    original: &Bench,
+    changed: &Bench,
+) -> Reliability {
+    let mut lent = reliability.clone();
+    for failure in &changed.failures {
+        let is_new = original.failures.iter().all(|old| old.label.title != failure.label.title);
+        let Some(kind) = kind_of(failure, &changed.plan).filter(|_| is_new) else { continue };
+        let like =
+            original.failures.iter().filter(|old| kind_of(old, &original.plan) == Some(kind));
+        let mut named = like.filter_map(|old| *reliability.parts.get(&old.label.title)?);
+        if !reliability.kinds.contains_key(kind) {
+            lent.parts.insert(failure.label.title.clone(), named.next());
+        }
+    }
+    lent
 }
 
 fn part_key(title: &str) -> String {

@@ -5,12 +5,15 @@ use super::events::Event;
 use super::markov::Generator;
 use super::rates::{Rates, per_year};
 use crate::studies::survival::exposure::Status;
-use winstorm_base::{SimDuration, SortedMap};
+use winstorm_base::{SimDuration, SortedMap, SortedSet};
 use winstorm_scenario::YEAR;
 
 /// The rate a year at which the chain begins anew. Without it, the chain could stay in some states for good,
 /// and a way into them that is taken once in a million years would decide the mean.
 const RESTARTS_PER_YEAR: f64 = 0.01;
+
+/// How much a failure for which another run stands in is worth simulating, relative to one without.
+const STAND_IN_WEIGHT: f64 = 0.02;
 
 pub(super) const MINUTES_PER_YEAR: f64 = (YEAR.secs() / 60) as f64;
 
@@ -19,7 +22,16 @@ pub(super) struct Solution<'a> {
     chain: &'a Chain<'a>,
     rates: &'a Rates,
     edges: Vec<Edge<'a>>,
-    pub shares: Vec<f64>,
+    shares: Vec<f64>,
+    /// For the states with the same failed parts and the same clients out, the first run of each failure.
+    stand_ins: SortedMap<Likeness<'a>, SortedMap<usize, &'a Transition>>,
+}
+
+/// The failed parts of a state, and the statuses of its clients.
+type Likeness<'a> = (&'a [usize], &'a [Status]);
+
+fn likeness(state: &State) -> Likeness<'_> {
+    (&state.moment.key.failed, &state.moment.key.statuses)
 }
 
 struct Edge<'a> {
@@ -66,7 +78,17 @@ impl std::ops::AddAssign for Tally {
 
 impl<'a> Solution<'a> {
     pub(super) fn new(chain: &'a Chain<'a>, rates: &'a Rates) -> Solution<'a> {
-        let mut solution = Solution { chain, rates, edges: Vec::new(), shares: Vec::new() };
+        let mut stand_ins = SortedMap::<_, SortedMap<_, _>>::new();
+        for state in &chain.states {
+            let known = stand_ins.entry(likeness(state)).or_default();
+            for (&event, transition) in &state.transitions {
+                if let (Event::Failure(failure), Some(transition)) = (event, transition) {
+                    known.entry(failure).or_insert(transition);
+                }
+            }
+        }
+        let mut solution =
+            Solution { chain, rates, edges: Vec::new(), shares: Vec::new(), stand_ins };
         for from in 0..chain.states.len() {
             solution.add_edges(from);
         }
@@ -80,24 +102,24 @@ impl<'a> Solution<'a> {
 
     fn add_edges(&mut self, from: usize) {
         let state = &self.chain.states[from];
-        let mut transitions = Vec::from_iter(&state.transitions);
-        // Until a failure has been simulated with these owners, it is taken to do what it does at the start.
-        if state.failed.is_empty() {
-            let is_missing = |event| {
-                matches!(event, Event::Failure(_)) && !state.transitions.contains_key(&event)
-            };
-            transitions.extend(
-                self.chain.states[0].transitions.iter().filter(|&(&event, _)| is_missing(event)),
-            );
+        let mut transitions = Vec::new();
+        for (&event, transition) in &state.transitions {
+            transitions.extend(transition.as_ref().map(|transition| (event, transition)));
         }
-        for (&event, transition) in transitions {
+        // Until a failure has been simulated in this state, it is taken to do what it does in a like one.
+        for (&failure, &transition) in &self.stand_ins[&likeness(state)] {
+            if !state.transitions.contains_key(&Event::Failure(failure)) {
+                transitions.push((Event::Failure(failure), transition));
+            }
+        }
+        for (event, transition) in transitions {
             let mean = match event {
                 Event::Failure(failure) => self.rates.mttf(failure),
                 Event::Repair(failure) => self.rates.mttr(failure),
                 Event::Operator => self.rates.operator,
                 Event::Timer => state.timer,
             };
-            if let Some((mean, transition)) = mean.zip(transition.as_ref()) {
+            if let Some(mean) = mean {
                 let run = Some((event, transition));
                 self.edges.push(Edge { from, to: transition.to, per_year: per_year(mean), run });
             }
@@ -120,7 +142,7 @@ impl<'a> Solution<'a> {
         state.failed.is_empty() && !is_mended && (has_defects || has_clients_out(state))
     }
 
-    /// Returns the failures that were not simulated, the one that could add most first.
+    /// Returns the failures that were not simulated, the one that is most worth a run first.
     pub(super) fn gaps(&self) -> Vec<Gap> {
         let failures = &self.chain.simulator.bench.failures;
         let intact =
@@ -149,7 +171,19 @@ impl<'a> Solution<'a> {
             }
         }
         gaps.sort_by(|one, other| other.minutes_per_year.total_cmp(&one.minutes_per_year));
-        gaps
+
+        // The first run of a failure among like states tells the most.
+        let mut planned = SortedSet::new();
+        let mut weighted = Vec::new();
+        for gap in gaps {
+            let like = likeness(&self.chain.states[gap.state]);
+            let is_first = !self.stand_ins[&like].contains_key(&gap.failure)
+                && planned.insert((like, gap.failure));
+            weighted
+                .push((gap.minutes_per_year * if is_first { 1.0 } else { STAND_IN_WEIGHT }, gap));
+        }
+        weighted.sort_by(|(one, _), (other, _)| other.total_cmp(one));
+        weighted.into_iter().map(|(_, gap)| gap).collect()
     }
 
     /// Returns the mean time, in years, until the last of the `failed` parts is repaired.
@@ -257,6 +291,31 @@ impl<'a> Solution<'a> {
         let states = &self.chain.states;
         let (out, apart) = states[edge.from].extra(event, transition, &states[edge.to], client);
         (out / 60.0, apart / 60.0)
+    }
+
+    /// Returns the failure after which `client` is apart for the most time, if it ever is.
+    pub(super) fn main_cause_of_apart(&self, client: usize) -> Option<usize> {
+        let mut shares = SortedMap::<usize, f64>::new();
+        for (state, share) in self.chain.states.iter().zip(&self.shares) {
+            if let Some(&last) = state.failed.last().filter(|_| state.steady[client].apart > 0.0) {
+                *shares.entry(last).or_default() += share;
+            }
+        }
+        shares
+            .into_iter()
+            .max_by(|(_, one), (_, other)| one.total_cmp(other))
+            .map(|(failure, _)| failure)
+    }
+
+    /// Returns the most minutes a year by which the means of several runs may be off.
+    pub(super) fn sampling_error(&self) -> f64 {
+        let mut minutes = 0.0;
+        for edge in &self.edges {
+            let error =
+                edge.run.map_or(SimDuration::ZERO, |(_, transition)| transition.passage.error);
+            minutes += self.shares[edge.from] * edge.per_year * error.as_secs_f64() / 60.0;
+        }
+        minutes
     }
 
     /// Returns the longest outage that `failure` begins and that ends by itself.
