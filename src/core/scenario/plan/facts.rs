@@ -87,7 +87,8 @@ pub enum AffectedPart {
     Carrier(Carrier),
 }
 
-/// Records the two sides of a partition, so that the map can draw the cut. A side that is a role has no parts.
+/// Records the two sides of a partition, so that the map can draw the cut. A side that is a role has no
+/// parts.
 pub struct PartitionSides(pub [Vec<AffectedPart>; 2]);
 
 /// Records that a fault takes out the site with this name as a whole.

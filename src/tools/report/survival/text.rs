@@ -385,7 +385,7 @@ pub(super) fn notes(table: &SurvivalTable, row: &SurvivalRow, limits: Limits) ->
         let shown =
             row.returns.iter().map(|own| own.outage).fold(outcome.longest_outage(), Outage::max);
         let reason = if shown <= Outage::None || mean.exceeds(shown) {
-            ", because the owners change over time"
+            ", with the other owners and votes that arise over time"
         } else {
             ""
         };

@@ -75,8 +75,8 @@ impl Table {
     }
 }
 
-/// A state of the voting rules in `docs/protocols/failover-clusters.md`. Each set has a bit for each node, and
-/// the bit after those for the witness.
+/// A state of the voting rules in `docs/protocols/failover-clusters.md`. Each set has a bit for each node,
+/// and the bit after those for the witness.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 struct Voting {
     up: u32,
@@ -228,7 +228,8 @@ fn clients_in_two_subnets_lose_a_ttl_in_every_failover_whoever_owns_the_group() 
     let table = Table::of(&here, QUICK);
     assert_eq!(table.0["availability"][0]["clients"], "tills");
     // The owner fails twice a year, and the program then keeps the old address for its TTL and one more
-    // connect call. A plain run shows 21 min 20 s, except in the few cases in which the failover wins the race.
+    // connect call. A plain run shows 21 min 20 s, except in the few cases in which the failover wins the
+    // race.
     assert_near(table.estimate("failover_minutes_per_year"), 2.0 * 21.3, 0.1);
     let minutes = |advice: &Value| number(&advice["availability"][0]["minutes_per_year"]);
     assert!(list(&table.0["advice"]).iter().map(minutes).is_sorted());

@@ -39,7 +39,7 @@ pub(crate) struct Driver {
     pub(crate) occurrences: Vec<Occurrence>,
     /// The indices of the occurrences that have stopped hosts and may not have ended, ascending.
     stopping: Vec<usize>,
-    /// For the occurrences that [can end earlier](Driver::can_end_earlier), the ID of the event that ends them.
+    /// For the occurrences that [can end earlier](Driver::can_end_earlier), the event that ends them.
     late_ends: SortedMap<usize, EventId>,
     /// The steps that were executed, in order and each with its time.
     pub(crate) steps: Vec<(StepRef, SimTime)>,

@@ -41,8 +41,8 @@ pub struct Availability {
     pub sensitivities: Vec<Sensitivity>,
 }
 
-/// The outages that one row of the table, or another cause, gives one kind of client. An outage counts in full
-/// for the failures with which it began.
+/// The outages that one row of the table, or another cause, gives one kind of client. An outage counts in
+/// full for the failures with which it began.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Risk {
     /// The name of the clients; see [`Availability::clients`].
@@ -50,8 +50,8 @@ pub struct Risk {
     /// The index of the row, or `None` if the table has no row for the cause. In [`Availability::risks`], the
     /// first row of the patching of a node stands for all such rows.
     pub row: Option<usize>,
-    /// The cases that cause outages, the largest first, such as `node-1` or `link wan, then node-1`. Without a
-    /// row, there is one phrase, such as `three or more failures`.
+    /// The cases that cause outages, the largest first, such as `node-1` or `link wan, then node-1`. Without
+    /// a row, there is one phrase, such as `three or more failures`.
     pub causes: Vec<String>,
     /// The time for which the clients are out.
     pub minutes_per_year: f64,

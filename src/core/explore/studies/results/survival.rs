@@ -47,7 +47,7 @@ pub struct SurvivalTable {
     pub availability: Vec<Availability>,
     /// What the estimate rests on. `None` if no pairs were tried, or if there is no cluster.
     pub basis: Option<Basis>,
-    /// The remedies with a net gain, the best first. With an estimate, that is the one with the fewest minutes.
+    /// The remedies with a net gain, the best first. With an estimate, that leaves the fewest minutes.
     pub advice: Vec<Advice>,
     /// The other remedies that were tried.
     pub rejected: Vec<Advice>,
@@ -279,8 +279,8 @@ pub struct Advice {
     pub caveats: Vec<String>,
     /// The cases that the remedy changes, the worst side effect first.
     pub effects: Vec<Effect>,
-    /// The estimate with the change, in the order of [`SurvivalTable::availability`]. Empty if the table has no
-    /// estimate, or if the remedy has no net gain.
+    /// The estimate with the change, in the order of [`SurvivalTable::availability`]. Empty if the table has
+    /// no estimate, or if the remedy has no net gain.
     pub availability: Vec<Prospect>,
 }
 
@@ -494,7 +494,7 @@ impl SurvivalTable {
 }
 
 impl Availability {
-    /// Returns the material change of this estimate since that of the same clients in `base`, if there is one.
+    /// Returns the material change of this estimate since that of the same clients in `base`, if any.
     fn effect_since(&self, base: &[Availability]) -> Option<Effect> {
         let old = base.iter().find(|old| (&old.clients, old.kind) == (&self.clients, self.kind))?;
         let is_worse = self.minutes_per_year > old.minutes_per_year;

@@ -126,7 +126,7 @@ impl Absences {
                 }
                 Identity::Program(kind, host) => {
                     own = of_programs.remove(&(kind, host)).unwrap_or_default();
-                    // A program that has lost power with its servers reports nothing, but is out all the same.
+                    // A program that has lost power with its servers reports nothing, but is out too.
                     if let Some(index) = client.service {
                         own.extend(seen.services[index].outages_by_host[&host].iter().map(absence));
                     }

@@ -182,8 +182,9 @@ impl<'a> Judge<'a> {
         Ok(finished.judged)
     }
 
-    /// Returns what happens when each part of the first case of a row returns, with the owners and the luck that
-    /// it shows. Of the patching of nodes, every case is tried, because each node gets an answer of its own.
+    /// Returns what happens when each part of the first case of a row returns, with the owners and the luck
+    /// that it shows. Of the patching of nodes, every case is tried, because each node gets an answer of its
+    /// own.
     pub(super) fn try_returns(&self, Fold { cases, .. }: &Fold) -> Result<Vec<Return>, TrialError> {
         let case = cases[0].case;
         let is_patching =

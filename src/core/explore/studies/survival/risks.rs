@@ -15,19 +15,20 @@ use winstorm_scenario::{Edit, InvalidEdit, Reliability};
 
 /// The number of guesses for which the estimate is repeated.
 const GUESSES_MAX: usize = 4;
-/// The share of the estimate that a row must have for its guesses to be weighed, unless it is a single failure.
+/// The share of the estimate that a row of pairs must have for its guesses to be weighed.
 const PAIR_SHARE_MIN: f64 = 0.05;
 /// The number of failovers a year with lost data from which the estimate mentions them.
 const LOSSES_PER_YEAR_MIN: f64 = 0.01;
 
-/// Orders `folds` within their sections, and the cases of each, by their minutes. Returns the estimate of each
-/// kind of client with its risks, the worst kind first.
+/// Orders `folds` within their sections, and the cases of each, by their minutes. Returns the estimate of
+/// each kind of client with its risks, the worst kind first.
 pub(super) fn rank(
     folds: &mut [Fold],
     kinds: &[(Availability, Causes)],
     failures: &[Failure],
 ) -> Vec<Availability> {
-    // The clients that fare worst count. A row without a rate may be a large risk, so it precedes harmless ones.
+    // The clients that fare worst count.
+    // A row without a rate may be a large risk, so it precedes harmless ones.
     let minutes = |cases: &[Judged]| {
         let risks = kinds.iter().filter_map(|(own, causes)| risk_of(cases, own, causes, failures));
         risks.map(|risk| risk.minutes_per_year).reduce(f64::max).unwrap_or(f64::MIN_POSITIVE)
@@ -186,8 +187,8 @@ impl Baseline<'_> {
         Ok(all)
     }
 
-    /// Repeats the estimate with each guess that changes a row which matters to it. Returns a sentence for each
-    /// guess that changes the estimate materially, and for those that were not tried.
+    /// Repeats the estimate with each guess that changes a row which matters to it. Returns a sentence for
+    /// each guess that changes the estimate materially, and for those that were not tried.
     pub(super) fn weigh_guesses(&self, folds: &[Fold]) -> Result<Vec<String>, TrialError> {
         let mut doubts = Vec::new();
         for fold in folds {
@@ -231,8 +232,8 @@ impl Baseline<'_> {
     }
 }
 
-/// Returns a sentence about the failovers that the estimate counts on although they lose data, unless they are
-/// very rare.
+/// Returns a sentence about the failovers that the estimate counts on although they lose data, unless they
+/// are very rare.
 pub(super) fn about_lost_data(folds: &[Fold]) -> Option<String> {
     let (mut per_year, mut rows) = (0.0, Vec::new());
     for (row, fold) in (1..).zip(folds) {

@@ -1,4 +1,4 @@
-//! The states that have been found, and the simulated transitions between them. Nothing here depends on rates.
+//! The states that have been found, and the simulated transitions between them. No rate matters here.
 
 use super::events::{Event, Key, Moment, Passage, Rest, Simulator};
 use crate::run::snapshots::Snapshots;
@@ -7,7 +7,7 @@ use crate::studies::survival::exposure::Status;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SortedMap};
 
-/// The estimated memory, in bytes, of the snapshots that states keep. Further states repeat part of their past.
+/// The estimated memory, in bytes, of the snapshots that states keep. Further states repeat some past runs.
 const SNAPSHOTS_BYTES_MAX: u64 = 1 << 30;
 
 /// A Markov chain that is learned from runs. State 0 is the scenario as it stands.
@@ -140,8 +140,8 @@ impl<'a> Chain<'a> {
         Ok(())
     }
 
-    /// Accounts for the outages of served clients during a `rest`. Those that do not recur are late effects of
-    /// the event that led to the state.
+    /// Accounts for the outages of served clients during a `rest`. Those that do not recur are late effects
+    /// of the event that led to the state.
     fn enter_rest(&mut self, index: usize, origin: Origin, rest: &Passage, recurs: &[bool]) {
         let seconds = rest.length.as_secs_f64();
         for (client, exposure) in rest.exposures.iter().enumerate() {

@@ -165,8 +165,8 @@ impl<'a> Simulator<'a> {
         Ok(self.conclude(Script::default(), at, 0, run).0)
     }
 
-    /// Lets `event` occur after the moment `from`, and runs until all has settled. Returns `None` if the event
-    /// is an operator who cannot help.
+    /// Lets `event` occur after the moment `from`, and runs until all has settled. Returns `None` if the
+    /// event is an operator who cannot help.
     pub(super) fn apply(
         &self,
         from: &Moment,
@@ -264,8 +264,8 @@ impl<'a> Simulator<'a> {
         Ok(best)
     }
 
-    /// Leaves a new state alone, for two purposes. Slow timers may yet change it. And if they do not, the next
-    /// event should meet it as it would after hours or months, rather than minutes.
+    /// Leaves a new state alone, for two purposes. Slow timers may yet change it. And if they do not, the
+    /// next event should meet it as it would after hours or months, rather than minutes.
     ///
     /// If a client is slow again and again, here or in another state, the rest measures for how long.
     pub(super) fn rest(&self, from: &Moment, is_slow_elsewhere: bool) -> Result<Rest, TrialError> {
@@ -374,8 +374,8 @@ impl<'a> Simulator<'a> {
         }
     }
 
-    /// Returns the moment at the end of a run, and the passage to it from the time `since`, by which the run had
-    /// done `work`.
+    /// Returns the moment at the end of a run, and the passage to it from the time `since`, by which the run
+    /// had done `work`.
     fn conclude(
         &self,
         script: Script,

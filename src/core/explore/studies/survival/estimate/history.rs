@@ -23,8 +23,8 @@ pub struct Downtime {
 /// Returns the seconds for which the Markov chain of an estimate expects each kind of client to be out during
 /// `history`, by the name of the kind. They include the time in a lost site, and no operator acts.
 ///
-/// A plain run with the same faults should give the same figures. If it does not, the states of the chain lack
-/// something that the protocols remember, so this is a check for the authors of plugins.
+/// A plain run with the same faults should give the same figures. If it does not, the states of the chain
+/// lack something that the protocols remember, so this is a check for the authors of plugins.
 ///
 /// # Errors
 ///

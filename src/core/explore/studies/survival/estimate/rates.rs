@@ -130,8 +130,9 @@ impl Rates {
     }
 }
 
-/// Returns `reliability` with rates for the parts that only the bench `changed` has. Unless their kind has a rate,
-/// they get that of the first named part of their kind, so that a remedy cannot gain by parts that never fail.
+/// Returns `reliability` with rates for the parts that only the bench `changed` has. Unless their kind has a
+/// rate, they get that of the first named part of their kind, so that a remedy cannot gain by parts that
+/// never fail.
 pub(in crate::studies::survival) fn lend_to_new_parts(
     reliability: &Reliability,
     original: &Bench,

@@ -278,8 +278,8 @@ impl<'a> Solution<'a> {
         numbers.iter().map(|&number| totals[number]).collect()
     }
 
-    /// Returns whether `client` is in an outage for as long as the state lasts. A client that is slow although
-    /// all parts work has many short outages instead.
+    /// Returns whether `client` is in an outage for as long as the state lasts. A client that is slow
+    /// although all parts work has many short outages instead.
     fn is_in_outage(&self, index: usize, client: usize) -> bool {
         let state = &self.chain.states[index];
         let steady = state.steady[client];
