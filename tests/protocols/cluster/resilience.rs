@@ -185,7 +185,7 @@ fn an_application_is_restarted_after_a_crash_and_moves_if_it_cannot_start() {
         let at = lab::time_at("5min");
         let mut outcomes = Vec::new();
         for failure in resilience(&plan).application_failures {
-            let failed = varied(&plan, &(failure.edits)(at));
+            let failed = varied(&plan, &[Edit::fault(at, &failure.fault)]);
             let sales = &run(&failed).services[1];
             assert_eq!(
                 Vec::from_iter(sales.outages.iter().map(|outage| outage.from)),

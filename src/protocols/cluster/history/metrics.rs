@@ -217,11 +217,7 @@ impl Measurement<'_> {
             not_simulated: self.plan.not_simulated[usize::from(group.id.0)].clone(),
             first_served: downtime.first_served(),
             served_by: server.map(|node| self.plan.host(node)),
-            ran_twice: self
-                .observed
-                .split_brains
-                .first()
-                .is_some_and(|split| split.group == group.id),
+            ran_twice: self.observed.split_brains.iter().any(|split| split.group == group.id),
             lost_data: self.lost_data(group),
             lost_data_caveats: self.lost_data_caveats(group),
             downtime_metric: GROUP_DOWNTIME.named(&[self.name, &slug(self.group_name(group))]),

@@ -20,6 +20,8 @@ const DETAILED_FROM: f64 = 0.9;
 const LABEL: f64 = 12.0;
 /// The largest size of the name of a frame that is drawn as one box.
 const NAME_MAX: f64 = 24.0;
+/// The share of its size down to which a long line shrinks before it is shortened.
+const SQUEEZED_MIN: f64 = 0.75;
 /// The height reserved for the title and the legend.
 const TOP: f64 = 112.0;
 /// The size in pixels to which the bare [`picture`] of a small network is fitted.
@@ -203,7 +205,10 @@ fn labels(out: &mut Vec<Shape>, node: &Node, place: &Place, mut size: f64, is_de
     }
     for (row, line) in lines.iter().enumerate() {
         let offset = (row as f64 - (lines.len() - 1) as f64 / 2.0) * size * 1.3;
-        let line = shorten(line, size, place.width - 6.0);
+        let room = place.width - 6.0;
+        let fitting = (size * room / text_width(line, size)).floor();
+        let size = fitting.clamp(size * SQUEEZED_MIN, size);
+        let line = shorten(line, size, room);
         let ink = if row == 0 { INK } else { SOFT };
         text(out, (x, y + offset), &line, size, Anchor::Middle, ink);
     }

@@ -16,6 +16,7 @@ const SHOWN_MAX: usize = 3;
 /// The share of a risk's minutes below which a remedy must bring them to be named for it.
 const HELPS_BELOW: f64 = 0.9;
 const NO_REMEDY: &str = "No setting that was tried helps.";
+const NEVER_COMPARED: &str = "This is a simulation, and its model was never compared with a real Windows computer or cluster.";
 /// The number of the scenario's guesses that are named.
 const GUESSES_MAX: usize = 8;
 
@@ -31,9 +32,9 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, picture: Option<
         out.headline(capitalize(&statement));
     }
 
-    estimate::about_missing_parts(table).into_iter().for_each(|clause| {
+    if let Some(clause) = estimate::about_missing_parts(table) {
         out.paragraph(Paint::Bad.text(capitalize(&clause) + "; see below."));
-    });
+    }
 
     let mut html = String::from("<div class=\"cover\">");
     html.extend(picture.map(|svg| format!("<figure class=\"chart\">{svg}</figure>")));
@@ -43,7 +44,7 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, picture: Option<
     html += &box_of(heading, "ol", &risks(table));
     html += &format!("<h3>The best remedy that was tried</h3><p>{}</p></div>", best_remedy(table));
 
-    let (mut guessed, mut left_out) = (Vec::new(), Vec::new());
+    let (mut guessed, mut left_out) = (vec![NEVER_COMPARED.to_string()], Vec::new());
     if let Some(basis) = table.basis.as_ref().filter(|_| !table.availability.is_empty()) {
         guessed.extend(estimate::guessed_rates(basis));
         guessed.extend_from_slice(&basis.caveats);
@@ -55,11 +56,10 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, picture: Option<
             if rest.is_empty() { String::new() } else { format!("; and {} more", rest.len()) };
         guessed.push(format!("The scenario marks as guessed: {}{more}.", named.join("; ")));
     }
-    guessed.push(
-        "This is a simulation, and its model was never compared with a real Windows computer or cluster.".into(),
-    );
     left_out.extend_from_slice(&table.warnings);
-    for (heading, sentences) in [("What is guessed", guessed), ("What is left out", left_out)] {
+    for (heading, sentences) in
+        [("What is guessed or uncertain", guessed), ("What is left out", left_out)]
+    {
         let items = Vec::from_iter(sentences.iter().map(|sentence| prose(sentence)));
         html += &format!("<div class=\"limits\">{}</div>", box_of(heading, "ul", &items));
     }

@@ -103,7 +103,9 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, limits: Limits) 
     }
     // A page has these on its first screen.
     if !limits.is_page {
-        guessed_rates(basis).into_iter().for_each(|sentence| out.labelled("guessed", sentence));
+        if let Some(sentence) = guessed_rates(basis) {
+            out.labelled("guessed", sentence);
+        }
         out.labelled("left out", left_out(table, basis).join(" "));
         basis.caveats.iter().for_each(|caveat| out.labelled("but", Paint::Open.text(caveat)));
     }

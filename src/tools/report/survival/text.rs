@@ -55,7 +55,9 @@ pub(super) fn page(report: &SurvivalReport, picture: Option<&str>) -> Document {
         Some(gate) => Document::new(Some(gate.verdict), title(report), facts),
         None => Document::without_verdict(title(report), facts),
     };
-    report.gate.iter().for_each(|gate| out.headline(gate.statement.clone()));
+    if let Some(gate) = &report.gate {
+        out.headline(gate.statement.clone());
+    }
     cover::append(&mut out, table, picture);
     append_details(&mut out, report, limits::PAGE);
     out
@@ -78,9 +80,9 @@ fn append_details(out: &mut Document, report: &SurvivalReport, limits: Limits) {
     let at = clock(seconds(table.fails_at_ns));
     out.section_with("single failures", &format!("each part is lost at {at}, for good"));
     if limits.is_page && !table.availability.is_empty() {
-        about_singles(table)
-            .iter()
-            .for_each(|statement| out.paragraph(capitalize(statement) + "."));
+        for statement in about_singles(table) {
+            out.paragraph(capitalize(&statement) + ".");
+        }
     }
     rows.append(out, Section::Singles, usize::MAX);
     if cases_in(table, Section::WorsePairs).next().is_some() {

@@ -125,7 +125,7 @@ fn saving((now, then): (&Availability, &Prospect)) -> f64 {
         - then.apart_minutes_per_year
 }
 
-/// Returns a clause such as `when node-1 returns: no outage`.
+/// Returns a clause such as `when node-1 is repaired: no outage`.
 pub(super) fn return_words(
     Return { part, is_patching, were_out, outage, is_split }: &Return,
 ) -> String {

@@ -27,8 +27,8 @@ pub(super) fn rank(
     kinds: &[(Availability, Causes)],
     failures: &[Failure],
 ) -> Vec<Availability> {
-    // The clients that fare worst count.
-    // A row without a rate may be a large risk, so it precedes harmless ones.
+    // The clients that fare worst count. A row without a rate may be a large risk, so it precedes harmless
+    // ones.
     let minutes = |cases: &[Judged]| {
         let risks = kinds.iter().filter_map(|(own, causes)| risk_of(cases, own, causes, failures));
         risks.map(|risk| risk.minutes_per_year).reduce(f64::max).unwrap_or(f64::MIN_POSITIVE)
