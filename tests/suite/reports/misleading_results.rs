@@ -86,7 +86,7 @@ fn a_comparison_has_one_line_of_headings_and_no_repeated_column() {
     let text = output(0, "sweep", &scenario, &["--seeds", "1", "--vary", "fault.1.lasts=5min,1h"]);
     let mut table = text.lines().skip_while(|line| !line.starts_with("  setting"));
     assert!(table.nth(1).is_some_and(|line| line.starts_with("  lasts = 5min")), "{text}");
-    assert!(text.contains("[1] ") && !text.contains("within 1 s"), "{text}");
+    assert!(text.contains("(1) ") && !text.contains("within 1 s"), "{text}");
 }
 
 #[test]

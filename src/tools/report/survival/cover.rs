@@ -16,7 +16,8 @@ const SHOWN_MAX: usize = 3;
 /// The share of a risk's minutes below which a remedy must bring them to be named for it.
 const HELPS_BELOW: f64 = 0.9;
 const NO_REMEDY: &str = "No setting that was tried helps.";
-const NEVER_COMPARED: &str = "This is a simulation, and its model was never compared with a real Windows computer or cluster.";
+const NEVER_COMPARED: &str =
+    "This is a simulation, and its model was never compared with a real Windows installation.";
 /// The number of the scenario's guesses that are named.
 const GUESSES_MAX: usize = 8;
 

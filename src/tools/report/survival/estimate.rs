@@ -269,8 +269,7 @@ pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits:
                 pluralize(answer.single_points.len() as u64, "more single point") + " of failure";
             let titles = &answer.single_points;
             let list = if limits.verbose { titles.join(", ") } else { abbreviate_list(titles) };
-            line = line
-                .with_notes(vec![format!("While it is down, the cluster has {count}: {list}.")]);
+            line = line.with_notes(vec![format!("Until it is back, you have {count}: {list}.")]);
         }
         out.item(line);
     }
