@@ -20,8 +20,8 @@ const DETAILED_FROM: f64 = 0.9;
 const LABEL: f64 = 12.0;
 /// The largest size of the name of a frame that is drawn as one box.
 const NAME_MAX: f64 = 24.0;
-/// The share of its size down to which a long line shrinks before it is shortened.
-const SQUEEZED_MIN: f64 = 0.75;
+/// The distance between two lines of text, as a multiple of their size.
+const LINE_SPACING: f64 = 1.3;
 /// The height reserved for the title and the legend.
 const TOP: f64 = 112.0;
 /// The size in pixels to which the bare [`picture`] of a small network is fitted.
@@ -203,15 +203,37 @@ fn labels(out: &mut Vec<Shape>, node: &Node, place: &Place, mut size: f64, is_de
             }
         }
     }
-    for (row, line) in lines.iter().enumerate() {
-        let offset = (row as f64 - (lines.len() - 1) as f64 / 2.0) * size * 1.3;
-        let room = place.width - 6.0;
-        let fitting = (size * room / text_width(line, size)).floor();
-        let size = fitting.clamp(size * SQUEEZED_MIN, size);
-        let line = shorten(line, size, room);
-        let ink = if row == 0 { INK } else { SOFT };
-        text(out, (x, y + offset), &line, size, Anchor::Middle, ink);
+
+    let room = place.width - 6.0;
+    let has_spare_rows = is_detailed && place.form != Form::Frame;
+    let rows_max = if has_spare_rows { (place.height / (size * LINE_SPACING)) as usize } else { 0 };
+    let rows = wrap(&lines, size, room, rows_max);
+    for (row, &(line, part)) in rows.iter().enumerate() {
+        let offset = (row as f64 - (rows.len() - 1) as f64 / 2.0) * size * LINE_SPACING;
+        let ink = if line == 0 { INK } else { SOFT };
+        text(out, (x, y + offset), &shorten(part, size, room), size, Anchor::Middle, ink);
     }
+}
+
+/// Breaks the `lines` that are wider than `room` at their spaces, as long as that makes at most `rows_max`
+/// rows. Returns each row with the index of its line.
+fn wrap(lines: &[String], size: f64, room: f64, rows_max: usize) -> Vec<(usize, &str)> {
+    let fits = |text: &str| text_width(text, size) <= room;
+    let mut spare_rows = rows_max.saturating_sub(lines.len());
+    let mut rows = Vec::new();
+    for (index, line) in lines.iter().enumerate() {
+        let mut rest = line.as_str();
+        while spare_rows > 0
+            && !fits(rest)
+            && let Some((space, _)) = rest.rmatch_indices(' ').find(|&(at, _)| fits(&rest[..at]))
+        {
+            rows.push((index, &rest[..space]));
+            rest = &rest[space + 1..];
+            spare_rows -= 1;
+        }
+        rows.push((index, rest));
+    }
+    rows
 }
 
 fn legend(out: &mut Vec<Shape>, styles: &[Style], has_arrows: bool) {

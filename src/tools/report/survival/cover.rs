@@ -1,6 +1,8 @@
 //! The first screen of the page. It is for a reader who has not run winstorm, and may read nothing else.
 
-use super::wording::{lacks_gain, minutes, occurrence, prospects, risk_title};
+use super::wording::{
+    OTHER_STATES, explains, lacks_gain, minutes, occurrence, prospects, risk_title,
+};
 use super::{estimate, text};
 use crate::document::Document;
 use crate::format::escape;
@@ -89,12 +91,12 @@ fn risks(table: &SurvivalTable) -> Vec<String> {
             }
             None => NO_REMEDY.into(),
         };
-        items.push(item(
-            &risk_title(risk, table),
-            &figures,
-            risk.row.map(|row| &table.rows[row]),
-            &remedy,
-        ));
+        let reasons = match risk.row.map(|row| &table.rows[row]) {
+            Some(row) if explains(row, risk) => reasons(row),
+            Some(_) => vec![format!("That is {OTHER_STATES}.")],
+            None => Vec::new(),
+        };
+        items.push(item(&risk_title(risk, table), &figures, reasons, remedy));
     }
     for (index, row) in table.rows.iter().enumerate().filter(|_| table.availability.is_empty()) {
         let CaseResult { case, outcome, .. } = row.first();
@@ -107,22 +109,25 @@ fn risks(table: &SurvivalTable) -> Vec<String> {
         let remedy = table.advice.iter().find(|advice| advice.effects.iter().any(helps));
         let remedy =
             remedy.map_or(NO_REMEDY.into(), |advice| format!("Remedy: {}.", advice.description));
-        items.push(item(&case.title(&table.failures), &figures, Some(row), &remedy));
+        items.push(item(&case.title(&table.failures), &figures, reasons(row), remedy));
     }
     items.truncate(SHOWN_MAX);
     items
 }
 
-/// Describes a risk, the reason that its `row` gives, and its `remedy`.
-fn item(title: &str, figures: &str, row: Option<&SurvivalRow>, remedy: &str) -> String {
-    let mut sentences = Vec::new();
-    if let Some(outcome) = row.map(|row| &row.first().outcome) {
-        sentences.extend(outcome.reason.as_ref().map(|reason| reason.brief.clone()));
-        if !outcome.operator.is_empty() {
-            sentences.push(format!("An operator must {}.", outcome.operator.join(", then ")));
-        }
+/// Returns sentences that say why the outage of `row` occurs, and what an operator must do about it.
+fn reasons(row: &SurvivalRow) -> Vec<String> {
+    let outcome = &row.first().outcome;
+    let mut sentences = Vec::from_iter(outcome.reason.as_ref().map(|reason| reason.brief.clone()));
+    if !outcome.operator.is_empty() {
+        sentences.push(format!("An operator must {}.", outcome.operator.join(", then ")));
     }
-    sentences.push(remedy.into());
+    sentences
+}
+
+/// Describes a risk, with `sentences` about its reason, and its `remedy`.
+fn item(title: &str, figures: &str, mut sentences: Vec<String>, remedy: String) -> String {
+    sentences.push(remedy);
     let (title, sentences) = (escape(title), prose(&sentences.join(" ")));
     format!("<b>{title}</b>: {}. <span class=\"soft\">{sentences}</span>", escape(figures))
 }

@@ -1,8 +1,8 @@
 //! The document of a survival table: the answer, the rows, the advice, and the caveats.
 
 use super::wording::{
-    SHOWN_ELSEWHERE, change_verb, effect_words, figure, lacks_gain, minutes, occurrence, prospects,
-    return_words, risk_title, verdict_paint,
+    OTHER_STATES, SHOWN_ELSEWHERE, change_verb, effect_words, explains, figure, lacks_gain,
+    minutes, occurrence, prospects, return_words, risk_title, verdict_paint,
 };
 use super::{SurvivalReport, advice, cover, estimate, matrix};
 use crate::document::{Column, Document, Row, Text, TextKind, row};
@@ -382,15 +382,7 @@ pub(super) fn notes(table: &SurvivalTable, row: &SurvivalRow, limits: Limits) ->
         } else {
             String::new()
         };
-        let mean =
-            Outage::Ended { duration_ns: (risk.minutes_each.unwrap_or_default() * 60e9) as u64 };
-        let shown =
-            row.returns.iter().map(|own| own.outage).fold(outcome.longest_outage(), Outage::max);
-        let reason = if shown <= Outage::None || mean.exceeds(shown) {
-            ", with the other owners and votes that arise over time"
-        } else {
-            ""
-        };
+        let reason = if explains(row, risk) { String::new() } else { format!(", {OTHER_STATES}") };
         notes.push(format!("outages{clients}: {occurrence}{reason}"));
     }
 

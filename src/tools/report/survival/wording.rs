@@ -5,14 +5,17 @@ use crate::style::Paint;
 use winstorm_base::figures::two_digits;
 use winstorm_explore::studies::comparison::Outage;
 use winstorm_explore::studies::results::availability::{
-    Availability, NOTABLE_SHARE, Prospect, Risk,
+    Availability, NOTABLE_SHARE, Prospect, Risk, outage_of,
 };
 use winstorm_explore::studies::results::survival::{
-    Advice, Change, Effect, Return, Section, Survival, SurvivalTable,
+    Advice, Change, Effect, Return, Section, Survival, SurvivalRow, SurvivalTable,
 };
 
 /// The end of a line that counts what the short summary leaves out.
 pub(super) const SHOWN_ELSEWHERE: &str = ", which --verbose and the report show";
+
+/// The origin of the outages that their row does not [explain](explains).
+pub(super) const OTHER_STATES: &str = "with the other owners and votes that arise over time";
 
 /// The share of an estimate that a remedy must save for the gain to exceed the precision of its own estimate.
 const GAIN_MIN: f64 = 0.05;
@@ -69,6 +72,13 @@ pub(super) fn occurrence(risk: &Risk) -> Option<String> {
         length => minutes(length),
     };
     Some(format!("{}, for {length}", frequency(risk.outages_per_year)))
+}
+
+/// Returns whether `row` shows an outage about as long as those of `risk`. If not, they have another reason.
+pub(super) fn explains(row: &SurvivalRow, risk: &Risk) -> bool {
+    let on_return = row.returns.iter().map(|own| own.outage);
+    let shown = on_return.fold(row.first().outcome.longest_outage(), Outage::max);
+    shown > Outage::None && !outage_of(risk.minutes_each.unwrap_or_default()).exceeds(shown)
 }
 
 /// Returns a phrase such as `node-1 or node-2`, or `link a, then link b (or 3 like cases)`.

@@ -452,3 +452,19 @@ fn the_links_that_a_remedy_adds_fail_like_the_others() {
         list(&table.0["advice"]).iter().find(is_third_site).expect("a third site is offered");
     assert!(number(&advice["availability"][0]["minutes_per_year"]) > 0.0, "{advice}");
 }
+
+#[test]
+fn the_first_screen_has_whole_labels_and_explains_no_risk_by_a_row_without_its_outage() {
+    let here = with_rates(2, true, "part.node-2 = { mttf = '1y', mttr = '4h' }");
+    let case = here.read("case.toml").replace("cluster.prod", "cluster.production-east");
+    here.write("case.toml", &case);
+    let rates = "--set reliability.patching={every='730h',takes='20min'}";
+    here.run(0, &format!("survive {QUICK} {rates}"));
+    let page = here.read("out/case-survive/report.html");
+    let (first_screen, _) = page.split_once("<nav>").expect("the sections follow");
+    assert!(!first_screen.contains('…'), "{first_screen}");
+
+    // The row is about an idle node, but patching leaves the group there half of the time.
+    let (_, risk) = first_screen.split_once("<b>node-2</b>").expect("node-2 is a risk");
+    assert_contains(risk.split("</li>").next().unwrap(), &["with the other owners"]);
+}

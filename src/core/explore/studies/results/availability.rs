@@ -48,7 +48,7 @@ pub struct Risk {
     /// The name of the clients; see [`Availability::clients`].
     pub clients: String,
     /// The index of the row, or `None` if the table has no row for the cause. In [`Availability::risks`], the
-    /// first row of the patching of a node stands for all such rows.
+    /// patching of the node with the longest outage stands for that of all nodes.
     pub row: Option<usize>,
     /// The cases that cause outages, the largest first, such as `node-1` or `link wan, then node-1`. Without
     /// a row, there is one phrase, such as `three or more failures`.
@@ -125,6 +125,10 @@ pub struct AppliedRate {
 
 /// Returns whether two estimates in minutes differ as much as two outages must in order to count.
 pub(crate) fn differ_materially(one: f64, other: f64) -> bool {
-    let outage = |minutes: f64| Outage::Ended { duration_ns: (minutes * 60e9) as u64 };
-    outage(one).exceeds(outage(other)) || outage(other).exceeds(outage(one))
+    outage_of(one).exceeds(outage_of(other)) || outage_of(other).exceeds(outage_of(one))
+}
+
+/// Returns an outage that lasts for `minutes`.
+pub fn outage_of(minutes: f64) -> Outage {
+    Outage::Ended { duration_ns: (minutes * 60e9) as u64 }
 }

@@ -8,6 +8,7 @@ use crate::studies::results::availability::{Availability, Prospect, Risk, differ
 use crate::studies::results::survival::{Case, Failure};
 use crate::studies::runner::TrialError;
 use crate::studies::weighing::weigh;
+use std::cmp::Reverse;
 use std::slice::from_ref;
 use winstorm_base::figures::{abbreviate_list, two_digits};
 use winstorm_base::{SortedMap, unique_in_order};
@@ -45,7 +46,9 @@ pub(super) fn rank(
     });
 
     let is_patching = |case| matches!(case, Case::Alone { first } if failures[first].is_patching);
-    let first_patching = folds.iter().position(|fold| is_patching(fold.cases[0].case));
+    let patching_rows = (0..folds.len()).filter(|&row| is_patching(folds[row].cases[0].case));
+    let patching_row = patching_rows
+        .min_by_key(|&row| Reverse(folds[row].cases[0].worst.outcome.longest_outage()));
     let mut patching = Vec::from_iter(folds.iter().flat_map(|fold| &fold.cases).cloned());
     patching.retain(|judged| is_patching(judged.case));
 
@@ -53,8 +56,7 @@ pub(super) fn rank(
     for (mut availability, mut causes) in kinds.iter().cloned() {
         // The nodes are patched in turn, so that is one risk with one remedy.
         let of_patching = risk_of(&patching, &availability, &causes, failures);
-        let mut risks =
-            Vec::from_iter(of_patching.map(|risk| Risk { row: first_patching, ..risk }));
+        let mut risks = Vec::from_iter(of_patching.map(|risk| Risk { row: patching_row, ..risk }));
         for (row, fold) in folds.iter_mut().enumerate() {
             let Some(mut risk) = risk_of(&fold.cases, &availability, &causes, failures) else {
                 continue;
