@@ -119,9 +119,7 @@ fn unknown_key(
     let mut names = Vec::from_iter(spec.all_keys(vocabulary).map(|key| key.name));
     // The list of keys is cut off, so those that contain the unknown word come first.
     winstorm_base::sort_by_key(&mut names, |name| !has_word(name, key));
-    let accepted_keys = |near| {
-        format!("{} accepts: {}", spec.what, listed(near, names.iter().copied(), KEYS_LISTED))
-    };
+    let accepted_keys = |near| accepted_keys(spec, near, names.iter().copied());
     if key == ScenarioKeys::INCLUDE {
         let diagnostic = diagnostic.hint("move `include` above the first [table] of the file");
         return UnknownKey { diagnostic, meant: None };
@@ -157,6 +155,15 @@ fn unknown_key(
         _ => diagnostic.suggest(near),
     };
     UnknownKey { diagnostic: diagnostic.note(accepted_keys(near)), meant: near }
+}
+
+/// Returns a note that lists the keys `names` of the table `spec`, with the key `near` first.
+fn accepted_keys(
+    spec: &Spec,
+    near: Option<&'static str>,
+    names: impl Iterator<Item = &'static str>,
+) -> String {
+    format!("{} accepts: {}", spec.what, listed(near, names, KEYS_LISTED))
 }
 
 /// Finds the nested table in which the misplaced `key` belongs, and returns that table's name.
@@ -333,7 +340,14 @@ impl<'a> Checker<'a> {
                     describe_any(kinds),
                     node.type_name()
                 );
-                self.out.add(Diagnostic::new(node.span, message));
+                let mut error = Diagnostic::new(node.span, message);
+                for kind in kinds {
+                    if let Kind::Table(spec) = kind {
+                        let names = spec.all_keys(self.vocabulary).map(|key| key.name);
+                        error = error.note(accepted_keys(spec, None, names));
+                    }
+                }
+                self.out.add(error);
             }
             // Only the reader can tell which kind of object a list of names refers to.
             [first @ Kind::Hosts, Kind::Refs(_)] => self.check(node, first, key, key_span),

@@ -7,7 +7,7 @@ use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_explore::lookups::name_text;
 use winstorm_report::data::{Opening, micros};
 use winstorm_scenario::metrics::lookups::Harm;
-use winstorm_scenario::metrics::{LostName, RunResult};
+use winstorm_scenario::metrics::{ClientKind, LostName, RunResult};
 use winstorm_scenario::{FailedLookup, Plan, describe_hosts};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
@@ -86,10 +86,9 @@ pub(crate) fn victims(plan: &Plan, result: &RunResult, opening: &Opening) -> Vec
         [Harm::Failed, Harm::WrongAddress, Harm::ClientDown, Harm::OwnerDown, Harm::Slow];
     let end = SimTime::ZERO + result.sim_time;
     let mut outages = Vec::new();
-    for outage in result.clients.iter().flat_map(|kind| &kind.outages) {
+    for outage in result.clients.iter().flat_map(ClientKind::counted) {
         let (from, ended) = (outage.from, outage.from + outage.length());
-        // As in the headline figures, the clients in a site that is lost as a whole do not count.
-        if !outage.is_apart && micros(ended) > *during.start() && micros(from) <= *during.end() {
+        if micros(ended) > *during.start() && micros(from) <= *during.end() {
             let until = (!outage.is_open).then_some(ended);
             outages.push(Case { host: outage.host, name: None, from, until });
         }

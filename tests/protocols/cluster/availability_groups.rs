@@ -323,3 +323,10 @@ fn a_drain_says_what_it_leaves_behind_and_why_names_the_pause() {
     assert_eq!(seconds_of(&case, "keeps g although it is drained"), [120]);
     assert!(case.causes().iter().any(|cause| cause.code == "cluster.node-paused"));
 }
+
+#[test]
+fn the_timeline_does_not_call_a_group_offline_that_is_only_out_of_reach() {
+    let case = run(&["fault=[{ at = '3min', lasts = '2s', subnet_down = 'lan' }]"]);
+    assert_eq!(seconds_of(&case, "g is out of reach"), [180]);
+    assert!(seconds_of(&case, "g is no longer online").is_empty());
+}

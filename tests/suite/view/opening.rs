@@ -122,3 +122,15 @@ fn the_opening_moment_of_every_shipped_scenario_is_in_its_period() {
         assert!([from, at, until, end].is_sorted() && from < until, "{name}: {from} {at} {until}");
     });
 }
+
+#[test]
+fn the_programs_of_a_site_that_is_cut_off_are_victims_if_their_workload_has_no_others() {
+    let page = Page::new(None);
+    let branch = "subnet.branch = { network = '10.50.9.0/24', site = 'branch' }
+        link.line.joins = ['office', 'branch']
+        host.till = { on = 'branch', profile = 'w11', dns = { servers = ['dc'], domain = 'corp.example' } }
+        workload.tills.connections = { hosts = 'till', to = 'SALES', client = 'windows-odbc' }";
+    let rooms = source(&format!("{}{branch}", super::map::ROOMS));
+    let run = page.run(&page.fault(&rooms, "link_down = 'line'", 10, None));
+    assert_eq!(run["victims"][0]["who"], "Host till in subnet branch");
+}

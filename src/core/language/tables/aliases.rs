@@ -46,7 +46,7 @@ const ALIASES: Synonyms = &[
             "node", "nodes", "machine", "machines", "vm", "vms", "client", "clients", "who",
             "source",
         ],
-        &["hosts", "host", "nodes", "node"],
+        &["hosts", "host", "nodes", "node", "server"],
     ),
     (&["server", "servers", "host", "hosts"], &["host", "hosts", "servers", "server"]),
     (

@@ -9,7 +9,7 @@ const RATE: Kind = Kind::Either(&[Kind::Table(RateKeys::SPEC), Kind::Switch]);
 
 /// The keys of the `[reliability]` table. `false` leaves a key's events out, and `true` selects its default.
 #[derive(Keys)]
-#[keys(table = "the failure rates")]
+#[keys(table = "the table of failure rates")]
 pub struct ReliabilityKeys<'a> {
     /// Whether the keys that are not written have their defaults, which are guesses. With `false`, only what
     /// is listed here happens: no other failures, no patching and no operator.

@@ -292,7 +292,11 @@ impl ObservedCluster {
             // A fault that hits several nodes may be reported first by one that does not have the group.
             if let Some(server) = before.xor(after) {
                 let name = &now.plan.config.groups[usize::from(group.0)].name;
-                let state = if after.is_some() { "online" } else { "no longer online" };
+                let state = match history.state() {
+                    _ if after.is_some() => "online",
+                    GroupState::Unreachable(_) => "out of reach",
+                    _ => "no longer online",
+                };
                 run.note_about(now.plan.host(server), format!("{name} is {state}"), &[name]);
             }
             let changed = self.update_cohorts(group, event.kind, node, now);

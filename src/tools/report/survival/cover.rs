@@ -9,7 +9,7 @@ use crate::format::escape;
 use crate::style::Paint;
 use winstorm_explore::studies::comparison::Outage;
 use winstorm_explore::studies::results::survival::{
-    CaseResult, Effect, SurvivalRow, SurvivalTable,
+    CaseResult, Effect, Survival, SurvivalRow, SurvivalTable,
 };
 use winstorm_results::labels::capitalize;
 
@@ -119,6 +119,10 @@ fn risks(table: &SurvivalTable) -> Vec<String> {
 fn reasons(row: &SurvivalRow) -> Vec<String> {
     let outcome = &row.first().outcome;
     let mut sentences = Vec::from_iter(outcome.reason.as_ref().map(|reason| reason.brief.clone()));
+    // The cluster's own trouble is then not the only one, and a remedy for it would not suffice.
+    if outcome.verdict == Survival::StaysDown {
+        sentences.extend(outcome.losses.last().map(|clause| capitalize(clause) + "."));
+    }
     if !outcome.operator.is_empty() {
         sentences.push(format!("An operator must {}.", outcome.operator.join(", then ")));
     }
@@ -135,13 +139,11 @@ fn item(title: &str, figures: &str, mut sentences: Vec<String>, remedy: String) 
 /// Returns the best remedy with its gain and its costs, as HTML.
 fn best_remedy(table: &SurvivalTable) -> String {
     let Some(best) = table.advice.first() else { return "None has a net gain.".into() };
+    if lacks_gain(best, table) && best.restores.is_empty() {
+        return "None lowers the estimate noticeably.".into();
+    }
     let mut gain = prospects(best, table);
     gain.truncate(SHOWN_MAX);
-    let verdict = if lacks_gain(best, table) {
-        "None lowers the estimate noticeably. The best is: "
-    } else {
-        ""
-    };
     let gain =
         if gain.is_empty() { String::new() } else { format!("For {}. ", gain.join("; for ")) };
     let mut costs =
@@ -151,7 +153,7 @@ fn best_remedy(table: &SurvivalTable) -> String {
     );
     let description = escape(&capitalize(&best.description));
     format!(
-        "{verdict}<b>{description}.</b> {}<span class=\"soft\">{}</span>",
+        "<b>{description}.</b> {}<span class=\"soft\">{}</span>",
         escape(&gain),
         prose(&costs.join(" "))
     )

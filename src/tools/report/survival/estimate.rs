@@ -59,7 +59,10 @@ pub(super) fn about_missing_parts(table: &SurvivalTable) -> Option<String> {
     };
     let count = table.cases().filter(|(_, result)| is_missing(result)).count() as u64;
     (count > 0).then(|| {
-        format!("that leaves out {}, for lack of a rate", pluralize(count, "fatal failure"))
+        format!(
+            "that leaves out {} with a lasting outage, for lack of a rate",
+            pluralize(count, "failure")
+        )
     })
 }
 
@@ -228,8 +231,14 @@ pub(super) fn left_out(table: &SurvivalTable, basis: &Basis) -> Vec<String> {
 
 /// Appends the answer for each node whose patching was tried.
 pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits: Limits) {
-    out.section("may I patch this node now?");
-    for answer in table.patch_answers() {
+    let answers = table.patch_answers();
+    let question = "may I patch this node now?";
+    if answers.iter().any(|answer| answer.at_best.is_some()) {
+        out.section_with(question, "at worst; `starts_on` says where a group runs now");
+    } else {
+        out.section(question);
+    }
+    for answer in answers {
         let row = answer.row + 1;
         let at_best =
             answer.at_best.map(|result| format!("; at best {result}")).unwrap_or_default();

@@ -271,9 +271,11 @@ fn patching_is_reported_apart_and_has_an_answer_for_each_node() {
 
 #[test]
 fn bad_rates_get_an_error_or_a_caveat() {
-    let rates = "server = { mttf = '0h', mttr = '4h' }\nrouter = true";
+    let rates =
+        "server = { mttf = '0h', mttr = '4h' }\nrouter = true\nsite = '99.9%'\nnode = false";
     let errors = with_rates(2, true, rates).run(2, "check case.toml").stderr;
     assert_contains(&errors, &["mttf", "there is no default for this rate"]);
+    assert_contains(&errors, &["a failure rate accepts: mttf, mttr", "did you mean `server`?"]);
     let errors =
         with_rates(2, true, "part.node-3 = { mttf = '1y', mttr = '4h' }").run(2, "check case.toml");
     assert_contains(&errors.stderr, &["unknown part `node-3`", "case.toml:"]);
@@ -467,4 +469,41 @@ fn the_first_screen_has_whole_labels_and_explains_no_risk_by_a_row_without_its_o
     // The row is about an idle node, but patching leaves the group there half of the time.
     let (_, risk) = first_screen.split_once("<b>node-2</b>").expect("node-2 is a risk");
     assert_contains(risk.split("</li>").next().unwrap(), &["with the other owners"]);
+}
+
+#[test]
+fn a_workload_that_is_cut_off_as_a_whole_has_the_minutes_of_its_row_whatever_its_site() {
+    let far = "far.connections = { hosts = 'far', to = 'SHOP', client = 'windows-sqlclient', every = '10s' }";
+    let here = with_scenario(&format!("{BRANCH}workload.{far}"));
+    let plain = format!("{QUICK} --set {}", BRANCH_GROUP.replace("clients='far',", ""));
+    let with_site = format!("{plain} --set subnet.branch.site=branch");
+    for line in [&plain, &with_site] {
+        let table = Table::of(&here, line);
+        assert_ne!(table.verdict("link wan"), "survives");
+        assert_near(number(&table.row_of(&["link wan"])["risk"]["minutes_per_year"]), 2400.0, 0.02);
+    }
+
+    // A program that has no power misses nothing.
+    let table =
+        Table::of(&here, &format!("{with_site} --set reliability={{defaults=false,site=true}}"));
+    assert!(table.estimate("minutes_per_year") < 1.0, "{}", table.0["availability"]);
+}
+
+#[test]
+fn a_pair_that_is_no_worse_than_one_of_its_failures_is_not_among_the_largest_risks() {
+    let rate = "reliability.part.files={mttf='1y',mttr='4h'}";
+    let line = format!("survive {QUICK} --set {BRANCH_GROUP} --set {rate}");
+    let summary = with_scenario(BRANCH).run(0, &line).stdout;
+    let (_, risks) = summary.split_once("largest risks").expect("there is an estimate");
+    let risks = risks.split("\n\n").next().unwrap();
+    assert!(risks.contains("link wan") && !risks.contains("then link wan"), "{risks}");
+}
+
+#[test]
+fn a_third_site_is_offered_for_a_subnet_that_names_its_two_sites() {
+    let here = with_rates(2, true, "site = true");
+    let sites = "--set subnet.lan.site=['east','west'] --set host.files.site=east \
+                 --set cluster.prod.sites={east='node-1',west='node-2'}";
+    let table = Table::of(&here, &format!("{QUICK} {sites}"));
+    assert_eq!(table.advice().first(), Some(&"move the witness to a third site"));
 }

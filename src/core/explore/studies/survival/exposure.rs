@@ -17,6 +17,9 @@ pub(super) struct Client {
     identity: Identity,
     /// Whether the client uses a name whose address changes with the owner.
     pub follows_name: bool,
+    /// Whether the client is a program whose whole workload is in one site. As in the rows, such a program
+    /// is not [apart](Status::Apart) while it runs, because its workload has no others to be judged by.
+    is_whole_workload: bool,
 }
 
 #[derive(Copy, Clone)]
@@ -27,13 +30,13 @@ enum Identity {
     Other(usize),
 }
 
-/// The state of a client at one moment.
+/// The state of a client at one moment. If several apply, the last one counts.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Status {
     Served,
-    Out,
     /// The client is out, but only because its own site is lost or cut off.
     Apart,
+    Out,
 }
 
 /// What a client has suffered in some period.
@@ -70,19 +73,23 @@ pub(super) fn clients(plan: &Plan, setting: &Setting) -> Vec<Client> {
         let (column, service) = (setting.services.len() + index, judged.service);
         let name = judged.kind.virtual_server.map(|name| &plan.virtual_servers()[name.index()]);
         let follows_name = name.is_some_and(|name| !name.alternatives.is_empty());
-        for &host in hosts_of(judged, plan) {
-            all.push(Client {
-                column,
-                service,
-                identity: Identity::Program(index, host),
-                follows_name,
-            });
+        let hosts = hosts_of(judged, plan);
+        let is_whole_workload =
+            plan.sites.iter().any(|site| hosts.iter().all(|&host| site.has_host(host)));
+        for &host in hosts {
+            let identity = Identity::Program(index, host);
+            all.push(Client { column, service, identity, follows_name, is_whole_workload });
         }
     }
     for (column, service) in setting.services.iter().enumerate() {
         for &number in service.other_outages.iter().flat_map(|(numbers, _)| numbers) {
-            let identity = Identity::Other(number);
-            all.push(Client { column, service: Some(column), identity, follows_name: false });
+            all.push(Client {
+                column,
+                service: Some(column),
+                identity: Identity::Other(number),
+                follows_name: false,
+                is_whole_workload: false,
+            });
         }
     }
     all
@@ -126,6 +133,9 @@ impl Absences {
                 }
                 Identity::Program(kind, host) => {
                     own = of_programs.remove(&(kind, host)).unwrap_or_default();
+                    if client.is_whole_workload {
+                        own.iter_mut().for_each(|absence| absence.is_apart = false);
+                    }
                     // A program that has lost power with its servers reports nothing, but is out too.
                     if let Some(index) = client.service {
                         own.extend(seen.services[index].outages_by_host[&host].iter().map(absence));
@@ -164,9 +174,8 @@ impl Absences {
         let mut all = Vec::new();
         for absences in &self.by_client {
             let (total, _) = cover(absences.iter(), since);
-            let (apart, _) = cover(absences.iter().filter(|absence| absence.is_apart), since);
-            let (_, outages) = cover(absences.iter().filter(|absence| !absence.is_apart), since);
-            all.push(Exposure { out: total - apart, apart, outages });
+            let (out, outages) = cover(absences.iter().filter(|absence| !absence.is_apart), since);
+            all.push(Exposure { out, apart: total - out, outages });
         }
         all
     }

@@ -233,8 +233,10 @@ fn cut_off_clients(services: &[&ClusteredService]) -> Vec<String> {
         {
             // No cluster can help those in a lost site, so they decide no verdict.
             if clients.is_apart {
-                clauses
-                    .push(format!("not counted: {}, whose site is lost or cut off", clients.who()));
+                clauses.push(format!(
+                    "not counted in the downtime: {}, whose site is lost or cut off",
+                    clients.who()
+                ));
             } else if is_running {
                 clauses.push(format!("cut off: {}", clients.who()));
             }

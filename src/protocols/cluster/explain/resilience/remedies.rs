@@ -61,14 +61,21 @@ impl Advisor<'_> {
         }
         let has_witness = self.cluster.config.witness_kind().is_some();
         let verb = if has_witness { "move the witness to" } else { "add a file share witness in" };
-        let first_subnet = &self.plan.subnets[self.subnet_of(self.cluster.hosts[0]).index()].name;
+        let first = &self.plan.subnets[self.subnet_of(self.cluster.hosts[0]).index()];
+        let first_subnet = &first.name;
         let third = self.unused_name("third-site");
         let third_site = (self.sites.len() > 1).then_some(&third[..]);
         if let Some(network) = self.third_network(&third) {
             let edits = [network, self.new_witness(&third, third_site)].concat();
             self.add(format!("{verb} a third site, with a link to each of the others"), edits);
         } else if third_site.is_some() {
-            self.add(format!("{verb} a third site"), self.new_witness(first_subnet, third_site));
+            let mut edits = self.new_witness(first_subnet, third_site);
+            // A subnet that lists its sites has to reach the new one too.
+            let path = format!("subnet.{}.{}", quoted_key(first_subnet), SubnetKeys::SITE);
+            if self.plan.source.get(&path).is_some() {
+                edits.push(Edit::set(path, quoted_list(first.sites.iter().chain([&third]))));
+            }
+            self.add(format!("{verb} a third site"), edits);
         } else {
             let verb = if has_witness { verb } else { "add a file share witness on" };
             self.add(format!("{verb} a server of its own"), self.new_witness(first_subnet, None));
