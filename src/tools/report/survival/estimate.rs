@@ -113,7 +113,6 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, limits: Limits) 
         basis.caveats.iter().for_each(|caveat| out.labelled("but", Paint::Open.text(caveat)));
     }
 
-    out.section_with("largest risks", "each for the clients that it hits hardest");
     let mut rows = Vec::new();
     for risk in table.largest_risks().into_iter().take(RISKS_MAX[usize::from(limits.verbose)]) {
         rows.push(row![
@@ -124,7 +123,10 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, limits: Limits) 
             figure(risk.minutes_per_year)
         ]);
     }
-    out.table(Column::all(&["row", "failure", "clients", "outages"], &["min/year"]), rows);
+    if !rows.is_empty() {
+        out.section_with("largest risks", "each for the clients that it hits hardest");
+        out.table(Column::all(&["row", "failure", "clients", "outages"], &["min/year"]), rows);
+    }
 }
 
 /// Appends the remedies with their minutes, without their effects on the rows.
@@ -232,12 +234,8 @@ pub(super) fn left_out(table: &SurvivalTable, basis: &Basis) -> Vec<String> {
 /// Appends the answer for each node whose patching was tried.
 pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits: Limits) {
     let answers = table.patch_answers();
-    let question = "may I patch this node now?";
-    if answers.iter().any(|answer| answer.at_best.is_some()) {
-        out.section_with(question, "at worst; `starts_on` says where a group runs now");
-    } else {
-        out.section(question);
-    }
+    let depends_on_owner = answers.iter().any(|answer| answer.at_best.is_some());
+    out.section("may I patch this node now?");
     for answer in answers {
         let row = answer.row + 1;
         let at_best =
@@ -255,7 +253,9 @@ pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits:
             }
             (Survival::Survives, on_return) => {
                 if on_return > Outage::None {
-                    text += &format!(" When the node returns, there is an outage of {on_return}.");
+                    text += &format!(
+                        " When the node returns, there is an outage of about {on_return}."
+                    );
                 }
                 let is_long = answer.outage.max(on_return) > Outage::of(BRIEF_OUTAGE_MAX);
                 if is_long || answer.is_doubtful {
@@ -278,8 +278,12 @@ pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits:
                 pluralize(answer.single_points.len() as u64, "more single point") + " of failure";
             let titles = &answer.single_points;
             let list = if limits.verbose { titles.join(", ") } else { abbreviate_list(titles) };
-            line = line.with_notes(vec![format!("Until it is back, you have {count}: {list}.")]);
+            line = line
+                .with_notes(vec![format!("Until it is back, you have at least {count}: {list}.")]);
         }
         out.item(line);
+    }
+    if depends_on_owner {
+        out.paragraph("These are the worst cases. Set `starts_on` to say where a group runs now.");
     }
 }

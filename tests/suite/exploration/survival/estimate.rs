@@ -371,12 +371,66 @@ fn a_failback_counts_in_the_estimate_and_in_the_answer_on_patching() {
         let table = two_subnets(&[ONLY_PATCHING, &failback, group[0], group[1]]);
         // The group leaves a for each of its restarts, and comes back.
         assert_near(table.estimate("outages_per_year"), 24.0, 0.1);
+        assert_near(
+            table.estimate("patching_minutes_per_year"),
+            table.estimate("minutes_per_year"),
+            0.001,
+        );
         let answer = &table.0["patching"][0];
         assert_eq!(
             [&answer["outage"]["outage"], &answer["on_return"]["outage"]],
             ["none", "ended"]
         );
     }
+}
+
+#[test]
+#[ignore = "waits for many TTLs"]
+fn a_part_returns_when_the_programs_have_just_looked_up_their_server() {
+    let group = ["preferred=['a']", "starts_on=a", "failback=immediate"]
+        .map(|key| format!("cluster.prod.group.shop.{key}"));
+    let client = "workload.tills.connections.client=tedious";
+    let table = two_subnets(&[ONLY_PATCHING, client, &group[0], &group[1], &group[2]]);
+    // The TTL is 20 min, and the node needs some of that to boot.
+    let minutes = number(&table.0["patching"][0]["on_return"]["duration_ns"]) / 60e9;
+    assert_near(minutes, 20.0, 0.1);
+}
+
+#[test]
+fn patching_does_not_resume_a_node_that_is_paused_at_the_start() {
+    let here = with_rates(3, false, "patching = { every = '730h', takes = '20min' }");
+    let table = Table::of(&here, &format!("{QUICK} --set cluster.prod.paused=node-2"));
+    let rows = Vec::from_iter(list(&table.0["row_files"]).iter().map(|file| here.read(text(file))));
+    assert!(rows.iter().any(|row| row.contains("shut_down = \"node-2\"")));
+    assert!(!rows.iter().any(|row| row.contains("resume_node = \"node-2\"")));
+}
+
+#[test]
+fn an_outage_by_patching_lasts_for_as_long_as_the_node_is_down() {
+    let minutes = |rate: &str| {
+        let tied = "--set cluster.prod.group.tied={resource={app={type='generic-application',\
+                    command='app',possible_owners=['node-1']}}}";
+        Table::of(&with_rates(2, true, rate), &format!("{QUICK} {tied}"))
+            .estimate("minutes_per_year")
+    };
+    // A failure is noticed only after some seconds, but the node is back at the same time.
+    let failure = minutes("part.node-1 = { mttf = '730h', mttr = '10min' }");
+    assert_near(minutes("patching = { every = '730h', takes = '10min' }"), failure, 0.03);
+}
+
+#[test]
+fn a_repair_that_waits_for_a_retry_or_holds_up_patching_gets_a_caveat() {
+    let disk = "--set cluster.prod.disk.data.letter=F \
+                --set cluster.prod.group.files={resource={data={type='physical-disk'}}}";
+    let caveats = |mttr: &str| {
+        let rates = format!(
+            "shared_disk = {{ mttf = '1y', mttr = '{mttr}' }}\npatching = {{ every = '1y', takes = '2h' }}"
+        );
+        Table::of(&with_rates(2, true, &rates), &format!("{QUICK} {disk}")).caveats_of_estimate()
+    };
+    assert_contains(&caveats("5min"), &["`shared_disk` is back after 5 min", "can take 1 h"]);
+    assert_eq!(caveats("4h"), "[]");
+    assert_contains(&caveats("1y"), &["Patching is skipped unless all parts work", "50 %"]);
 }
 
 /// A branch office, which is a site of its own if `host.far.site` is set. Only its link fails.
@@ -433,7 +487,13 @@ fn failovers_that_lose_data_are_named_beside_the_minutes_and_compare_sees_the_mi
     let replicas = "--set cluster.prod.group.sales={resource={ag={type='availability-group',\
                     replica={node-2={availability_mode='asynchronous-commit'}}}}}";
     let table = Table::of(&here, &format!("{QUICK} {replicas} --out base"));
-    assert_contains(&table.caveats_of_estimate(), &["by a failover that loses data"]);
+    assert_contains(&table.caveats_of_estimate(), &["failovers a year that lose data"]);
+
+    // The group stays where it was forced to, so each of the two nodes has it half of the time.
+    let rates = "--set reliability={defaults=false,operator='5min',server={mttf='730h',mttr='4h'}} \
+                 --set cluster.prod.group.sales.starts_on=node-1";
+    let table = Table::of(&here, &format!("{QUICK} {replicas} {rates}"));
+    assert_contains(&table.caveats_of_estimate(), &["about 12 failovers a year"]);
 
     Table::of(&here, &format!("{QUICK} {replicas} --set reliability.operator=4h --out new"));
     assert_contains(&here.run(1, "compare base new").stdout, &["the estimate", "min a year"]);
@@ -474,7 +534,9 @@ fn the_first_screen_has_whole_labels_and_explains_no_risk_by_a_row_without_its_o
 #[test]
 fn a_workload_that_is_cut_off_as_a_whole_has_the_minutes_of_its_row_whatever_its_site() {
     let far = "far.connections = { hosts = 'far', to = 'SHOP', client = 'windows-sqlclient', every = '10s' }";
-    let here = with_scenario(&format!("{BRANCH}workload.{far}"));
+    let scenario = format!("{BRANCH}workload.{far}");
+    let lmhosts = "on = 'branch', nbt.lmhosts = ['10.1.0.50 SHOP']";
+    let here = with_scenario(&scenario.replace("on = \"branch\"", lmhosts));
     let plain = format!("{QUICK} --set {}", BRANCH_GROUP.replace("clients='far',", ""));
     let with_site = format!("{plain} --set subnet.branch.site=branch");
     for line in [&plain, &with_site] {

@@ -344,8 +344,8 @@ impl SurvivalTable {
         rows.flat_map(|(index, row)| row.cases.iter().map(move |result| (index, result)))
     }
 
-    /// Returns the risks of all kinds of client, the largest first. Each row is listed once. A pair that is no
-    /// worse than one of its failures alone is left out, because it would only repeat that failure.
+    /// Returns the risks of all kinds of client, the largest first. Each row is listed once. A pair that
+    /// is no worse than one of its failures alone is left out, because it would only repeat that failure.
     pub fn largest_risks(&self) -> Vec<&Risk> {
         let mut all = Vec::from_iter(self.availability.iter().flat_map(|kind| &kind.risks));
         all.retain(|risk| risk.row.is_none_or(|row| self.rows[row].section != Section::OtherPairs));

@@ -337,6 +337,10 @@ impl Bench {
                     .find(|edit| **edit == lasting)
                     .expect("the trial has the failure") = ending;
             }
+            // A failback is as bad for a name that was just cached as a failover is.
+            if trial.outcome.verdict == Survival::Survives && !self.setting.clients.is_empty() {
+                edits.extend(self.client_steps.before_failure(since));
+            }
             let leg = Leg {
                 edits: &edits,
                 since,

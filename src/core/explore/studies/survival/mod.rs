@@ -203,8 +203,7 @@ impl SurvivalStudy {
                 let availability = risks::rank(&mut folds, &kinds, &failures);
                 let found =
                     baseline.insert(Baseline { judge: &judge, reliability, availability, kinds });
-                let doubts = found.weigh_guesses(&folds)?;
-                own.caveats.splice(0..0, risks::about_lost_data(&folds).into_iter().chain(doubts));
+                own.caveats.splice(0..0, found.weigh_guesses(&folds)?);
             }
             basis = Some(own);
         }

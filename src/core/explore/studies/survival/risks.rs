@@ -18,8 +18,6 @@ use winstorm_scenario::{Edit, InvalidEdit, Reliability};
 const GUESSES_MAX: usize = 4;
 /// The share of the estimate that a row of pairs must have for its guesses to be weighed.
 const PAIR_SHARE_MIN: f64 = 0.05;
-/// The number of failovers a year with lost data from which the estimate mentions them.
-const LOSSES_PER_YEAR_MIN: f64 = 0.01;
 
 /// Orders `folds` within their sections, and the cases of each, by their minutes. Returns the estimate of
 /// each kind of client with its risks, the worst kind first.
@@ -232,25 +230,6 @@ impl Baseline<'_> {
         }
         Ok(sentences)
     }
-}
-
-/// Returns a sentence about the failovers that the estimate counts on although they lose data, unless they
-/// are very rare.
-pub(super) fn about_lost_data(folds: &[Fold]) -> Option<String> {
-    let (mut per_year, mut rows) = (0.0, Vec::new());
-    for (row, fold) in (1..).zip(folds) {
-        let loses_data = fold.cases[0].worst.outcome.lost_data_ns.is_some_and(|nanos| nanos > 0);
-        if let Some(risk) =
-            fold.risk.as_ref().filter(|risk| loses_data && risk.outages_per_year > 0.0)
-        {
-            per_year += risk.outages_per_year;
-            rows.push(format!("row {row}"));
-        }
-    }
-    let (often, rows) = (two_digits(per_year), abbreviate_list(rows));
-    (per_year >= LOSSES_PER_YEAR_MIN).then(|| {
-        format!("Up to {often} outages a year end only by a failover that loses data ({rows}).")
-    })
 }
 
 fn by_title(causes: &Causes, failures: &[Failure]) -> SortedMap<String, Tally> {

@@ -278,11 +278,14 @@ fn maintenance(plan: &Plan, cluster: &ClusterPlan, host: HostId) -> Maintenance 
     let node = quoted(plan.name_of(host));
     let step = |after, keys| TimedStep { after, keys };
     let steps = if cluster.config.profile.version >= ClusterVersion::W2012 {
+        let drain = format!("pause_node = {{ node = {node}, drain = true }}");
+        let mut steps = vec![step(SimDuration::ZERO, drain)];
         // After the restart, the cluster may be down, and could then not resume the node.
-        vec![
-            step(SimDuration::ZERO, format!("pause_node = {{ node = {node}, drain = true }}")),
-            step(DRAIN_TIME - SimDuration::from_secs(1), format!("resume_node = {node}")),
-        ]
+        if !cluster.config.paused.iter().any(|paused| cluster.host(paused) == host) {
+            let last_second = DRAIN_TIME - SimDuration::from_secs(1);
+            steps.push(step(last_second, format!("resume_node = {node}")));
+        }
+        steps
     } else {
         vec![step(SimDuration::ZERO, format!("stop_cluster_service = {node}"))]
     };

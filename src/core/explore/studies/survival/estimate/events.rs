@@ -59,8 +59,16 @@ pub(super) struct Moment {
     procedures: Vec<Procedure>,
     /// The node that serves each service.
     servers: Vec<Option<HostId>>,
-    /// The number of simulation events since the time zero.
+    totals: Totals,
+}
+
+/// What a run has accumulated since the time zero.
+#[derive(Copy, Clone, Default)]
+struct Totals {
+    /// The number of simulation events.
     work: u64,
+    /// The span of the confirmed writes that all services have lost.
+    lost_data: SimDuration,
 }
 
 /// The faults and steps of a run, in order.
@@ -76,11 +84,14 @@ enum Entry {
 /// A stretch of a run.
 #[derive(Clone)]
 pub(super) struct Passage {
+    /// The time from the event to the end. The steps that prepare for a failure come before it.
     pub length: SimDuration,
     /// What each client has suffered.
     pub exposures: Vec<Exposure>,
     /// If these are the means of several runs, the most by which the mean of an outage may be off.
     pub error: SimDuration,
+    /// Whether some service has lost confirmed writes.
+    pub loses_data: bool,
     /// The number of simulation events in the runs.
     pub work: u64,
 }
@@ -162,7 +173,7 @@ impl<'a> Simulator<'a> {
         let at = self.bench.setting.fails_at;
         let run =
             self.run_until(&Script::default(), at + STAGE_MIN, &self.bench.healthy.snapshot)?;
-        Ok(self.conclude(Script::default(), at, 0, run).0)
+        Ok(self.conclude(Script::default(), at, Totals::default(), run).0)
     }
 
     /// Lets `event` occur after the moment `from`, and runs until all has settled. Returns `None` if the
@@ -217,10 +228,10 @@ impl<'a> Simulator<'a> {
         let period = PHASE_MAX.nanos();
         let at = from.at + SimDuration((draw % period + period / SAMPLES * number) % period);
         let mut script = from.script.clone();
-        let takes = match event {
+        let (preparation, boot) = match event {
             Event::Failure(index) => {
                 script.0.push(Entry::Failure { index, at, repaired: None });
-                self.bench.failures[index].takes
+                (self.bench.failures[index].takes, SimDuration::ZERO)
             }
             Event::Repair(part) => {
                 for entry in &mut script.0 {
@@ -230,13 +241,15 @@ impl<'a> Simulator<'a> {
                         *repaired = Some(at);
                     }
                 }
-                self.bench.setting.boot_time
+                (SimDuration::ZERO, self.bench.setting.boot_time)
             }
             Event::Operator => return self.call_operator(from, at),
             Event::Timer => unreachable!("a timer expires during a rest"),
         };
-        let run = self.settle(&script, at, at + takes, &from.snapshot)?;
-        Ok(Some(self.conclude(script, at, from.work, run)))
+        let run = self.settle(&script, at, at + preparation + boot, &from.snapshot)?;
+        let (end, mut passage) = self.conclude(script, at, from.totals, run);
+        passage.length = passage.length - preparation;
+        Ok(Some((end, passage)))
     }
 
     /// Follows the first of the procedures that bring the most services back.
@@ -255,7 +268,7 @@ impl<'a> Simulator<'a> {
             let mut script = from.script.clone();
             script.0.extend(step_edits(steps, at).into_iter().map(Entry::Step));
             let run = self.settle(&script, at, at + length_of(steps), &from.snapshot)?;
-            let (end, passage) = self.conclude(script, at, from.work, run);
+            let (end, passage) = self.conclude(script, at, from.totals, run);
             if down(&end) < fewest {
                 fewest = down(&end);
                 best = Some((end, passage));
@@ -298,7 +311,7 @@ impl<'a> Simulator<'a> {
                 run = self.settle(&script, from.at, until, &run.1)?;
             }
             let recent = self.absences(&run.0).since(from.at + until.since(from.at) / 2);
-            let (end, passage) = self.conclude(script.clone(), from.at, from.work, run);
+            let (end, passage) = self.conclude(script.clone(), from.at, from.totals, run);
             if end.key != from.key {
                 let after = (began + until.since(began) / 2).since(from.at);
                 return Ok(Rest::Changes { end, passage, after });
@@ -374,20 +387,24 @@ impl<'a> Simulator<'a> {
         }
     }
 
-    /// Returns the moment at the end of a run, and the passage to it from the time `since`, by which the run
-    /// had done `work`.
+    /// Returns the moment at the end of a run, and the passage to it from the time `since`, at which the run
+    /// had the totals `before`.
     fn conclude(
         &self,
         script: Script,
         since: SimTime,
-        work: u64,
+        before: Totals,
         (seen, snapshot): (Observation, Snapshots),
     ) -> (Moment, Passage) {
+        let losses = seen.services.iter().filter_map(|service| service.lost_data);
+        let lost_data = SimDuration(losses.map(SimDuration::nanos).sum());
+        let totals = Totals { work: seen.events, lost_data };
         let passage = Passage {
             length: seen.ended.since(since),
             exposures: self.absences(&seen).since(since),
             error: SimDuration::ZERO,
-            work: seen.events - work,
+            loses_data: totals.lost_data > before.lost_data,
+            work: totals.work - before.work,
         };
         let moment = Moment {
             key: self.key(&script, &seen),
@@ -397,7 +414,7 @@ impl<'a> Simulator<'a> {
             snapshot: Arc::new(snapshot),
             procedures: seen.procedures,
             servers: seen.services.iter().map(|service| service.served_by).collect(),
-            work: seen.events,
+            totals,
         };
         (moment, passage)
     }

@@ -49,6 +49,8 @@ use winstorm_scenario::{Edit, Plan, Reliability};
 const BATCH_MAX: usize = 64;
 /// The most parts that are down at once.
 const DEPTH_MAX: usize = 6;
+/// The number of failovers a year with lost data from which the estimate mentions them.
+const LOSSES_PER_YEAR_MIN: f64 = 0.01;
 
 /// When the search for further states ends.
 #[derive(Copy, Clone)]
@@ -253,6 +255,13 @@ fn caveats(
     reliability: &Reliability,
 ) -> Vec<String> {
     let mut sentences = Vec::new();
+    let losses = solution.losses_per_year();
+    if losses >= LOSSES_PER_YEAR_MIN {
+        let often = two_digits(losses);
+        sentences
+            .push(format!("The estimate counts on about {often} failovers a year that lose data."));
+    }
+
     let time = |time: SimDuration| duration(time.as_secs_f64());
     for rate in &rates.applied {
         let reactions = rate.failures.iter().map(|&failure| solution.longest_reaction(failure));
@@ -275,6 +284,15 @@ fn caveats(
         sentences.push(format!(
             "The operator acts after {}, but the cluster may take longer to react. The estimate is then too low.",
             time(operator)
+        ));
+    }
+    let mut failures = chain.simulator.bench.failures.iter().enumerate();
+    if solution.intact_share() < 1.0 - NOTABLE_SHARE
+        && failures.any(|(index, own)| own.label.is_patching && rates.mttf(index).is_some())
+    {
+        sentences.push(format!(
+            "Patching is skipped unless all parts work, which they do for only {:.0} % of the time.",
+            100.0 * solution.intact_share()
         ));
     }
     let worst = worst_clients(chain, solution).into_values().map(|(_, minutes)| minutes.out);

@@ -142,12 +142,21 @@ impl<'a> Solution<'a> {
         state.failed.is_empty() && !is_mended && (has_defects || has_clients_out(state))
     }
 
+    /// Returns the share of the time for which all parts work.
+    pub(super) fn intact_share(&self) -> f64 {
+        let states = self.chain.states.iter().zip(&self.shares);
+        states.filter(|(state, _)| state.failed.is_empty()).map(|(_, share)| share).sum()
+    }
+
+    /// Returns how often a year `edge` is taken.
+    fn flow(&self, edge: &Edge<'_>) -> f64 {
+        self.shares[edge.from] * edge.per_year
+    }
+
     /// Returns the failures that were not simulated, the one that is most worth a run first.
     pub(super) fn gaps(&self) -> Vec<Gap> {
         let failures = &self.chain.simulator.bench.failures;
-        let intact =
-            self.chain.states.iter().zip(&self.shares).filter(|(state, _)| state.failed.is_empty());
-        let intact: f64 = intact.map(|(_, share)| share).sum();
+        let intact = self.intact_share();
         let mut gaps = Vec::new();
         for (index, state) in self.chain.states.iter().enumerate() {
             for (failure, planned) in failures.iter().enumerate() {
@@ -208,7 +217,7 @@ impl<'a> Solution<'a> {
         }
         for edge in &self.edges {
             let (out, apart) = self.extra_minutes(edge, client);
-            let flow = self.shares[edge.from] * edge.per_year;
+            let flow = self.flow(edge);
             minutes.out += flow * out;
             minutes.apart += flow * apart;
             if !self.is_in_outage(edge.from, client) && !self.is_in_outage(edge.to, client) {
@@ -230,21 +239,18 @@ impl<'a> Solution<'a> {
         let mut causes = Causes::new();
         for edge in &self.edges {
             let Some((event, transition)) = edge.run else { continue };
-            let mut failed = self.chain.states[edge.from].failed.clone();
-            if let Event::Failure(failure) = event {
-                failed.push(failure);
-            }
-            let tally = causes.entry(failed).or_default();
-            if self.is_in_outage(edge.from, client) {
-                continue;
-            }
-            let flow = self.shares[edge.from] * edge.per_year;
-            tally.minutes_per_year +=
-                flow * (self.extra_minutes(edge, client).0 + remaining[edge.to]);
-            if transition.passage.exposures[client].outages > 0
-                || self.is_in_outage(edge.to, client)
-            {
-                tally.outages_per_year += flow;
+            for (failed, flow) in self.blame(edge, event) {
+                let tally = causes.entry(failed).or_default();
+                if self.is_in_outage(edge.from, client) {
+                    continue;
+                }
+                tally.minutes_per_year +=
+                    flow * (self.extra_minutes(edge, client).0 + remaining[edge.to]);
+                if transition.passage.exposures[client].outages > 0
+                    || self.is_in_outage(edge.to, client)
+                {
+                    tally.outages_per_year += flow;
+                }
             }
         }
         for (index, state) in self.chain.states.iter().enumerate() {
@@ -256,6 +262,29 @@ impl<'a> Solution<'a> {
             }
         }
         causes
+    }
+
+    /// Divides the flow of `edge` among the failures that lead to its `event`. What happens by itself while
+    /// all parts work, such as a failback, is due to the part that returned last.
+    fn blame(&self, edge: &Edge<'_>, event: Event) -> Vec<(Vec<usize>, f64)> {
+        let mut failed = self.chain.states[edge.from].failed.clone();
+        if let Event::Failure(failure) = event {
+            failed.push(failure);
+        }
+        let mut repairs = Vec::new();
+        if failed.is_empty() {
+            for arrival in self.edges.iter().filter(|arrival| arrival.to == edge.from) {
+                if let Some((Event::Repair(part), _)) = arrival.run {
+                    repairs.push((vec![part], self.flow(arrival)));
+                }
+            }
+        }
+        let total: f64 = repairs.iter().map(|(_, flow)| flow).sum();
+        if total == 0.0 {
+            return vec![(failed, self.flow(edge))];
+        }
+        repairs.iter_mut().for_each(|(_, flow)| *flow *= self.flow(edge) / total);
+        repairs
     }
 
     /// Returns for each state the minutes for which `client` is still going to be out in its present outage.
@@ -313,22 +342,38 @@ impl<'a> Solution<'a> {
         for edge in &self.edges {
             let error =
                 edge.run.map_or(SimDuration::ZERO, |(_, transition)| transition.passage.error);
-            minutes += self.shares[edge.from] * edge.per_year * error.as_secs_f64() / 60.0;
+            minutes += self.flow(edge) * error.as_secs_f64() / 60.0;
         }
         minutes
     }
 
-    /// Returns the longest outage that `failure` begins and that ends by itself.
+    /// Returns how often a year confirmed writes are lost.
+    pub(super) fn losses_per_year(&self) -> f64 {
+        let loses_data = |edge: &&Edge<'_>| edge.run.is_some_and(|(_, own)| own.passage.loses_data);
+        self.edges.iter().filter(loses_data).map(|edge| self.flow(edge)).sum()
+    }
+
+    /// Returns the longest outage that `failure` begins and that ends by itself. If the clients wait for a
+    /// retry even after the repair, the time between two retries counts too.
     pub(super) fn longest_reaction(&self, failure: usize) -> SimDuration {
         let mut longest = SimDuration::ZERO;
         for edge in self.edges.iter().filter(|edge| self.chain.states[edge.from].failed.is_empty())
         {
-            if let Some((event, transition)) = edge.run
-                && event == Event::Failure(failure)
-                && !has_clients_out(&self.chain.states[edge.to])
-            {
+            let Some((_, transition)) =
+                edge.run.filter(|&(event, _)| event == Event::Failure(failure))
+            else {
+                continue;
+            };
+            let failed = &self.chain.states[edge.to];
+            if !has_clients_out(failed) {
                 let outages = transition.passage.exposures.iter().map(|exposure| exposure.out);
                 longest = outages.fold(longest, SimDuration::max);
+            } else if let Some(Some(repair)) = failed.transitions.get(&Event::Repair(failure))
+                && let repaired = &self.chain.states[repair.to]
+                && has_clients_out(repaired)
+                && repaired.timer.is_some()
+            {
+                longest = longest.max(failed.moment.memory.retries_in);
             }
         }
         longest
