@@ -70,7 +70,7 @@ impl SurvivalComparison {
         for (label, titles) in [
             ("now out without a failure", &changes.newly_out),
             ("now in doubt", &changes.doubtful_cases),
-            ("no longer measured", &changes.missing_columns),
+            ("no longer measured", &changes.missing_figures),
             ("in only one table", &changes.missing_cases),
         ] {
             if !titles.is_empty() {

@@ -189,15 +189,24 @@ pub(super) fn guessed_rates(basis: &Basis) -> Option<String> {
 /// Returns sentences about what the estimate does not include.
 pub(super) fn left_out(table: &SurvivalTable, basis: &Basis) -> Vec<String> {
     let (mut fatal, mut survived) = (Vec::new(), Vec::new());
-    let mut only_new = Vec::new();
+    let (mut only_new, mut expiring) = (Vec::new(), Vec::new());
     let mut events = Vec::new();
     for (_, result) in table.cases() {
         let Case::Alone { first } = result.case else { continue };
         let failure = &table.failures[first];
         if !basis.left_out.contains(&first) {
-            only_new.extend(
-                (result.outcome.verdict == Survival::NewConnectionsFail).then_some(&failure.title),
-            );
+            let mut columns = table.columns.iter().zip(&result.outcome.outages);
+            let are_clients_out = columns.any(|(column, &outage)| {
+                matches!(column.kind, ColumnKind::Service | ColumnKind::OpenConnections)
+                    && outage == Outage::Endless
+            });
+            match result.outcome.verdict {
+                Survival::NewConnectionsFail => only_new.push(&failure.title),
+                Survival::NamesAreLost | Survival::ClientsStayOut if !are_clients_out => {
+                    expiring.push(&failure.title);
+                }
+                _ => {}
+            }
         } else if failure.is_patching {
             events = vec!["patching"];
         } else if result.outcome.verdict == Survival::Survives {
@@ -221,6 +230,12 @@ pub(super) fn left_out(table: &SurvivalTable, basis: &Basis) -> Vec<String> {
         let titles = abbreviate_list(only_new);
         sentences.push(format!(
             "Only running programs count, but new ones cannot connect while these are down: {titles}."
+        ));
+    }
+    if !expiring.is_empty() {
+        let titles = abbreviate_list(expiring);
+        sentences.push(format!(
+            "Hours may be missing for the leases and names that expire while these are down: {titles}."
         ));
     }
     events.extend(basis.operator_ns.is_none().then_some("help from an operator"));
@@ -257,8 +272,11 @@ pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits:
                         " When the node returns, there is an outage of about {on_return}."
                     );
                 }
+                for caveat in answer.caveats_on_return {
+                    text += &format!(" Afterwards: {caveat}");
+                }
                 let is_long = answer.outage.max(on_return) > Outage::of(BRIEF_OUTAGE_MAX);
-                if is_long || answer.is_doubtful {
+                if is_long || answer.is_doubtful || !answer.caveats_on_return.is_empty() {
                     ("yes, but", Paint::Open)
                 } else {
                     ("yes", Paint::Good)

@@ -215,9 +215,10 @@ fn about_best_remedy(table: &SurvivalTable) -> Option<String> {
         effect.change == Change::Cures
             && effect.row.is_some_and(|row| table.rows[row].section == Section::Singles)
     });
-    let opening = if lacks_gain(best, table) && best.restores.is_empty() {
-        "no remedy lowers the estimate noticeably; the best is"
-    } else if has_fatal_single && !cures_a_single && best.restores.is_empty() {
+    if lacks_gain(best, table) && best.restores.is_empty() {
+        return Some("no remedy that was tried lowers the estimate noticeably".into());
+    }
+    let opening = if has_fatal_single && !cures_a_single && best.restores.is_empty() {
         "no remedy cures a single failure; the best is"
     } else {
         "the best remedy that was tried"

@@ -137,7 +137,7 @@ fn saving((now, then): (&Availability, &Prospect)) -> f64 {
 
 /// Returns a clause such as `when node-1 is repaired: no outage`.
 pub(super) fn return_words(
-    Return { part, is_patching, were_out, outage, is_split }: &Return,
+    Return { part, is_patching, were_out, outage, is_split, caveats }: &Return,
 ) -> String {
     let event = if *is_patching { format!("{part} ends") } else { format!("{part} is repaired") };
     let result = match (were_out, outage) {
@@ -150,5 +150,6 @@ pub(super) fn return_words(
     };
     let split =
         if *is_split { ", and a group runs on two nodes at once (split brain)" } else { "" };
-    format!("when {event}: {result}{split}")
+    let words = format!("when {event}: {result}{split}");
+    if caveats.is_empty() { words } else { format!("{words}. {}", caveats.join(" ")) }
 }

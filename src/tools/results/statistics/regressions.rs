@@ -40,13 +40,13 @@ pub fn changed_expectations(sweep: &Sweep, base: &[Run], new: &[Run]) -> Vec<Cha
 /// Judges the `changes` from the survival table `base` to `new`.
 ///
 /// The verdict is a failure if some case is worse, or more is out without a failure. It is inconclusive
-/// if a case may be worse, or if the newer table has fewer columns or more warnings.
+/// if a case may be worse, or if the newer table has fewer figures or more warnings.
 pub fn judge_tables(base: &SurvivalTable, new: &SurvivalTable, changes: &TableChanges) -> Verdict {
     let has_worse_case = changes.effects.iter().any(|effect| effect.change.is_harm());
     if has_worse_case || !changes.newly_out.is_empty() {
         return Verdict::Fail;
     }
-    let is_incomplete = changes.compared == 0 || !changes.missing_columns.is_empty();
+    let is_incomplete = changes.compared == 0 || !changes.missing_figures.is_empty();
     let has_new_doubts =
         new.warnings.len() > base.warnings.len() || !changes.doubtful_cases.is_empty();
     if is_incomplete || has_new_doubts { Verdict::Inconclusive } else { Verdict::Pass }

@@ -497,6 +497,11 @@ fn failovers_that_lose_data_are_named_beside_the_minutes_and_compare_sees_the_mi
 
     Table::of(&here, &format!("{QUICK} {replicas} --set reliability.operator=4h --out new"));
     assert_contains(&here.run(1, "compare base new").stdout, &["the estimate", "min a year"]);
+
+    // An estimate does not get better by leaving something out.
+    Table::of(&here, &format!("{QUICK} {replicas} --set reliability.patching=false --out less"));
+    let comparison = here.run(5, "compare base less").stdout;
+    assert_contains(&comparison, &["no longer measured", "the minutes of patching node-1"]);
 }
 
 #[test]
@@ -559,6 +564,71 @@ fn a_pair_that_is_no_worse_than_one_of_its_failures_is_not_among_the_largest_ris
     let (_, risks) = summary.split_once("largest risks").expect("there is an estimate");
     let risks = risks.split("\n\n").next().unwrap();
     assert!(risks.contains("link wan") && !risks.contains("then link wan"), "{risks}");
+}
+
+#[test]
+fn a_pair_that_matters_only_with_another_owner_is_among_the_largest_risks() {
+    // Without the DNS server, a failover loses the name. In the rows, b is idle and its loss harmless.
+    let dc =
+        "dc = { on = 'east', profile = 'w2022', dns_server.zones = [{ name = 'corp.example' }] }";
+    let scenario = TWO_SUBNETS
+        .replace("[cluster.prod]", &format!("{dc}\n[cluster.prod]"))
+        .replace(r#"servers = ["files"]"#, r#"servers = ["dc"]"#);
+    let rates = "reliability={defaults=false,part={dc={mttf='30d',mttr='10d'},\
+                 a={mttf='30d',mttr='1h'},b={mttf='30d',mttr='1h'}}}";
+    let line = format!("survive {QUICK} --set {rates} --set cluster.prod.group.shop.starts_on=a");
+    let summary = with_scenario(&scenario).run(0, &line).stdout;
+    let (_, risks) = summary.split_once("largest risks").expect("there is an estimate");
+    assert_contains(risks.split("\n\n").next().unwrap(), &["dc, then a", "dc, then b"]);
+}
+
+#[test]
+fn a_lease_that_may_end_during_a_repair_is_named_as_left_out() {
+    let server = "{on='lan',address='10.1.0.3',profile='w2022',dhcp_server={lease='30min',\
+                  scopes=[{subnet='lan',range='10.1.0.100..10.1.0.200'}]}}";
+    let hosts =
+        format!("--set host.dhcp={server} --set host.pc={{on='lan',profile='w11',dhcp=true}}");
+    let here = with_rates(2, true, "");
+    let rate = "--set reliability.part.dhcp={mttf='1y',mttr='4h'}";
+    let summary = here.run(0, &format!("survive {QUICK} {hosts} {rate}")).stdout;
+    let summary = Vec::from_iter(summary.split_whitespace()).join(" ");
+    assert_contains(&summary, &["leases and names that expire while these are down: dhcp."]);
+}
+
+#[test]
+fn failures_that_come_faster_than_the_cluster_forgets_them_get_a_caveat() {
+    let here = with_rates(2, true, "part.node-2 = { mttf = '1h', mttr = '10min' }");
+    assert_contains(
+        &Table::of(&here, QUICK).caveats_of_estimate(),
+        &["fails every 1 h", "quarantine"],
+    );
+}
+
+#[test]
+fn a_patch_after_which_the_replicas_never_catch_up_gets_no_plain_yes() {
+    // From the west, the log crosses the link twice.
+    let here = with_scenario(
+        r#"title = "three replicas"
+duration = "9min"
+subnet = { east = "10.1.0.0/24", west = "10.2.0.0/24" }
+link.wan = { joins = ["east", "west"], delay = "10ms", bandwidth = "10Mbit/s" }
+host."sql-{1..2}" = { on = "east", profile = "w2022" }
+host.sql-3 = { on = "west", profile = "w2022" }
+reliability.defaults = false
+[cluster.prod]
+nodes = "sql-*"
+networks = { east = "all", west = "all" }
+group.sales.starts_on = "sql-1"
+[cluster.prod.group.sales.resource.ag]
+type = "availability-group"
+write_rate = "8Mbit/s"
+replica.sql-2 = { failover_mode = "manual" }
+"#,
+    );
+    let summary = here.run(0, &format!("survive {QUICK}")).stdout;
+    let (_, answers) = summary.split_once("may I patch").expect("there are answers");
+    let (answer, _) = answers.split_once("\n  sql-2").expect("each node has one");
+    assert_contains(answer, &["sql-1  yes, but", "The replica on"]);
 }
 
 #[test]

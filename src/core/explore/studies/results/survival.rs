@@ -6,7 +6,7 @@ use crate::studies::comparison::{Difference, Figure, Figures, MATERIAL_DIVISOR, 
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
 use winstorm_base::figures::two_digits;
-use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key, sorted_by_key};
+use winstorm_base::{SimDuration, SortedMap, sort_by_key, sorted_by_key};
 use winstorm_scenario::Variation;
 use winstorm_scenario::metrics::CaveatKind;
 
@@ -144,6 +144,8 @@ pub struct Return {
     pub outage: Outage,
     /// Whether a service runs on two nodes at once only after the return.
     pub is_split: bool,
+    /// Sentences about the data that is at risk only after the return.
+    pub caveats: Vec<String>,
 }
 
 /// Whether a node may be patched, in the state that the scenario describes.
@@ -161,6 +163,8 @@ pub struct PatchAnswer<'a> {
     pub outage: Outage,
     /// The outage when the node returns, such as that of a failback.
     pub on_return: Outage,
+    /// See [`Return::caveats`].
+    pub caveats_on_return: &'a [String],
     /// See [`Outcome::at_best`].
     pub at_best: Option<&'a str>,
     /// The titles of the failures that are survived alone, but not while the node is down.
@@ -331,8 +335,8 @@ pub struct TableChanges {
     pub doubtful_cases: Vec<String>,
     /// The items of [`SurvivalTable::already_out`] that only the newer table has.
     pub newly_out: Vec<String>,
-    /// The titles of the columns that only the older table has.
-    pub missing_columns: Vec<String>,
+    /// The titles of the columns that only the older table has, and what only its estimate includes.
+    pub missing_figures: Vec<String>,
     /// The titles of the cases that could not be compared, because only one table has them.
     pub missing_cases: Vec<String>,
 }
@@ -345,14 +349,24 @@ impl SurvivalTable {
     }
 
     /// Returns the risks of all kinds of client, the largest first. Each row is listed once. A pair that
-    /// is no worse than one of its failures alone is left out, because it would only repeat that failure.
+    /// is no worse than one of its failures alone is left out, if it would only repeat a larger risk.
     pub fn largest_risks(&self) -> Vec<&Risk> {
         let mut all = Vec::from_iter(self.availability.iter().flat_map(|kind| &kind.risks));
-        all.retain(|risk| risk.row.is_none_or(|row| self.rows[row].section != Section::OtherPairs));
         all.sort_by(|one, other| other.minutes_per_year.total_cmp(&one.minutes_per_year));
-        let mut seen = SortedSet::new();
-        all.retain(|risk| seen.insert(risk.row.ok_or(&risk.causes)));
-        all
+        let mut listed: Vec<&Risk> = Vec::new();
+        for risk in all {
+            let row = risk.row.map(|row| &self.rows[row]);
+            let harmless_pair = row.filter(|row| row.section == Section::OtherPairs);
+            let second = harmless_pair.and_then(|row| row.first().case.second());
+            let repeats = |larger: &&Risk| {
+                larger.row.ok_or(&larger.causes) == risk.row.ok_or(&risk.causes)
+                    || second.is_some_and(|own| larger.causes.contains(&self.failures[own].title))
+            };
+            if !listed.iter().any(repeats) {
+                listed.push(risk);
+            }
+        }
+        listed
     }
 
     /// Returns the minutes a year that remain of `risk` with `advice`, if that was estimated.
@@ -377,6 +391,7 @@ impl SurvivalTable {
                     .find(|own| own.part == self.failures[first].title);
                 let answer = PatchAnswer {
                     on_return: own.map_or(Outage::NotMeasured, |own| own.outage),
+                    caveats_on_return: own.map_or(&[], |own| &own.caveats),
                     node: &self.failures[first].name,
                     row,
                     verdict: outcome.verdict,
@@ -409,10 +424,12 @@ impl SurvivalTable {
     pub fn is_consistent(&self) -> bool {
         let mut effects = self.advice.iter().flat_map(|advice| &advice.effects);
         let mut risks = self.availability.iter().flat_map(|kind| &kind.risks);
-        let mut left_out = self.basis.iter().flat_map(|basis| &basis.left_out);
+        let rates = self.basis.iter().flat_map(|basis| &basis.rates);
+        let left_out = self.basis.iter().flat_map(|basis| &basis.left_out);
+        let mut failures = rates.flat_map(|rate| &rate.failures).chain(left_out);
         !self.rows.is_empty()
             && risks.all(|risk| risk.row < Some(self.rows.len()))
-            && left_out.all(|&failure| failure < self.failures.len())
+            && failures.all(|&failure| failure < self.failures.len())
             && self.rows.iter().all(|row| !row.cases.is_empty())
             && effects.all(|effect| effect.row < Some(self.rows.len()))
             && self.cases().all(|(_, CaseResult { case, outcome, .. })| {
@@ -428,7 +445,14 @@ impl SurvivalTable {
         };
         let mut changes = TableChanges::default();
         let missing = base.columns.iter().filter(|column| position(column, self).is_none());
-        changes.missing_columns = missing.map(Column::title).collect();
+        changes.missing_figures = missing.map(Column::title).collect();
+        let rated = self.rated_failures();
+        for title in base.rated_failures() {
+            let is_there = self.failures.iter().any(|failure| failure.title == title);
+            if is_there && !rated.contains(&title) {
+                changes.missing_figures.push(format!("the minutes of {title}"));
+            }
+        }
 
         let mut known =
             SortedMap::from_iter(base.cases().map(|(_, old)| (base.key_of(old.case), old)));
@@ -476,11 +500,17 @@ impl SurvivalTable {
         // What is out from the start cannot be harmed, which is no gain.
         changes.newly_out = self.already_out.clone();
         changes.newly_out.retain(|name| !base.already_out.contains(name));
-        if !changes.newly_out.is_empty() || !changes.missing_columns.is_empty() {
+        if !changes.newly_out.is_empty() || !changes.missing_figures.is_empty() {
             changes.effects.retain(|effect| effect.change.is_harm());
         }
         sort_by_key(&mut changes.effects, Effect::rank);
         changes
+    }
+
+    /// Returns the titles of the failures that the estimate includes.
+    fn rated_failures(&self) -> Vec<&str> {
+        let rates = self.basis.iter().flat_map(|basis| &basis.rates);
+        rates.flat_map(|rate| &rate.failures).map(|&index| &*self.failures[index].title).collect()
     }
 
     /// Returns what identifies `case` in any table: whether its failures come in turn, and their titles.

@@ -263,7 +263,20 @@ fn caveats(
     }
 
     let time = |time: SimDuration| duration(time.as_secs_f64());
+    let memories = chain.states.iter().map(|state| state.moment.memory.forgets_in);
+    let memory = memories.max().unwrap_or_default();
     for rate in &rates.applied {
+        let mttf = SimDuration(rate.mttf_ns);
+        if memory.as_secs_f64() > NOTABLE_SHARE * mttf.as_secs_f64() {
+            sentences.push(format!(
+                "`{}` fails every {}, but failures count toward thresholds and quarantine for up to {}. The \
+                 estimate lets the cluster forget each one first, and may be too low.",
+                rate.key,
+                time(mttf),
+                time(memory)
+            ));
+        }
+
         let reactions = rate.failures.iter().map(|&failure| solution.longest_reaction(failure));
         let reaction =
             reactions.fold(chain.simulator.bench.setting.reaction_time, SimDuration::max);
