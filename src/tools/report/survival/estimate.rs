@@ -272,8 +272,8 @@ pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits:
                         " When the node returns, there is an outage of about {on_return}."
                     );
                 }
-                for caveat in answer.caveats_on_return {
-                    text += &format!(" Afterwards: {caveat}");
+                if !answer.caveats_on_return.is_empty() {
+                    text += &format!(" Afterwards: {}", answer.caveats_on_return.join(" "));
                 }
                 let is_long = answer.outage.max(on_return) > Outage::of(BRIEF_OUTAGE_MAX);
                 if is_long || answer.is_doubtful || !answer.caveats_on_return.is_empty() {

@@ -15,7 +15,7 @@ use winstorm_explore::studies::results::survival::{
 pub(super) const SHOWN_ELSEWHERE: &str = ", which --verbose and the report show";
 
 /// The origin of the outages that their row does not [explain](explains).
-pub(super) const OTHER_STATES: &str = "with the other owners and votes that arise over time";
+pub(super) const OTHER_STATES: &str = "when groups or votes have moved to other nodes";
 
 /// The share of an estimate that a remedy must save for the gain to exceed the precision of its own estimate.
 const GAIN_MIN: f64 = 0.05;

@@ -167,14 +167,9 @@ fn the_time_without_quorum_agrees_with_exact_chains() {
                 table.estimate("minutes_per_year") - table.estimate("failover_minutes_per_year");
             let exact = exact_minutes(nodes, has_witness, mttf.into(), mttr.into());
             println!(
-                "{nodes} nodes, witness {has_witness}, {mttf} h, {mttr} h: {lasting:.4} against {exact:.4}"
+                "{nodes} nodes, witness {has_witness}, {mttf} h, {mttr} h: {lasting:.6} against {exact:.6}"
             );
-            // Three failures at once are so rare that the estimate leaves them to its bound.
-            if (nodes, has_witness, mttf) == (3, true, 4380) {
-                assert!((lasting - exact).abs() <= table.estimate("bound_minutes_per_year"));
-            } else {
-                assert_near(lasting, exact, 0.02);
-            }
+            assert_near(lasting, exact, 0.02);
         }
     }
 }
@@ -284,7 +279,7 @@ fn bad_rates_get_an_error_or_a_caveat() {
     let caveats = Table::of(&with_rates(2, true, rates), QUICK).caveats_of_estimate();
     assert_contains(
         &caveats,
-        &["`server` is back after 5 s", "apply to no part that the table fails: `link`"],
+        &["With `server`, a part is down for 5 s", "apply to no part that the table fails: `link`"],
     );
 
     let here = with_rates(2, true, "");
@@ -428,7 +423,10 @@ fn a_repair_that_waits_for_a_retry_or_holds_up_patching_gets_a_caveat() {
         );
         Table::of(&with_rates(2, true, &rates), &format!("{QUICK} {disk}")).caveats_of_estimate()
     };
-    assert_contains(&caveats("5min"), &["`shared_disk` is back after 5 min", "can take 1 h"]);
+    assert_contains(
+        &caveats("5min"),
+        &["With `shared_disk`, a part is down for 5 min", "can need 1 h"],
+    );
     assert_eq!(caveats("4h"), "[]");
     assert_contains(&caveats("1y"), &["Patching is skipped unless all parts work", "50 %"]);
 }
@@ -533,7 +531,7 @@ fn the_first_screen_has_whole_labels_and_explains_no_risk_by_a_row_without_its_o
 
     // The row is about an idle node, but patching leaves the group there half of the time.
     let (_, risk) = first_screen.split_once("<b>node-2</b>").expect("node-2 is a risk");
-    assert_contains(risk.split("</li>").next().unwrap(), &["with the other owners"]);
+    assert_contains(risk.split("</li>").next().unwrap(), &["have moved to other nodes"]);
 }
 
 #[test]

@@ -267,8 +267,9 @@ fn try_remedy(
     })?;
     advice.effects = effects(&comparisons, &results, &table.columns);
     let caveats = new_caveats(&comparisons, &results);
-    let texts =
-        caveats.iter().map(|NewCaveat { cases, caveat }| format!("{cases}: {}", caveat.text));
+    let texts = caveats
+        .iter()
+        .map(|NewCaveat { cases, caveat }| format!("{} This concerns: {cases}.", caveat.text));
     advice.caveats.splice(0..0, texts);
     Ok(())
 }

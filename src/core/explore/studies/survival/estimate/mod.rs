@@ -282,8 +282,8 @@ fn caveats(
             reactions.fold(chain.simulator.bench.setting.reaction_time, SimDuration::max);
         if SimDuration(rate.mttr_ns) < reaction {
             sentences.push(format!(
-                "`{}` is back after {}, but the reaction to its loss can take {}. The estimate lets every \
-                 reaction finish first, and may be far off.",
+                "With `{}`, a part is down for {}, but clients can need {} to recover. The estimate assumes \
+                 that they recover before the part returns, and may be far off.",
                 rate.key,
                 time(SimDuration(rate.mttr_ns)),
                 time(reaction)
