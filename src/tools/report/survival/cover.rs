@@ -76,9 +76,11 @@ fn risks(table: &SurvivalTable) -> Vec<String> {
         let mut figures = format!("{} a year", minutes(risk.minutes_per_year));
         figures.extend((table.availability.len() > 1).then(|| format!(" for {}", risk.clients)));
         figures.extend(occurrence(risk).map(|text| format!(" ({text})")));
-        let helps = |advice| {
-            table.remaining(risk, advice).filter(|&rest| rest < HELPS_BELOW * risk.minutes_per_year)
-        };
+        // The first remedy counts that saves at least half as much as any other.
+        let rests = table.advice.iter().filter_map(|advice| table.remaining(risk, advice));
+        let halfway = rests.fold(risk.minutes_per_year, f64::min).midpoint(risk.minutes_per_year);
+        let limit = halfway.min(HELPS_BELOW * risk.minutes_per_year);
+        let helps = |advice| table.remaining(risk, advice).filter(|&rest| rest < limit);
         let remedy = table
             .advice
             .iter()

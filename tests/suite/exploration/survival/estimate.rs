@@ -637,3 +637,15 @@ fn a_third_site_is_offered_for_a_subnet_that_names_its_two_sites() {
     let table = Table::of(&here, &format!("{QUICK} {sites}"));
     assert_eq!(table.advice().first(), Some(&"move the witness to a third site"));
 }
+
+#[test]
+#[ignore = "waits for many TTLs"]
+fn a_risk_gets_its_own_remedy_if_the_best_one_does_little_for_it() {
+    let here = Workspace::with(&[]);
+    here.write("cluster.json", &read_file("docs/guide/your-cluster/cluster.json"));
+    here.run(0, "import cluster.json --out case.toml");
+    here.run(0, &format!("survive {QUICK} --set reliability.server=false"));
+    let page = here.read("out/case-survive/report.html");
+    let (_, risk) = page.split_once("<b>site east</b>").expect("the site is a risk");
+    assert_contains(risk.split("</li>").next().unwrap(), &["move the witness to a third site"]);
+}
