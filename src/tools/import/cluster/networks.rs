@@ -86,10 +86,8 @@ impl Networks {
         for network in &description.networks {
             let role = network.number(Property::Role);
             if role == Some(ROLE_UNUSED) {
-                self.unused.push(format!(
-                    "{}: the cluster does not use the network {}",
-                    network.at, network.name.0
-                ));
+                self.unused
+                    .push(format!("the cluster does not use the network {}", network.name.0));
             } else {
                 self.subnets.push(Subnet {
                     key: self.keys.key(&network.name.0, "network"),

@@ -358,9 +358,10 @@ impl Bench {
                 absences.since(since).iter().map(|exposure| exposure.out).max().unwrap_or_default();
             let is_endless = absences.statuses().contains(&Status::Out);
             let all = seen.services.iter().flat_map(|service| &service.lost_data_caveats);
-            let is_new = |text: &String| trial.outcome.caveats.iter().all(|own| own.text != *text);
+            let is_new =
+                |&text: &&String| trial.outcome.caveats.iter().all(|own| own.text != *text);
             returns.push(Return {
-                caveats: unique_in_order(all.cloned().filter(is_new)),
+                caveats: unique_in_order(all.filter(is_new).cloned()),
                 part: failure.label.title.clone(),
                 is_patching: failure.label.is_patching,
                 were_out: absences.is_any_out_before(since),
