@@ -29,7 +29,7 @@ pub struct ClusteredService {
     /// The node on which clients can use the service at the end of the run, or `None` if one of
     /// `outages` is open.
     pub served_by: Option<HostId>,
-    /// Whether the service was the first of its cluster to run on two nodes at once.
+    /// Whether the service has run on two nodes at once.
     pub ran_twice: bool,
     /// The span of the confirmed writes that all failovers together have lost, or `None` if the service has
     /// no replicas.

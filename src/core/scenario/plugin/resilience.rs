@@ -134,7 +134,7 @@ pub struct Placement {
 
 /// The way in which one host is prepared for patching.
 pub struct Maintenance {
-    /// The host. It must be as it was before after its next boot, without further steps.
+    /// The host. Its next boot must restore its former state, without further steps.
     pub host: HostId,
     /// The steps, in order of time.
     pub steps: Vec<TimedStep>,

@@ -141,7 +141,7 @@ fn item(title: &str, figures: &str, mut sentences: Vec<String>, remedy: String) 
 /// Returns the best remedy with its gain and its costs, as HTML.
 fn best_remedy(table: &SurvivalTable) -> String {
     let Some(best) = table.advice.first() else { return "None has a net gain.".into() };
-    if lacks_gain(best, table) && best.restores.is_empty() {
+    if lacks_gain(best, table) {
         return "None lowers the estimate noticeably.".into();
     }
     let mut gain = prospects(best, table);

@@ -215,7 +215,7 @@ fn about_best_remedy(table: &SurvivalTable) -> Option<String> {
         effect.change == Change::Cures
             && effect.row.is_some_and(|row| table.rows[row].section == Section::Singles)
     });
-    if lacks_gain(best, table) && best.restores.is_empty() {
+    if lacks_gain(best, table) {
         return Some("no remedy that was tried lowers the estimate noticeably".into());
     }
     let opening = if has_fatal_single && !cures_a_single && best.restores.is_empty() {

@@ -121,10 +121,12 @@ pub(super) fn prospects(advice: &Advice, table: &SurvivalTable) -> Vec<String> {
 }
 
 /// Returns whether the table has an estimate, and `advice` lowers it noticeably for no kind of client.
+/// A repair is worth making whatever it saves.
 pub(super) fn lacks_gain(advice: &Advice, table: &SurvivalTable) -> bool {
     let is_small =
         |pair: (&Availability, &Prospect)| saving(pair) <= GAIN_MIN * pair.0.minutes_per_year;
-    !table.availability.is_empty()
+    advice.restores.is_empty()
+        && !table.availability.is_empty()
         && table.availability.iter().zip(&advice.availability).all(is_small)
 }
 

@@ -62,7 +62,7 @@ pub(super) struct Moment {
     totals: Totals,
 }
 
-/// What a run has accumulated since the time zero.
+/// The totals of a run since the time zero.
 #[derive(Copy, Clone, Default)]
 struct Totals {
     /// The number of simulation events.
