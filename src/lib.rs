@@ -56,7 +56,7 @@ pub use winstorm_scenario::{Diagnostics, PluginError, Plugins};
 /// Time, random numbers and the interface of sans-IO state machines.
 pub mod machine {
     pub use winstorm_base::{
-        Machine, Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, WallTime,
+        Limit, Machine, Now, Outbox, RngFactory, RngStream, SimDuration, SimTime, WallTime,
     };
 }
 
@@ -65,7 +65,7 @@ pub mod sim {
     pub use winstorm_base::CpuWork;
     pub use winstorm_registry::KeyPath;
     pub use winstorm_sim::net::{
-        PacketHeader, StreamError, StreamEvent, SubnetId, TcpConfig, TcpStreamId, Transport,
+        PacketHeader, StreamEvent, SubnetId, TcpConfig, TcpStreamId, Transport,
     };
     pub use winstorm_sim::{
         Addressees, Cloner, Handle, Host, HostContext, HostEvent, HostEventKind, HostId, LogEntry,

@@ -85,7 +85,9 @@ pub use observation::condition::{
 pub use observation::history::{
     Deadlines, Detail, History, HistorySink, Recording, RecordingOutputs,
 };
-pub use observation::host_history::{EntryAboutPeer, HostHistory, HostOutage, LoggedEvents};
+pub use observation::host_history::{
+    EntryAboutPeer, HostHistory, HostOutage, LoggedEvents, ReachedLimit,
+};
 pub use observation::host_view::{HostView, NameReader};
 pub use observation::invariant::{Checking, InvariantLog, InvariantSet};
 pub use plan::entry::EntryRef;

@@ -35,6 +35,7 @@ use crate::run::recording::name_history::NameHistory;
 use crate::run::recording::tracer::Tracer;
 use crate::run::results::fault_metrics::idle_faults_warning;
 use crate::run::results::investigation::Investigation;
+use crate::run::results::limits::limit_warnings;
 use crate::run::snapshots::Snapshots;
 use crate::run::verdicts::caveats::{approximations, mark_assumed_metrics};
 use event_loop::{Ending, EventLoop, Inspectors};
@@ -364,6 +365,7 @@ fn evaluate(
     metrics.extend(zeros.into_values());
     let may_still_fire = unfired.is_none();
     let unfired = unfired.unwrap_or_default();
+    warnings.extend(limit_warnings(plan, &observers.histories.hosts));
     warnings.extend_from_slice(&unfired);
     warnings.extend(idle_faults_warning(plan, occurrences, &driver.action_state, world));
     let approximations = approximations(plan);

@@ -3,7 +3,7 @@
 
 use super::serving::Reachable;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{Limit, SimTime, SortedMap, SortedSet};
 use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId, LogEntry, StopKind};
 
 /// The history of the hosts of a run, apart from their protocols.
@@ -27,6 +27,17 @@ pub struct HostHistory {
     program_stops: SortedMap<(HostId, usize), SimTime>,
     /// The entries of all event logs, by event ID.
     logged: SortedMap<u16, LoggedEvents>,
+    /// The limits that have taken effect.
+    limits: SortedMap<&'static Limit, ReachedLimit>,
+}
+
+/// Where and when a [`Limit`] has taken effect.
+#[derive(Clone, Debug)]
+pub struct ReachedLimit {
+    /// The first time at which any host reached the limit.
+    pub first: SimTime,
+    /// The hosts that reached the limit.
+    pub hosts: SortedSet<HostId>,
 }
 
 /// The entries with one event ID in the event logs of all hosts.
@@ -88,6 +99,7 @@ impl HostHistory {
             overloads: SortedMap::new(),
             program_stops: SortedMap::new(),
             logged: SortedMap::new(),
+            limits: SortedMap::new(),
             earlier_outages: SortedMap::new(),
         }
     }
@@ -104,6 +116,10 @@ impl HostHistory {
             HostEventKind::Down(how) => self.begin_outage(host, at, Some(how)),
             HostEventKind::Paused(true) => self.begin_outage(host, at, None),
             HostEventKind::QueueFull => _ = self.overloads.insert(host, at),
+            HostEventKind::LimitReached(limit) => {
+                let first = ReachedLimit { first: at, hosts: SortedSet::new() };
+                self.limits.entry(limit).or_insert(first).hosts.insert(host);
+            }
             HostEventKind::Program { program, runs: false } => {
                 self.program_stops.insert((host, program.into()), at);
             }
@@ -202,6 +218,11 @@ impl HostHistory {
     /// Iterates over the event IDs that any host has logged, in ascending order.
     pub fn logged_events(&self) -> impl Iterator<Item = (u16, &LoggedEvents)> {
         self.logged.iter().map(|(&id, logged)| (id, logged))
+    }
+
+    /// Iterates over the limits that have taken effect on any host.
+    pub fn reached_limits(&self) -> impl Iterator<Item = (&'static Limit, &ReachedLimit)> {
+        self.limits.iter().map(|(&limit, reached)| (limit, reached))
     }
 
     fn add_log_entry(&mut self, host: HostId, at: SimTime, entry: LogEntry) {

@@ -7,7 +7,7 @@ use crate::shared::BusViolation;
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
-use winstorm_base::SimTime;
+use winstorm_base::{Limit, SimTime};
 use winstorm_wire::NetbiosName;
 
 /// An observable event on a host.
@@ -36,6 +36,8 @@ pub enum HostEventKind<'a> {
     Logged(LogEntry),
     /// A request found the server's queue full and was dropped.
     QueueFull,
+    /// A fixed limit has taken effect. The run warns of it.
+    LimitReached(&'static Limit),
     /// A service or program on the host started or stopped.
     Program {
         /// The program's index in the host's list.

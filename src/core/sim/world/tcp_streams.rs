@@ -1,10 +1,11 @@
 //! Connects a host's services, its TCP stack and the network.
 
 use super::context::HostContext;
+use super::event::HostEventKind;
 use super::sockets::StreamSockets;
 use crate::host_state::HostId;
 use crate::kernel::Kernel;
-use crate::net::{StreamOutput, TcpConfig, TcpOutbox, TcpStreamId};
+use crate::net::{StreamOutput, TcpConfig, TcpOutbox, TcpStreamId, USER_PORTS_LIMIT};
 use crate::world::{PendingNotification, World};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Scheduler, SimTime};
@@ -16,14 +17,11 @@ impl HostContext<'_> {
             .with_sockets(self.h, self.sched, |sockets, _, _| sockets.listen(port, self.slot));
     }
 
-    /// Opens a TCP connection from `local` to `to`. Returns `None` if too many are open or the host
-    /// has no TCP stack.
+    /// Opens a TCP connection from `local` to `to`. Returns `None` if the host has no free port or
+    /// no TCP stack.
     pub fn connect(&mut self, local: Ipv4Addr, to: SocketAddrV4) -> Option<TcpStreamId> {
-        self.world.with_sockets(self.h, self.sched, |sockets, now, out| {
-            let opened = sockets.tcp.connect(local, to, now, out).ok()?;
-            sockets.users.insert(opened, self.slot);
-            Some(opened)
-        })
+        let config = self.world.hosts[self.h].sockets.as_ref()?.tcp.config();
+        self.connect_with(config, local, to)
     }
 
     /// Like [`HostContext::connect`], for a connection with other parameters than the host's.
@@ -33,11 +31,16 @@ impl HostContext<'_> {
         local: Ipv4Addr,
         to: SocketAddrV4,
     ) -> Option<TcpStreamId> {
-        self.world.with_sockets(self.h, self.sched, |sockets, now, out| {
-            let opened = sockets.tcp.connect_with(config, local, to, now, out).ok()?;
+        self.world.hosts[self.h].sockets.as_ref()?;
+        let opened = self.world.with_sockets(self.h, self.sched, |sockets, now, out| {
+            let opened = sockets.tcp.connect_with(config, local, to, now, out)?;
             sockets.users.insert(opened, self.slot);
             Some(opened)
-        })
+        });
+        if opened.is_none() {
+            self.emit(HostEventKind::LimitReached(&USER_PORTS_LIMIT));
+        }
+        opened
     }
 
     /// Returns the local address of `stream`, or `None` if the stream is unknown.
@@ -45,10 +48,10 @@ impl HostContext<'_> {
         Some(*self.world.hosts[self.h].sockets.as_ref()?.tcp.local_end(stream)?.ip())
     }
 
-    /// Sends bytes on a stream. If the stream cannot accept them, aborts it and returns `false`.
+    /// Sends bytes on a stream. If the stream is not open, aborts it and returns `false`.
     pub fn stream_send(&mut self, stream: TcpStreamId, bytes: &[u8]) -> bool {
         self.world.with_sockets(self.h, self.sched, |sockets, now, out| {
-            let sent = sockets.tcp.send(stream, bytes, now, out).is_ok();
+            let sent = sockets.tcp.send(stream, bytes, now, out);
             if !sent {
                 sockets.tcp.abort(stream, out);
                 sockets.users.remove(&stream);

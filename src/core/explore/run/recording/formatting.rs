@@ -126,6 +126,10 @@ pub(crate) fn describe_host_event(host_event: &HostEvent<'_>, plan: &Plan) -> Op
         HostEventKind::Paused(true) => (Lifecycle, "is paused"),
         HostEventKind::Paused(false) => (Lifecycle, "resumes"),
         HostEventKind::QueueFull => (Decision, "drops a request because its queue is full"),
+        HostEventKind::LimitReached(limit) => {
+            let description = format!("reaches {limit}: {}", limit.effect);
+            return Some(Annotation::new(Decision, description, Vec::new()));
+        }
         HostEventKind::BusReset { is_fault: false, dropped: 0 } => {
             (Change, "resets the shared bus")
         }

@@ -201,10 +201,6 @@ impl Connection {
         self.state == TcpState::SynSent && self.send_unacked == sequence
     }
 
-    pub(super) fn buffered(&self) -> usize {
-        self.buffer.len()
-    }
-
     /// Queues `bytes` for sending. They stay buffered until the connection is established.
     pub(super) fn send(&mut self, bytes: &[u8], now: SimTime, out: &mut TcpOutbox) {
         if self.buffer.capacity() == 0 {

@@ -16,8 +16,7 @@ mod connection;
 use super::packet::{PacketHeader, TcpSegment, Transport};
 use connection::{Connection, ConnectionFate};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use thiserror::Error;
-use winstorm_base::{ByteRange, Outbox, SimDuration, SimTime, SortedMap, SortedSet};
+use winstorm_base::{ByteRange, Limit, Outbox, SimDuration, SimTime, SortedMap, SortedSet};
 
 /// The identifier of a stream within one stack. Identifiers are not reused unless the stack is
 /// cleared.
@@ -69,11 +68,6 @@ pub struct TcpConfig {
     ///
     /// Corresponds to the registry value `TcpWindowSize`, whose default is 8,760 on Ethernet.
     pub window: u16,
-    /// The size of a stream's send buffer in bytes. [`TcpStack::send`] fails beyond this limit.
-    pub send_buffer_max: usize,
-    /// The maximum number of streams. Beyond it, outgoing connections fail and incoming ones are
-    /// refused.
-    pub streams_max: usize,
 }
 
 /// The probing of a connection on which nothing is awaiting an acknowledgement (RFC 1122 4.2.3.6).
@@ -136,25 +130,6 @@ impl StreamEvent {
     }
 }
 
-/// An error from an operation on a [`TcpStack`].
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
-pub enum StreamError {
-    /// The stream was closed, was reset or timed out.
-    #[error("stream {0} is not open")]
-    NotOpen(u32),
-    /// The send buffer is full.
-    #[error("{wanted} more bytes do not fit in a send buffer of {limit} bytes")]
-    BufferFull {
-        /// The number of bytes that the caller tried to send.
-        wanted: usize,
-        /// The size of the send buffer in bytes.
-        limit: usize,
-    },
-    /// The stack already has the maximum number of streams. The field holds that maximum.
-    #[error("the limit of {0} open streams has been reached")]
-    TooManyStreams(usize),
-}
-
 /// The TCP stack of one host.
 #[derive(Clone, Debug)]
 pub struct TcpStack {
@@ -177,6 +152,14 @@ const LOCAL_PORT_SHIFT: u32 = 80;
 /// The ephemeral ports for outgoing connections (`MaxUserPort`).
 const USER_PORTS: std::ops::RangeInclusive<u16> = 1025..=5000;
 
+/// The limit that [`USER_PORTS`] puts on the outgoing connections of a host.
+pub(crate) const USER_PORTS_LIMIT: Limit = Limit {
+    max: (*USER_PORTS.end() - *USER_PORTS.start() + 1) as usize,
+    unit: "ports for outgoing TCP connections",
+    effect: "further connection attempts fail",
+    source: Some("`MaxUserPort` of Windows NT"),
+};
+
 impl TcpConfig {
     /// The defaults of Windows NT 4.0.
     pub const NT40: TcpConfig = TcpConfig {
@@ -193,8 +176,6 @@ impl TcpConfig {
         time_wait: SimDuration::from_secs(240),
         segment_bytes_max: 1460,
         window: 8760,
-        send_buffer_max: 4 << 20,
-        streams_max: 1024,
     };
     /// The defaults of Windows 2000.
     pub const W2K: TcpConfig =
@@ -276,6 +257,11 @@ impl TcpStack {
         }
     }
 
+    /// Returns the parameters of the streams that have none of their own.
+    pub(crate) fn config(&self) -> TcpConfig {
+        self.config
+    }
+
     /// Discards all streams and listening ports without notifying peers, as when a process exits.
     pub fn clear(&mut self) {
         *self = TcpStack::new(self.config);
@@ -295,16 +281,14 @@ impl TcpStack {
 
     /// Opens a stream to `remote`. A `Connected`, `Refused`, `Unreachable` or `TimedOut` event follows.
     ///
-    /// # Errors
-    ///
-    /// Fails if the stack already has `streams_max` streams.
+    /// Returns `None` if every ephemeral port is in use.
     pub fn connect(
         &mut self,
         local: Ipv4Addr,
         remote: SocketAddrV4,
         now: SimTime,
         out: &mut TcpOutbox,
-    ) -> Result<TcpStreamId, StreamError> {
+    ) -> Option<TcpStreamId> {
         self.connect_with(self.config, local, remote, now, out)
     }
 
@@ -316,43 +300,43 @@ impl TcpStack {
         remote: SocketAddrV4,
         now: SimTime,
         out: &mut TcpOutbox,
-    ) -> Result<TcpStreamId, StreamError> {
-        if self.connections.len() >= self.config.streams_max {
-            return Err(StreamError::TooManyStreams(self.config.streams_max));
-        }
-        let mut port = self.next_port;
-        // A port is always free, because `streams_max` is less than the number of ports.
-        while self.uses_port(port) {
-            port = if port == *USER_PORTS.end() { *USER_PORTS.start() } else { port + 1 };
-        }
-        self.next_port = if port == *USER_PORTS.end() { *USER_PORTS.start() } else { port + 1 };
+    ) -> Option<TcpStreamId> {
+        let port = self.take_free_port()?;
         let mut connection =
             self.new_connection(config, SocketAddrV4::new(local, port), remote, now);
         connection.send_syn(now, out);
-        Ok(self.insert(connection))
+        Some(self.insert(connection))
     }
 
-    /// Queues all of `bytes` for sending, or none of them on error.
+    /// Returns the next ephemeral port that no stream uses.
+    fn take_free_port(&mut self) -> Option<u16> {
+        for _ in USER_PORTS {
+            let port = self.next_port;
+            self.next_port = if port == *USER_PORTS.end() { *USER_PORTS.start() } else { port + 1 };
+            if !self.uses_port(port) {
+                return Some(port);
+            }
+        }
+        None
+    }
+
+    /// Queues `bytes` for sending. Returns `false` if the stream is not open.
     ///
-    /// # Errors
-    ///
-    /// Fails if the stream is not open or the bytes do not fit in its send buffer.
+    /// Any amount is accepted, as by a real `send` that waits for room in its buffer.
+    #[must_use]
     pub fn send(
         &mut self,
         stream: TcpStreamId,
         bytes: &[u8],
         now: SimTime,
         out: &mut TcpOutbox,
-    ) -> Result<(), StreamError> {
-        let limit = self.config.send_buffer_max;
-        let open = self.connections.get_mut(&stream).filter(|c| c.is_open());
-        let connection = open.ok_or(StreamError::NotOpen(stream.0))?;
-        if connection.buffered() + bytes.len() > limit {
-            return Err(StreamError::BufferFull { wanted: bytes.len(), limit });
-        }
+    ) -> bool {
+        let Some(connection) = self.connections.get_mut(&stream).filter(|c| c.is_open()) else {
+            return false;
+        };
         connection.send(bytes, now, out);
         update_deadline(&mut self.due, connection);
-        Ok(())
+        true
     }
 
     /// Closes a stream gracefully once its buffered data is sent. No further events are reported
@@ -445,10 +429,7 @@ impl TcpStack {
             // 4.2.2.13).
             self.forget(id);
         }
-        let is_accepted = is_syn
-            && self.listening.contains(&header.destination.port())
-            && self.connections.len() < self.config.streams_max;
-        if is_accepted {
+        if is_syn && self.listening.contains(&header.destination.port()) {
             let mut connection =
                 self.new_connection(self.config, header.destination, header.source, now);
             connection.accept(&segment, now, out);

@@ -127,8 +127,8 @@ impl Pair {
         (ours, stream)
     }
 
-    fn send(&mut self, side: usize, stream: TcpStreamId, bytes: &[u8]) -> Result<(), StreamError> {
-        self.act(side, |s, now, out| s.send(stream, bytes, now, out))
+    fn send(&mut self, side: usize, stream: TcpStreamId, bytes: &[u8]) {
+        assert!(self.act(side, |s, now, out| s.send(stream, bytes, now, out)));
     }
 
     fn close(&mut self, side: usize, stream: TcpStreamId) {
@@ -156,17 +156,17 @@ fn text(length: usize) -> Vec<u8> {
 #[test]
 fn bytes_go_both_ways_and_both_sides_close() {
     let (mut pair, ours, theirs) = connected_pair();
-    pair.send(0, ours, &text(10_000)).unwrap();
+    pair.send(0, ours, &text(10_000));
     pair.run(SimDuration::from_secs(2));
-    pair.send(1, theirs, &text(333)).unwrap();
+    pair.send(1, theirs, &text(333));
     pair.run(SimDuration::from_secs(2));
     assert_eq!((&pair.received[1], &pair.received[0]), (&text(10_000), &text(333)));
     pair.close(0, ours);
     pair.run(SimDuration::from_secs(1));
     assert_eq!(pair.events[1], [(pair.events[1][0].0, (theirs, StreamEvent::Closed))]);
     assert!(pair.events[0].is_empty(), "the side that closes gets no more events");
-    assert_eq!(pair.send(0, ours, b"x"), Err(StreamError::NotOpen(ours.0)));
-    assert_eq!(pair.send(1, theirs, b"x"), Err(StreamError::NotOpen(theirs.0)));
+    assert!(!pair.act(0, |s, now, out| s.send(ours, b"x", now, out)));
+    assert!(!pair.act(1, |s, now, out| s.send(theirs, b"x", now, out)));
     let held = |pair: &Pair| pair.stacks.each_ref().map(|s| s.as_ref().unwrap().stream_count());
     assert_eq!(held(&pair), [1, 0], "the side that closed first is in TIME-WAIT");
     pair.run(TcpConfig::NT40.time_wait);
@@ -190,7 +190,7 @@ fn no_events_follow_a_close() {
 #[test]
 fn buffered_data_is_sent_before_a_close() {
     let (mut pair, ours, _) = connected_pair();
-    pair.send(0, ours, &text(50_000)).unwrap();
+    pair.send(0, ours, &text(50_000));
     pair.close(0, ours);
     pair.run(SimDuration::from_secs(5));
     assert_eq!(pair.received[1], text(50_000));
@@ -200,7 +200,7 @@ fn buffered_data_is_sent_before_a_close() {
 fn bytes_sent_before_the_stream_is_open_wait() {
     let mut pair = Pair::new(1);
     let ours = pair.connect();
-    pair.send(0, ours, b"early").unwrap();
+    pair.send(0, ours, b"early");
     pair.run(SimDuration::from_secs(1));
     assert_eq!(pair.received[1], b"early");
 }
@@ -209,7 +209,7 @@ fn bytes_sent_before_the_stream_is_open_wait() {
 fn a_window_of_segments_is_in_flight() {
     let (mut pair, ours, _) = connected_pair();
     pair.sends[0].clear();
-    pair.send(0, ours, &text(100_000)).unwrap();
+    pair.send(0, ours, &text(100_000));
     assert_eq!(pair.sends[0].len(), 6, "8,760 bytes are six segments");
 }
 
@@ -217,10 +217,10 @@ fn a_window_of_segments_is_in_flight() {
 fn an_acknowledgement_waits_for_data_to_ride_on() {
     let (mut pair, ours, theirs) = connected_pair();
     pair.sends[1].clear();
-    pair.send(0, ours, b"one").unwrap();
+    pair.send(0, ours, b"one");
     pair.run(SimDuration::from_millis(100));
     assert!(pair.sends[1].is_empty());
-    pair.send(1, theirs, b"answer").unwrap();
+    pair.send(1, theirs, b"answer");
     pair.run(SimDuration::from_millis(100));
     assert_eq!(pair.sends[1].len(), 1);
     pair.run(SimDuration::from_secs(10));
@@ -275,7 +275,7 @@ fn unacknowledged_data_times_out_after_five_retransmissions() {
     let (mut pair, ours, _) = connected_pair();
     pair.cut = true;
     let begin = pair.now;
-    pair.send(0, ours, b"lost").unwrap();
+    pair.send(0, ours, b"lost");
     pair.run(SimDuration::from_secs(100));
     // The first timeout is the minimum of 300 ms: 0.3 + 0.6 + 1.2 + 2.4 + 4.8 + 9.6 s.
     let at = begin + SimDuration::from_millis(18_900);
@@ -290,7 +290,7 @@ fn a_restarted_peer_resets_the_stream() {
     pair.stacks[1] = Some(TcpStack::new(TcpConfig::NT40));
     pair.run(SimDuration::from_secs(3600));
     assert!(pair.events[0].is_empty(), "no keep-alive: an idle stream stays half open");
-    pair.send(0, ours, b"are you there").unwrap();
+    pair.send(0, ours, b"are you there");
     pair.run(SimDuration::from_secs(1));
     assert_eq!(pair.events[0].pop().unwrap().1, (ours, StreamEvent::Reset));
 }
@@ -317,15 +317,22 @@ fn an_abort_resets_the_peer() {
 }
 
 #[test]
-fn limits_are_errors() {
+fn only_the_ports_limit_the_streams_of_a_host() {
     let mut pair = Pair::new(1);
-    let config = TcpConfig { streams_max: 1, send_buffer_max: 100, ..TcpConfig::NT40 };
-    pair.stacks[0] = Some(TcpStack::new(config));
-    let stream = pair.connect();
-    let error = pair.act(0, |s, now, out| s.connect(CLIENT, SERVER, now, out));
-    assert_eq!(error, Err(StreamError::TooManyStreams(1)));
-    let error = pair.send(0, stream, &[0; 101]);
-    assert_eq!(error, Err(StreamError::BufferFull { wanted: 101, limit: 100 }));
+    for _ in 0..USER_PORTS_LIMIT.max {
+        pair.connect();
+    }
+    assert_eq!(pair.act(0, |s, now, out| s.connect(CLIENT, SERVER, now, out)), None);
+    pair.run(SimDuration::from_secs(1));
+    assert_eq!(pair.stacks[1].as_ref().unwrap().stream_count(), 3976);
+}
+
+#[test]
+fn a_stream_accepts_any_amount_at_once() {
+    let (mut pair, ours, _) = connected_pair();
+    pair.send(0, ours, &text(5_000_000));
+    pair.run(SimDuration::from_secs(60));
+    assert_eq!(pair.received[1].len(), 5_000_000);
 }
 
 #[test]
@@ -371,7 +378,7 @@ proptest! {
         let mut wanted = [Vec::new(), Vec::new()];
         for (side, length, pause) in pieces {
             let bytes = text(length);
-            pair.send(side, [ours, theirs][side], &bytes).unwrap();
+            pair.send(side, [ours, theirs][side], &bytes);
             wanted[1 - side].extend(bytes);
             pair.run(SimDuration::from_millis(pause));
         }
