@@ -234,9 +234,13 @@ pub struct GroupPlan {
 impl GroupPlan {
     /// Returns the processor, disk and TCP parameters for a server in this group.
     pub fn hardware(&self) -> HardwareSpec {
-        use HostProfile::{Later, W2k, W2k3, Xp};
-        let is_modern = matches!(self.profile, W2k | W2k3 | Xp | Later(_));
-        let tcp = if is_modern { TcpConfig::W2K } else { TcpConfig::NT40 };
+        use HostProfile::{Later, Nt35, Nt40, Nt351, Samba, W2k, W2k3, W95, W98, Wfw, Xp};
+        let tcp = match self.profile {
+            Nt35 { .. } | Nt351 { .. } | Nt40 { .. } | Wfw | W95 | W98 => TcpConfig::NT40,
+            W2k => TcpConfig::W2K,
+            Xp | W2k3 | Later(_) => TcpConfig::XP,
+            Samba => TcpConfig::LINUX,
+        };
         HardwareSpec { cpu: self.cpu, disk: self.disk, tcp }
     }
 }

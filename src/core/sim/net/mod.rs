@@ -47,7 +47,9 @@ pub use rules::{
     BurstLoss, Endpoint, Impairment, PacketFilter, Rule, RuleCounters, RuleEffect, RuleId,
     RuleScope, SideMembers,
 };
-pub use stream::{Keepalive, StreamEvent, StreamOutput, TcpConfig, TcpStack, TcpStreamId};
+pub use stream::{
+    Keepalive, RetransmissionLimit, StreamEvent, StreamOutput, TcpConfig, TcpStack, TcpStreamId,
+};
 pub(crate) use stream::{TcpOutbox, USER_PORTS_LIMIT, reset_for_unknown_stream};
 pub use topology::{
     InterfaceId, LinkId, MediumConfig, RouterConfig, RouterId, SubnetId, TopologyError,

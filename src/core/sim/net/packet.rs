@@ -34,12 +34,12 @@ pub enum Transport {
     Udp,
     /// A TCP segment, with its header fields.
     Tcp(TcpSegment),
-    /// An ICMP error that a connection request could not be delivered (RFC 792). The packet's source
-    /// is the destination of that request.
+    /// An ICMP error that a TCP segment could not be delivered (RFC 792). The packet's source is the
+    /// destination of that segment.
     HostUnreachable {
         /// The address of the router or host that reports the error.
         reporter: Ipv4Addr,
-        /// The sequence number of the request.
+        /// The sequence number of the segment.
         sequence: u32,
     },
 }
@@ -82,7 +82,7 @@ impl Transport {
         match self {
             Transport::Udp => 28,
             Transport::Tcp(_) => 40,
-            // The error quotes the request's IPv4 and TCP headers.
+            // The error quotes the segment's IPv4 and TCP headers.
             Transport::HostUnreachable { .. } => 68,
         }
     }

@@ -170,7 +170,8 @@ pub(super) struct Subnet {
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub(super) enum ArpTracking {
     Nothing,
-    VirtualAddresses,
+    /// Virtual addresses, and those to which a host that reports ARP failures sends TCP segments.
+    Selected,
     /// An offline address gets a response only once the entry for it has aged out.
     AllAddresses,
 }

@@ -85,6 +85,11 @@ impl World {
     pub fn add_streams(&mut self, id: HostId, config: TcpConfig) {
         let sockets = &mut self.hosts[id.0 as usize].sockets;
         sockets.get_or_insert_with(|| Box::new(StreamSockets::new(config)));
+        if config.detects_unreachable {
+            for (interface, ..) in Vec::from_iter(self.adapters(id)) {
+                self.net.report_arp_failures(interface);
+            }
+        }
     }
 
     /// Runs `act` on the host's TCP stack, or returns the default value if there is none. Segments

@@ -20,7 +20,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_sim::cpu::CpuWork;
-use winstorm_sim::net::{StreamEvent, TcpConfig, TcpStreamId};
+use winstorm_sim::net::{RetransmissionLimit, StreamEvent, TcpConfig, TcpStreamId};
 use winstorm_sim::{
     Cloner, Host, HostContext, HostNotice, HostState, Received, Service, ServiceProcess, StopKind,
     same_program,
@@ -29,14 +29,13 @@ use winstorm_sim::{
 /// The name of the default instance in the service control manager.
 pub(crate) const SQL_SERVICE: &str = "MSSQLSERVER";
 
-/// The connections between replicas try again every second, and leave it to the session timeout to give up.
+/// Replicas try to connect every second, and leave it to the session timeout to give up.
 /// Chosen for this model.
 const ENDPOINT_TCP: TcpConfig = TcpConfig {
     initial_rto: TICK,
-    rto_max: TICK,
     connect_retransmissions: u16::MAX as u32,
     linear_connect_retransmissions: u16::MAX as u32,
-    data_retransmissions: u16::MAX as u32,
+    retransmission_limit: RetransmissionLimit::Count(u16::MAX as u32),
     refused_retry: SimDuration::ZERO,
     delayed_ack: SimDuration::ZERO,
     ..TcpConfig::W2K

@@ -66,11 +66,6 @@ impl Setup for ConnectionsSetup {
             world.add_service(host, Box::new(listener));
         }
         for (host, configs) in programs {
-            if is_linux(host, plan) {
-                for (interface, ..) in Vec::from_iter(world.adapters(host)) {
-                    world.net.report_arp_failures(interface);
-                }
-            }
             let has_resolver = plan.part_of_group::<ResolverHook>(host).is_some();
             world.add_streams(host, plan.group_of(host).hardware().tcp);
             world.add_service(host, Box::new(ProgramService::new(configs, has_resolver)));
@@ -79,11 +74,8 @@ impl Setup for ConnectionsSetup {
 }
 
 fn program_config(workload: &ConnectionsPlan, host: HostId, plan: &WorldPlan) -> ProgramConfig {
-    let (tcp, probes) = if is_linux(host, plan) {
-        (TcpConfig::LINUX, LINUX_PROBES)
-    } else {
-        (plan.group_of(host).hardware().tcp, WINDOWS_PROBES)
-    };
+    let tcp = plan.group_of(host).hardware().tcp;
+    let probes = if is_linux(host, plan) { LINUX_PROBES } else { WINDOWS_PROBES };
     let times = workload.behavior.keepalive;
     let keepalive =
         times.map(|times| Keepalive { idle: times.idle, interval: times.interval, probes });

@@ -218,12 +218,11 @@ fn push_frame(packet: &CapturedPacket<'_>, out: &mut Vec<u8>) {
             frame.tcp_header(tcp).write(out, packet.payload)
         }
         Transport::HostUnreachable { sequence, .. } => {
-            // The error quotes the connection request, which went the other way.
+            // The error quotes the headers of the segment, which went the other way.
             let mut request = Vec::new();
-            let syn = PacketBuilder::ipv4(to.ip().octets(), from.ip().octets(), TTL_DEFAULT)
-                .tcp(to.port(), from.port(), sequence, 0)
-                .syn();
-            syn.write(&mut request, &[]).expect("an empty segment fits");
+            let quoted = PacketBuilder::ipv4(to.ip().octets(), from.ip().octets(), TTL_DEFAULT)
+                .tcp(to.port(), from.port(), sequence, 0);
+            quoted.write(&mut request, &[]).expect("an empty segment fits");
             let error = Icmpv4Type::DestinationUnreachable(DestUnreachableHeader::Host);
             frame.icmpv4(error).write(out, &request)
         }

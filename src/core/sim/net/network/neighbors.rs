@@ -30,7 +30,7 @@ pub(super) struct Neighbors {
     senders: SortedMap<(ActorId, SubnetId), InterfaceId>,
     /// Whether each host ages its entries as Windows NT does. A host beyond the end probes them.
     ages_like_nt: Vec<bool>,
-    /// The hosts that fail a connection when their own ARP requests go unanswered.
+    /// The hosts that tell their TCP when their own ARP requests go unanswered.
     reporting_hosts: SortedSet<ActorId>,
 }
 
@@ -51,12 +51,13 @@ impl Network {
         flags[host.0 as usize] = true;
     }
 
-    /// Makes a connection from `interface` to an offline address on its own subnet fail as unreachable,
+    /// Makes a TCP segment from `interface` to an offline address on its own subnet fail as unreachable,
     /// as it does on Linux.
-    pub fn report_arp_failures(&mut self, interface: InterfaceId) {
+    pub(crate) fn report_arp_failures(&mut self, interface: InterfaceId) {
         let (subnet, _, host) = self.interface(interface);
         self.neighbors.reporting_hosts.insert(host);
-        self.subnets[subnet.index()].tracking = ArpTracking::AllAddresses;
+        let tracking = &mut self.subnets[subnet.index()].tracking;
+        *tracking = ArpTracking::Selected.max(*tracking);
     }
 
     /// Announces with a gratuitous ARP request that `holder` has taken its address.
@@ -64,7 +65,7 @@ impl Network {
         let (subnet, address, host) = self.interface(holder);
         self.neighbors.virtual_addresses.insert(address);
         let tracking = &mut self.subnets[subnet.index()].tracking;
-        *tracking = ArpTracking::VirtualAddresses.max(*tracking);
+        *tracking = ArpTracking::Selected.max(*tracking);
         for station in self.neighbors.caches.stations_with(address) {
             if self.hears_announcement(station, holder, now) {
                 self.neighbors.caches.hear_move(address, station, host, now);
@@ -138,15 +139,17 @@ impl Network {
     ) -> bool {
         let header = self.packets.header(index);
         let address = *header.destination.ip();
-        if self.subnets[subnet.index()].tracking == ArpTracking::VirtualAddresses
-            && !self.neighbors.virtual_addresses.contains(&address)
-        {
-            return false;
-        }
         let slot = self.packets.slot(index);
         let from = slot.from;
         let router = (slot.target_kind == HopTarget::Router).then_some(RouterId(slot.target));
         let (.., sender) = self.interface(from);
+        let is_own_segment = router.is_none() && header.transport != Transport::Udp;
+        let is_tracked = self.subnets[subnet.index()].tracking == ArpTracking::AllAddresses
+            || self.neighbors.virtual_addresses.contains(&address)
+            || is_own_segment && self.neighbors.reporting_hosts.contains(&sender);
+        if !is_tracked {
+            return false;
+        }
         let holder = self.interface_at(address).map(|holder| self.interfaces[holder.0 as usize]);
         let holder = holder.filter(|holder| holder.is_live()).map(|holder| holder.host);
         if holder == Some(sender) {
@@ -163,8 +166,7 @@ impl Network {
                 (Station::Host(sender), if is_nt { ArpAging::NT } else { ArpAging::Probing })
             }
         };
-        let confirms = router.is_none() && header.transport != Transport::Udp;
-        let packet = ArpUse { station, aging, address, holder, confirms };
+        let packet = ArpUse { station, aging, address, holder, confirms: is_own_segment };
         match self.neighbors.caches.resolve(packet, sched.now(), &self.rng_factory) {
             NextHop::FormerHolder if holder.is_some() => {
                 self.packets.slot_mut(index).medium = self.subnets[subnet.index()].medium;
@@ -224,7 +226,7 @@ impl Network {
         }
     }
 
-    /// Answers a connection request for an address on `subnet` that no running host has, if the subnet or
+    /// Answers a TCP segment for an address on `subnet` that no running host has, if the subnet or
     /// the sender `from` would. `router` is the last router on the request's way.
     fn respond_for_offline_address<S: Scheduler>(
         &mut self,
@@ -234,9 +236,8 @@ impl Network {
         subnet: SubnetId,
         sched: &mut S,
     ) {
-        // Established connections treat the error as temporary (RFC 1122 section 4.2.3.9).
         let Transport::Tcp(segment) = request.transport else { return };
-        if segment.flags != TcpSegment::SYN {
+        if segment.has(TcpSegment::RST) {
             return;
         }
         let (sender_subnet, sender_address, sender) = self.interface(from);
@@ -251,7 +252,7 @@ impl Network {
         let is_reporting_itself =
             router.is_none() && self.neighbors.reporting_hosts.contains(&sender);
         let (response, delay) = match self.subnets[subnet.index()].arp.offline_addresses {
-            OfflineAddresses::Refusing => {
+            OfflineAddresses::Refusing if segment.flags == TcpSegment::SYN => {
                 (reset_for_unknown_stream(&request, 0).expect("a SYN is reset"), SimDuration::ZERO)
             }
             OfflineAddresses::Unreachable if router.is_some() => (unreachable, RESOLUTION_TAKES),

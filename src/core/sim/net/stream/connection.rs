@@ -1,8 +1,11 @@
 //! A single TCP connection: sequence numbers, buffers and deadlines.
 //!
 //! On a timeout, sending restarts at the first unacknowledged byte and advances as acknowledgements
-//! arrive, so one timeout repairs a whole lost window. Simulated stacks consume data immediately
-//! and so always advertise their full window. A peer's zero window is treated as one byte.
+//! arrive, so one timeout repairs a whole lost window. Duplicate acknowledgements start a fast
+//! recovery instead, which repairs one hole in each round trip (NewReno, RFC 6582).
+//!
+//! Simulated stacks consume data immediately and so always advertise their full window. A peer's
+//! zero window is treated as one byte.
 //!
 //! A change must keep these rules:
 //!
@@ -11,7 +14,9 @@
 //!   `buffer`.
 //! - Every segment with the ACK flag settles the pending acknowledgement. `flush` therefore runs
 //!   before `ack_now` is tested, so that data can carry the acknowledgement.
-//! - A retransmission cancels the measurement of the round-trip time (Karn's algorithm).
+//! - A retransmission cancels the measurement of the round-trip time, and only a new measurement
+//!   ends a backoff (Karn's algorithm). Otherwise a line that is slower than the timeout would
+//!   carry every segment several times, and the sender would never learn of it.
 //! - The user gets no events once either side has closed.
 //!
 //! Four closing states of RFC 793 are all `TcpState::Open`, and differ in these flags:
@@ -23,7 +28,8 @@
 //! | CLOSING | yes | yes | yes | no |
 //! | LAST-ACK | yes | no | yes | no |
 
-use super::{StreamEvent, StreamOutput, TcpConfig, TcpOutbox, TcpStreamId};
+use super::congestion::CongestionWindow;
+use super::{RetransmissionLimit, StreamEvent, StreamOutput, TcpConfig, TcpOutbox, TcpStreamId};
 use crate::net::packet::{PacketHeader, TcpSegment};
 use std::collections::VecDeque;
 use std::net::SocketAddrV4;
@@ -37,6 +43,13 @@ const ACK: u8 = TcpSegment::ACK;
 
 /// The initial capacity of a send buffer in bytes, which saves growing it for the first messages.
 const BUFFER_FIRST: usize = 512;
+
+/// The least time by which the timeout exceeds the smoothed round-trip time (G in RFC 6298 section
+/// 2). This is Linux's value, and covers a delayed acknowledgement.
+const RTO_MARGIN: SimDuration = SimDuration::from_millis(200);
+
+/// The timeout after a handshake that had to be repeated (RFC 6298 section 5.7).
+const RTO_WITHOUT_SAMPLE: SimDuration = SimDuration::from_secs(3);
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(super) enum TcpState {
@@ -80,9 +93,16 @@ pub(super) struct Connection {
     /// The highest value that `send_next` has reached.
     send_max: u32,
     peer_window: u32,
+    congestion: CongestionWindow,
+    /// The repair of a loss, if one is in progress.
+    recovery: Option<Recovery>,
+    /// The time at which data was last sent or sent again.
+    last_sent: SimTime,
     /// Whether a FIN follows the buffered data.
     closing: bool,
     fin_acked: bool,
+    /// The number of segments that duplicate acknowledgements show to have arrived behind a hole.
+    /// They have left the network, so each makes room for another (RFC 3042, RFC 5681 section 3.2).
     duplicate_acks: u32,
     /// The next sequence number expected from the peer (RCV.NXT).
     receive_next: u32,
@@ -107,7 +127,10 @@ pub(super) struct Connection {
     timing: Option<TimedSegment>,
     /// The retransmission timeout, which doubles each time it expires.
     rto: SimDuration,
+    /// The number of timeouts since the peer last acknowledged anything new.
     retries: u32,
+    /// The time of the first of those timeouts.
+    first_timeout: SimTime,
     retransmit_at: Option<SimTime>,
     /// The time at which a delayed acknowledgement is sent.
     ack_at: Option<SimTime>,
@@ -119,6 +142,30 @@ pub(super) struct Connection {
     /// The time of the next keepalive probe, unless a segment arrives first.
     probe_at: Option<SimTime>,
     unanswered_probes: u32,
+}
+
+/// The repair of a loss. `end` is the value that `send_max` had when the loss was noticed.
+#[derive(Copy, Clone, Debug)]
+enum Recovery {
+    /// Duplicate acknowledgements have shown a hole.
+    Fast { end: u32 },
+    /// The retransmission timer has expired. Segments that had arrived may be sent again, so
+    /// duplicate acknowledgements up to `end` show no further loss (RFC 6582 section 4).
+    Timeout { end: u32, doubt: Doubt },
+}
+
+/// The test whether a timeout was spurious, because the line is only slow (F-RTO, RFC 5682 section 2).
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+enum Doubt {
+    /// Only the first unacknowledged segment has been sent again.
+    AwaitsFirstAck,
+    /// That segment is acknowledged, and new data has been sent instead of the old. The next
+    /// acknowledgement shows whether the old data is still arriving.
+    AwaitsSecondAck,
+    /// The old data is arriving, and is not sent again.
+    Spurious,
+    /// The old data is taken for lost, and is sent again.
+    Lost,
 }
 
 #[derive(Copy, Clone, Debug)]
@@ -161,6 +208,9 @@ impl Connection {
             send_next: first_sequence,
             send_max: first_sequence,
             peer_window: u32::from(config.window),
+            congestion: CongestionWindow::new(config.initial_segments, config.segment_bytes_max),
+            recovery: None,
+            last_sent: SimTime::ZERO,
             closing: false,
             fin_acked: false,
             duplicate_acks: 0,
@@ -176,6 +226,7 @@ impl Connection {
             timing: None,
             rto: config.initial_rto,
             retries: 0,
+            first_timeout: SimTime::ZERO,
             retransmit_at: None,
             ack_at: None,
             wait_until: None,
@@ -196,15 +247,40 @@ impl Connection {
         !self.closing && !self.user_closed && self.state != TcpState::TimeWait
     }
 
-    /// Returns `true` if the connection awaits the answer to a SYN with the number `sequence`.
-    pub(super) fn is_requesting(&self, sequence: u32) -> bool {
-        self.state == TcpState::SynSent && self.send_unacked == sequence
+    /// Handles the report that the segment with the number `sequence` found no host.
+    ///
+    /// That ends a connection attempt. An established connection treats the error as temporary
+    /// (RFC 1122 section 4.2.3.9).
+    pub(super) fn handle_unreachable(
+        &mut self,
+        sequence: u32,
+        now: SimTime,
+        out: &mut TcpOutbox,
+    ) -> ConnectionFate {
+        if sequence != self.send_unacked {
+            return ConnectionFate::Alive;
+        }
+        if self.state == TcpState::SynSent {
+            self.report_event(StreamEvent::Unreachable, out);
+            return ConnectionFate::Gone;
+        }
+        // Congestion did not cause this loss, so undo one doubling (RFC 6069 section 4.2).
+        if self.config.detects_unreachable && self.state == TcpState::Open && self.retries > 0 {
+            self.rto = (self.rto / 2).max(self.estimate_rto());
+            self.retransmit_at = Some(now.max(self.last_sent + self.rto));
+        }
+        ConnectionFate::Alive
     }
 
     /// Queues `bytes` for sending. They stay buffered until the connection is established.
     pub(super) fn send(&mut self, bytes: &[u8], now: SimTime, out: &mut TcpOutbox) {
         if self.buffer.capacity() == 0 {
             self.buffer.reserve(BUFFER_FIRST.max(bytes.len()));
+        }
+        // What an idle connection has learned about the line is out of date (RFC 5681 section 4.1).
+        if self.buffer.is_empty() && now > self.last_sent + self.rto {
+            self.congestion.restart(self.config.initial_segments);
+            self.recovery = None;
         }
         self.buffer.extend(bytes);
         self.flush(now, out);
@@ -283,7 +359,7 @@ impl Connection {
         let ahead = segment.sequence.wrapping_sub(self.receive_next) as i32;
         if segment.has(RST) {
             // Accept a reset only if it is inside the window (RFC 793 page 37).
-            if !(0..=i32::from(self.config.window.min(i16::MAX as u16))).contains(&ahead) {
+            if !(0..=i32::from(self.config.window)).contains(&ahead) {
                 return ConnectionFate::Alive;
             }
             if self.state == TcpState::Open {
@@ -296,6 +372,11 @@ impl Connection {
             // old one.
             self.emit(ACK, self.send_next, 0, out);
             return ConnectionFate::Alive;
+        }
+        if self.user_closed && !payload.is_empty() && i64::from(ahead) + payload.len() as i64 > 0 {
+            // Nobody will read this data, so stop the sender (RFC 1122 section 4.2.2.13).
+            self.abort(out);
+            return ConnectionFate::Gone;
         }
         if self.state == TcpState::SynReceived {
             if segment.acknowledgement != self.send_max {
@@ -355,6 +436,7 @@ impl Connection {
     /// Completes the handshake once the local SYN has been acknowledged.
     fn establish(&mut self, segment: &TcpSegment, now: SimTime) {
         self.state = TcpState::Open;
+        self.rto = self.rto.min(RTO_WITHOUT_SAMPLE);
         self.sample_round_trip(segment.acknowledgement, now);
         self.send_unacked = self.send_max;
         self.send_next = self.send_max;
@@ -388,19 +470,83 @@ impl Connection {
             if before(self.send_next, ack) {
                 self.send_next = ack;
             }
-            self.duplicate_acks = 0;
             self.retries = 0;
-            self.rto = self.estimate_rto();
+            self.continue_recovery(bytes, now, out);
             let outstanding = self.send_unacked != self.send_max;
             self.retransmit_at = outstanding.then(|| now + self.rto);
         } else if ack == self.send_unacked && is_pure && self.send_unacked != self.send_max {
-            self.duplicate_acks += 1;
-            // Fast retransmit, at most once for each series of duplicates.
-            if self.duplicate_acks == self.config.duplicate_acks {
-                self.timing = None;
-                self.retransmit_first(out);
+            self.count_duplicate_ack(now, out);
+        }
+    }
+
+    /// Adjusts the congestion window for `bytes` newly acknowledged bytes, and repairs the next hole
+    /// of a fast recovery.
+    fn continue_recovery(&mut self, bytes: usize, now: SimTime, out: &mut TcpOutbox) {
+        match self.recovery {
+            Some(Recovery::Fast { end }) if before(self.send_unacked, end) => {
+                // All of these segments but the one that was sent again have been counted.
+                let counted = bytes.div_ceil(self.config.segment_bytes_max).saturating_sub(1);
+                self.duplicate_acks = self.duplicate_acks.saturating_sub(counted as u32);
+                return self.retransmit_first(now, out);
+            }
+            Some(Recovery::Fast { .. }) => self.recovery = None,
+            Some(Recovery::Timeout { end, doubt }) if !before(end, self.send_unacked) => {
+                self.congestion.grow(bytes, self.peer_window as usize);
+                let doubt = match doubt {
+                    Doubt::AwaitsFirstAck if self.send_unacked == end => Doubt::Spurious,
+                    Doubt::AwaitsFirstAck if self.send_new_segments(now, out) => {
+                        Doubt::AwaitsSecondAck
+                    }
+                    Doubt::AwaitsFirstAck | Doubt::Lost => Doubt::Lost,
+                    Doubt::AwaitsSecondAck | Doubt::Spurious => Doubt::Spurious,
+                };
+                self.recovery = Some(Recovery::Timeout { end, doubt });
+            }
+            Some(Recovery::Timeout { .. }) | None => {
+                self.recovery = None;
+                self.congestion.grow(bytes, self.peer_window as usize);
             }
         }
+        self.duplicate_acks = 0;
+    }
+
+    /// Sends up to two segments that have never been sent, whatever the congestion window. Returns
+    /// `false` if there are none, or if the peer's window has no room.
+    fn send_new_segments(&mut self, now: SimTime, out: &mut TcpOutbox) -> bool {
+        let rewound = std::mem::replace(&mut self.send_next, self.send_max);
+        let old_max = self.send_max;
+        self.send_within(self.outstanding() + 2 * self.config.segment_bytes_max, now, out);
+        if self.send_max == old_max {
+            self.send_next = rewound;
+        }
+        self.send_max != old_max
+    }
+
+    /// Counts a duplicate acknowledgement, and begins a fast recovery once there are enough.
+    fn count_duplicate_ack(&mut self, now: SimTime, out: &mut TcpOutbox) {
+        if let Some(Recovery::Timeout { doubt, .. }) = &mut self.recovery {
+            if matches!(doubt, Doubt::AwaitsFirstAck | Doubt::AwaitsSecondAck) {
+                if *doubt == Doubt::AwaitsSecondAck {
+                    self.send_next = self.send_unacked;
+                }
+                *doubt = Doubt::Lost;
+            }
+            // The line is still delivering segments, and the missing one may be queued behind them.
+            self.retransmit_at = Some(now + self.rto);
+            return;
+        }
+        self.duplicate_acks += 1;
+        if self.recovery.is_none() && self.duplicate_acks >= self.config.duplicate_acks {
+            self.recovery = Some(Recovery::Fast { end: self.send_max });
+            self.congestion.halve(self.outstanding());
+            self.retransmit_first(now, out);
+            self.retransmit_at = Some(now + self.rto);
+        }
+    }
+
+    /// Returns the number of sequence numbers that have been sent and are not yet acknowledged.
+    fn outstanding(&self) -> usize {
+        self.send_max.wrapping_sub(self.send_unacked) as usize
     }
 
     /// Processes the data and FIN of `segment`, which starts `ahead` bytes after the next expected
@@ -439,8 +585,9 @@ impl Connection {
             self.deliver_in_order(&payload[overlap..], out);
             self.deliver_stored(out);
             self.unacked_segments += 1;
-            // At least every second segment is acknowledged (RFC 1122 section 4.2.3.2).
-            if self.unacked_segments >= 2 || overlap > 0 {
+            // At least every second segment is acknowledged, and each that fills a part of a hole
+            // (RFC 5681 section 4.2).
+            if self.unacked_segments >= 2 || overlap > 0 || !self.out_of_order.is_empty() {
                 self.ack_now = true;
             } else {
                 self.ack_at.get_or_insert(now + self.config.delayed_ack);
@@ -525,12 +672,18 @@ impl Connection {
         self.retransmit_at = Some(now + self.rto);
     }
 
-    /// Sends as much buffered data as the window allows, followed by the FIN if closing.
+    /// Sends as much buffered data as the windows allow, followed by the FIN if closing.
     fn flush(&mut self, now: SimTime, out: &mut TcpOutbox) {
         if self.state != TcpState::Open {
             return;
         }
-        let window = self.peer_window.min(u32::from(self.config.window)) as usize;
+        let arrived = self.duplicate_acks as usize * self.config.segment_bytes_max;
+        self.send_within(self.congestion.size() + arrived, now, out);
+    }
+
+    /// Like [`Connection::flush`], with a congestion window of `bytes`.
+    fn send_within(&mut self, bytes: usize, now: SimTime, out: &mut TcpOutbox) {
+        let window = bytes.min(self.peer_window as usize);
         loop {
             let in_flight = self.send_next.wrapping_sub(self.send_unacked) as usize;
             let unsent = self.buffer.len().saturating_sub(in_flight);
@@ -550,6 +703,7 @@ impl Connection {
             flags |= if is_fin { FIN } else { 0 };
             let sequence = self.send_next;
             self.emit(flags, sequence, count, out);
+            self.last_sent = now;
             self.send_next = sequence.wrapping_add(count as u32 + u32::from(is_fin));
             if before(self.send_max, self.send_next) {
                 self.send_max = self.send_next;
@@ -567,9 +721,15 @@ impl Connection {
     /// Handles a retransmission timeout: sends again, or gives up at the limit of retries.
     fn retransmit(&mut self, now: SimTime, out: &mut TcpOutbox) -> ConnectionFate {
         let is_opening = matches!(self.state, TcpState::SynSent | TcpState::SynReceived);
-        let TcpConfig { connect_retransmissions, data_retransmissions, .. } = self.config;
-        let limit = if is_opening { connect_retransmissions } else { data_retransmissions };
-        if self.retries >= limit {
+        if self.retries == 0 {
+            self.first_timeout = now;
+        }
+        let gives_up = match self.config.retransmission_limit {
+            _ if is_opening => self.retries >= self.config.connect_retransmissions,
+            RetransmissionLimit::Count(count) => self.retries >= count,
+            RetransmissionLimit::Time(time) => now >= self.first_timeout + time,
+        };
+        if gives_up {
             // The user learns of an incoming connection only when it is established.
             if self.state != TcpState::SynReceived {
                 self.report_event(StreamEvent::TimedOut, out);
@@ -580,13 +740,24 @@ impl Connection {
         if !is_opening || self.retries > self.config.linear_connect_retransmissions {
             self.rto = (self.rto * 2).min(self.config.rto_max);
         }
-        self.timing = None;
         if is_opening {
             self.send_syn(now, out);
         } else {
+            // One loss halves the threshold once, however many timeouts its repair takes.
+            if self.recovery.is_none() {
+                self.congestion.halve(self.outstanding());
+            }
+            self.congestion.restart(1);
+            let doubt = match self.recovery {
+                Some(Recovery::Fast { .. } | Recovery::Timeout { doubt: Doubt::Lost, .. }) => {
+                    Doubt::Lost
+                }
+                _ => Doubt::AwaitsFirstAck,
+            };
+            self.recovery = Some(Recovery::Timeout { end: self.send_max, doubt });
             self.send_next = self.send_unacked;
             self.duplicate_acks = 0;
-            self.retransmit_first(out);
+            self.retransmit_first(now, out);
             self.retransmit_at = Some(now + self.rto);
         }
         ConnectionFate::Alive
@@ -620,8 +791,10 @@ impl Connection {
     }
 
     /// Retransmits the first unacknowledged segment.
-    fn retransmit_first(&mut self, out: &mut TcpOutbox) {
-        let outstanding = self.send_max.wrapping_sub(self.send_unacked) as usize;
+    fn retransmit_first(&mut self, now: SimTime, out: &mut TcpOutbox) {
+        self.timing = None;
+        self.last_sent = now;
+        let outstanding = self.outstanding();
         let count = outstanding.min(self.buffer.len()).min(self.config.segment_bytes_max);
         // A sequence number beyond the end of the buffer belongs to the FIN.
         let is_fin = self.closing && count == self.buffer.len() && outstanding > count;
@@ -677,6 +850,7 @@ impl Connection {
         let Some(RoundTrip { smoothed, deviation }) = self.round_trip else {
             return self.config.initial_rto;
         };
-        (smoothed + deviation * 4).max(self.config.rto_min).min(self.config.rto_max)
+        let margin = (deviation * 4).max(RTO_MARGIN);
+        (smoothed + margin).max(self.config.rto_min).min(self.config.rto_max)
     }
 }

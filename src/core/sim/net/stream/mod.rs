@@ -1,16 +1,18 @@
-//! TCP as implemented by Windows NT 4.0 and 2000, to the extent that replication can observe it.
+//! TCP, with the parameters of Windows or of Linux.
 //!
 //! A [`TcpStack`] is a sans-IO state machine that takes segments and produces segments and events.
-//! It models the three-way handshake, refusal by reset, in-order delivery within a window,
-//! retransmission with exponential backoff and a retry limit, delayed acknowledgements, graceful
-//! close, keepalive and the reset of half-open connections. Other parameters give the timing of Linux.
+//! It models the three-way handshake, refusal by reset, in-order delivery within a window, slow
+//! start and congestion avoidance, retransmission with exponential backoff and a limit, delayed
+//! acknowledgements, graceful close, keepalive and the reset of half-open connections.
 //!
-//! Not modelled: congestion control, urgent data, options and half-closed streams. When the peer
-//! closes, buffered data is still sent and the local side then closes too.
+//! Not modelled: options (selective acknowledgements, timestamps, windows above 64 KB), CUBIC, urgent
+//! data and half-closed streams. When the peer closes, buffered data is still sent and the local side
+//! then closes too.
 //!
 //! A host that crashes loses its stack. The peer finds out when its next segment is answered with a
 //! reset or, while the host is down, by timing out.
 
+mod congestion;
 mod connection;
 
 use super::packet::{PacketHeader, TcpSegment, Transport};
@@ -46,10 +48,11 @@ pub struct TcpConfig {
     pub linear_connect_retransmissions: u32,
     /// The probing of an idle connection, which a program has to request.
     pub keepalive: Option<Keepalive>,
-    /// The number of times that data is retransmitted before the stream times out.
-    ///
-    /// Corresponds to the registry value `TcpMaxDataRetransmissions`, whose default is 5.
-    pub data_retransmissions: u32,
+    /// When a stream whose data goes unacknowledged times out.
+    pub retransmission_limit: RetransmissionLimit,
+    /// Whether the host notices that nobody answers its ARP requests, and stops lengthening the
+    /// timeout while an address is reported as unreachable (RFC 6069). Linux does both.
+    pub detects_unreachable: bool,
     /// The number of duplicate acknowledgements that trigger a fast retransmit: `TcpMaxDupAcks`.
     pub duplicate_acks: u32,
     /// The time to wait before retrying a connection attempt that the peer refused. The attempt is
@@ -64,10 +67,21 @@ pub struct TcpConfig {
     pub time_wait: SimDuration,
     /// The maximum segment size in bytes.
     pub segment_bytes_max: usize,
-    /// The maximum number of unacknowledged bytes in flight.
+    /// The size of the congestion window at the start, and after an idle period, in segments.
+    pub initial_segments: usize,
+    /// The receive window: the number of unacknowledged bytes that the peer may have in flight.
     ///
     /// Corresponds to the registry value `TcpWindowSize`, whose default is 8,760 on Ethernet.
     pub window: u16,
+}
+
+/// The point at which a sender stops retransmitting data, and the stream times out.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum RetransmissionLimit {
+    /// After this many retransmissions: `TcpMaxDataRetransmissions`, whose default is 5.
+    Count(u32),
+    /// At the first timeout that comes this long after the first retransmission.
+    Time(SimDuration),
 }
 
 /// The probing of a connection on which nothing is awaiting an acknowledgement (RFC 1122 4.2.3.6).
@@ -169,17 +183,26 @@ impl TcpConfig {
         connect_retransmissions: 3,
         linear_connect_retransmissions: 0,
         keepalive: None,
-        data_retransmissions: 5,
+        retransmission_limit: RetransmissionLimit::Count(5),
+        detects_unreachable: false,
         duplicate_acks: 3,
         refused_retry: SimDuration::from_millis(500),
         delayed_ack: SimDuration::from_millis(200),
         time_wait: SimDuration::from_secs(240),
         segment_bytes_max: 1460,
+        initial_segments: 2,
         window: 8760,
     };
-    /// The defaults of Windows 2000.
-    pub const W2K: TcpConfig =
-        TcpConfig { connect_retransmissions: 2, duplicate_acks: 2, ..TcpConfig::NT40 };
+    /// The defaults of Windows 2000 (Q224829 for the window).
+    pub const W2K: TcpConfig = TcpConfig {
+        connect_retransmissions: 2,
+        duplicate_acks: 2,
+        window: 17_520,
+        ..TcpConfig::NT40
+    };
+    /// The defaults of Windows XP and Server 2003 on Gigabit Ethernet. Later versions get them too,
+    /// although they can open the window further.
+    pub const XP: TcpConfig = TcpConfig { window: 64_240, ..TcpConfig::W2K };
     /// The defaults of Linux 6.5 and later (tcp(7)). A connection attempt ends after 131 s.
     pub const LINUX: TcpConfig = TcpConfig {
         initial_rto: SimDuration::from_secs(1),
@@ -188,10 +211,13 @@ impl TcpConfig {
         rto_max: SimDuration::from_secs(120),
         connect_retransmissions: 10,
         linear_connect_retransmissions: 4,
-        data_retransmissions: 15,
+        // The kernel derives this time from `tcp_retries2`, and does not count retransmissions.
+        retransmission_limit: RetransmissionLimit::Time(SimDuration::from_millis(924_600)),
+        detects_unreachable: true,
         refused_retry: SimDuration::ZERO,
         delayed_ack: SimDuration::from_millis(40),
         time_wait: SimDuration::from_secs(60),
+        initial_segments: 10,
         window: 64_240,
         ..TcpConfig::NT40
     };
@@ -340,7 +366,7 @@ impl TcpStack {
     }
 
     /// Closes a stream gracefully once its buffered data is sent. No further events are reported
-    /// for it.
+    /// for it, and data that still arrives is answered with a reset.
     pub fn close(&mut self, stream: TcpStreamId, now: SimTime, out: &mut TcpOutbox) {
         let Some(connection) = self.connections.get_mut(&stream) else { return };
         match connection.close(now, out) {
@@ -411,7 +437,7 @@ impl TcpStack {
         let segment = match header.transport {
             Transport::Tcp(segment) => segment,
             Transport::HostUnreachable { sequence, .. } => {
-                return self.handle_unreachable(header, sequence, out);
+                return self.handle_unreachable(header, sequence, now, out);
             }
             Transport::Udp => return,
         };
@@ -440,14 +466,20 @@ impl TcpStack {
         }
     }
 
-    /// Ends the stream whose connection request has the number `sequence`, unless it has since been
-    /// answered.
-    fn handle_unreachable(&mut self, header: &PacketHeader, sequence: u32, out: &mut TcpOutbox) {
-        if let Some(&id) = self.by_ends.get(&key_of_ends(header.destination, header.source))
-            && self.connections[&id].is_requesting(sequence)
-        {
-            out.push(StreamOutput::Event(id, StreamEvent::Unreachable));
-            self.forget(id);
+    /// Passes the report that a segment found no host to the segment's stream.
+    fn handle_unreachable(
+        &mut self,
+        header: &PacketHeader,
+        sequence: u32,
+        now: SimTime,
+        out: &mut TcpOutbox,
+    ) {
+        let ends = key_of_ends(header.destination, header.source);
+        let Some(&id) = self.by_ends.get(&ends) else { return };
+        let connection = self.connections.get_mut(&id).expect("`by_ends` lists only streams");
+        match connection.handle_unreachable(sequence, now, out) {
+            ConnectionFate::Alive => update_deadline(&mut self.due, connection),
+            ConnectionFate::Gone => self.forget(id),
         }
     }
 

@@ -1,5 +1,7 @@
 //! Tests with two stacks connected by a simulated pipe and stepped manually.
 
+mod measured;
+
 use super::*;
 use proptest::prelude::*;
 use winstorm_base::{Odds, RngFactory, RngStream};
@@ -24,16 +26,47 @@ struct Pair {
     reorder: Odds,
     /// Whether the pipe drops all segments.
     cut: bool,
+    /// The time that a segment travels after it has been transmitted.
+    delay: SimDuration,
+    line: Option<Line>,
+    /// The IP bytes that each side has sent, including those that the pipe dropped.
+    bytes_sent: [u64; 2],
+    /// The IP bytes of each side that have crossed the pipe.
+    bytes_carried: [u64; 2],
+}
+
+/// A limit on the rate of the pipe, with a tail-drop queue for each direction.
+struct Line {
+    bits_per_s: u64,
+    queue_bytes: u64,
+    busy_until: [SimTime; 2],
+}
+
+impl Line {
+    /// Returns the time at which a packet from `side` has been transmitted, unless the queue is full.
+    fn transmit(&mut self, side: usize, bytes: u64, now: SimTime) -> Option<SimTime> {
+        let time_for = |bytes| SimDuration(bytes * 8_000_000_000 / self.bits_per_s);
+        let done = self.busy_until[side].max(now) + time_for(bytes);
+        if done.since(now) > time_for(self.queue_bytes) {
+            return None;
+        }
+        self.busy_until[side] = done;
+        Some(done)
+    }
 }
 
 const DELAY: SimDuration = SimDuration::from_millis(20);
 
 impl Pair {
     fn new(seed: u64) -> Pair {
-        let mut server = TcpStack::new(TcpConfig::NT40);
+        Pair::with_config(seed, TcpConfig::NT40)
+    }
+
+    fn with_config(seed: u64, config: TcpConfig) -> Pair {
+        let mut server = TcpStack::new(config);
         server.listen(42);
         Pair {
-            stacks: [Some(TcpStack::new(TcpConfig::NT40)), Some(server)],
+            stacks: [Some(TcpStack::new(config)), Some(server)],
             now: SimTime(1_000_000_000),
             wire: SortedMap::new(),
             sent: 0,
@@ -45,6 +78,10 @@ impl Pair {
             duplicate: Odds::NEVER,
             reorder: Odds::NEVER,
             cut: false,
+            delay: DELAY,
+            line: None,
+            bytes_sent: [0; 2],
+            bytes_carried: [0; 2],
         }
     }
 
@@ -72,13 +109,21 @@ impl Pair {
     fn put(&mut self, side: usize, header: PacketHeader, payload: &[u8]) {
         let Transport::Tcp(segment) = header.transport else { panic!("no segment") };
         self.sends[side].push((self.now, segment.flags));
+        let bytes = 40 + payload.len() as u64;
+        self.bytes_sent[side] += bytes;
         for _ in 0..1 + u32::from(self.rng.bernoulli(self.duplicate)) {
             let late = u64::from(self.rng.bernoulli(self.reorder)) * 3;
             if self.cut || self.rng.bernoulli(self.loss) {
                 continue;
             }
+            let transmitted = match &mut self.line {
+                Some(line) => line.transmit(side, bytes, self.now),
+                None => Some(self.now),
+            };
+            let Some(transmitted) = transmitted else { continue };
+            self.bytes_carried[side] += bytes;
             self.sent += 1;
-            let at = self.now + DELAY + DELAY * late;
+            let at = transmitted + self.delay * (1 + late);
             self.wire.insert((at, self.sent), (1 - side, header, payload.to_vec()));
         }
     }
@@ -118,7 +163,7 @@ impl Pair {
     /// Connects and returns both ends.
     fn open(&mut self) -> (TcpStreamId, TcpStreamId) {
         let ours = self.connect();
-        self.run(SimDuration::from_secs(1));
+        self.run(SimDuration::from_secs(1) + self.delay * 3);
         let Some((_, (stream, StreamEvent::Opened(_, 42)))) = self.events[1].pop() else {
             panic!("not opened: {:?}", self.events)
         };
@@ -206,11 +251,61 @@ fn bytes_sent_before_the_stream_is_open_wait() {
 }
 
 #[test]
-fn a_window_of_segments_is_in_flight() {
+fn slow_start_doubles_the_segments_up_to_the_window_and_begins_again_after_a_pause() {
     let (mut pair, ours, _) = connected_pair();
-    pair.sends[0].clear();
-    pair.send(0, ours, &text(100_000));
-    assert_eq!(pair.sends[0].len(), 6, "8,760 bytes are six segments");
+    for _ in 0..2 {
+        let mut rounds = Vec::new();
+        pair.sends[0].clear();
+        pair.send(0, ours, &text(100_000));
+        for _ in 0..4 {
+            rounds.push(std::mem::take(&mut pair.sends[0]).len());
+            pair.run(DELAY * 2);
+        }
+        assert_eq!(rounds, [2, 4, 6, 6], "8,760 bytes are six segments");
+        pair.run(SimDuration::from_secs(60));
+    }
+}
+
+#[test]
+fn data_for_a_closed_socket_is_answered_with_a_reset() {
+    let (mut pair, ours, theirs) = connected_pair();
+    pair.send(1, theirs, &text(1_000_000));
+    pair.run(DELAY * 10);
+    pair.close(0, ours);
+    let before = pair.bytes_sent[1];
+    pair.run(SimDuration::from_secs(60));
+    assert!(pair.bytes_sent[1] - before < 10_000, "at most one more window is sent");
+    assert_eq!(pair.stacks.each_ref().map(|s| s.as_ref().unwrap().stream_count()), [0, 0]);
+}
+
+#[test]
+fn linux_keeps_its_interval_while_the_address_is_unreachable_and_gives_up_no_sooner() {
+    let mut pair = Pair::with_config(1, TcpConfig::LINUX);
+    pair.delay = SimDuration::from_millis(1);
+    let (ours, _) = pair.open();
+    let begin = pair.now;
+    pair.stacks[1] = None;
+    pair.send(0, ours, b"request");
+    let Transport::Tcp(TcpSegment { sequence, .. }) = pair.wire.pop_first().unwrap().1.1.transport
+    else {
+        panic!("no segment")
+    };
+    let error = PacketHeader {
+        transport: Transport::HostUnreachable { reporter: CLIENT, sequence },
+        ..PacketHeader::udp(SERVER, SocketAddrV4::new(CLIENT, 1025))
+    };
+    // The ARP entry has expired after a minute. From then on, each retransmission ends in an error.
+    pair.run(SimDuration::from_secs(60));
+    while pair.events[0].is_empty() {
+        let sent = pair.sends[0].len();
+        pair.run(SimDuration::from_secs(3));
+        if pair.sends[0].len() > sent {
+            pair.act(0, |s, now, out| s.handle_segment(&error, &[], now, out));
+        }
+    }
+    let sent = pair.seconds(0, TcpSegment::PSH | TcpSegment::ACK, begin);
+    assert_eq!(sent[7..13], [26, 53, 107, 161, 214, 268]);
+    assert_eq!(pair.events[0][0].0.since(begin).secs(), 967);
 }
 
 #[test]
@@ -361,17 +456,14 @@ proptest! {
         (loss, duplicate, reorder) in (0u32..20, 0u32..20, 0u32..30),
         pieces in proptest::collection::vec((0usize..2, 1usize..20_000, 0u64..2_000), 1..12),
     ) {
-        let mut pair = Pair::new(seed);
         // Allow more retransmissions, because a legitimate timeout would end the test.
         let config = TcpConfig {
-            data_retransmissions: 40,
+            retransmission_limit: RetransmissionLimit::Count(40),
             connect_retransmissions: 40,
             rto_max: SimDuration::from_secs(10),
             ..TcpConfig::NT40
         };
-        let mut server = TcpStack::new(config);
-        server.listen(42);
-        pair.stacks = [Some(TcpStack::new(config)), Some(server)];
+        let mut pair = Pair::with_config(seed, config);
         let (ours, theirs) = pair.open();
         let percent = |n| Odds { numerator: n, denominator: 100 };
         (pair.loss, pair.duplicate, pair.reorder) = (percent(loss), percent(duplicate), percent(reorder));
