@@ -16,7 +16,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::LazyLock;
 use winstorm_base::{Now, SimDuration, SimTime, WallTime};
 use winstorm_netbios::nameserver::{Effects, NameHost, Scratch};
-use winstorm_netbios::wins::{LoadedStore, StreamId};
+use winstorm_netbios::wins::{LoadedStore, StreamEnd, StreamId};
 use winstorm_netbios::wire::replication::{HEADER_RESERVED, Message, ReplicationBody};
 use winstorm_wins_common::input::{HostInput, feed, served_host};
 use winstorm_wins_common::settings::Settings;
@@ -176,11 +176,11 @@ impl Driver {
             }
             (Operation::Close, false) => {
                 streams.remove(index);
-                self.input(HostInput::StreamRefused { stream });
+                self.input(HostInput::StreamClosed { stream, reason: StreamEnd::Refused });
             }
             (Operation::Close, true) => {
                 streams.remove(index);
-                self.input(HostInput::StreamClosed { stream });
+                self.input(HostInput::StreamClosed { stream, reason: StreamEnd::ByPeer });
             }
             (Operation::Bytes, true) => {
                 self.input(HostInput::StreamData { stream, bytes: payload })

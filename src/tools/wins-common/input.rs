@@ -13,8 +13,8 @@ use winstorm_base::{Now, RngFactory, SimDuration};
 use winstorm_netbios::nameserver::{Effects, NameHost};
 use winstorm_netbios::nbt::{Identity, NbtClient, NbtConfig, NbtInput, NbtProfile, Role};
 use winstorm_netbios::wins::{
-    LoadedStore, OperatorAction, StaticMapping, StaticType, StreamId, WinsConfig, WinsInput,
-    WinsServer,
+    LoadedStore, OperatorAction, StaticMapping, StaticType, StreamEnd, StreamId, WinsConfig,
+    WinsInput, WinsServer,
 };
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NameError, NetbiosName};
@@ -54,12 +54,10 @@ pub enum HostInput<'a> {
     },
     /// An outgoing stream was established.
     StreamConnected { stream: StreamId },
-    /// An outgoing stream failed to connect.
-    StreamRefused { stream: StreamId },
     /// Bytes arrived on a stream.
     StreamData { stream: StreamId, bytes: &'a [u8] },
-    /// A stream was closed.
-    StreamClosed { stream: StreamId },
+    /// A stream has ended, or an outgoing one failed to connect.
+    StreamClosed { stream: StreamId, reason: StreamEnd },
     /// An administrator performs an action.
     Operator {
         /// The action, encoded by [`Change::encode`].
@@ -176,9 +174,8 @@ pub fn feed(host: &mut NameHost, input: HostInput<'_>, now: Now, fx: &mut impl E
         HostInput::Stop => WinsInput::Stop,
         HostInput::StreamOpened { stream, peer } => WinsInput::StreamOpened { stream, peer },
         HostInput::StreamConnected { stream } => WinsInput::StreamConnected { stream },
-        HostInput::StreamRefused { stream } => WinsInput::StreamRefused { stream },
         HostInput::StreamData { stream, bytes } => WinsInput::StreamData { stream, bytes },
-        HostInput::StreamClosed { stream } => WinsInput::StreamClosed { stream },
+        HostInput::StreamClosed { stream, reason } => WinsInput::StreamClosed { stream, reason },
         HostInput::BackupDone { ok } => WinsInput::BackupDone { ok },
         HostInput::Statics { text } => {
             WinsInput::Operator(OperatorAction::ImportLmhosts { text: text.to_vec() })

@@ -22,6 +22,7 @@ mod access;
 pub mod change;
 pub mod client;
 pub mod input;
+pub mod pace;
 pub mod partner;
 pub mod record;
 pub mod replay;

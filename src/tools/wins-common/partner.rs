@@ -1,25 +1,25 @@
 //! Reads a WINS server's database as a replication partner would (MS-WINSRA 3.1.5, 3.2.5), to
 //! inspect or store it. The client only requests records and never sends any.
 //!
-//! The peer is not trusted. A message may declare at most `PACKET_LEN_MAX` bytes and must arrive
-//! completely within the timeout, however slowly it is sent. Versions must increase and stay within
-//! the requested range, and the numbers of owners and records are limited.
+//! The peer is not trusted. A message may declare at most `PACKET_LEN_MAX` bytes, may not fall
+//! silent for the timeout, and must keep a minimum rate. Versions must increase and stay within the
+//! requested range, and the numbers of owners and records are limited.
 
 #![allow(clippy::disallowed_types)] // A person waits in real time.
 
-use super::client::{
-    ClientError, duration, local_address, parse_from, parse_interval, time_remaining,
-};
+use super::client::{ClientError, duration, local_address, parse_from, parse_interval};
+use super::pace::Pace;
 use clap::Args;
 use socket2::{Domain, Protocol, Socket, Type};
 use std::fmt::Display;
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Instant;
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_netbios::wins::replication::{RATE_MIN, SPLITS_MAX};
 use winstorm_netbios::wire::replication::{
-    self, FrameReader, Message, OwnerRecord, ReplicaRecord, ReplicationBody, Start, StopReason,
-    VERSION_MAJOR, VERSION_MINOR_W2K,
+    self, FrameError, FrameReader, Message, OwnerRecord, ReplicaRecord, ReplicationBody, Start,
+    StopReason, VERSION_MAJOR, VERSION_MINOR_W2K, split_versions,
 };
 
 /// The maximum number of owners accepted in an owner-version map.
@@ -50,7 +50,7 @@ pub struct PullOptions {
     /// The local address and port. With an unspecified address or port 0, the operating system
     /// chooses.
     pub from: SocketAddrV4,
-    /// The timeout for connecting and for each message. Must not be zero.
+    /// The timeout for connecting, and for the next bytes of a response. Must not be zero.
     pub timeout: SimDuration,
     /// Restricts the pull to one owner's records. `None` pulls all owners.
     pub owner: Option<Ipv4Addr>,
@@ -70,7 +70,7 @@ pub struct PartnerArguments {
     /// The local address to connect from. Use the address that the server lists as its partner.
     #[arg(long, value_name = "ADDR", value_parser = parse_from)]
     from: Option<SocketAddrV4>,
-    /// How long to wait for the connection and for each message.
+    /// How long to wait for the connection, and for the next bytes of a response.
     #[arg(long, value_name = "TIME", default_value = "60s", value_parser = parse_interval)]
     timeout: SimDuration,
     /// The maximum number of records to read.
@@ -125,6 +125,21 @@ struct Puller {
     peer_handle: u32,
     unsolicited: u32,
     records: u64,
+    /// The number of requests that have been split because their response was too long.
+    splits: u32,
+}
+
+/// The reason why no response arrived.
+enum NoResponse {
+    /// The server refused the request, or announced a response that is too long.
+    Refused(ClientError),
+    Failed(ClientError),
+}
+
+impl From<NoResponse> for ClientError {
+    fn from((NoResponse::Refused(error) | NoResponse::Failed(error)): NoResponse) -> ClientError {
+        error
+    }
 }
 
 impl Puller {
@@ -143,8 +158,15 @@ impl Puller {
             ClientError::Failed(format!("cannot connect to {server}: {error}; {advice}"))
         })?;
         let frames = FrameReader::default();
-        let mut puller =
-            Puller { options, socket, frames, peer_handle: 0, unsolicited: 0, records: 0 };
+        let mut puller = Puller {
+            options,
+            socket,
+            frames,
+            peer_handle: 0,
+            unsolicited: 0,
+            records: 0,
+            splits: 0,
+        };
         puller.send(&Message::start_request(HANDLE, VERSION_MINOR_W2K))?;
         let ReplicationBody::StartResponse(Start { sender_handle, major, minor }) =
             puller.receive()?
@@ -181,15 +203,26 @@ impl Puller {
         sink: &mut dyn FnMut(Ipv4Addr, Vec<ReplicaRecord>) -> Result<(), String>,
     ) -> Result<(), ClientError> {
         let mut from = 1;
-        let upto = owner.version_max;
+        // The ends of the ranges that are still to be read, the nearest last.
+        let mut ends = vec![owner.version_max];
         for _ in 0..ROUNDS_MAX {
-            if from > upto {
-                return Ok(());
-            }
+            ends.retain(|&end| end >= from);
+            let Some(&upto) = ends.last() else { return Ok(()) };
             let wanted = OwnerRecord::new(owner.owner, from, upto);
             self.send(&Message::records_request(self.peer_handle, wanted))?;
-            let ReplicationBody::RecordsResponse(records) = self.receive()? else {
-                return Err(self.protocol_error("unexpected response to a name records request"));
+            let records = match self.receive() {
+                Ok(ReplicationBody::RecordsResponse(records)) => records,
+                Ok(_) => {
+                    return Err(
+                        self.protocol_error("unexpected response to a name records request")
+                    );
+                }
+                Err(NoResponse::Refused(error)) if self.splits < SPLITS_MAX => {
+                    ends.push(split_versions(from, upto).ok_or(error)?);
+                    self.reopen()?;
+                    continue;
+                }
+                Err(error) => return Err(error.into()),
             };
             let strays = records.iter().filter(|r| !(from..=upto).contains(&r.version)).count();
             if strays > 0 {
@@ -202,15 +235,15 @@ impl Puller {
             }
             // A server may send only part of the requested range, starting with the lowest
             // versions.
-            let Some(highest) = records.iter().map(|record| record.version).max() else {
-                return Ok(());
-            };
+            let highest = records.iter().map(|record| record.version).max().unwrap_or(upto);
             self.records += records.len() as u64;
             if self.records > self.options.records_max {
                 let advice = self.options.advise("; use --limit to allow more");
                 return Err(self.limit_error(self.options.records_max, "records", advice));
             }
-            sink(owner.owner, records).map_err(ClientError::Failed)?;
+            if !records.is_empty() {
+                sink(owner.owner, records).map_err(ClientError::Failed)?;
+            }
             let Some(next) = highest.checked_add(1) else { return Ok(()) };
             from = next;
         }
@@ -219,6 +252,17 @@ impl Puller {
             owner.owner
         );
         Err(self.protocol_error(what))
+    }
+
+    /// Replaces the association with a new one, in order to ask for a smaller range.
+    fn reopen(&mut self) -> Result<(), ClientError> {
+        // The old connection may still hold the local port.
+        let from = SocketAddrV4::new(*self.options.from.ip(), 0);
+        let Puller { socket, frames, peer_handle, .. } =
+            Puller::open(PullOptions { from, ..self.options })?;
+        (self.socket, self.frames, self.peer_handle) = (socket, frames, peer_handle);
+        self.splits += 1;
+        Ok(())
     }
 
     /// Ends the association gracefully. It is not an error if the peer has already disconnected.
@@ -240,27 +284,39 @@ impl Puller {
     }
 
     /// Receives the next message for this association, skipping unsolicited ones.
-    fn receive(&mut self) -> Result<ReplicationBody, ClientError> {
-        let end = Instant::now() + duration(self.options.timeout);
+    fn receive(&mut self) -> Result<ReplicationBody, NoResponse> {
+        let began = Instant::now();
+        let mut pace = Pace::new(SimTime::ZERO);
         loop {
             let server = self.options.server;
             let frame = self.frames.next_frame().map_err(|error| {
-                ClientError::Failed(format!(
+                let failed = ClientError::Failed(format!(
                     "{server} does not use the WINS replication protocol: {error}"
-                ))
+                ));
+                match error {
+                    FrameError::TooLong { .. } => NoResponse::Refused(failed),
+                    FrameError::TooShort { .. } => NoResponse::Failed(failed),
+                }
             })?;
             let Some(frame) = frame else {
-                self.read_more(end)?;
+                let count = self.read_more().map_err(NoResponse::Failed)?;
+                let now = SimTime(began.elapsed().as_nanos() as u64);
+                pace.add(count, now);
+                if pace.is_too_slow(now) {
+                    let what = format!("sends less than {RATE_MIN} bytes a second");
+                    return Err(NoResponse::Failed(self.server_error(what)));
+                }
                 continue;
             };
-            let message = Message::decode(frame)
-                .map_err(|error| self.server_error(format!("sent a malformed message: {error}")))?;
+            let message = Message::decode(frame).map_err(|error| {
+                NoResponse::Failed(self.server_error(format!("sent a malformed message: {error}")))
+            })?;
             match message.body {
                 ReplicationBody::Stop(reason) => {
                     let why = describe_stop_reason(reason);
                     let advice = self.rejection_advice();
                     let what = format!("ended the association ({why}): {advice}");
-                    return Err(self.server_error(what));
+                    return Err(NoResponse::Refused(self.server_error(what)));
                 }
                 ReplicationBody::Notification(_)
                 | ReplicationBody::UnknownOpcode { .. }
@@ -271,31 +327,30 @@ impl Puller {
             self.unsolicited += 1;
             if self.unsolicited > UNSOLICITED_MAX {
                 let what = format!("more than {UNSOLICITED_MAX} unsolicited messages");
-                return Err(self.protocol_error(what));
+                return Err(NoResponse::Failed(self.protocol_error(what)));
             }
         }
     }
 
-    fn read_more(&mut self, end: Instant) -> Result<(), ClientError> {
+    /// Waits for the next bytes, and returns their number.
+    fn read_more(&mut self) -> Result<usize, ClientError> {
         let timeout = self.options.timeout;
         let pending = self.frames.pending_len();
         let mut piece = [0; READ_CHUNK_LEN];
-        let read = time_remaining(end).ok_or(ErrorKind::TimedOut.into()).and_then(|left| {
-            self.socket.set_read_timeout(Some(left))?;
-            self.socket.read(&mut piece)
-        });
+        let limited = self.socket.set_read_timeout(Some(duration(timeout)));
+        let read = limited.and_then(|()| self.socket.read(&mut piece));
         let what = match read.map_err(|error| (error.kind(), error)) {
             Ok(len @ 1..) => {
                 self.frames.feed(&piece[..len]);
-                return Ok(());
+                return Ok(len);
             }
-            Err((ErrorKind::Interrupted, _)) => return Ok(()),
+            Err((ErrorKind::Interrupted, _)) => return Ok(0),
             Ok(0) | Err((ErrorKind::ConnectionReset, _)) if pending == 0 => {
                 format!("closed the connection without responding: {}", self.rejection_advice())
             }
             Ok(0) => format!("closed the connection {pending} bytes into a message"),
             Err((ErrorKind::WouldBlock | ErrorKind::TimedOut, _)) => format!(
-                "did not send a complete message within {timeout} ({pending} bytes received){}",
+                "was silent for {timeout} after {pending} bytes of a message{}",
                 self.options.advise("; see --timeout")
             ),
             Err((_, error)) => return Err(self.connection_error(error)),

@@ -37,11 +37,11 @@ use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::Duration;
 use thiserror::Error;
 use winstorm_base::{Digest, NAMED_BYTES_MAX, Now, SimTime};
-use winstorm_netbios::wins::{StoreError, WinsConfig};
+use winstorm_netbios::wins::{StoreError, StreamEnd, WinsConfig};
 
 const MAGIC: &[u8; 15] = b"WINSTORM-SERVE\n";
 /// The format version that is written. Other versions are rejected.
-const FORMAT: u8 = 2;
+const FORMAT: u8 = 3;
 /// Number of bytes buffered in memory before they are written.
 const BUFFER_BYTES: usize = 256 << 10;
 /// Chunk size for reading a whole file.
@@ -58,13 +58,21 @@ const INPUT_MAX: u64 = NAMED_BYTES_MAX;
 /// The length in bytes of the entry that ends a complete recording.
 const TRAILER_LEN: usize = 1 + 4 * 8 + 4;
 
+/// The reasons for the end of a stream. A recording holds the position in this list.
+const STREAM_ENDS: [StreamEnd; 5] = [
+    StreamEnd::Refused,
+    StreamEnd::TimedOut,
+    StreamEnd::ByPeer,
+    StreamEnd::TooSlow,
+    StreamEnd::Local,
+];
+
 const WALL_CHANGED: u8 = 0x80;
 const START: u8 = 1;
 const STOP: u8 = 2;
 const DATAGRAM: u8 = 3;
 const STREAM_OPENED: u8 = 4;
 const STREAM_CONNECTED: u8 = 5;
-const STREAM_REFUSED: u8 = 6;
 const STREAM_DATA: u8 = 7;
 const STREAM_CLOSED: u8 = 8;
 const DEADLINE: u8 = 9;
@@ -356,7 +364,6 @@ pub(super) fn kind(input: &HostInput<'_>) -> (u8, &'static str) {
         HostInput::Datagram { .. } => (DATAGRAM, "a datagram"),
         HostInput::StreamOpened { .. } => (STREAM_OPENED, "an incoming connection"),
         HostInput::StreamConnected { .. } => (STREAM_CONNECTED, "a connection to a partner"),
-        HostInput::StreamRefused { .. } => (STREAM_REFUSED, "a refused connection"),
         HostInput::StreamData { .. } => (STREAM_DATA, "data on a connection"),
         HostInput::StreamClosed { .. } => (STREAM_CLOSED, "a closed connection"),
         HostInput::Operator { .. } => (OPERATOR, "an administrator's command"),
@@ -392,9 +399,12 @@ fn push_payload(input: &HostInput<'_>, out: &mut Vec<u8>) {
             push_bytes(bytes, out);
         }
         HostInput::Operator { change } => push_bytes(change, out),
-        HostInput::StreamConnected { stream }
-        | HostInput::StreamRefused { stream }
-        | HostInput::StreamClosed { stream } => out.extend_from_slice(&stream.0.to_le_bytes()),
+        HostInput::StreamConnected { stream } => out.extend_from_slice(&stream.0.to_le_bytes()),
+        HostInput::StreamClosed { stream, reason } => {
+            out.extend_from_slice(&stream.0.to_le_bytes());
+            let code = STREAM_ENDS.iter().position(|&known| known == reason);
+            out.push(code.expect("every reason has a code") as u8);
+        }
         HostInput::Statics { text } => push_bytes(text, out),
         HostInput::Settings { json: bytes } | HostInput::Mapping { bytes } => {
             push_bytes(bytes, out)

@@ -33,9 +33,7 @@ impl<'a> ReplayTap<'a> {
             HostInput::Datagram { from, bytes } => self.packet(from, false, None, bytes),
             HostInput::StreamOpened { stream, peer } => self.open(stream, peer),
             HostInput::StreamData { stream, bytes } => self.segment(stream, false, bytes),
-            HostInput::StreamClosed { stream } | HostInput::StreamRefused { stream } => {
-                self.close(stream)
-            }
+            HostInput::StreamClosed { stream, .. } => self.close(stream),
             _ => {}
         }
     }

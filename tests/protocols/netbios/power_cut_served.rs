@@ -23,8 +23,8 @@ use std::net::Ipv4Addr;
 use winstorm_base::{Machine, Now, Outbox, RngFactory, SimDuration, SimTime, SortedMap, WallTime};
 use winstorm_netbios::wins::{
     CommitMode, LoadedStore, NameRecord, OperatorAction, Partner, PullPartner, PushPartner,
-    RecordState, StoreCheckpoint, StoreError, StoreOp, StoreOptions, StreamId, VersionId,
-    WinsInput, WinsOutput, WinsProfile, WinsServer, WinsStore,
+    RecordState, StoreCheckpoint, StoreError, StoreOp, StoreOptions, StreamEnd, StreamId,
+    VersionId, WinsInput, WinsOutput, WinsProfile, WinsServer, WinsStore,
 };
 use winstorm_sim::disk::{Disk, DiskFile, DiskLoss, DiskParams};
 use winstorm_test_size::is_full_size;
@@ -273,8 +273,17 @@ impl World {
     /// Notifies the partner that its connections are broken.
     fn break_streams(&mut self) {
         (1..1000).for_each(|n| {
-            self.input(1, WinsInput::StreamClosed { stream: StreamId(n) });
-            self.input(1, WinsInput::StreamClosed { stream: StreamId(StreamId::OUTGOING.0 + n) });
+            self.input(
+                1,
+                WinsInput::StreamClosed { stream: StreamId(n), reason: StreamEnd::ByPeer },
+            );
+            self.input(
+                1,
+                WinsInput::StreamClosed {
+                    stream: StreamId(StreamId::OUTGOING.0 + n),
+                    reason: StreamEnd::ByPeer,
+                },
+            );
         });
         self.in_flight.clear();
         self.streams.ends.clear();

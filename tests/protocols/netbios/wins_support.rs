@@ -2,7 +2,9 @@
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{RngFactory, SortedMap};
-use winstorm_netbios::wins::{Partner, StreamId, WinsConfig, WinsInput, WinsProfile, WinsServer};
+use winstorm_netbios::wins::{
+    Partner, StreamEnd, StreamId, WinsConfig, WinsInput, WinsProfile, WinsServer,
+};
 use winstorm_wire::name_service::compose::{Claim, Responder};
 use winstorm_wire::name_service::{
     Flags, NbEntry, NbFlags, NodeType, Opcode, PORT, Rcode, compose,
@@ -75,9 +77,13 @@ impl Delivery {
         match *self {
             Delivery::Opened(stream, peer) => WinsInput::StreamOpened { stream, peer },
             Delivery::Connected(stream) => WinsInput::StreamConnected { stream },
-            Delivery::Refused(stream) => WinsInput::StreamRefused { stream },
+            Delivery::Refused(stream) => {
+                WinsInput::StreamClosed { stream, reason: StreamEnd::Refused }
+            }
             Delivery::Data(stream, ref bytes) => WinsInput::StreamData { stream, bytes },
-            Delivery::Closed(stream) => WinsInput::StreamClosed { stream },
+            Delivery::Closed(stream) => {
+                WinsInput::StreamClosed { stream, reason: StreamEnd::ByPeer }
+            }
             Delivery::Datagram(from, ref bytes) => {
                 WinsInput::Datagram { from: SocketAddrV4::new(from, PORT), bytes }
             }

@@ -16,11 +16,11 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{
     Machine, Now, Outbox, RngFactory, SimDuration, SimTime, SortedMap, SortedSet, WallTime,
 };
-use winstorm_netbios::wins::replication::{ASSOCIATIONS_MAX, JOBS_MAX};
+use winstorm_netbios::wins::replication::{ASSOCIATIONS, JOBS};
 use winstorm_netbios::wins::{
-    LoadedStore, NameRecord, Observation, OperatorAction, Owner, Partner, RecordState,
-    StaticMapping, StaticType, StoreOp, StreamId, VersionId, WinsConfig, WinsInput, WinsOutput,
-    WinsProfile, WinsServer, WinsVersion,
+    LoadedStore, NameRecord, Observation, OperatorAction, Owner, Partner, PeerAccess, Policy,
+    RecordState, StaticMapping, StaticType, StoreOp, StreamEnd, StreamId, VersionId, WinsConfig,
+    WinsInput, WinsOutput, WinsProfile, WinsServer, WinsVersion,
 };
 use winstorm_netbios::wire::replication::{
     FrameReader, Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaMember,
@@ -174,6 +174,13 @@ fn partners(count: usize) -> Vec<Partner> {
     PARTNERS[..count].iter().map(partner).collect()
 }
 
+/// Returns a server with the limits of a real one, and a policy that admits every peer.
+fn hardened_server(version: WinsVersion, rng: winstorm_base::RngStream) -> WinsServer {
+    let mut server = WinsServer::new(config(version), rng);
+    server.set_policy(Policy { non_partners: PeerAccess::Write, ..Policy::default() });
+    server
+}
+
 fn config(version: WinsVersion) -> WinsConfig {
     let profile = WinsProfile::new(version, 4);
     let partners = partners(PARTNERS.len());
@@ -183,7 +190,7 @@ fn config(version: WinsVersion) -> WinsConfig {
 impl Rig {
     fn new(version: WinsVersion) -> Rig {
         let now = Now { time: SimTime(1_000), wall: WallTime(1_000_000_000) };
-        let server = WinsServer::new(config(version), RngFactory::new(1).stream("wins/1"));
+        let server = hardened_server(version, RngFactory::new(1).stream("wins/1"));
         let mut rig = Rig {
             server,
             version,
@@ -246,7 +253,10 @@ impl Rig {
                 let waiting = self.streams.iter().find(|(_, line)| !line.connected);
                 if let Some((&stream, _)) = waiting {
                     self.streams.remove(&stream);
-                    self.input(WinsInput::StreamRefused { stream }, features);
+                    self.input(
+                        WinsInput::StreamClosed { stream, reason: StreamEnd::Refused },
+                        features,
+                    );
                 }
             }
             Op::Data => {
@@ -257,7 +267,10 @@ impl Rig {
             Op::Closed => {
                 if let Some(stream) = self.choose_stream(byte(0)) {
                     self.streams.remove(&stream);
-                    self.input(WinsInput::StreamClosed { stream }, features);
+                    self.input(
+                        WinsInput::StreamClosed { stream, reason: StreamEnd::ByPeer },
+                        features,
+                    );
                 }
             }
             Op::Reply => self.reply(byte(0), rest, features),
@@ -305,7 +318,7 @@ impl Rig {
     fn start(&mut self, features: &mut Features) {
         self.starts += 1;
         let rng = RngFactory::new(1).stream(&format!("wins/{}", self.starts));
-        self.server = WinsServer::new(config(self.version), rng);
+        self.server = hardened_server(self.version, rng);
         let decode = |(key, body): (&Vec<u8>, &Vec<u8>)| {
             NameRecord::decode(&[&key[..], body].concat()).expect("what was stored decodes")
         };
@@ -384,7 +397,7 @@ impl Rig {
                 }
                 WinsOutput::Multicast { bytes, .. } => sent += out.bytes(bytes).len(),
                 WinsOutput::Connect { stream, .. } => {
-                    assert!(self.streams.len() < 2 * ASSOCIATIONS_MAX, "streams without end");
+                    assert!(self.streams.len() < 2 * ASSOCIATIONS.max, "streams without end");
                     let fresh = self.streams.insert(stream, PeerStream::new(false)).is_none();
                     assert!(fresh && stream.is_outgoing(), "{stream:?} is in use");
                 }
@@ -411,12 +424,12 @@ impl Rig {
         assert!(sent <= 400 * most, "{sent} bytes sent after {fed} bytes");
         let owners = core.owner_versions().count();
         let requests = 2 + fed / 16;
-        let most = requests * (1_000 + 24 * owners + 512 * names) + ASSOCIATIONS_MAX * 100;
+        let most = requests * (1_000 + 24 * owners + 512 * names) + ASSOCIATIONS.max * 100;
         assert!(streamed <= most, "{streamed} bytes streamed after {fed} bytes");
         assert!(self.server.challenges_in_progress() <= core.profile.challenges_max);
         let replication = self.server.replication();
-        assert!(replication.associations() <= ASSOCIATIONS_MAX);
-        assert!(replication.pulls_waiting() <= JOBS_MAX + 1);
+        assert!(replication.associations() <= ASSOCIATIONS.max);
+        assert!(replication.pulls_waiting() <= JOBS.max + 1);
         assert!(owners <= core.profile.owners_max.saturating_add(1), "{owners} owners");
         self.out = out;
         self.out.clear();

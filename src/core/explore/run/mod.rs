@@ -35,7 +35,7 @@ use crate::run::recording::name_history::NameHistory;
 use crate::run::recording::tracer::Tracer;
 use crate::run::results::fault_metrics::idle_faults_warning;
 use crate::run::results::investigation::Investigation;
-use crate::run::results::limits::limit_warnings;
+use crate::run::results::warnings::limit_warnings;
 use crate::run::snapshots::Snapshots;
 use crate::run::verdicts::caveats::{approximations, mark_assumed_metrics};
 use event_loop::{Ending, EventLoop, Inspectors};
@@ -346,6 +346,7 @@ fn evaluate(
         mut warnings,
         impact,
         failovers: _,
+        failed_attempts: _,
         longest_failovers,
         name_servers_answered: _,
     } = readings;

@@ -53,7 +53,9 @@ pub use picture::{
     LaneClause, LaneMarker, LaneText, LaneTone, ListUpdate, LostName, MessageDelivery,
     OfferedAction, Tally, TimeLane, Topology, TrackedValue, ValueLoss,
 };
-pub use readings::{Caption, Failover, Heading, LongestFailover, Rank, Readings, ValueAxis};
+pub use readings::{
+    Caption, FailedAttempt, Failover, Heading, LongestFailover, Rank, Readings, ValueAxis,
+};
 pub use result::{ProgramIdentity, RunResult};
 pub use state::{
     NameChange, NameChangeKind, NameEntries, NameEntry, PlaceUpdate, StateTable, StateTableHeader,

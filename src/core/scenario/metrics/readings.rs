@@ -5,7 +5,7 @@ use super::catalogue::role_series_name;
 use super::definition::MetricDefinition;
 use super::distribution::Period;
 use super::{Histogram, Metric, Series};
-use winstorm_base::SortedMap;
+use winstorm_base::{SimTime, SortedMap};
 use winstorm_sim::HostId;
 
 /// The position of a group of metrics in a run's output. Lower numbers come first.
@@ -110,6 +110,21 @@ pub struct LongestFailover {
     pub counted: Period,
 }
 
+/// An operation between hosts that failed. The run warns of it, unless a fault may be the reason.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct FailedAttempt {
+    /// The kind of operation, such as `pull`. Attempts of one kind share a warning.
+    pub noun: &'static str,
+    /// The words that follow the noun, such as `by wins-b from wins-a`.
+    pub subject: String,
+    /// The reason for the failure, as a clause.
+    pub reason: String,
+    /// The start of the operation, and the time of its failure.
+    pub period: (SimTime, SimTime),
+    /// The hosts that the operation depends on.
+    pub hosts: Vec<HostId>,
+}
+
 /// The metrics and chart data collected in a run.
 #[derive(Default, Debug)]
 pub struct Readings {
@@ -150,6 +165,8 @@ pub struct Readings {
     pub resource_lanes: Vec<super::TimeLane>,
     /// The data of the overview chart. Empty unless the run draws lanes.
     pub activity: super::Activity,
+    /// The operations that failed, in the order of their failures.
+    pub failed_attempts: Vec<FailedAttempt>,
     /// Warnings about the run that no metric conveys by itself.
     pub warnings: Vec<String>,
     /// The analysis of how a change in the scenario affected lookups, or `None` if the scenario

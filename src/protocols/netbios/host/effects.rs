@@ -6,7 +6,7 @@ use super::wins::WinsPart;
 use super::wins_events::WinsProtocolEvent;
 use crate::machines::nameserver::{Effects, RecordTransition, Scratch};
 use crate::machines::nbt::{NameState, NbtOutput};
-use crate::machines::wins::{BackupReason, Observation, StoreOp, StreamId, WinsInput, WinsOutput};
+use crate::machines::wins::{BackupReason, Observation, StoreOp, StreamEnd, StreamId, WinsInput, WinsOutput};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::Outbox;
 use winstorm_sim::net::{InterfaceId, PacketHeader};
@@ -176,7 +176,7 @@ impl Effects for SimulatedEffects<'_, '_> {
         };
         match self.cx.connect(local, to) {
             Some(opened) => drop(wins.outgoing.insert(stream, opened)),
-            None => wins.follow_ups.push(WinsInput::StreamRefused { stream }),
+            None => wins.follow_ups.push(WinsInput::StreamClosed { stream, reason: StreamEnd::Local }),
         }
     }
 
@@ -184,9 +184,9 @@ impl Effects for SimulatedEffects<'_, '_> {
         let Some(wins) = &mut self.wins else { return };
         let Some(tcp) = wins.tcp_id(stream) else { return };
         if !self.cx.stream_send(tcp, bytes) {
-            // The peer has gone or accepts no more data, so treat the stream as closed.
+            // The peer has closed the stream, and the event has yet to be delivered.
             wins.outgoing.remove(&stream);
-            wins.follow_ups.push(WinsInput::StreamClosed { stream });
+            wins.follow_ups.push(WinsInput::StreamClosed { stream, reason: StreamEnd::ByPeer });
         }
     }
 

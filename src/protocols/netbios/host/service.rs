@@ -18,7 +18,7 @@ use super::{SimulatedStore, ports, switching};
 use crate::machines::nameserver::netbt_keys::NetBtKeys;
 use crate::machines::nameserver::{NameHost, NbtInstall};
 use crate::machines::nbt::{CarriedState, NbtClient, NbtConfig, NbtInput, OwnSubnet};
-use crate::machines::wins::{WinsInput, WinsServer};
+use crate::machines::wins::{StreamEnd, WinsInput, WinsServer};
 use crate::machines::wire::discovery::PORT as DISCOVERY_PORT;
 use std::any::Any;
 use std::net::Ipv4Addr;
@@ -558,10 +558,11 @@ impl Service for NetbiosNameService {
         let stream = part.stream_id(stream, event.is_last());
         let input = match event {
             Connected => WinsInput::StreamConnected { stream },
-            Refused => WinsInput::StreamRefused { stream },
             Opened(peer, _) => WinsInput::StreamOpened { stream, peer: *peer.ip() },
             Data(bytes) => WinsInput::StreamData { stream, bytes },
-            Closed | Reset | TimedOut | Unreachable => WinsInput::StreamClosed { stream },
+            Refused => WinsInput::StreamClosed { stream, reason: StreamEnd::Refused },
+            Closed | Reset => WinsInput::StreamClosed { stream, reason: StreamEnd::ByPeer },
+            TimedOut | Unreachable => WinsInput::StreamClosed { stream, reason: StreamEnd::TimedOut },
         };
         self.handle_wins(input, cx);
     }

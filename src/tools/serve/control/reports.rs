@@ -41,7 +41,9 @@ pub(super) fn partners(target: &impl Target) -> Value {
         let state = match status {
             _ if status.is_pulling => "pulling",
             _ if status.is_suspended => "suspended",
-            _ if status.last_failure > status.last_success => "failing",
+            _ if status.failed_pulls.is_some() || status.last_failure > status.last_success => {
+                "failing"
+            }
             _ if status.last_success.is_some() => "ok",
             _ => "unknown",
         };
@@ -51,6 +53,7 @@ pub(super) fn partners(target: &impl Target) -> Value {
             "only_dynamic": status.partner.push.as_ref().is_some_and(|push| push.only_dynamic),
             "seconds_since_pull": ago(status.last_success),
             "seconds_since_failure": ago(status.last_failure),
+            "error": status.failed_pulls.map(|failed| failed.error.to_string()),
             "seconds_until_pull": status.next_pull.map(|time| time.since(now).secs()),
         })
     });

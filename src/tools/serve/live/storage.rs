@@ -14,6 +14,7 @@ use std::sync::Arc;
 use std::time::Duration;
 use winstorm_base::{SimDuration, SimTime, WallTime};
 use winstorm_netbios::nameserver::LAZY_COMMIT_INTERVAL;
+use winstorm_netbios::wins::replication::FailedPulls;
 use winstorm_netbios::wins::{EventSubject, VERSION_RESERVE, WinsEvent};
 use winstorm_wins_common::input::HostInput;
 
@@ -56,7 +57,18 @@ impl LiveServer {
         let backup = self.backup_failed.iter().map(|why| format!("the last backup failed: {why}"));
         let recording =
             self.recording_failed.iter().map(|why| format!("the recording has stopped: {why}"));
-        disk.chain(backup).chain(recording).collect()
+        let mut problems = Vec::from_iter(disk.chain(backup).chain(recording));
+        for status in
+            self.host.wins().into_iter().flat_map(|wins| wins.replication().partner_statuses())
+        {
+            // One failure is ordinary, as when the partner is being restarted.
+            if let Some(FailedPulls { count: count @ 2.., error }) = status.failed_pulls {
+                let partner = status.partner.address;
+                problems
+                    .push(format!("the last {count} pulls from {partner} have failed: {error}"));
+            }
+        }
+        problems
     }
 
     /// Returns the server's health, for the metrics port.

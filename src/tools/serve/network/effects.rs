@@ -12,9 +12,10 @@ use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use winstorm_base::{Now, Outbox};
 use winstorm_netbios::nameserver::{Effects, NameHost, RecordTransition, Scratch, is_request};
 use winstorm_netbios::wins::{
-    BackupReason, NameRecord, Observation, StaticError, StoreOp, StreamId, WinsEvent, WinsOutput,
+    BackupReason, NameRecord, Observation, PullKind, StaticError, StoreOp, StreamEnd, StreamId,
+    WinsEvent, WinsOutput,
 };
-use winstorm_netbios::wire::replication::{Message, ReplicationBody};
+use winstorm_netbios::wire::replication::{Message, PACKET_LEN_MAX, ReplicationBody};
 use winstorm_wins_common::input::{HostInput, feed};
 use winstorm_wins_common::record::Recorder;
 use winstorm_wire::name_service::{NamePacket, Opcode, PORT};
@@ -89,7 +90,7 @@ impl LiveEffects {
             }
             HostInput::StreamData { stream, .. } if is_suspended => {
                 self.streams.close(stream, self.now.time);
-                Some(HostInput::StreamClosed { stream })
+                Some(HostInput::StreamClosed { stream, reason: StreamEnd::Local })
             }
             _ => Some(input),
         }
@@ -195,13 +196,24 @@ impl Effects for LiveEffects {
             Observation::Pulled { from, owner, records } if owner.address() == self.address => {
                 tracing::info!(peer = %from, records, "recovered this server's own records from a partner");
             }
-            Observation::PullFailed { partner, retries, .. } => {
-                tracing::warn!(
-                    peer = %partner,
-                    retries,
-                    "a pull failed: the partner is unreachable, or refused or ended the connection"
-                );
+            Observation::PullFailed { partner, kind: PullKind::Verification, error, .. } => {
+                tracing::warn!(peer = %partner, "a verification of replicas failed: {error}");
             }
+            Observation::PullFailed { partner, error, retries, .. } => {
+                tracing::warn!(peer = %partner, retries, "a pull failed: {error}");
+            }
+            Observation::ResponseTooLong { peer, owner } => tracing::warn!(
+                %peer,
+                %owner,
+                "refused a request for records that exceed the {} MiB of one response; winstorm-wins \
+                 then asks for them in parts, but other servers may never get them",
+                PACKET_LEN_MAX >> 20
+            ),
+            Observation::RequestSplit { partner, owner, error } => tracing::info!(
+                peer = %partner,
+                %owner,
+                "asking for the records in parts, as they may not fit in one response: {error}"
+            ),
             Observation::StaticRefused { error } => {
                 self.static_refusal = Some(*error);
                 let mut error = error.to_string();

@@ -2,9 +2,8 @@
 //!
 //! Each stream has one buffer of unsent bytes. A stream is closed if the buffer exceeds
 //! [`OUT_BYTES_MAX`], if sending makes no progress for [`STALL_MAX`], if a partly received message
-//! makes no progress for as long, or if a message takes longer than [`MESSAGE_MAX`] in total.
-//! Streams of non-partners are also closed when idle. The host sees a refused or aborted stream
-//! like any other closed stream.
+//! makes no progress for as long, or if a message falls below the minimum rate of [`Pace`].
+//! Streams of non-partners are also closed when idle. The host learns why a stream has ended.
 //!
 //! Peers that are not replication partners share a fixed number of streams and a fixed amount of
 //! memory. At either limit, the least recently active of their streams is closed.
@@ -20,8 +19,9 @@ use mio::{Interest, Registry, Token};
 use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, Shutdown, SocketAddr, SocketAddrV4};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
-use winstorm_netbios::wins::StreamId;
+use winstorm_netbios::wins::{StreamEnd, StreamId};
 use winstorm_wins_common::input::HostInput;
+use winstorm_wins_common::pace::Pace;
 
 /// Maximum number of open streams. The WINS server itself keeps fewer associations.
 pub(crate) const STREAMS_MAX: usize = 320;
@@ -43,8 +43,6 @@ const NON_PARTNER_SOCKET_BYTES: usize = 128 << 10;
 /// The time after which a stalled stream is closed. A stream is stalled while the peer accepts none
 /// of the pending bytes, or sends no more of a partly received message.
 const STALL_MAX: SimDuration = SimDuration::from_secs(60);
-/// Maximum time for one message to arrive.
-const MESSAGE_MAX: SimDuration = SimDuration::from_mins(10);
 /// The time after which an idle stream is closed if the peer is not a replication partner. Partners
 /// are exempt, because they keep their associations open (MS-WINSRA 3.1.5.1).
 const NON_PARTNER_IDLE_MAX: SimDuration = SimDuration::from_mins(5);
@@ -119,8 +117,8 @@ struct InboundFraming {
     prefix_received: usize,
     /// The number of bytes of the message body that have not arrived.
     body_left: u64,
-    /// The arrival time of the message's first byte.
-    began: SimTime,
+    /// The rate at which the message arrives.
+    pace: Pace,
 }
 
 /// The table of all open streams.
@@ -243,11 +241,11 @@ impl StreamTable {
         if let Some(PeerStream { peer, .. }) = &self.slots[slot] {
             tracing::warn!(%peer, "closed a connection: {why}");
             self.evicted += 1;
-            self.end(slot);
+            self.end(slot, StreamEnd::Local);
         }
     }
 
-    /// Starts an outgoing connection. If the attempt fails immediately, a `StreamRefused` event is
+    /// Starts an outgoing connection. If the attempt fails immediately, a `StreamClosed` event is
     /// queued in `pending_events`.
     pub(crate) fn connect(
         &mut self,
@@ -258,8 +256,12 @@ impl StreamTable {
     ) {
         let begun = sockets::connect(local, to)
             .and_then(|socket| self.add(id, socket, *to.ip(), Origin::Outgoing, now));
-        if begun.is_err() {
-            self.pending_events.push(HostInput::StreamRefused { stream: id });
+        if let Err(error) = begun {
+            let reason = end_of(&error);
+            if reason == StreamEnd::Local {
+                tracing::warn!(peer = %to.ip(), "cannot open a connection: {error}");
+            }
+            self.pending_events.push(HostInput::StreamClosed { stream: id, reason });
         }
     }
 
@@ -305,8 +307,8 @@ impl StreamTable {
     pub(crate) fn writable(&mut self, slot: usize, now: SimTime) {
         let Some(stream) = self.slots[slot].as_mut() else { return };
         if stream.state == StreamState::Connecting {
-            if stream.socket.take_error().is_ok_and(|error| error.is_some()) {
-                return self.end(slot);
+            if let Ok(Some(error)) = stream.socket.take_error() {
+                return self.end(slot, end_of(&error));
             }
             // A socket without a peer address is still connecting.
             if stream.socket.peer_addr().is_err() {
@@ -372,7 +374,7 @@ impl StreamTable {
             let stream =
                 self.slots[slot].as_mut().filter(|stream| stream.state == StreamState::Open)?;
             match stream.socket.read(buffer) {
-                Ok(0) => self.end(slot),
+                Ok(0) => self.end(slot, StreamEnd::ByPeer),
                 Ok(count) => {
                     stream.last_read = now;
                     stream.allowance = stream.allowance.map(|left| left.saturating_sub(count));
@@ -381,7 +383,7 @@ impl StreamTable {
                 }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return None,
-                Err(_) => self.end(slot),
+                Err(error) => self.end(slot, end_of(&error)),
             }
         }
     }
@@ -419,7 +421,7 @@ impl StreamTable {
                 }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) if error.kind() == ErrorKind::WouldBlock => return,
-                Err(_) => return self.end(slot),
+                Err(error) => return self.end(slot, end_of(&error)),
             }
         }
         // Release the memory, so that an idle stream does not keep the size of its last response.
@@ -445,14 +447,12 @@ impl StreamTable {
 
     /// Removes a stream that has ended or is being aborted, and queues an event unless the host
     /// closed it.
-    pub(crate) fn end(&mut self, slot: usize) {
-        let Some(stream) = self.remove(slot) else { return };
-        let event = match stream.state {
-            StreamState::Connecting => HostInput::StreamRefused { stream: stream.id },
-            StreamState::Open => HostInput::StreamClosed { stream: stream.id },
-            StreamState::Closing => return,
-        };
-        self.pending_events.push(event);
+    fn end(&mut self, slot: usize, reason: StreamEnd) {
+        if let Some(stream) =
+            self.remove(slot).filter(|stream| stream.state != StreamState::Closing)
+        {
+            self.pending_events.push(HostInput::StreamClosed { stream: stream.id, reason });
+        }
     }
 
     /// Empties `slot` and shuts its socket down, without telling the host.
@@ -473,13 +473,27 @@ impl StreamTable {
     pub(crate) fn close_stalled(&mut self, now: SimTime) -> Vec<(Ipv4Addr, &'static str)> {
         let mut closed = Vec::new();
         for slot in 0..self.slots.len() {
+            // The system reports a socket as writable only once much of its buffer is free, which
+            // can take minutes on a slow line. A write shows whether the peer takes any bytes.
+            self.flush(slot, now);
             let Some(stream) = self.slots[slot].as_ref() else { continue };
-            if let Some(why) = stream.stall_reason(now) {
+            if let Some((reason, why)) = stream.stall_reason(now) {
                 closed.push((stream.peer, why));
-                self.end(slot);
+                self.end(slot, reason);
             }
         }
         closed
+    }
+}
+
+/// Returns the way in which `error` has ended a stream.
+fn end_of(error: &io::Error) -> StreamEnd {
+    use ErrorKind::*;
+    match error.kind() {
+        ConnectionRefused => StreamEnd::Refused,
+        TimedOut | HostUnreachable | NetworkUnreachable | NetworkDown => StreamEnd::TimedOut,
+        ConnectionReset | ConnectionAborted | BrokenPipe | NotConnected => StreamEnd::ByPeer,
+        _ => StreamEnd::Local,
     }
 }
 
@@ -488,25 +502,27 @@ impl PeerStream {
         self.last_read.max(self.last_write)
     }
 
-    fn stall_reason(&self, now: SimTime) -> Option<&'static str> {
+    /// Returns why the stream must be closed, if it must: for the host, and in words for the log.
+    fn stall_reason(&self, now: SimTime) -> Option<(StreamEnd, &'static str)> {
         let since = |at: SimTime| now.since(at);
         let waiting = self.out_at < self.out.len() || self.state != StreamState::Open;
         if waiting && since(self.last_write) > STALL_MAX {
-            return Some(match self.state {
+            let why = match self.state {
                 StreamState::Connecting => "did not answer the connection request",
                 StreamState::Open | StreamState::Closing => "stopped reading",
-            });
+            };
+            return Some((StreamEnd::TimedOut, why));
         }
-        if self.inbound.is_partial() {
+        if self.inbound.is_partial() && self.state == StreamState::Open {
             if since(self.last_read) > STALL_MAX {
-                return Some("stopped in the middle of a message");
+                return Some((StreamEnd::TimedOut, "stopped in the middle of a message"));
             }
-            if since(self.inbound.began) > MESSAGE_MAX {
-                return Some("took too long to send a message");
+            if self.inbound.pace.is_too_slow(now) {
+                return Some((StreamEnd::TooSlow, "sent a message at less than 1 kbit/s"));
             }
         }
         let idle = !self.partner && since(self.last_active()) > NON_PARTNER_IDLE_MAX;
-        idle.then_some("was idle and is not a partner")
+        idle.then_some((StreamEnd::Local, "was idle and is not a partner"))
     }
 }
 
@@ -517,11 +533,12 @@ impl InboundFraming {
             if self.body_left > 0 {
                 let taken = self.body_left.min(bytes.len() as u64);
                 self.body_left -= taken;
+                self.pace.add(taken as usize, now);
                 bytes = &bytes[taken as usize..];
                 continue;
             }
             if self.prefix_received == 0 {
-                self.began = now;
+                self.pace = Pace::new(now);
             }
             self.length[self.prefix_received] = bytes[0];
             self.prefix_received += 1;
@@ -580,22 +597,30 @@ mod tests {
         assert!(table.close_stalled(SimTime(2) + STALL_MAX).is_empty());
         let closed = table.close_stalled(SimTime(3) + STALL_MAX);
         assert_eq!(closed, [(PEER, "stopped in the middle of a message")]);
-        assert_eq!(table.pending_events, [HostInput::StreamClosed { stream: StreamId(0) }]);
+        let (stream, reason) = (StreamId(0), StreamEnd::TimedOut);
+        assert_eq!(table.pending_events, [HostInput::StreamClosed { stream, reason }]);
     }
 
     #[test]
-    fn a_message_that_arrives_too_slowly_closes_the_stream() {
+    fn a_message_may_take_any_time_unless_it_falls_below_the_minimum_rate() {
         let (_poll, mut table, mut peer) = accepted(true);
-        peer.write_all(&[0, 0, 1, 0]).expect("sent");
+        peer.write_all(&[0, 0x10, 0, 0]).expect("sent");
         let mut now = SimTime(2);
         read(&mut table, now);
-        while now <= SimTime(2) + MESSAGE_MAX {
+        let mut send_after_50_s = |length: usize| {
             now += SimDuration::from_secs(50);
-            peer.write_all(&[7]).expect("sent");
-            read(&mut table, now);
+            peer.write_all(&vec![7; length]).expect("sent");
+            let mut left = length;
+            while left > 0 {
+                left -= table.read(0, &mut [0; 4096], now).map_or(0, |(_, count)| count);
+            }
+            table.close_stalled(now)
+        };
+        for _ in 0..30 {
+            assert_eq!(send_after_50_s(8_000), []);
         }
-        let closed = table.close_stalled(now);
-        assert_eq!(closed, [(PEER, "took too long to send a message")]);
+        assert_eq!([1, 1].map(&mut send_after_50_s), [[], []]);
+        assert_eq!(send_after_50_s(1), [(PEER, "sent a message at less than 1 kbit/s")]);
     }
 
     #[test]
@@ -624,8 +649,9 @@ mod tests {
             table.send(StreamId(0), &much, SimTime(5));
         }
         assert!(table.close_stalled(SimTime(5) + STALL_MAX).is_empty());
-        let closed = table.close_stalled(SimTime(6) + STALL_MAX);
-        assert_eq!(closed, [(PEER, "stopped reading")]);
+        // The buffers of the system take some more bytes at first.
+        let mut checks = (1..10).map(|n| table.close_stalled(SimTime(5 + n) + STALL_MAX * n));
+        assert_eq!(checks.find(|closed| !closed.is_empty()), Some(vec![(PEER, "stopped reading")]));
     }
 
     #[test]
@@ -665,6 +691,5 @@ mod tests {
         }
         inbound.advance(&[0, 0, 0, 1, 9, 0xFF, 0xFF, 0xFF, 0xFF, 1], SimTime(5));
         assert!(inbound.is_partial());
-        assert_eq!(inbound.began, SimTime(5));
     }
 }

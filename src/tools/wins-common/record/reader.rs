@@ -204,8 +204,12 @@ fn input<'a>(kind: u8, r: &mut ByteReader<'a, BadEntry>) -> Result<HostInput<'a>
         }
         STREAM_OPENED => HostInput::StreamOpened { stream: StreamId(r.u32()?), peer: r.ipv4()? },
         STREAM_CONNECTED => HostInput::StreamConnected { stream: StreamId(r.u32()?) },
-        STREAM_REFUSED => HostInput::StreamRefused { stream: StreamId(r.u32()?) },
-        STREAM_CLOSED => HostInput::StreamClosed { stream: StreamId(r.u32()?) },
+        STREAM_CLOSED => {
+            let stream = StreamId(r.u32()?);
+            let reason = STREAM_ENDS.get(usize::from(r.u8()?));
+            let &reason = reason.ok_or(BadEntry::Damaged("unknown end of a connection"))?;
+            HostInput::StreamClosed { stream, reason }
+        }
         STREAM_DATA => {
             HostInput::StreamData { stream: StreamId(r.u32()?), bytes: length_prefixed(r)? }
         }
@@ -271,9 +275,9 @@ mod tests {
             HostInput::Datagram { from, bytes: &[1, 2, 3] },
             HostInput::StreamOpened { stream, peer: *from.ip() },
             HostInput::StreamConnected { stream },
-            HostInput::StreamRefused { stream },
+            HostInput::StreamClosed { stream, reason: StreamEnd::Refused },
             HostInput::StreamData { stream, bytes: &[] },
-            HostInput::StreamClosed { stream },
+            HostInput::StreamClosed { stream, reason: StreamEnd::Local },
             HostInput::Deadline,
             HostInput::Commit,
             HostInput::Durable { checkpoint: false, next: true },

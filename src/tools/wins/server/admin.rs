@@ -263,7 +263,9 @@ fn partners_text(result: &Value) -> String {
             next.map_or("-".into(), |seconds| format!("in {}", duration_text(seconds))),
             if partner["only_dynamic"] == true { "dynamic records" } else { "all records" }.into(),
         ];
-        table_row(&layout, &cells) + "\n"
+        let error =
+            partner["error"].as_str().map(|error| format!("  the last pull failed: {error}\n"));
+        table_row(&layout, &cells) + "\n" + &error.unwrap_or_default()
     });
     table_row(&layout, &titles) + "\n" + &String::from_iter(rows)
 }

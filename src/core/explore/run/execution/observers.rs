@@ -12,6 +12,7 @@ use crate::run::recording::timeline::Timeline;
 use crate::run::results::fault_metrics::EndedRun;
 use crate::run::results::investigation::Investigation;
 use crate::run::results::run_metrics::common_readings;
+use crate::run::results::warnings::failures_without_fault;
 use crate::run::schedule::{Moments, Schedule};
 use crate::run::verdicts::caveats::has_estimated_workload;
 use crate::run::verdicts::evaluator::Evaluator;
@@ -162,8 +163,9 @@ impl RunObservers {
         let mut spans =
             self.timeline.spans(end, occurrences, |fault| fault.packets_hit(actions, world));
         let faults = FaultView { occurrences, actions, world, steps: &driver.steps };
-        EndedRun { end, view, faults, lookups, name_servers: &driver.name_servers }
-            .charge_faults(&mut spans, &mut readings);
+        let run = EndedRun { end, view, faults, lookups, name_servers: &driver.name_servers };
+        run.charge_faults(&mut spans, &mut readings);
+        readings.warnings.extend(failures_without_fault(&readings.failed_attempts, &run));
         (readings, spans)
     }
 

@@ -4,7 +4,7 @@ pub(crate) mod affected_lookups;
 pub(crate) mod exports;
 pub(crate) mod fault_metrics;
 pub(crate) mod investigation;
-pub(crate) mod limits;
 pub mod lookups;
 pub(crate) mod run_metrics;
 pub(crate) mod state;
+pub(crate) mod warnings;

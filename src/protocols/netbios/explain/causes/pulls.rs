@@ -16,8 +16,8 @@ use super::case::{Case, Reason, clock, reason};
 use crate::history::wins::details::{PullFailure, PullState, Wait};
 use crate::keys::wins::keywords::{PartnerDefaultKeys, PullKeys, PushKeys, ServerKeys};
 use crate::keys::wins::plan::WinsPlanExt;
-use crate::machines::wins::replication::REQUEST_TIMEOUT;
-use crate::machines::wins::{UPDATE_COUNT, WinsProfile};
+use crate::machines::wins::replication::{PullError, REQUEST_TIMEOUT};
+use crate::machines::wins::{PullKind, UPDATE_COUNT, WinsProfile};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::quoted;
@@ -119,14 +119,14 @@ impl Case<'_, '_> {
                 settings.push(self.wins_setting(to, WinsProfile::PULL_RETRIES, Some(&retries)));
                 ("wins.pulls-suspended", format!("{puller} has suspended its pulls from {source}"))
             }
-            PullState::Failed(_) => {
+            PullState::Failed(PullFailure { error, .. }) => {
                 if let Some(step) = self.profile(to).pull_retry_step {
                     settings =
                         vec![self.wins_setting(to, WinsProfile::PULL_RETRY_STEP, Some(&step))];
                 }
                 (
                     "wins.retry-not-due",
-                    format!("{puller} waits to retry a failed pull from {source}"),
+                    format!("{puller} waits to retry a failed pull from {source} ({error})"),
                 )
             }
         };
@@ -185,7 +185,7 @@ impl Case<'_, '_> {
         subject: &str,
     ) -> bool {
         let Wait { from, to, since, .. } = wait;
-        let PullFailure { at, retries, suspended_until } = failure;
+        let PullFailure { at, kind, error, retries, suspended_until } = failure;
         let source = self.plan.server_name(from);
         let puller = self.plan.server_name(to);
         let question = self.pull_question(wait, at);
@@ -202,7 +202,7 @@ impl Case<'_, '_> {
         if let Some(end) = suspended_until {
             let summary = format!(
                 "{puller} suspended its pulls from {source} at {} after {retries} failed {}, until \
-                 {}, so {subject} had to wait.",
+                 {}, so {subject} had to wait. In the last attempt, {error}.",
                 clock(at),
                 if retries == 1 { "retry" } else { "retries" },
                 clock(end)
@@ -212,7 +212,17 @@ impl Case<'_, '_> {
             return self.report(self.shorten(cause.fix(setting, [1000]), wait));
         }
 
-        let backs_off = self.profile(to).pull_retry_step.is_some();
+        if matches!(error, PullError::Unfinished { .. }) {
+            let summary = format!(
+                "The pull by {puller} from {source} failed at {}: {error}. Samba keeps nothing of \
+                 such a response, so every pull fails until the line carries it in time.",
+                clock(at)
+            );
+            let cause = reason(to, Timer, "wins.response-unfinished", summary);
+            return self.report(self.shorten(cause, wait));
+        }
+
+        let backs_off = kind == PullKind::Standard && self.profile(to).pull_retry_step.is_some();
         let retry = match (self.pull_interval(from, to), next_pull.map(clock)) {
             (_, Some(next)) if backs_off => {
                 format!("is retried after a growing delay, at {next}")
@@ -229,8 +239,10 @@ impl Case<'_, '_> {
             }
             _ => "is not retried".into(),
         };
-        let summary =
-            format!("The pull by {puller} from {source} failed at {} and {retry}.", clock(at));
+        let summary = format!(
+            "The pull by {puller} from {source} failed at {}: {error}. It {retry}.",
+            clock(at)
+        );
         let cause = self.shorten(reason(to, Timer, "wins.retry-not-due", summary), wait);
         self.ask_or_report(&question, cause)
     }

@@ -12,7 +12,7 @@ use crate::history::wins::recorder::WinsHistory;
 use crate::history::wins::traced::{TracedServer, record_of};
 use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::WinsProtocolEvent;
-use crate::machines::wins::{NameRecord, Observation, RecordState, RequestKind, WinsServer};
+use crate::machines::wins::{NameRecord, Observation, PullKind, RecordState, RequestKind, WinsServer};
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
 use winstorm_base::figures::{abbreviate_list, pluralize};
@@ -221,6 +221,10 @@ impl TracedServer {
                 let from = who(from);
                 unnamed(Change, format!("pulls {records} owned by {owner} from {from}"))
             }
+            Observation::PullFailed { partner, kind, error, .. } => {
+                let verb = if kind == PullKind::Verification { "verify replicas with" } else { "pull from" };
+                unnamed(Decision, format!("fails to {verb} {}: {error}", who(partner)))
+            }
             Observation::PullBlocked { partner, name, owner } => {
                 let partner = who(partner);
                 let owner = who(owner.0);
@@ -251,6 +255,8 @@ impl TracedServer {
             }
             // Simulated servers have no security policy.
             Observation::Refused { .. }
+            | Observation::ResponseTooLong { .. }
+            | Observation::RequestSplit { .. }
             | Observation::HolderChanged { .. }
             | Observation::RecordChanged { .. } => return None,
             // The record, the response or the timeline already reports these observations.
@@ -263,7 +269,6 @@ impl TracedServer {
             | Observation::ReplicaApplied { .. }
             | Observation::Conflict { .. }
             | Observation::PullBegan { .. }
-            | Observation::PullFailed { .. }
             | Observation::CaughtUp { .. }
             | Observation::RangeScavenged { .. }
             | Observation::LimitReached(_)

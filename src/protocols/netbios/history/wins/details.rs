@@ -5,7 +5,8 @@ use crate::history::phases::Phases;
 use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::WinsProtocolEvent;
 use crate::keys::wins::plan::WinsPlanExt;
-use crate::machines::wins::{Observation, Owner, RecordState, RequestKind, VersionId, WinsEvent};
+use crate::machines::wins::replication::PullError;
+use crate::machines::wins::{Observation, Owner, PullKind, RecordState, RequestKind, VersionId, WinsEvent};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Recording;
@@ -176,6 +177,8 @@ pub(crate) enum PullState {
 #[derive(Copy, Clone, PartialEq)]
 pub(crate) struct PullFailure {
     pub at: SimTime,
+    pub kind: PullKind,
+    pub error: PullError,
     pub retries: u32,
     pub suspended_until: Option<SimTime>,
 }
@@ -430,10 +433,11 @@ impl WinsDetails {
                 past.refused.extend(about.peer.map(|peer| (peer, at)));
             }
             Observation::PullBegan { partner } => _ = past.pull_starts.insert(partner, at),
-            Observation::PullFailed { partner, retries, suspended_until } => {
+            Observation::PullFailed { partner, kind, error, retries, suspended_until }
+ if kind != PullKind::Verification => {
                 let clock = run.world.host(host).clock();
                 let suspended_until = suspended_until.map(|until| clock.sim_time(until));
-                let failure = PullFailure { at, retries, suspended_until };
+                let failure = PullFailure { at, kind, error, retries, suspended_until };
                 past.on_pull_result(partner, PullState::Failed(failure), at);
             }
             Observation::PullBlocked { partner, name, owner } => {

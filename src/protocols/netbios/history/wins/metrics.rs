@@ -22,6 +22,7 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
     }
 
     add_server_metrics(history, view.plan, out);
+    history.pull_failures.report(&history.servers, view.plan, out);
 }
 
 pub(crate) fn after_fault(

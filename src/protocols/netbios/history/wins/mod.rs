@@ -9,6 +9,7 @@ pub(crate) mod convergence;
 mod databases;
 pub(crate) mod details;
 mod differences;
+mod failed_pulls;
 pub(crate) mod invariants;
 pub(crate) mod lag;
 pub(crate) mod metrics;

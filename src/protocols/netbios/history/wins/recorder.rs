@@ -16,6 +16,7 @@ use super::catalogue::*;
 use super::convergence::Convergence;
 use super::details::{Availability, WinsDetails};
 use super::differences::{Change, Differences};
+use super::failed_pulls::PullFailures;
 use super::lag;
 use super::lag::ReplicationLag;
 use super::queue::QueueHistory;
@@ -26,7 +27,7 @@ use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::{DatabaseFingerprint, WinsProtocolEvent};
 use crate::keys::wins::current::{current_host, queue_length};
 use crate::keys::wins::plan::WinsPlanExt;
-use crate::machines::wins::{NameKind, Observation, Owner, RequestKind, VersionId};
+use crate::machines::wins::{NameKind, Observation, Owner, PullKind, RequestKind, VersionId};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
@@ -62,6 +63,7 @@ pub(crate) struct WinsHistory {
     pub(super) differences: Option<Box<Differences>>,
     pub(super) lag: ReplicationLag,
     pub(super) rule_effects: RuleEffects,
+    pub(super) pull_failures: PullFailures,
     timeline: ReplicationTimeline,
     /// The host whose queue has been sampled during the current kernel event, if any.
     sampled: Option<HostId>,
@@ -88,7 +90,7 @@ pub(crate) struct ServerHistory {
     pub(crate) address: Ipv4Addr,
     is_clustered: bool,
     /// The time of the latest start.
-    started: SimTime,
+    pub(super) started: SimTime,
     pub(crate) counts: Counts,
     pub(crate) queue: QueueHistory,
     /// The number of requests that were dropped because the queue was full, over time.
@@ -137,6 +139,7 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
         servers,
         hosts,
         counts: Counts::of(METRICS, MetricDefinition::is_counter),
+        pull_failures: PullFailures::default(),
         timeline: ReplicationTimeline::default(),
         sampled: None,
         traced: SortedMap::new(),
@@ -338,9 +341,18 @@ impl WinsHistory {
                 server.counts.add(&RECORDS_PULLED, records.into());
                 self.on_pull(index, host, seen, run);
             }
-            Observation::PullFailed { .. } | Observation::PullBlocked { .. } => {
+            Observation::PullBegan { partner } => self.pull_failures.on_start(index, partner, run.now),
+            Observation::PullFailed { partner, kind, error, .. } if kind != PullKind::Verification => {
+                let partner = self.servers.iter().position(|server| server.address == partner);
+                if let Some(partner) = partner
+                    && self.running_host(partner, run).is_some()
+                {
+                    let partner = (partner, &self.servers[partner]);
+                    self.pull_failures.on_failure(index, partner, error, run.now);
+                }
                 self.on_pull(index, host, seen, run);
             }
+            Observation::PullBlocked { .. } => self.on_pull(index, host, seen, run),
             Observation::CaughtUp { owner, version, .. } => _ = server.known.insert(owner, version),
             Observation::VersionAssigned { owner, version, .. } => {
                 server.counts.add(&VERSIONS, 1);
@@ -353,14 +365,19 @@ impl WinsHistory {
         }
     }
 
-    /// Determines which host runs the server `index` after an event on `host`. A paused node keeps
-    /// its instance after another node has taken over the server.
-    fn find_running_instance(&mut self, index: usize, host: HostId, run: &mut Recording<'_>) {
+    /// Returns the host that runs the server `index`, if any. A paused node keeps its instance after
+    /// another node has taken over the server.
+    fn running_host(&self, index: usize, run: &Recording<'_>) -> Option<HostId> {
         let runs = |node: &HostId| {
             let node = run.world.host(*node);
             node.is_running() && node.wins().is_some()
         };
-        let running = run.plan.server_hosts(&self.servers[index].id).iter().copied().find(runs);
+        run.plan.server_hosts(&self.servers[index].id).iter().copied().find(runs)
+    }
+
+    /// Determines which host runs the server `index` after an event on `host`.
+    fn find_running_instance(&mut self, index: usize, host: HostId, run: &mut Recording<'_>) {
+        let running = self.running_host(index, run);
         self.convergence.databases.set_host(index, running, run.world);
         let is_cut_off = running.is_some_and(|node| is_unreachable(node, run.world));
         self.convergence.set_unreachable(index, is_cut_off);

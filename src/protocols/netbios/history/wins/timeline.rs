@@ -69,7 +69,7 @@ impl ReplicationTimeline {
                 self.pulled = Some((at, server, from));
                 self.suspensions.remove(&(server, from));
             }
-            Observation::PullFailed { partner, retries, suspended_until } => {
+            Observation::PullFailed { partner, retries, suspended_until, .. } => {
                 self.is_disturbed = true;
                 let until = clock(suspended_until?);
                 let count = self.suspensions.entry((server, partner)).or_default();

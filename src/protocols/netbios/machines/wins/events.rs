@@ -47,9 +47,7 @@ macro_rules! events {
 }
 
 events! {
-    (4102, 4102) ConnectionAborted:
-        "a remote WINS server aborted the connection; this server may not be configured as its \
-         partner";
+    (4102, 4102) ConnectionAborted: "a remote WINS server aborted the connection";
     (4114, 4119) MalformedPacket: "a malformed name service packet was received";
     (4116, 4121) NoRecordsInRange: "a pull returned no records for the requested version range";
     (4117, _) ListFull: "the member list of a group is full";

@@ -6,6 +6,7 @@ use super::mapping::{StaticError, StaticMapping};
 use super::partners::Partner;
 use super::profile::WinsProfile;
 use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
+use super::replication::PullError;
 use super::security::policy::{ChangeSource, Refusal};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{ByteRange, Limit, Outbox, SimTime};
@@ -66,12 +67,10 @@ pub enum WinsInput<'a> {
     },
     /// An outgoing stream has connected.
     StreamConnected { stream: StreamId },
-    /// An outgoing stream failed to connect.
-    StreamRefused { stream: StreamId },
     /// Bytes arrived on a stream. They are in order but may be split at any point.
     StreamData { stream: StreamId, bytes: &'a [u8] },
-    /// The peer closed the stream, or the stream was reset or timed out.
-    StreamClosed { stream: StreamId },
+    /// A stream has ended, or an outgoing one failed to connect.
+    StreamClosed { stream: StreamId, reason: StreamEnd },
     /// Another server's announcement arrived on UDP port 42 (MS-WINSRA 2.2.1).
     Discovery {
         /// The sender.
@@ -418,14 +417,25 @@ pub enum Observation {
         /// Number of records in the response.
         records: u32,
     },
-    /// A scheduled or requested pull from a partner failed.
+    /// A pull from a partner failed.
     PullFailed {
         partner: Ipv4Addr,
-        /// The number of retries that have failed so far.
+        kind: PullKind,
+        error: PullError,
+        /// The number of retries that have failed so far. Only a standard pull is retried.
         retries: u32,
         /// The time of the next pull, if this was the last retry and pulls are now suspended.
         suspended_until: Option<SimTime>,
     },
+    /// A real server refused a request, because the records do not fit in one response.
+    ResponseTooLong {
+        /// The server that asked.
+        peer: Ipv4Addr,
+        owner: Owner,
+    },
+    /// A real server asks for a range of versions in two parts, because the response to the whole
+    /// was refused or too long.
+    RequestSplit { partner: Ipv4Addr, owner: Owner, error: PullError },
     /// A pull ended at a static record ([`super::WinsProfile::static_stops_pull`]).
     PullBlocked {
         partner: Ipv4Addr,
@@ -538,6 +548,32 @@ pub enum Observation {
     Logged(WinsEvent, EventSubject),
     /// A fixed limit took effect.
     LimitReached(&'static Limit),
+}
+
+/// The way in which a stream ended.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum StreamEnd {
+    /// The connection request was answered with a reset.
+    Refused,
+    /// The peer did not answer, or could not be reached.
+    TimedOut,
+    /// The peer closed or reset the stream.
+    ByPeer,
+    /// A message arrived more slowly than the driver allows.
+    TooSlow,
+    /// The driver closed the stream, or could not open it, for a reason of its own.
+    Local,
+}
+
+/// The occasion of a pull.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum PullKind {
+    /// The start of the service, the schedule or an administrator's request.
+    Standard,
+    /// An update notification from the partner.
+    Notified,
+    /// The verification of replicas.
+    Verification,
 }
 
 impl StoreOp {

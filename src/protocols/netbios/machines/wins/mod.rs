@@ -46,7 +46,7 @@ pub use counters::{Counters, KindCounts, LastTimes, OutcomeCounts};
 pub use events::WinsEvent;
 pub(crate) use injected_bugs::WinsInjectedBug;
 pub use io::{
-    BackupReason, EventSubject, Observation, OperatorAction, PutRecord, RequestKind, StoreOp,
+    BackupReason, EventSubject, Observation, OperatorAction, PullKind, PutRecord, RequestKind, StoreOp, StreamEnd,
     StreamId, WinsInput, WinsOutput,
 };
 pub use lmhosts::{LmhostsEntry, LmhostsWarning, lmhosts_warnings, parse_lmhosts};

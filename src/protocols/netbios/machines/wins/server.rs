@@ -476,8 +476,8 @@ impl Machine for WinsServer {
             }
             WinsInput::StreamConnected { stream } => replication.stream_connected(stream, ctx),
             WinsInput::StreamData { stream, bytes } => replication.stream_data(stream, bytes, ctx),
-            WinsInput::StreamRefused { stream } | WinsInput::StreamClosed { stream } => {
-                replication.on_association_lost(stream, ctx);
+            WinsInput::StreamClosed { stream, reason } => {
+                replication.stream_closed(stream, reason, ctx);
             }
             WinsInput::Discovery { bytes, .. } => replication.on_discovery_datagram(bytes, ctx),
             WinsInput::Durable { ticket } => self.core.durable(ticket),

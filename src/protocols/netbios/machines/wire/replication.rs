@@ -22,12 +22,14 @@ pub const PORT: u16 = 42;
 /// The value of the header's reserved word. Bits 11 to 14 distinguish WINS messages from name
 /// service messages; Windows checks the association handle only when they are set.
 pub const HEADER_RESERVED: u32 = 0x7800;
-/// The maximum accepted length of a replication message, in bytes. This is enough for the fixed
-/// fields and about 349,000 records with one address each.
+/// The maximum length in bytes of a replication message that is exchanged with a real peer. This is
+/// enough for the fixed fields and about 349,000 records with one address each.
 ///
-/// The limit exceeds what any WINS server holds, yet it keeps a peer that sends a false length from
-/// using much memory.
+/// The protocol has no such limit. It keeps a peer from using much memory. A longer range of
+/// versions is pulled in parts; see [`split_versions`].
 pub const PACKET_LEN_MAX: u32 = 16 << 20;
+/// The number of records that fit in [`PACKET_LEN_MAX`], whatever they contain.
+const RECORDS_THAT_FIT: u64 = 30_000;
 
 /// The only major version of the protocol.
 pub const VERSION_MAJOR: u16 = 2;
@@ -36,6 +38,16 @@ pub const VERSION_MAJOR: u16 = 2;
 pub const VERSION_MINOR_NT4: u16 = 1;
 /// Minor version of Windows 2000 and later.
 pub const VERSION_MINOR_W2K: u16 = 5;
+
+/// Returns the last version of the lower half of `min..=max`, or `None` if the records of the whole
+/// range surely fit in [`PACKET_LEN_MAX`].
+///
+/// A sender must not shorten a response, because Samba would continue after the announced version
+/// and never ask for the rest. It refuses the request instead, and the puller may ask for each half.
+pub fn split_versions(min: u64, max: u64) -> Option<u64> {
+    let span = max.checked_sub(min)?;
+    (span >= RECORDS_THAT_FIT).then(|| min + span / 2)
+}
 
 /// A message exchanged over a replication association.
 #[derive(Clone, PartialEq, Eq, Debug)]

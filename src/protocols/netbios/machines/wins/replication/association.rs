@@ -10,6 +10,8 @@
 //! are served or expected. Messages with the wrong handle are ignored, as are start messages with
 //! another major version. An unknown minor version is treated as the nearest lower one.
 
+use super::{PullError, REQUEST_TIMEOUT};
+use crate::machines::wins::core::Ctx;
 use crate::machines::wins::io::StreamId;
 use crate::machines::wire::replication::{
     FrameReader, Message, ReplicationBody, Start, VERSION_MAJOR, VERSION_MINOR_NT4,
@@ -61,6 +63,10 @@ pub(super) struct Association {
     pub(super) reader: FrameReader,
     /// The time at which waiting for the peer times out.
     pub(super) deadline: Option<SimTime>,
+    /// The number of bytes that have arrived since the last request.
+    pub(super) received: u32,
+    /// The time at which the last of those bytes arrived, or else that of the request.
+    pub(super) silent_since: SimTime,
     /// Whether a request has ever been answered on this association. If so, losing the connection
     /// may only mean that the peer restarted, so it is worth reconnecting.
     pub(super) proven: bool,
@@ -77,12 +83,14 @@ pub(super) enum StartOutcome {
 }
 
 impl Association {
+    /// Creates an association that begins at `now`, and accepts messages of up to `len_max` bytes.
     pub(super) fn new(
         stream: StreamId,
         peer: Ipv4Addr,
         purpose: Purpose,
         handle: u32,
-        deadline: SimTime,
+        len_max: u32,
+        now: SimTime,
     ) -> Association {
         let state =
             if purpose == Purpose::Serve { Handshake::Accepted } else { Handshake::Connecting };
@@ -94,10 +102,56 @@ impl Association {
             handle,
             peer_handle: 0,
             peer_minor: VERSION_MINOR_NT4,
-            reader: FrameReader::default(),
-            deadline: Some(deadline),
+            reader: FrameReader::new(len_max),
+            deadline: Some(now + REQUEST_TIMEOUT),
+            received: 0,
+            silent_since: now,
             proven: false,
         }
+    }
+
+    /// Begins to wait for the response to a request that is sent at `now`.
+    pub(super) fn await_response(&mut self, now: SimTime) {
+        self.deadline = Some(now + REQUEST_TIMEOUT);
+        self.received = 0;
+        self.silent_since = now;
+    }
+
+    /// Buffers `bytes`, which have arrived at `now`.
+    pub(super) fn feed(&mut self, bytes: &[u8], now: SimTime) {
+        self.reader.feed(bytes);
+        self.received = self.received.saturating_add(bytes.len() as u32);
+        self.silent_since = now;
+    }
+
+    /// Handles the deadline of a response. Returns why the response is given up, or moves the
+    /// deadline if the response is still arriving.
+    pub(super) fn on_response_overdue(&mut self, ctx: &Ctx<'_>) -> Option<PullError> {
+        let received = self.received;
+        let silence_ends = self.silent_since + REQUEST_TIMEOUT;
+        if silence_ends <= ctx.now.time {
+            return Some(self.silence(ctx.now.time));
+        }
+        // Samba's timeout covers the whole response (measured on 4.17). A real server with Samba's
+        // profile has no reason to copy that fault.
+        if ctx.core.profile.version.is_samba() && !ctx.core.has_policy() {
+            return Some(PullError::Unfinished { received });
+        }
+        // Otherwise a series of other messages could keep the pull waiting forever.
+        if received > ctx.message_len_max() {
+            return Some(PullError::TooLong { bytes: received });
+        }
+        self.deadline = Some(silence_ends);
+        None
+    }
+
+    /// Returns the error for a peer that has been silent until `now`.
+    pub(super) fn silence(&self, now: SimTime) -> PullError {
+        if self.state == Handshake::Connecting {
+            return PullError::NoConnection;
+        }
+        let seconds = now.since(self.silent_since).secs() as u32;
+        PullError::Silent { received: self.received, seconds }
     }
 
     pub(super) fn is_open(&self) -> bool {
@@ -155,7 +209,7 @@ mod tests {
     const PEER: Ipv4Addr = Ipv4Addr::new(10, 0, 0, 2);
 
     fn association(purpose: Purpose) -> Association {
-        Association::new(StreamId(1), PEER, purpose, 77, SimTime(9))
+        Association::new(StreamId(1), PEER, purpose, 77, 1000, SimTime(9))
     }
 
     // rule: assoc/handle, assoc/major, assoc/wrong-handle

@@ -11,13 +11,17 @@ use crate::machines::wins::io::WinsOutput;
 use crate::machines::wins::partners::Partner;
 use crate::machines::wire::discovery::{Announcement, GROUP, PORT};
 use std::net::SocketAddrV4;
-use winstorm_base::{SimDuration, TimerPhase};
+use winstorm_base::{Limit, SimDuration, TimerPhase};
 
-/// The maximum number of discovered partners.
+/// The limit on the discovered partners of a real server, to which any host can send announcements.
 ///
-/// A limit is needed because any host can send announcements. The value is the limit on configured
-/// partners before 4.0 SP4 (Q191428).
-pub const DISCOVERED_PARTNERS_MAX: usize = 30;
+/// The value is the limit on configured partners before 4.0 SP4 (Q191428).
+pub const DISCOVERED_PARTNERS: Limit = Limit {
+    max: 30,
+    unit: "discovered partners",
+    effect: "further announcements are ignored",
+    source: None,
+};
 /// The pull interval for discovered partners. The Windows value is not public; its administration
 /// tool suggests half an hour for configured partners.
 const INTERVAL: SimDuration = SimDuration::from_mins(30);
@@ -45,7 +49,7 @@ impl Replication {
                 continue;
             }
             match (announcement.up, self.partner_index(address)) {
-                (true, None) if self.discovered_partners.len() < DISCOVERED_PARTNERS_MAX => {
+                (true, None) if !ctx.has_reached(&DISCOVERED_PARTNERS, self.discovered_partners.len()) => {
                     self.discovered_partners.insert(address);
                     self.partners.push(Partner::both_ways(address, INTERVAL));
                     // Servers that have been running for a long time discovered each other long ago.

@@ -1,11 +1,16 @@
 //! The state of a single pull, queued or in progress: what to request from which partner, and the
 //! progress so far.
 
-use crate::machines::wins::{Owner, StreamId, VersionId};
-use crate::machines::wire::replication::OwnerRecord;
+use crate::machines::wins::{Owner, PullKind, StreamId, VersionId};
+use crate::machines::wire::replication::{OwnerRecord, split_versions};
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
+
+/// The number of times that the requests of one pull are split. A database of five million records
+/// needs 15, and a counter that starts high at most 50 more. The limit stops a partner that refuses
+/// every long range; the pull then fails with the partner's last error.
+pub const SPLITS_MAX: u32 = 256;
 
 /// The reason for a pull.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -35,6 +40,8 @@ pub(super) struct Job {
     pub(super) reversed_stream: Option<StreamId>,
     /// Whether a lost association has already been reopened for the outstanding request.
     pub(super) reopened: bool,
+    /// The number of requests that have been split because their response was too long.
+    pub(super) splits: u32,
     /// The number of requests that have been answered.
     pub(super) answered: u32,
     /// The partners whose map has arrived and that have not failed since.
@@ -61,6 +68,15 @@ pub(super) struct Fetch {
     pub(super) max: VersionId,
     /// Whether the request recovers this server's own records into an empty database.
     pub(super) refill: bool,
+    /// Whether the request has been split, and a further one covers the higher versions.
+    pub(super) is_continued: bool,
+}
+
+impl Fetch {
+    /// Creates a request for the replicas of `owner` with versions `min..=max`.
+    pub(super) fn new(from: Ipv4Addr, owner: Owner, min: VersionId, max: VersionId) -> Fetch {
+        Fetch { from, owner, min, max, refill: false, is_continued: false }
+    }
 }
 
 /// The association for which a pull is waiting.
@@ -121,6 +137,28 @@ impl Job {
 
     pub(super) fn is_verification(&self) -> bool {
         matches!(self.kind, JobKind::Verify { .. })
+    }
+
+    pub(super) fn pull_kind(&self) -> PullKind {
+        match self.kind {
+            JobKind::Standard => PullKind::Standard,
+            JobKind::Notified { .. } => PullKind::Notified,
+            JobKind::Verify { .. } => PullKind::Verification,
+        }
+    }
+
+    /// Replaces the outstanding request for records with one for each half of its range, and returns
+    /// their owner. Returns `None` if there is no such request, or its range is too short to be the
+    /// reason for a failure.
+    pub(super) fn split_request(&mut self) -> Option<Owner> {
+        let plan = self.plan.as_mut().filter(|_| self.splits < SPLITS_MAX)?;
+        let whole = *plan.front()?;
+        let middle = VersionId(split_versions(whole.min.0, whole.max.0)?);
+        plan[0].min = middle.next();
+        plan.push_front(Fetch { max: middle, is_continued: true, ..whole });
+        self.splits += 1;
+        self.waiting = None;
+        Some(whole.owner)
     }
 
     /// Cancels all remaining requests to `partner`.

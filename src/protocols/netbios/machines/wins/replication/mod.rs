@@ -6,6 +6,7 @@
 //! | `serve` | answers partners' map requests, record requests and notifications |
 //! | `pull` | runs standard, notified and verification pulls, one at a time |
 //! | `job` | the plan and progress of a single pull |
+//! | `failure` | the reasons why a pull fails |
 //! | `schedule` | decides when to pull from each partner |
 //! | `verify` | compares replicas with their owner's records, automatically or as a consistency check |
 //! | `recovery` | recovers owned records after the database is lost |
@@ -19,6 +20,9 @@
 //! not respond delays the others by its timeout. The server's inputs drive everything; deadlines
 //! come from periodic pulls and unanswered requests.
 //!
+//! The limits on associations, queues and messages protect a real server from its peers, and apply
+//! only to a server with a security policy. The scenario bounds a simulated one.
+//!
 //! Not implemented: the "raise your version" request of NT 3.5, whose layout is not public. It is
 //! only logged.
 
@@ -27,6 +31,7 @@ pub mod conflict;
 pub(crate) mod apply;
 mod association;
 mod discovery;
+mod failure;
 mod job;
 mod merge;
 mod pull;
@@ -38,19 +43,21 @@ mod status;
 mod verify;
 
 pub use apply::{from_wire, restamp_as_owned};
-pub use discovery::DISCOVERED_PARTNERS_MAX;
+pub use discovery::DISCOVERED_PARTNERS;
+pub use failure::{FailedPulls, PullError};
+pub use job::SPLITS_MAX;
 pub use pull::NAME_LEN_MAX;
 pub use status::PartnerStatus;
 
 use super::core::{ChallengeOutcome, Core, Ctx, ReplicaChallenge};
 use super::events::WinsEvent;
-use super::io::{EventSubject, StreamId, WinsOutput};
+use super::io::{EventSubject, Observation, StreamEnd, StreamId, WinsOutput};
 use super::partners::{Partner, ReplicationScope};
 use super::record::{NameRecord, Owner};
 use super::security::policy::ChangeSource;
 use crate::machines::wire::discovery::Announcement;
 use crate::machines::wire::replication::{
-    Message, PORT, ReplicationBody, Start, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
+    FrameError, Message, PACKET_LEN_MAX, PORT, ReplicationBody, Start, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
 };
 use apply::{ApplyOutcome, apply_challenge_outcome};
 use association::{Association, Handshake, Purpose, StartOutcome};
@@ -60,25 +67,40 @@ use recovery::Recovery;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use verify::Verification;
-use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, TimerPhase, earliest};
+use winstorm_base::{Limit, SimDuration, SimTime, SortedMap, SortedSet, TimerPhase, earliest};
 
-/// The timeout for a connection attempt, a start request or any other request.
+/// The time for which a server waits for a connection, or for the next bytes of a response.
 ///
-/// The values that Windows uses are unknown; this is Samba's request timeout.
+/// The values that Windows uses are unknown; this is Samba's request timeout. For Samba itself, it
+/// covers the whole response.
 pub const REQUEST_TIMEOUT: SimDuration = SimDuration::from_secs(60);
 /// How long the server waits for the next request from a partner that it has notified. Such a
-/// partner pulls records over the connection that carried the notification.
+/// partner pulls records over the connection that carried the notification. This is a guess.
 pub(crate) const NOTIFIED_PEER_TIMEOUT: SimDuration = SimDuration::from_mins(10);
-/// The maximum number of simultaneous associations. Further connections are closed immediately
-/// (events 4265 and 4266 in version 3.5).
-pub const ASSOCIATIONS_MAX: usize = 256;
-/// The maximum number of queued pulls. While the queue is full, notifications from partners are
-/// dropped. The next periodic pull fetches the records that they announced.
-pub const JOBS_MAX: usize = 256;
-/// The maximum number of received replicas that are queued while this server has no version IDs
-/// available. Replicas beyond the limit are dropped, and partners do not send them again until the
-/// records change.
-const DEFERRED_MAX: usize = 10_000;
+/// The rate in bytes per second below which a transfer is not worth waiting for. A line of 9.6 kbit/s
+/// can carry eight transfers at this rate.
+pub const RATE_MIN: u64 = 125;
+/// The limit on the associations of a real server (events 4265 and 4266 in version 3.5).
+pub const ASSOCIATIONS: Limit = Limit {
+    max: 256,
+    unit: "replication connections",
+    effect: "further incoming connections are closed",
+    source: None,
+};
+/// The limit on the queued pulls of a real server.
+pub const JOBS: Limit = Limit {
+    max: 256,
+    unit: "waiting pulls",
+    effect: "notifications are ignored, and their records come with the next periodic pull",
+    source: None,
+};
+/// The limit on the replicas that a real server queues while it has no version IDs available.
+const DEFERRED: Limit = Limit {
+    max: 10_000,
+    unit: "replicas that wait for a version ID",
+    effect: "further ones are requested again with the next pull",
+    source: None,
+};
 /// The number of pull intervals to skip once the retries for a partner are exhausted. The value
 /// that Windows uses is unknown.
 pub(crate) const BACKOFF_INTERVALS: u32 = 3;
@@ -101,6 +123,8 @@ struct PartnerState {
     pending: Option<PendingPush>,
     /// The end of the last standard or notified pull in which the partner did not fail.
     last_success: Option<SimTime>,
+    /// The standard and notified pulls that have failed since then.
+    failed_pulls: Option<FailedPulls>,
 }
 
 /// The replication component of a WINS server.
@@ -130,6 +154,20 @@ impl Ctx<'_> {
     fn send(&mut self, stream: StreamId, message: &Message) {
         let bytes = self.out.write(|buf| message.encode(buf));
         self.out.push(WinsOutput::StreamSend { stream, bytes });
+    }
+
+    /// Returns `true`, and reports `limit`, if this is a real server and `count` has reached the limit.
+    fn has_reached(&mut self, limit: &'static Limit, count: usize) -> bool {
+        let has_reached = self.core.has_policy() && count >= limit.max;
+        if has_reached {
+            self.observe(Observation::LimitReached(limit));
+        }
+        has_reached
+    }
+
+    /// Returns the length in bytes of the longest message that this server sends or accepts.
+    fn message_len_max(&self) -> u32 {
+        if self.core.has_policy() { PACKET_LEN_MAX } else { u32::MAX }
     }
 
     /// Returns the time since midnight on the local clock.
@@ -209,14 +247,10 @@ impl Replication {
 
     /// Accepts an incoming connection, or closes it if there are too many associations.
     pub(super) fn stream_opened(&mut self, stream: StreamId, peer: Ipv4Addr, ctx: &mut Ctx<'_>) {
-        if self.associations.len() >= ASSOCIATIONS_MAX {
-            ctx.log_about(WinsEvent::ConnectionAborted, EventSubject::peer(peer));
+        if ctx.has_reached(&ASSOCIATIONS, self.associations.len()) {
             return ctx.out.push(WinsOutput::StreamClose { stream });
         }
-        let handle = self.new_handle();
-        let deadline = ctx.now.time + REQUEST_TIMEOUT;
-        let served = Association::new(stream, peer, Purpose::Serve, handle, deadline);
-        self.associations.insert(stream, served);
+        self.add_association(stream, peer, Purpose::Serve, ctx);
     }
 
     /// Sends the start request on an outgoing stream that has just connected.
@@ -225,7 +259,7 @@ impl Replication {
             return ctx.out.push(WinsOutput::StreamClose { stream });
         };
         association.state = Handshake::Starting;
-        association.deadline = Some(ctx.now.time + REQUEST_TIMEOUT);
+        association.await_response(ctx.now.time);
         let request = Message::start_request(association.handle, ctx.minor_version());
         ctx.send(stream, &request);
     }
@@ -233,7 +267,7 @@ impl Replication {
     /// Handles bytes received on `stream`.
     pub(super) fn stream_data(&mut self, stream: StreamId, bytes: &[u8], ctx: &mut Ctx<'_>) {
         if let Some(association) = self.associations.get_mut(&stream) {
-            association.reader.feed(bytes);
+            association.feed(bytes, ctx.now.time);
         }
         // Look the association up each time, because handling a message may end it.
         while let Some(association) = self.associations.get_mut(&stream) {
@@ -241,14 +275,32 @@ impl Replication {
                 Ok(None) => return,
                 Ok(Some(frame)) => match Message::decode(frame) {
                     Ok(message) => self.on_message(stream, message, ctx),
-                    Err(_) => return self.abort(stream, ctx),
+                    Err(_) => return self.abort(stream, PullError::Malformed, ctx),
                 },
-                Err(_) => {
+                Err(FrameError::TooShort { .. }) => {
+                    return self.abort(stream, PullError::Malformed, ctx);
+                }
+                Err(FrameError::TooLong { claimed, .. }) => {
                     ctx.log_about(WinsEvent::MessageTooLong, EventSubject::peer(association.peer));
-                    return self.abort(stream, ctx);
+                    return self.abort(stream, PullError::TooLong { bytes: claimed }, ctx);
                 }
             }
         }
+    }
+
+    /// Handles the end of `stream`, or its failure to connect.
+    pub(super) fn stream_closed(&mut self, stream: StreamId, reason: StreamEnd, ctx: &mut Ctx<'_>) {
+        // The driver may report the end of a stream that this server has already closed.
+        let Some(association) = self.associations.get(&stream) else { return };
+        let received = association.received;
+        let error = match reason {
+            StreamEnd::Refused => PullError::Refused,
+            StreamEnd::TimedOut => association.silence(ctx.now.time),
+            StreamEnd::ByPeer => PullError::Closed { received },
+            StreamEnd::TooSlow => PullError::TooSlow { received },
+            StreamEnd::Local => PullError::Abandoned,
+        };
+        self.on_association_lost(stream, error, ctx);
     }
 
     /// Pulls from `partner` at an administrator's request. If `partner` is `None`, pulls from every
@@ -292,7 +344,7 @@ impl Replication {
         let known = |peer| self.partner(peer).is_some();
         let strangers = self.associations.values().filter(|a| !known(a.peer)).map(|a| a.stream);
         for stream in strangers.collect::<Vec<_>>() {
-            self.abort(stream, ctx);
+            self.abort(stream, PullError::Abandoned, ctx);
         }
         self.schedule_pulls(TimerPhase::ZERO, ctx);
         self.advance(ctx);
@@ -322,7 +374,7 @@ impl Replication {
         ctx.core.source = ChangeSource::Peer(supplier);
         ctx.core.mark_decided(&replica);
         if apply(ctx) == ApplyOutcome::Deferred {
-            self.defer(replica, ctx.core);
+            self.defer(replica, ctx);
         }
         ctx.core.settle_maximum(owner, ctx.out);
     }
@@ -364,10 +416,18 @@ impl Replication {
     /// Handles every deadline that is due.
     pub(super) fn on_deadline(&mut self, ctx: &mut Ctx<'_>) {
         let due = |a: &&Association| a.deadline.is_some_and(|at| at <= ctx.now.time);
-        let silent: Vec<StreamId> =
-            self.associations.values().filter(due).map(|a| a.stream).collect();
-        for stream in silent {
-            self.abort(stream, ctx);
+        let overdue = Vec::from_iter(self.associations.values().filter(due).map(|a| a.stream));
+        for stream in overdue {
+            // The end of one association can close another.
+            let Some(association) = self.associations.get_mut(&stream) else { continue };
+            let error = if self.current.as_ref().is_some_and(|job| job.awaits_response(stream)) {
+                association.on_response_overdue(ctx)
+            } else {
+                Some(association.silence(ctx.now.time))
+            };
+            if let Some(error) = error {
+                self.abort(stream, error, ctx);
+            }
         }
         self.pulls_by_interval(ctx);
         self.end_count_period(ctx);
@@ -430,26 +490,26 @@ impl Replication {
         self.partners.iter().position(|partner| partner.address == address)
     }
 
-    fn new_handle(&mut self) -> u32 {
+    fn add_association(&mut self, id: StreamId, peer: Ipv4Addr, purpose: Purpose, ctx: &Ctx<'_>) {
         self.handles_given = self.handles_given.wrapping_add(1);
-        self.handles_given
+        let (handle, len_max) = (self.handles_given, ctx.message_len_max());
+        let association = Association::new(id, peer, purpose, handle, len_max, ctx.now.time);
+        self.associations.insert(id, association);
     }
 
     /// Starts connecting to `peer`, and returns the stream of the new association.
     fn connect(&mut self, peer: Ipv4Addr, purpose: Purpose, ctx: &mut Ctx<'_>) -> StreamId {
         let stream = StreamId(StreamId::OUTGOING.0 | (self.streams_opened & 0x7FFF_FFFF));
         self.streams_opened = self.streams_opened.wrapping_add(1);
-        let handle = self.new_handle();
-        let deadline = ctx.now.time + REQUEST_TIMEOUT;
-        let association = Association::new(stream, peer, purpose, handle, deadline);
-        self.associations.insert(stream, association);
+        self.add_association(stream, peer, purpose, ctx);
         ctx.out.push(WinsOutput::Connect { stream, to: SocketAddrV4::new(peer, PORT) });
         stream
     }
 
     fn on_message(&mut self, stream: StreamId, message: Message, ctx: &mut Ctx<'_>) {
         let association = self.associations.get_mut(&stream).expect("the message came from it");
-        let about = EventSubject::peer(association.peer);
+        let peer = association.peer;
+        let about = EventSubject::peer(peer);
         if !message.is_wins() {
             // Windows 2000 treats such a message as a query for an empty name.
             return if ctx.core.profile.answers_strange_messages {
@@ -471,11 +531,15 @@ impl Replication {
         }
         match message.body {
             ReplicationBody::Stop(reason) => {
-                if reason != StopReason::Normal {
+                let error = if reason == StopReason::Normal {
+                    PullError::Closed { received: 0 }
+                } else {
                     ctx.log_about(WinsEvent::ConnectionAborted, about);
-                }
+                    let has_map = |job: &Job| job.responded.contains(&peer);
+                    PullError::Rejected { is_admitted: self.current.as_ref().is_some_and(has_map) }
+                };
                 ctx.out.push(WinsOutput::StreamClose { stream });
-                self.on_association_lost(stream, ctx);
+                self.on_association_lost(stream, error, ctx);
             }
             ReplicationBody::MapRequest => self.serve_map(stream, ctx),
             ReplicationBody::RecordsRequest(wanted) => self.serve_records(stream, wanted, ctx),
@@ -519,8 +583,8 @@ impl Replication {
         }
     }
 
-    /// Aborts an association because of an error.
-    fn abort(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
+    /// Aborts an association. A pull that is waiting for it fails with `error`.
+    fn abort(&mut self, stream: StreamId, error: PullError, ctx: &mut Ctx<'_>) {
         if let Some(association) = self.associations.get(&stream) {
             if association.is_open() {
                 let stop = Message::stop(association.peer_handle, StopReason::Error);
@@ -528,7 +592,7 @@ impl Replication {
             }
             ctx.out.push(WinsOutput::StreamClose { stream });
         }
-        self.on_association_lost(stream, ctx);
+        self.on_association_lost(stream, error, ctx);
     }
 
     /// Closes an association gracefully.
@@ -541,8 +605,7 @@ impl Replication {
     }
 
     /// Removes a lost association and informs any pull or notification that was waiting for it.
-    pub(super) fn on_association_lost(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
-        // The caller may report the loss of a stream that this server has already closed.
+    fn on_association_lost(&mut self, stream: StreamId, error: PullError, ctx: &mut Ctx<'_>) {
         let Some(lost) = self.associations.remove(&stream) else { return };
         let waited = self.current.as_ref().is_some_and(|job| job.waits_for(stream));
         if lost.purpose != Purpose::Serve && (waited || !lost.is_open()) {
@@ -557,7 +620,7 @@ impl Replication {
         if lost.purpose == Purpose::Notify && lost.is_open() {
             self.flush_notification(lost.peer, ctx);
         }
-        self.job_lost(&lost, ctx);
+        self.job_lost(&lost, error, ctx);
         self.advance(ctx);
     }
 
@@ -572,11 +635,12 @@ impl Replication {
     }
 
     /// Queues a replica that cannot be applied until a version ID is available.
-    fn defer(&mut self, record: NameRecord, core: &mut Core) {
-        if self.deferred.len() < DEFERRED_MAX {
-            core.mark_undecided(&record);
-            self.deferred.push(record);
+    fn defer(&mut self, record: NameRecord, ctx: &mut Ctx<'_>) {
+        if ctx.has_reached(&DEFERRED, self.deferred.len()) {
+            return ctx.core.mark_missed(record.owner, record.version);
         }
+        ctx.core.mark_undecided(&record);
+        self.deferred.push(record);
     }
 }
 

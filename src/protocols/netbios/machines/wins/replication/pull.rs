@@ -7,7 +7,8 @@
 //! - **Verification**: fetches all records of one owner over a dedicated association, to check the
 //!   local replicas.
 //!
-//! Gaps in a version range are not an error. A partner that fails is skipped for the rest of the
+//! Gaps in a version range are not an error, so the next pull continues after the version that the
+//! partner announced, whatever its response held. A partner that fails is skipped for the rest of the
 //! pull. If an association that worked before is lost on its next use, it is reopened once, because
 //! the peer may only have restarted.
 //!
@@ -23,12 +24,11 @@
 use super::apply::{ApplyOutcome, admit_replica, apply, blocking_static, from_wire};
 use super::job::{Fetch, Job, JobKind, Offer, PullWait};
 use super::recovery::recovers_own_records;
-use super::serve::RESPONSE_RECORDS_MAX;
 use super::verify::compare;
-use super::{Association, BACKOFF_INTERVALS, Purpose, REQUEST_TIMEOUT, Replication};
+use super::{Association, BACKOFF_INTERVALS, FailedPulls, PullError, Purpose, Replication};
 use crate::machines::wins::core::Ctx;
 use crate::machines::wins::events::WinsEvent;
-use crate::machines::wins::io::{EventSubject, Observation, StreamId};
+use crate::machines::wins::io::{EventSubject, Observation, PullKind, StreamId};
 use crate::machines::wins::partners::{PULL_INTERVAL, ReplicationScope, owner_wanted};
 use crate::machines::wins::record::{NameRecord, VersionId};
 use crate::machines::wins::security::policy::ChangeSource;
@@ -40,8 +40,6 @@ use winstorm_base::{SimDuration, SimTime};
 /// The maximum length in bytes of a name field, including the final zero, that Windows 2000 and
 /// later accept (MS-WINSRA `<8>`).
 pub const NAME_LEN_MAX: usize = 255;
-/// The time after a request from which the loss of its connection indicates silence, not a refusal.
-const SILENCE_MIN: SimDuration = SimDuration::from_secs(10);
 /// How many records ahead the database entry of a replica is prefetched.
 const PREFETCH_DISTANCE: usize = 8;
 
@@ -115,12 +113,14 @@ impl Replication {
         let (stream, open) = match existing {
             Some(association) => (association.stream, association.is_open()),
             // The notifier opened that connection, so this server cannot open it again.
-            None if reversed.is_some() => return self.current_job().drop_partner(partner),
+            None if reversed.is_some() => {
+                return self.give_up_on(partner, PullError::Closed { received: 0 }, ctx);
+            }
             None => (self.connect(partner, purpose, ctx), false),
         };
         if open && let Some(association) = self.associations.get_mut(&stream) {
             let handle = association.peer_handle;
-            association.deadline = Some(ctx.now.time + REQUEST_TIMEOUT);
+            association.await_response(ctx.now.time);
             let request = match fetch {
                 None => Message::map_request(handle),
                 Some(Fetch { owner, min, max, .. }) => {
@@ -154,7 +154,7 @@ impl Replication {
                 // repeated.
                 let min = ctx.core.own_maximum().next();
                 if version >= min {
-                    plan.push_back(Fetch { from, owner, min, max: version, refill: true });
+                    plan.push_back(Fetch { refill: true, ..Fetch::new(from, owner, min, version) });
                 }
                 continue;
             }
@@ -166,7 +166,8 @@ impl Replication {
                     recovery_offer
                 };
                 if let Some(Offer { version: max, from }) = refill {
-                    plan.push_back(Fetch { from, owner, min: VersionId::FIRST, max, refill: true });
+                    let all = Fetch::new(from, owner, VersionId::FIRST, max);
+ plan.push_back(Fetch { refill: true, ..all });
                 }
                 continue;
             }
@@ -178,7 +179,7 @@ impl Replication {
                 continue;
             }
             new_owners += usize::from(known == VersionId::ZERO);
-            plan.push_back(Fetch { from, owner, min: known.next(), max: version, refill: false });
+            plan.push_back(Fetch::new(from, owner, known.next(), version));
         }
         let refills = plan.iter().any(|fetch| fetch.refill);
         job.plan = Some(plan);
@@ -215,11 +216,7 @@ impl Replication {
         // MS-WINSRA <8>: a single overlong name field causes the whole response to be discarded.
         let too_long = |record: &ReplicaRecord| record.name_len() > NAME_LEN_MAX;
         if ctx.core.profile.long_names_refused && records.iter().any(too_long) {
-            if let Some(association) = self.associations.get_mut(&stream) {
-                // This keeps `job_lost` from reopening the association and repeating the request.
-                association.proven = false;
-            }
-            return self.abort(stream, ctx);
+            return self.abort(stream, PullError::Malformed, ctx);
         }
         let Some(fetch) = job.plan.as_mut().and_then(|plan| plan.pop_front()) else { return };
         self.mark_answered(stream, fetch.from, ctx);
@@ -251,7 +248,7 @@ impl Replication {
         job.answered += 1;
     }
 
-    /// Applies the response `records` to `fetch`, and notes how much of the range it has covered.
+    /// Applies the response `records` to `fetch`, and notes that its range is covered.
     fn apply_records(&mut self, fetch: Fetch, records: &[ReplicaRecord], ctx: &mut Ctx<'_>) {
         let partner = self.partner(fetch.from);
         let scope = ctx.scope(partner);
@@ -268,8 +265,7 @@ impl Replication {
         let count = records.len() as u32;
         ctx.observe(Observation::Pulled { from, owner: fetch.owner, records: count });
         if fetch.refill {
-            let upto = self.fetch_rest(fetch, records).unwrap_or(fetch.max);
-            let stored = self.recover_own_records(fetch, upto, records, scope, ctx);
+            let stored = self.recover_own_records(fetch, records, scope, ctx);
             self.current_job().stored += stored;
             return;
         }
@@ -279,18 +275,16 @@ impl Replication {
             if is_retry {
                 ctx.core.mark_missed(fetch.owner, fetch.min);
             }
-            return;
+            // The higher part of a split range would hide the records that were discarded.
+            let plan = self.current_job().plan.as_mut().expect("the request came from the plan");
+            return plan.retain(|next| next.owner != fetch.owner);
         }
-        let cut_short_at = self.fetch_rest(fetch, records);
-        let upto = cut_short_at.unwrap_or(fetch.max);
-        if is_retry && upto < ctx.core.names.maximum(fetch.owner) {
+        if is_retry && fetch.max < ctx.core.names.maximum(fetch.owner) {
             // This response may not have covered every replica that was refused earlier.
-            ctx.core.mark_missed(fetch.owner, upto.next());
+            ctx.core.mark_missed(fetch.owner, fetch.max.next());
         }
-        if cut_short_at.is_none() {
-            ctx.core.note_maximum(fetch.owner, fetch.max, ctx.out);
-            ctx.observe(Observation::CaughtUp { from, owner: fetch.owner, version: fetch.max });
-        }
+        ctx.core.note_maximum(fetch.owner, fetch.max, ctx.out);
+        ctx.observe(Observation::CaughtUp { from, owner: fetch.owner, version: fetch.max });
     }
 
     /// Applies the `records` of another owner in order, and counts those that are stored.
@@ -310,7 +304,7 @@ impl Replication {
             let Some(record) = admit_replica(wire, fetch.owner, scope, ctx) else { continue };
             if let Some(owner) = blocking_static(ctx.core, &record) {
                 ctx.observe(Observation::PullBlocked { partner: from, name: record.name, owner });
-                self.give_up_on(from, ctx.now.time, ctx);
+                self.give_up_on(from, PullError::StaticRecord, ctx);
                 return BatchOutcome::Aborted;
             }
             // `apply` consumes the record, so keep a copy, but only if it can be deferred.
@@ -318,7 +312,7 @@ impl Replication {
             match apply(record, ctx) {
                 ApplyOutcome::Stored => self.current_job().stored += 1,
                 ApplyOutcome::Deferred => {
-                    self.defer(copy.expect("only a lack of versions defers a replica"), ctx.core);
+                    self.defer(copy.expect("only a lack of versions defers a replica"), ctx);
                 }
                 ApplyOutcome::Refused if ctx.core.profile.bad_replica_stops_pull => {
                     let about = EventSubject::name(wire.name, fetch.from);
@@ -331,23 +325,6 @@ impl Replication {
         BatchOutcome::Complete
     }
 
-    /// Queues another request for the rest of the version range in `fetch` if the response
-    /// `records` is full and so may have been cut short.
-    ///
-    /// Returns the highest version in `records` if a request was queued, and `None` otherwise.
-    fn fetch_rest(&mut self, fetch: Fetch, records: &[ReplicaRecord]) -> Option<VersionId> {
-        if records.len() < RESPONSE_RECORDS_MAX {
-            return None;
-        }
-        let last = records.iter().map(|record| record.version).max().unwrap_or(0);
-        if !(fetch.min.0..fetch.max.0).contains(&last) {
-            return None;
-        }
-        let plan = self.current_job().plan.as_mut().expect("the request came from the plan");
-        plan.push_front(Fetch { min: VersionId(last + 1), ..fetch });
-        Some(VersionId(last))
-    }
-
     /// Compares the records received in a verification with the local replicas.
     fn verify_records(&mut self, fetch: Fetch, records: &[ReplicaRecord], ctx: &mut Ctx<'_>) {
         let held: Vec<NameRecord> = records
@@ -356,9 +333,8 @@ impl Replication {
             .filter(|record| ctx.core.may_store(&record.name, &record.scope))
             .filter(|record| record.is_static() || !ctx.core.is_static_only(&record.name))
             .collect();
-        let upto = self.fetch_rest(fetch, records).unwrap_or(fetch.max);
         let statics = self.verification.is_check();
-        let compared = compare(fetch.owner, fetch.min..=upto, &held, statics, ctx);
+        let compared = compare(fetch.owner, fetch.min..=fetch.max, &held, statics, ctx);
         self.current_job().compared += compared;
     }
 
@@ -378,6 +354,7 @@ impl Replication {
                 && let Some(index) = self.partner_index(partner)
             {
                 self.states[index].last_success = Some(ctx.now.time);
+                self.states[index].failed_pulls = None;
                 if ctx.core.profile.pull_retry_step.is_some() {
                     self.states[index].failures = 0;
                 }
@@ -441,67 +418,80 @@ impl Replication {
     /// giving up on the partner.
     ///
     /// Only a connection that had worked before is retried, and only once.
-    pub(super) fn job_lost(&mut self, lost: &Association, ctx: &mut Ctx<'_>) {
-        let &Association { stream, proven, deadline, .. } = lost;
-        let Some(job) = &mut self.current else { return };
-        let Some(waiting) = job.waiting.filter(|waiting| waiting.stream == stream) else { return };
+    pub(super) fn job_lost(&mut self, lost: &Association, error: PullError, ctx: &mut Ctx<'_>) {
+        use PullError::{Closed, Rejected, Silent, TooLong};
+        let Some(job) = self.current.as_mut().filter(|job| job.waits_for(lost.stream)) else {
+            return;
+        };
+        let partner = lost.peer;
+        let can_connect = job.reversed_stream.is_none();
+        // Only real servers limit the length of a response.
+        let may_be_too_long = matches!(error, TooLong { .. } | Rejected { is_admitted: true });
+        if ctx.core.has_policy()
+            && may_be_too_long
+            && can_connect
+            && let Some(owner) = job.split_request()
+        {
+            return ctx.observe(Observation::RequestSplit { partner, owner, error });
+        }
         // A server with `pull_retry_step` repeats the whole pull at once instead.
         let repeats = job.kind == JobKind::Standard && ctx.core.profile.pull_retry_step.is_some();
-        let may_reopen = proven && !job.reopened && job.reversed_stream.is_none();
-        if may_reopen && !repeats {
+        let may_be_restart = matches!(error, Closed { .. } | Rejected { .. } | Silent { .. });
+        if may_be_restart && lost.proven && can_connect && !job.reopened && !repeats {
             job.reopened = true;
             job.waiting = None;
             return;
         }
-        // The simulated TCP is that of Windows, which gives up on a silent peer before the request
-        // times out. Linux does not, so Samba's retries count from the timeout.
-        let now = ctx.now.time;
-        let failed_at = match deadline {
-            // The request was sent at `deadline - REQUEST_TIMEOUT`.
-            Some(deadline) if deadline + SILENCE_MIN <= now + REQUEST_TIMEOUT => deadline.max(now),
-            _ => now,
-        };
-        self.give_up_on(waiting.partner, failed_at, ctx);
+        self.give_up_on(partner, error, ctx);
     }
 
-    /// Ends the part of the current pull that concerns `partner`, as a failure at time `at`.
-    fn give_up_on(&mut self, partner: Ipv4Addr, at: SimTime, ctx: &mut Ctx<'_>) {
+    /// Ends the part of the current pull that concerns `partner`, as a failure.
+    fn give_up_on(&mut self, partner: Ipv4Addr, error: PullError, ctx: &mut Ctx<'_>) {
         let job = self.current_job();
         job.drop_partner(partner);
-        if job.kind == JobKind::Standard {
-            self.pull_failed(partner, at, ctx);
+        let kind = job.pull_kind();
+        let (mut retries, mut suspended_until) = (0, None);
+        // The peer may never have been a partner, or may have been removed during the pull.
+        if kind != PullKind::Verification
+            && let Some(index) = self.partner_index(partner)
+        {
+            let state = &mut self.states[index];
+            let count = state.failed_pulls.map_or(1, |failed| failed.count.saturating_add(1));
+            state.failed_pulls = Some(FailedPulls { count, error });
+            if kind == PullKind::Standard {
+                retries = state.failures;
+                suspended_until = self.schedule_retry(index, ctx);
+            }
         }
+        ctx.observe(Observation::PullFailed { partner, kind, error, retries, suspended_until });
     }
 
-    /// Records a failed standard pull from `partner`.
+    /// Counts a failed standard pull from the partner at `index`. Returns the time of the next pull
+    /// if the partner is now suspended.
     ///
     /// Once the retries are exhausted, the partner is skipped for `BACKOFF_INTERVALS` intervals.
-    /// A server with `pull_retry_step` schedules a retry instead, counting from `at`.
-    fn pull_failed(&mut self, partner: Ipv4Addr, at: SimTime, ctx: &mut Ctx<'_>) {
-        // The partner may have been removed during the pull.
-        let Some(index) = self.partner_index(partner) else { return };
+    /// A server with `pull_retry_step` schedules a retry instead.
+    fn schedule_retry(&mut self, index: usize, ctx: &mut Ctx<'_>) -> Option<SimTime> {
         let period = self.period(index);
         let state = &mut self.states[index];
-        let retries = state.failures;
-        let mut suspended_until = None;
         state.failures += 1;
         if let Some(step) = ctx.core.profile.pull_retry_step {
             // The first retry is immediate, and the later ones wait for 2, 3, ... steps.
-            let steps = if retries == 0 { 0 } else { u64::from(state.failures) };
+            let steps = if state.failures == 1 { 0 } else { u64::from(state.failures) };
             let wait =
                 SimDuration(step.0.saturating_mul(steps)).min(period.unwrap_or(PULL_INTERVAL));
-            state.next_pull = Some(at + wait);
-        } else if state.failures > ctx.core.profile.pull_retries {
-            state.failures = 0;
-            state.intervals_to_skip = BACKOFF_INTERVALS;
-            ctx.log_about(WinsEvent::PullFailed, EventSubject::peer(partner));
-            // A drifting schedule has no next pull yet, and will count from the end of this one.
-            let next = self.states[index].next_pull;
-            suspended_until = period.map(|every| {
-                next.unwrap_or(ctx.now.time + every) + every * u64::from(BACKOFF_INTERVALS)
-            });
+            state.next_pull = Some(ctx.now.time + wait);
+            return None;
         }
-        ctx.observe(Observation::PullFailed { partner, retries, suspended_until });
+        if state.failures <= ctx.core.profile.pull_retries {
+            return None;
+        }
+        state.failures = 0;
+        state.intervals_to_skip = BACKOFF_INTERVALS;
+        ctx.log_about(WinsEvent::PullFailed, EventSubject::peer(self.partners[index].address));
+        // A drifting schedule has no next pull yet, and will count from the end of this one.
+        let every = period?;
+        Some(state.next_pull.unwrap_or(ctx.now.time + every) + every * u64::from(BACKOFF_INTERVALS))
     }
 
     fn period(&self, index: usize) -> Option<SimDuration> {

@@ -125,18 +125,17 @@ impl Replication {
         }
     }
 
-    /// Restores this server's own records from the copies that a partner returned. `records` covers
-    /// the versions `fetch.min..=upto`.
+    /// Restores this server's own records from the copies that a partner returned for `fetch`.
     ///
     /// Returns the number of records recovered.
     pub(super) fn recover_own_records(
         &mut self,
         fetch: Fetch,
-        upto: VersionId,
         records: &[ReplicaRecord],
         scope: ReplicationScope,
         ctx: &mut Ctx<'_>,
     ) -> u32 {
+        let upto = fetch.max;
         if ctx.core.has_exact_counter() {
             ctx.core.repair_counter(upto, EventSubject::peer(fetch.from), ctx.out);
         }
@@ -178,7 +177,7 @@ impl Replication {
             }
         }
         self.recovery.to_renumber.extend(behind);
-        if upto >= fetch.max {
+        if !fetch.is_continued {
             self.recovery.complete_offers(upto);
         }
         stored

@@ -4,7 +4,7 @@
 //! refused (Q137849) unless the profile allows it (`RplOnlyWCnfPnrs`).
 
 use super::apply::{in_scope, to_wire};
-use super::{JOBS_MAX, Job, JobKind, Purpose, Replication};
+use super::{JOBS, Job, JobKind, PullError, Purpose, RATE_MIN, Replication};
 use crate::machines::wins::core::Ctx;
 use crate::machines::wins::events::WinsEvent;
 use crate::machines::wins::io::{EventSubject, Observation, StreamId, WinsOutput};
@@ -13,13 +13,7 @@ use crate::machines::wins::record::{NameRecord, Owner, RecordState, VersionId};
 use crate::machines::wins::security::policy::Refusal;
 use crate::machines::wire::replication::{Message, Notification, OwnerRecord};
 use std::net::Ipv4Addr;
-
-/// The maximum number of records in a replication response. A peer that receives a full response
-/// sends another request for the remaining versions.
-///
-/// The limit keeps a response below the maximum accepted message size, whatever the records
-/// contain.
-pub(crate) const RESPONSE_RECORDS_MAX: usize = 30_000;
+use winstorm_base::SimDuration;
 
 impl Replication {
     /// Returns the owner-version map to announce: every known owner with its highest version.
@@ -39,7 +33,7 @@ impl Replication {
             return Some(peer);
         }
         ctx.log_about(event, EventSubject::peer(peer));
-        self.abort(stream, ctx);
+        self.abort(stream, PullError::Abandoned, ctx);
         None
     }
 
@@ -55,6 +49,8 @@ impl Replication {
         }
     }
 
+    /// Sends all the records in the range `wanted`, or refuses the request. A response is never cut
+    /// short, because the puller would take the missing versions for gaps.
     pub(super) fn serve_records(
         &mut self,
         stream: StreamId,
@@ -82,25 +78,35 @@ impl Replication {
         };
         let own = ctx.core.own;
         let records = ctx.core.names.of_owner_unstamped(Owner(wanted.owner), range).filter(visible);
-        // A single pass ends with the response, however many more records the range holds.
         let mut statics_kept = false;
         let records = records.filter(|record| {
             let is_kept = !statics && record.is_static();
             statics_kept |= is_kept;
             !is_kept
         });
-        let records = records.take(RESPONSE_RECORDS_MAX).map(|record| to_wire(record, own));
-        let handle = self.associations[&stream].peer_handle;
-        let mut count = 0;
-        let bytes = ctx.out.write(|buf| count = Message::encode_records(handle, records, buf));
+        let records = records.map(|record| to_wire(record, own));
+        let (handle, len_max) = (self.associations[&stream].peer_handle, ctx.message_len_max());
+        let mut count = None;
+        let bytes =
+            ctx.out.write(|buf| count = Message::encode_records(handle, records, len_max, buf));
+        let Some(count) = count else {
+            ctx.observe(Observation::ResponseTooLong { peer, owner: Owner(wanted.owner) });
+            return self.abort(stream, PullError::Abandoned, ctx);
+        };
         if statics_kept && partner.is_none() {
             ctx.core.observe(Observation::StaticsKept { from: peer }, ctx.out);
         }
         if count == 0 {
             ctx.log_about(WinsEvent::RangeEmpty, EventSubject::peer(peer));
             if ctx.core.profile.empty_range_is_error {
-                return self.abort(stream, ctx);
+                return self.abort(stream, PullError::Abandoned, ctx);
             }
+        }
+        // A notified peer can send its next request only once this response has crossed the line.
+        let association = self.associations.get_mut(&stream).expect("the request came from it");
+        if association.purpose == Purpose::Notify {
+            let crossing = SimDuration::from_secs(ctx.out.bytes(bytes).len() as u64 / RATE_MIN);
+            association.deadline = association.deadline.map(|deadline| deadline + crossing);
         }
         ctx.out.push(WinsOutput::StreamSend { stream, bytes });
     }
@@ -120,17 +126,16 @@ impl Replication {
             ctx.observe(Observation::Refused { name: None, from, reason: Refusal::ReadOnlyPeer });
             // A persistent association also carries the peer's own pulls, which are allowed.
             if !notification.persistent {
-                self.abort(stream, ctx);
+                self.abort(stream, PullError::Abandoned, ctx);
             }
             return;
         }
         ctx.core.log_detail(WinsEvent::NotificationAccepted, EventSubject::peer(from), ctx.out);
         let reversed = (!notification.persistent).then_some(stream);
-        if self.jobs.len() >= JOBS_MAX {
-            // The periodic pull will fetch the records. A peer that waits for this server to pull
-            // over its connection must be released.
+        if ctx.has_reached(&JOBS, self.jobs.len()) {
+            // A peer that waits for this server to pull over its connection must be released.
             if reversed.is_some() {
-                self.abort(stream, ctx);
+                self.abort(stream, PullError::Abandoned, ctx);
             }
             return;
         }

@@ -1,6 +1,6 @@
 //! A read-only summary of the state of each replication partner, for display.
 
-use super::Replication;
+use super::{FailedPulls, Replication};
 use crate::machines::wins::partners::{Partner, PullPartner};
 use winstorm_base::SimTime;
 
@@ -15,6 +15,8 @@ pub struct PartnerStatus<'a> {
     pub last_success: Option<SimTime>,
     /// The time of the last communication failure, in a pull or a notification.
     pub last_failure: Option<SimTime>,
+    /// The pulls that have failed since the last successful one, if any.
+    pub failed_pulls: Option<FailedPulls>,
     /// The time of the next periodic pull that will not be skipped, or `None` if none is scheduled.
     pub next_pull: Option<SimTime>,
     /// Whether periodic pulls are skipped until `next_pull`, because the retries were exhausted.
@@ -36,6 +38,7 @@ impl Replication {
                 partner,
                 last_success: state.last_success,
                 last_failure: state.failed_at.back().copied(),
+                failed_pulls: state.failed_pulls,
                 next_pull: state.next_pull.map(|at| at + skipped),
                 is_suspended: !skipped.is_zero(),
                 is_pulling,

@@ -165,7 +165,7 @@ impl Replication {
         if ctx.core.profile.verify_with_partners && !sources.contains(&from) {
             from = *sources.get(ctx.core.rng.below(sources.len().max(1) as u64) as usize)?;
         }
-        Some(Fetch { from, owner, min: VersionId::FIRST, max, refill: false })
+        Some(Fetch::new(from, owner, VersionId::FIRST, max))
     }
 }
 

@@ -296,7 +296,7 @@ fn checked(profile: WinsProfile, owners: &[Ipv4Addr]) -> Bench {
 /// Refuses the connection that the server opened last.
 fn refuse(bench: &mut Bench) {
     let &(_, stream, _) = bench.connects.last().expect("a connection is being opened");
-    bench.give(WinsInput::StreamRefused { stream });
+    bench.give(WinsInput::StreamClosed { stream, reason: StreamEnd::Refused });
 }
 
 // rule: check/interval, check/start-time, check/off, check/use-partners, timer/check/defaults

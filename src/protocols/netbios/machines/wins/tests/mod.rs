@@ -8,6 +8,7 @@ mod challenges;
 mod documented_bugs;
 mod hardening;
 mod housekeeping;
+mod long_pulls;
 mod operators;
 mod peers;
 mod policy;

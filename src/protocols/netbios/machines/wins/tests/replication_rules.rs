@@ -4,7 +4,7 @@
 use super::scripted_partners::*;
 use super::*;
 use crate::machines::wins::replication::{
-    BACKOFF_INTERVALS, DISCOVERED_PARTNERS_MAX, NAME_LEN_MAX,
+    BACKOFF_INTERVALS, DISCOVERED_PARTNERS, NAME_LEN_MAX,
 };
 use crate::machines::wire::discovery::Announcement;
 use crate::machines::wire::replication::{
@@ -258,7 +258,7 @@ fn entries_of_the_log_name_the_partner_and_the_name_they_are_about() {
     for _ in 0..4 {
         bench.operate(OperatorAction::PushNow { partner: None, propagate: false });
         if let Some((_, stream, _)) = bench.connects.pop() {
-            bench.give(WinsInput::StreamRefused { stream });
+            bench.give(WinsInput::StreamClosed { stream, reason: StreamEnd::Refused });
         }
     }
     // The log entry names the partner even though a client is served in the meantime.
@@ -277,7 +277,7 @@ fn a_silent_partner_is_retried_at_its_interval_and_then_left_alone() {
         assert!(bench.wait_for_connect(INTERVAL).is_some(), "attempt {attempt}");
         let (_, stream, _) = bench.connects.remove(0);
         assert!(!bench.saw(WinsEvent::PullFailed));
-        bench.give(WinsInput::StreamRefused { stream });
+        bench.give(WinsInput::StreamClosed { stream, reason: StreamEnd::Refused });
     }
     assert!(bench.saw(WinsEvent::PullFailed));
     let rest = INTERVAL * u64::from(BACKOFF_INTERVALS);
@@ -294,7 +294,7 @@ fn a_partner_that_failed_three_times_in_five_minutes_is_not_notified() {
         let attempted = !bench.connects.is_empty();
         assert_eq!(attempted, failure <= 3, "failure {failure}");
         if let Some((_, stream, _)) = bench.connects.pop() {
-            bench.give(WinsInput::StreamRefused { stream });
+            bench.give(WinsInput::StreamClosed { stream, reason: StreamEnd::Refused });
         }
     }
     assert!(bench.saw(WinsEvent::NotificationSkipped));
@@ -596,10 +596,11 @@ fn announced_servers_become_partners_and_going_down_ends_only_those() {
     announce(&mut bench, false, &[A]);
     announce(&mut bench, false, &[B]);
     assert_eq!(known(&bench), [A]);
+    bench.server.set_policy(Policy::default());
     for n in 0..200 {
         announce(&mut bench, true, &[Ipv4Addr::new(10, 50, 0, n)]);
     }
-    assert_eq!(known(&bench).len(), 1 + DISCOVERED_PARTNERS_MAX);
+    assert_eq!(known(&bench).len(), 1 + DISCOVERED_PARTNERS.max);
     let mut deaf = Bench::with_partners(nt40(), Vec::new());
     announce(&mut deaf, true, &[B]);
     assert!(known(&deaf).is_empty());

@@ -75,26 +75,34 @@ impl Message {
 
     /// Appends the encoding of [`Message::records_response`] to `out` without collecting `records`
     /// first. Returns the number of records.
+    ///
+    /// Returns `None`, and appends nothing, if the message would be longer than `len_max` bytes.
     pub(crate) fn encode_records(
         handle: u32,
-        records: impl Iterator<Item = ReplicaRecord>,
+        mut records: impl Iterator<Item = ReplicaRecord>,
+        len_max: u32,
         out: &mut Vec<u8>,
-    ) -> u32 {
+    ) -> Option<u32> {
         let start = out.len();
         let empty = Message::records_response(handle, Vec::new());
         empty.encode(out);
         let first_record = out.len() - empty.padding.len();
         let mut count = 0u32;
-        records.for_each(|record| {
+        let fits = records.all(|record| {
             if count == 0 {
                 out.truncate(first_record);
             }
             record.encode(out);
             count += 1;
+            out.len() - start - LENGTH_LEN <= len_max as usize
         });
+        if !fits {
+            out.truncate(start);
+            return None;
+        }
         out[first_record - 4..first_record].copy_from_slice(&count.to_be_bytes());
         set_length(&mut out[start..]);
-        count
+        Some(count)
     }
 }
 
