@@ -192,8 +192,8 @@ impl WinsPart {
         }
     }
 
-    /// Notes the name of each record that `observation` reports as changed, and writes logged
-    /// events to the host's event log.
+    /// Notes the name of each record that `observation` reports as changed, writes logged events
+    /// to the host's event log, and reports the limits that are reached.
     #[inline]
     pub(crate) fn observed(&mut self, observation: &Observation, cx: &mut HostContext<'_>) {
         let is_state_change = matches!(observation, Observation::State { .. });
@@ -215,6 +215,7 @@ impl WinsPart {
                 self.touched.push(TouchedName { name, is_new });
             }
             Observation::Logged(event, about) => self.log(event, about, cx),
+            Observation::LimitReached(limit) => cx.emit(HostEventKind::LimitReached(limit)),
             _ => {}
         }
     }

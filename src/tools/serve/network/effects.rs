@@ -233,6 +233,9 @@ impl Effects for LiveEffects {
                     "a server that is not a partner pulled records; static mappings were not sent"
                 );
             }
+            Observation::LimitReached(limit) => {
+                tracing::warn!("the server has reached {limit}: {}", limit.effect);
+            }
             _ => self.security_log.write(observation, self.code_page, self.now.time),
         }
     }

@@ -266,6 +266,7 @@ impl TracedServer {
             | Observation::PullFailed { .. }
             | Observation::CaughtUp { .. }
             | Observation::RangeScavenged { .. }
+            | Observation::LimitReached(_)
             | Observation::Logged(..) => return None,
         })
     }

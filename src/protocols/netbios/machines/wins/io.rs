@@ -8,7 +8,7 @@ use super::profile::WinsProfile;
 use super::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
 use super::security::policy::{ChangeSource, Refusal};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{ByteRange, Outbox, SimTime};
+use winstorm_base::{ByteRange, Limit, Outbox, SimTime};
 use winstorm_wire::name_service::NamePacket;
 use winstorm_wire::{NetbiosName, ScopeId};
 
@@ -536,6 +536,8 @@ pub enum Observation {
     },
     /// The server wrote an entry to the event log.
     Logged(WinsEvent, EventSubject),
+    /// A fixed limit took effect.
+    LimitReached(&'static Limit),
 }
 
 impl StoreOp {
