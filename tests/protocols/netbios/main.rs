@@ -1,6 +1,7 @@
 //! Integration tests of NetBIOS and WINS.
 
 mod empty_subnets;
+mod limits;
 mod many_servers;
 mod packet_fields;
 mod power_cut;

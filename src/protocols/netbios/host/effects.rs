@@ -126,6 +126,7 @@ impl Effects for SimulatedEffects<'_, '_> {
                 let entry = LogEntry { name: Some(name), peer: Some(from), is_rare: true, ..entry };
                 self.cx.emit(HostEventKind::Logged(entry));
             }
+            NbtOutput::LimitReached(limit) => self.cx.emit(HostEventKind::LimitReached(limit)),
             NbtOutput::Stopped => self.stopped = self.extra_address.is_none(),
         }
     }

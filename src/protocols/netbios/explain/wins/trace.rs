@@ -256,6 +256,7 @@ impl TracedServer {
             // The record, the response or the timeline already reports these observations.
             Observation::Answered { positive: true, .. }
             | Observation::State { .. }
+            | Observation::ChallengesFull
             | Observation::Releasing { .. }
             | Observation::ChangedDuringChallenge { .. }
             | Observation::MembersChanged { .. }

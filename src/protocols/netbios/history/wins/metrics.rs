@@ -61,6 +61,7 @@ pub(super) fn add_server_metrics(history: &WinsHistory, plan: &Plan, out: &mut R
     out.warnings.extend(overload_warning(history));
     out.warnings.extend(delay_warning(history, plan));
     out.warnings.extend(version_warning(history));
+    out.warnings.extend(challenge_warning(history));
 }
 
 fn overload_warning(history: &WinsHistory) -> Option<String> {
@@ -110,6 +111,16 @@ fn version_warning(history: &WinsHistory) -> Option<String> {
     Some(format!(
         "{who}: ran out of version IDs until more were committed to disk; {changes} had to wait"
     ))
+}
+
+fn challenge_warning(history: &WinsHistory) -> Option<String> {
+    let who = names_of(history, |server| server.reached_challenges_max);
+    history.servers.iter().any(|server| server.reached_challenges_max).then(|| {
+        format!(
+            "{who}: dropped registrations because too many name challenges were in progress \
+             (`challenges_max`, whose default is a guess)"
+        )
+    })
 }
 
 /// Lists the names of the servers that satisfy `is_listed`.

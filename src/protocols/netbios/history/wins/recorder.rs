@@ -99,6 +99,7 @@ pub(crate) struct ServerHistory {
     /// because the database of a stopped server cannot be inspected.
     pub(crate) known: SortedMap<Owner, VersionId>,
     pub(super) waited_for_versions: bool,
+    pub(super) reached_challenges_max: bool,
     pub(super) had_burst: bool,
 }
 
@@ -121,6 +122,7 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
             longest_delay: SimDuration::ZERO,
             known: SortedMap::new(),
             waited_for_versions: false,
+            reached_challenges_max: false,
             had_burst: false,
         });
     }
@@ -327,6 +329,7 @@ impl WinsHistory {
                 );
                 server.had_burst = true;
             }
+            Observation::ChallengesFull => server.reached_challenges_max = true,
             Observation::ChallengeBegan { .. } => totals.add(&CHALLENGES, 1),
             Observation::Conflict { name, incoming, kept } => {
                 totals.add(&REPLICA_CONFLICTS, 1);

@@ -22,16 +22,20 @@ use super::types::{
 };
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use winstorm_base::{Machine, Now, SimTime, prefetch_all};
+use winstorm_base::{Limit, Machine, Now, SimTime, prefetch_all};
 use winstorm_wire::name_service::{NamePacket, NodeType, PORT};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The number of names, and of cache entries, that [`NbtClient::prefetch`] covers.
 const PREFETCHED_MAX: usize = 8;
 
-/// Maximum number of names that a host can hold. NetBIOS numbers names in one byte, excluding 0 and
-/// 255.
-pub const NAMES_MAX: usize = 254;
+/// The limit on a host's name table. NetBIOS numbers names in one byte, excluding 0 and 255.
+const NAMES_LIMIT: Limit = Limit {
+    max: 254,
+    unit: "NetBIOS names on one host",
+    effect: "further names are not registered",
+    source: Some("the one-byte name number of NetBIOS"),
+};
 
 /// A NetBT client state machine. To simulate a power loss, drop it.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -102,8 +106,8 @@ impl NbtClient {
         first_id: u16,
     ) -> NbtClient {
         let startup = identity.startup_names();
-        let mut names = Vec::with_capacity(startup.len().min(NAMES_MAX));
-        names.extend(startup.into_iter().take(NAMES_MAX).map(LocalName::new));
+        let mut names = Vec::with_capacity(startup.len());
+        names.extend(startup.into_iter().map(LocalName::new));
         NbtClient { names, ..NbtClient::without_names(config, addresses, servers, first_id) }
     }
 
@@ -450,6 +454,10 @@ impl NbtClient {
             return;
         }
         self.lifecycle = NbtLifecycle::Running;
+        if self.names.len() > NAMES_LIMIT.max {
+            self.names.truncate(NAMES_LIMIT.max);
+            out.push(NbtOutput::LimitReached(&NAMES_LIMIT));
+        }
         if !self.config.profile.preloads_before_network {
             self.preload(self.included_files_read(), now);
         }
@@ -536,8 +544,8 @@ impl NbtClient {
             }
             return;
         }
-        if self.names.len() >= NAMES_MAX {
-            return;
+        if self.names.len() >= NAMES_LIMIT.max {
+            return out.push(NbtOutput::LimitReached(&NAMES_LIMIT));
         }
         let mut held = LocalName { adapter, ..LocalName::new(startup) };
         held.service = self.names.last().map_or(0, |last| last.service.saturating_add(1));

@@ -53,7 +53,7 @@ pub use address_selection::OwnSubnet;
 pub(crate) use address_selection::choose_address;
 pub use cache::ADDRESSES_MAX;
 pub(crate) use carried::CarriedState;
-pub use client::{NAMES_MAX, NbtClient};
+pub use client::NbtClient;
 pub use identity::{Identity, NamedService, Role};
 pub use injected_bugs::NbtInjectedBug;
 pub use lmhosts::{Lmhosts, LmhostsFile, LmhostsLineError};

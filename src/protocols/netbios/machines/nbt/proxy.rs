@@ -17,10 +17,6 @@ use winstorm_wire::name_service::{
 };
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// The number of outstanding lookups at which the WINS proxy stops starting new ones. The limit
-/// leaves room for the host's own lookups.
-const PROXY_QUERIES_MAX: usize = super::resolve::QUERIES_MAX / 2;
-
 impl NbtClient {
     /// Handles a broadcast in the role of a WINS proxy agent, which listens to broadcasts about all
     /// names rather than only its own.
@@ -86,8 +82,7 @@ impl NbtClient {
             return addresses.map(|&address| NbEntry { flags, address }).collect();
         }
         let query = Query::new(QueryOwner::Proxy, name, now);
-        let has_room = self.queries.len() < PROXY_QUERIES_MAX;
-        if has_room && self.find_query(&query).is_none() {
+        if self.find_query(&query).is_none() {
             self.resolve(query, now, out);
         }
         Vec::new()

@@ -179,18 +179,18 @@ impl NbtClient {
         now: SimTime,
         out: &mut NbtOut,
     ) -> bool {
-        let until = now + self.wack_wait(packet.answer.as_ref().map_or(0, |record| record.ttl));
+        let seconds = packet.answer.as_ref().map_or(0, |record| record.ttl);
         if let Some(index) = self.outstanding_name(packet.id, name, from)
             && self.names[index].awaits_server()
         {
-            self.names[index].timer = until;
+            self.names[index].timer = now + self.wack_wait(seconds, out);
             self.report_response(from, out);
             return true;
         }
         if let Some(index) = self.outstanding_query(packet.id, name, from)
             && self.queries[index].phase == QueryPhase::Ask
         {
-            self.queries[index].timer = until;
+            self.queries[index].timer = now + self.wack_wait(seconds, out);
             self.report_response(from, out);
             return true;
         }

@@ -13,16 +13,21 @@ use super::query::{Query, QueryOwner};
 use super::servers::FailbackState;
 use super::types::{ClientWait, NameState, NameUse, NbtOut, NbtOutput, Registrar};
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{Limit, SimDuration, SimTime};
 use winstorm_wire::name_service::compose::Claim;
 use winstorm_wire::name_service::{NodeType, PORT, Rcode, compose};
 use winstorm_wire::{NetbiosName, Suffix};
 
 /// The longest time that the client waits after a WACK (wait for acknowledgment) response.
 ///
-/// The default has no published source. It was chosen to be far above what servers request,
-/// while still preventing a bad packet from stalling a name forever.
-const WACK_MAX: SimDuration = SimDuration::from_mins(5);
+/// The value is a guess. It is far above what servers request, and keeps a bad packet from stalling
+/// a name of the real server forever.
+const WACK_LIMIT: Limit = Limit {
+    max: 300,
+    unit: "seconds of waiting after a WACK",
+    effect: "the client stops waiting sooner than the WINS server asked",
+    source: None,
+};
 
 /// The event log ID for a duplicate name detected during a claim (Q120752).
 const EVENT_DUPLICATE: u16 = 4319;
@@ -396,9 +401,12 @@ impl NbtClient {
 
     /// Returns how long to suspend retries after a WACK that requests `seconds` (RFC 1001
     /// 15.1.5.2).
-    pub(super) fn wack_wait(&self, seconds: u32) -> SimDuration {
-        let asked = SimDuration::from_secs(u64::from(seconds));
-        asked.max(self.config.profile.server_timeout).min(WACK_MAX)
+    pub(super) fn wack_wait(&self, seconds: u32, out: &mut NbtOut) -> SimDuration {
+        let longest = WACK_LIMIT.max as u32;
+        if seconds > longest {
+            out.push(NbtOutput::LimitReached(&WACK_LIMIT));
+        }
+        SimDuration::from_secs(seconds.min(longest).into()).max(self.config.profile.server_timeout)
     }
 }
 

@@ -12,21 +12,15 @@ use winstorm_wire::name_calls::{LookupSources, NameReply};
 use winstorm_wire::name_service::{ENTRIES_MAX, NodeType, ResourceRecord, compose};
 use winstorm_wire::{NetbiosName, Suffix};
 
-/// Maximum number of outstanding lookups. The value has no published source; the programs of one
-/// host wait for far fewer at a time.
-pub(super) const QUERIES_MAX: usize = 256;
-
 impl NbtClient {
     /// Starts a lookup, and completes it immediately if no packet is needed.
     pub(super) fn resolve(&mut self, mut query: Query, now: SimTime, out: &mut NbtOut) {
-        let not_asked = (Resolution::NotFound, AnswerSource::NotAsked);
         let known = if self.is_running() {
             self.resolve_locally(&query, now, out)
         } else {
-            Some(not_asked)
+            Some((Resolution::NotFound, AnswerSource::NotAsked))
         };
-        let is_full = self.queries.len() >= QUERIES_MAX;
-        if let Some((resolution, source)) = known.or(is_full.then_some(not_asked)) {
+        if let Some((resolution, source)) = known {
             return self.answer(&query, resolution, source, now, out);
         }
         let leads = self.find_query(&query).is_none();

@@ -6,7 +6,6 @@
 
 use super::client::NbtClient;
 use super::pending::{StatusPurpose, StatusRequest};
-use super::resolve::QUERIES_MAX;
 use super::retry::RetryPolicy;
 use super::types::NbtOut;
 use std::net::Ipv4Addr;
@@ -17,7 +16,7 @@ use winstorm_wire::{NetbiosName, Suffix};
 
 impl NbtClient {
     /// Queues a node status request to be sent immediately. Returns `false` if the client is not
-    /// running or the queue is full.
+    /// running.
     pub(super) fn ask_status(
         &mut self,
         purpose: StatusPurpose,
@@ -28,11 +27,10 @@ impl NbtClient {
         let id = self.new_id();
         let runs = self.is_running();
         let statuses = &mut self.pending.get_or_insert_default().statuses;
-        let fits = runs && statuses.len() < QUERIES_MAX;
-        if fits {
+        if runs {
             statuses.push(StatusRequest { purpose, name, address, id, tries: 0, timer: now });
         }
-        fits
+        runs
     }
 
     /// Asks each host in `masters` which domain it is the master of.

@@ -162,12 +162,12 @@ impl NbtClient {
             request.id == packet.id && request.name == *name && server == from
         };
         let Some(index) = requests.position(is_answered) else { return false };
-        let wait = self.wack_wait(packet.answer.as_ref().map_or(0, |record| record.ttl));
-        let requests = &mut self.pending.get_or_insert_default().tag_requests;
         if packet.flags.opcode() == Opcode::Wack {
-            requests[index].timer = now + wait;
+            let wait = self.wack_wait(packet.answer.as_ref().map_or(0, |record| record.ttl), out);
+            self.pending.get_or_insert_default().tag_requests[index].timer = now + wait;
             return true;
         }
+        let requests = &mut self.pending.get_or_insert_default().tag_requests;
         requests.remove(index);
         if packet.flags.rcode() == Rcode::Active
             && packet.flags.opcode() != Opcode::Release

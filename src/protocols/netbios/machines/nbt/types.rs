@@ -5,7 +5,7 @@ use super::lmhosts::Lmhosts;
 use super::profile::NbtProfile;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
-use winstorm_base::{ByteRange, Outbox, SimTime};
+use winstorm_base::{ByteRange, Limit, Outbox, SimTime};
 use winstorm_wire::name_calls::{LookupOutcome, NameCall, NameReply};
 use winstorm_wire::name_service::{NamePacket, NodeType};
 use winstorm_wire::{NetbiosName, ScopeId};
@@ -178,7 +178,7 @@ pub enum AnswerSource {
     /// The LMHOSTS file.
     Lmhosts,
     /// No source could be consulted: no server was usable and the node does not broadcast, or the
-    /// client was not running or had too many lookups outstanding.
+    /// client was not running.
     NotAsked,
 }
 
@@ -313,6 +313,8 @@ pub enum NbtOutput {
         /// The address of the host that caused the event.
         from: Ipv4Addr,
     },
+    /// A fixed limit took effect.
+    LimitReached(&'static Limit),
     /// The shutdown is complete: nothing more will be sent.
     Stopped,
 }

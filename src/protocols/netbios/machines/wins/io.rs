@@ -358,6 +358,9 @@ pub enum Observation {
     },
     /// The server started challenging the holder of a name.
     ChallengeBegan { name: NetbiosName },
+    /// A request needs a challenge, but [`WinsProfile::challenges_max`] are in progress. The
+    /// request is dropped.
+    ChallengesFull,
     /// A challenge ended, with or without a response.
     ChallengeEnded {
         name: NetbiosName,

@@ -1,7 +1,6 @@
 //! Tests of the WINS proxy agent.
 
 use super::*;
-use crate::machines::nbt::resolve::QUERIES_MAX;
 
 const FAR: Ipv4Addr = Ipv4Addr::new(10, 9, 0, 1);
 
@@ -52,9 +51,11 @@ fn it_registers_no_names_and_forgets_released_ones() {
 }
 
 #[test]
-fn a_flood_leaves_room_for_its_own_lookups() {
+fn a_flood_is_passed_on_and_does_not_hinder_its_own_lookups() {
     let mut rig = proxy(Silent);
-    (0..QUERIES_MAX).for_each(|n| drop(query(&mut rig, &format!("N{n}"))));
+    for n in 0..300 {
+        assert_eq!(query(&mut rig, &format!("N{n}")), [Some(PRIMARY)]);
+    }
     rig.set(PRIMARY, Knows(FAR));
     assert_eq!(rig.resolve(name("FILES")).1, Some(FAR));
 }

@@ -153,6 +153,19 @@ fn wack_stops_the_retry_timer() {
     assert_eq!((rig.sent.len(), rig.state(name("FILES"))), (2, by(PRIMARY)));
 }
 
+#[test]
+fn a_wack_for_over_five_minutes_is_cut_short_and_reported() {
+    for (seconds, reports) in [(300, 0), (301, 1)] {
+        let mut rig = one_name(sp6(), NodeType::P, &[(PRIMARY, Wacks(seconds))]);
+        rig.set(PRIMARY, GRANTS);
+        rig.run(at(300_000));
+        assert_eq!(rig.state(name("FILES")), by(PRIMARY));
+        let limits =
+            rig.outputs.iter().filter(|(_, out)| matches!(out, NbtOutput::LimitReached(_)));
+        assert_eq!(limits.count(), reports);
+    }
+}
+
 // rule: client/half-ttl, client/first-refresh
 #[test]
 fn names_are_refreshed_together_at_half_their_time_to_live() {

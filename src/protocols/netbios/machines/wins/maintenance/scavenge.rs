@@ -19,12 +19,16 @@ use crate::machines::wins::names::IndexKey;
 use crate::machines::wins::record::{NameKind, NameRecord, Owner, RecordState, VersionId};
 use crate::machines::wins::requests::registration::remove_expired_members;
 use std::collections::VecDeque;
-use winstorm_base::{Now, SimDuration, SimTime, SortedMap, TimerPhase, WallTime, earliest};
+use winstorm_base::{Limit, Now, SimDuration, SimTime, SortedMap, TimerPhase, WallTime, earliest};
 use winstorm_wire::{NetbiosName, ScopeId};
 
-/// The maximum number of queued administrator requests for a scavenging pass. Further requests are
-/// dropped, since they would only duplicate queued ones.
-const PASS_REQUESTS_MAX: usize = 16;
+/// The limit on an administrator's requests that wait for the current scavenging pass.
+const PASS_REQUESTS_LIMIT: Limit = Limit {
+    max: 16,
+    unit: "queued scavenging passes",
+    effect: "further requests to scavenge or verify are ignored",
+    source: None,
+};
 
 /// The options of a requested scavenging pass.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
@@ -133,8 +137,10 @@ impl Scavenger {
     }
 
     fn request_pass(&mut self, wanted: PassRequest, ctx: &mut Ctx<'_>) {
-        if self.requests.len() < PASS_REQUESTS_MAX {
+        if self.requests.len() < PASS_REQUESTS_LIMIT.max {
             self.requests.push_back(wanted);
+        } else {
+            ctx.observe(Observation::LimitReached(&PASS_REQUESTS_LIMIT));
         }
         self.on_deadline(ctx);
     }

@@ -18,17 +18,21 @@ use crate::machines::wins::record::is_host_address;
 use crate::machines::wins::security::policy::ChangeSource;
 use crate::machines::wins::server::WinsServer;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Now, Outbox, SimDuration};
+use winstorm_base::{Limit, Now, Outbox, SimDuration};
 use winstorm_wire::name_service::{
     NamePacket, NbFlags, NodeType, Opcode, PORT, Rcode, TYPE_NB, compose,
 };
 
-/// Maximum number of outstanding release demands. Further demands are not sent, as they are only a
-/// courtesy.
-const DEMANDS_MAX: usize = 256;
+/// The limit on release demands, which keeps a partner's replicas from using up the transaction IDs.
+const DEMANDS_LIMIT: Limit = Limit {
+    max: 256,
+    unit: "outstanding release demands",
+    effect: "further hosts are not told that they have lost a name",
+    source: None,
+};
 /// Maximum number of challenges in progress, whatever the profile allows. Every challenge and
 /// release demand needs its own 16-bit transaction ID.
-const CHALLENGES_MAX: usize = (1 << 16) - DEMANDS_MAX;
+const CHALLENGES_MAX: usize = (1 << 16) - DEMANDS_LIMIT.max;
 /// Number of times a release demand is sent. The tries are half a second apart, as observed on
 /// W2K3.
 const DEMAND_TRIES: u8 = 3;
@@ -47,6 +51,7 @@ impl WinsServer {
         out: &mut Outbox<WinsOutput>,
     ) {
         if self.room_for_challenges() == 0 {
+            self.core.observe(Observation::ChallengesFull, out);
             return Ctx { core: &mut self.core, now, out }.drop_request(&request);
         }
         let stored = self.core.names.get(&request.name, &request.scope);
@@ -75,11 +80,13 @@ impl WinsServer {
             self.begin(Cause::Replica(wanted), addresses, now, out);
         }
         for demand in std::mem::take(&mut self.core.demands_wanted) {
-            if self.challenges.demands < DEMANDS_MAX {
+            if self.challenges.demands < DEMANDS_LIMIT.max {
                 let name = demand.name;
                 let address = demand.address;
                 self.core.observe(Observation::ReleaseDemanded { name, address }, out);
                 self.begin(Cause::Demand(demand), vec![address], now, out);
+            } else {
+                self.core.observe(Observation::LimitReached(&DEMANDS_LIMIT), out);
             }
         }
     }

@@ -97,7 +97,7 @@ impl Challenges {
     }
 
     pub(crate) fn insert(&mut self, exchange: Exchange) -> u16 {
-        // The loop ends because the limits `CHALLENGES_MAX` and `DEMANDS_MAX` leave a free ID.
+        // The loop ends because the limits `CHALLENGES_MAX` and `DEMANDS_LIMIT` leave a free ID.
         loop {
             self.last_id = match &mut self.random_ids {
                 Some(ids) => ids.next_u64() as u16,

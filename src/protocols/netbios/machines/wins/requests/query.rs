@@ -15,7 +15,7 @@ use crate::machines::wins::record::{NameKind, NameRecord};
 use crate::machines::wins::security::policy::Refusal;
 use crate::machines::wins::server::WinsServer;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::{Now, Outbox};
+use winstorm_base::{Limit, Now, Outbox};
 use winstorm_wire::name_service::compose::Responder;
 use winstorm_wire::name_service::{
     ENTRIES_MAX, NamePacket, NbEntry, NbFlags, NodeType, Question, Rcode, TYPE_NB, compose,
@@ -25,6 +25,13 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 /// Maximum number of addresses in a query response, which is 25. In a `<1C>` response, this
 /// includes the prepended address of the domain's `<1B>` holder (Q140064).
 const ANSWER_MAX: usize = crate::machines::wins::MEMBERS_MAX;
+/// The limit on the response to a query for `*<1B>`.
+const MASTERS_LIMIT: Limit = Limit {
+    max: ENTRIES_MAX,
+    unit: "domain master browsers in a WINS response",
+    effect: "browsers do not learn of the other domains from WINS",
+    source: Some("the datagram size of RFC 1002"),
+};
 
 /// The addresses of an answer, stored on the stack.
 struct AnswerAddresses {
@@ -87,6 +94,9 @@ impl WinsServer {
             Some(masters) if answer.len == 0 => masters.as_slice(),
             _ => answer.as_slice(),
         };
+        if entries.len() > MASTERS_LIMIT.max {
+            self.core.observe(Observation::LimitReached(&MASTERS_LIMIT), out);
+        }
 
         let &NamePacket { id, flags, .. } = packet;
         let responder = Responder::Server;

@@ -6,6 +6,7 @@ use crate::machines::wins::io::{Observation, RequestKind, WinsOutput};
 use crate::machines::wins::profile::{CommitMode, WinsProfile};
 use crate::machines::wins::record::NameKind;
 use std::net::{Ipv4Addr, SocketAddrV4};
+use winstorm_base::Limit;
 use winstorm_wire::name_service::{
     CLASS_IN, Flags, NamePacket, NbEntry, NbFlags, Opcode, Rcode, TYPE_NB, compose,
 };
@@ -18,6 +19,12 @@ const REQUEST_ADDRESSES_MAX: usize = 25;
 /// The maximum number of requests that wait for a version ID; further ones are dropped. This equals
 /// the length of the registration queue on Windows (Q154410).
 pub(crate) const POSTPONED_MAX: usize = 25_000;
+const POSTPONED_LIMIT: Limit = Limit {
+    max: POSTPONED_MAX,
+    unit: "requests that wait for a version ID",
+    effect: "WINS drops further requests until its disk has caught up",
+    source: None,
+};
 
 /// A parsed registration, refresh or release request.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -152,6 +159,7 @@ impl Ctx<'_> {
         if self.core.postponed.len() < POSTPONED_MAX {
             self.core.postponed.push_back(request.clone())
         } else {
+            self.observe(Observation::LimitReached(&POSTPONED_LIMIT));
             self.drop_request(request)
         }
     }

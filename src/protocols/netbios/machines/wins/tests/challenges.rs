@@ -201,8 +201,9 @@ fn the_highest_challenge_limit_leaves_transaction_ids_for_release_demands() {
     let core = &mut bench.server.core;
     core.challenges_wanted =
         vec![ReplicaChallenge { incoming, addresses: vec![address] }; 65_535].into();
-    core.demands_wanted = vec![demand; 256];
+    core.demands_wanted = vec![demand; 257];
     bench.durable();
+    assert_eq!(bench.limits_reached(), [256]);
     assert_eq!((bench.server.challenges_in_progress(), bench.sent.len()), (65_280, 65_536));
     assert_eq!(bench.register(2, "A", Unique), Reply::Silence);
 }

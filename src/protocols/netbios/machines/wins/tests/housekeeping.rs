@@ -369,4 +369,5 @@ fn the_list_of_domain_masters_is_of_one_scope_and_reports_truncation() {
         assert_eq!((record.entries().len(), bytes[2] & 2 != 0), (count, is_cut));
         assert!(bytes.len() <= 576 - 28);
     }
+    assert_eq!(bench.limits_reached(), [82]);
 }

@@ -401,6 +401,14 @@ impl Bench {
         self.server.core().own_maximum()
     }
 
+    fn limits_reached(&self) -> Vec<usize> {
+        let max = |seen: &Observation| match seen {
+            Observation::LimitReached(limit) => Some(limit.max),
+            _ => None,
+        };
+        self.seen.iter().filter_map(max).collect()
+    }
+
     pub(super) fn saw(&self, event: WinsEvent) -> bool {
         self.seen.iter().any(|seen| matches!(seen, Observation::Logged(e, _) if *e == event))
     }

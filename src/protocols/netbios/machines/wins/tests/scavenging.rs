@@ -137,6 +137,21 @@ fn an_administrator_can_force_replica_tombstones_out() {
     assert!(bench.saw(WinsEvent::TombstonesForced));
 }
 
+#[test]
+fn a_request_that_finds_the_queue_of_passes_full_is_reported() {
+    let profile = WinsProfile { scavenge_chunk: 2, ..WinsProfile::new(WinsVersion::W2k, 4) };
+    let mut bench = Bench::new(profile);
+    for n in 0..6 {
+        bench.seed(&format!("N{n}"), (Unique, Active, Dynamic), OWN, &[host(1)]);
+    }
+    bench.wait(HOUR * 11);
+    // The first request starts a pass, which pauses after its first chunk.
+    for _ in 0..18 {
+        bench.give(WinsInput::Operator(OperatorAction::Scavenge { force: false }));
+    }
+    assert_eq!(bench.limits_reached(), [16]);
+}
+
 // rule: scavenge/own-tombstones-wait
 #[test]
 fn own_tombstones_are_not_held_back_unless_the_switch_is_on() {

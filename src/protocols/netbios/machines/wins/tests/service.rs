@@ -63,6 +63,7 @@ fn requests_that_wait_for_the_reserve_are_bounded() {
         bench.register(1, "A", Unique);
     }
     assert_eq!(bench.server.counters().dropped, 1);
+    assert_eq!(bench.limits_reached(), [25_000]);
 }
 
 #[test]
