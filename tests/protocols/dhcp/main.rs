@@ -2,6 +2,7 @@
 
 mod client;
 mod dhcp;
+mod limits;
 mod packet_fields;
 
 winstorm_test_support::lab!(

@@ -30,16 +30,7 @@ use pool::Pool;
 use pools::Pools;
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
-use winstorm_base::{Machine, Now, SimDuration, SimTime, TimerPhase};
-
-/// The maximum number of replies waiting for the disk. Beyond it the disk is considered hung, and
-/// clients have to retry.
-const HELD_MAX: usize = 10_000;
-
-/// The maximum number of addresses that the server pings at once to check that they are unused. The
-/// value is this implementation's choice: a client would retry before a thousand other pings had
-/// finished.
-const PROBING_MAX: usize = 1_000;
+use winstorm_base::{Machine, Now, SimDuration, SimTime, SortedSet, TimerPhase};
 
 /// The threshold for compacting the lease file, which gains a record with every change. The file is
 /// rewritten when it holds this many records per lease, provided that it holds at least
@@ -54,7 +45,10 @@ const RECORDS_MIN: usize = 1_000;
 pub struct DhcpServer {
     config: DhcpConfig,
     pools: Pools,
-    probing: Vec<PendingProbe>,
+    /// The pending offers, oldest first. All take equally long, so they also end in this order.
+    probing: VecDeque<PendingProbe>,
+    /// The clients in `probing`.
+    probing_clients: SortedSet<ClientId>,
     held: VecDeque<HeldReply>,
     /// The number of records in the lease file, or `None` if the file must be rewritten before
     /// anything is appended.
@@ -116,7 +110,8 @@ impl DhcpServer {
         let whole = file.torn == 0 && file.records > 0;
         let mut server = DhcpServer {
             pools: Pools::default(),
-            probing: Vec::new(),
+            probing: VecDeque::new(),
+            probing_clients: SortedSet::new(),
             held: VecDeque::new(),
             records: whole.then_some(file.records),
             last_ticket: 0,
@@ -148,6 +143,7 @@ impl DhcpServer {
         let leases: Vec<_> = self.leases().map(|(a, lease)| (a, lease.clone())).collect();
         self.config = config;
         self.probing.clear();
+        self.probing_clients.clear();
         self.fill_pools(leases);
         Ok(())
     }
@@ -158,6 +154,7 @@ impl DhcpServer {
         self.config.change_options(options, subnet);
         assert_eq!(self.config.check_options_of(subnet), []);
         self.probing.clear();
+        self.probing_clients.clear();
         for scope in 0..self.pools.len() {
             self.pools.update(scope, |pool| pool.withdraw_offers(SimTime::MAX));
         }
@@ -352,7 +349,7 @@ impl Machine for DhcpServer {
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        let probes = self.probing.iter().map(|probing| probing.until).min();
+        let probes = self.probing.front().map(|probing| probing.until);
         Some(probes.map_or(self.cleanup_at, |probes| probes.min(self.cleanup_at)))
     }
 }

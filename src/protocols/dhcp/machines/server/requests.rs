@@ -4,7 +4,7 @@ use super::answers::ServerOut;
 use super::io::{Refusal, ServerEvent, ServerOutput};
 use super::lease_file::StoredLease;
 use super::pool::Availability;
-use super::{DhcpServer, HELD_MAX, HeldReply, PROBING_MAX, PendingProbe, Request};
+use super::{DhcpServer, HeldReply, PendingProbe, Request};
 use crate::machines::injected_bugs::DhcpServerInjectedBug;
 use crate::machines::message::DhcpMessage;
 use dhcproto::v4::{MessageType, OptionCode};
@@ -20,7 +20,7 @@ impl DhcpServer {
     pub(super) fn discover(&mut self, req: Request<'_>, now: Now, out: &mut ServerOut) {
         // The offer answers the message that started the pings, so a client that uses a new
         // transaction id for each retry never accepts it (Q147872).
-        if self.probing.iter().any(|probing| probing.client == *req.client) {
+        if self.probing_clients.contains(req.client) {
             return;
         }
 
@@ -46,14 +46,13 @@ impl DhcpServer {
         if probes == 0 || self.pools[scope].lease(address).is_some() {
             return self.offer(Request { scope, ..req }, address, now, out);
         }
-        if self.probing.len() >= PROBING_MAX {
-            return;
-        }
 
         // Hold the address, so that it is not offered to another client during the pings.
         let held_until = until + self.config.profile.offer_hold;
         self.pools.update(scope, |pool| pool.offer(address, req.client, held_until));
-        self.probing.push(PendingProbe {
+        assert!(self.probing.back().is_none_or(|last| last.until <= until));
+        self.probing_clients.insert(req.client.clone());
+        self.probing.push_back(PendingProbe {
             address,
             client: req.client.clone(),
             until,
@@ -89,7 +88,9 @@ impl DhcpServer {
         let Some(index) = self.probing.iter().position(|probing| probing.address == address) else {
             return;
         };
-        let PendingProbe { client, interface, request, .. } = self.probing.remove(index);
+        let PendingProbe { client, interface, request, .. } =
+            self.probing.remove(index).expect("the index was just found");
+        self.probing_clients.remove(&client);
         let scope = self.scope_of(address).expect("a probed address is in a scope");
         self.mark_bad(address, false, now, out);
         self.discover(Request { client: &client, scope, interface, message: &request }, now, out);
@@ -97,9 +98,9 @@ impl DhcpServer {
 
     /// Offers the addresses whose pings have timed out.
     pub(super) fn finish_expired_probes(&mut self, now: Now, out: &mut ServerOut) {
-        while let Some(index) = self.probing.iter().position(|probing| probing.until <= now.time) {
-            let PendingProbe { address, client, interface, request, .. } =
-                self.probing.remove(index);
+        while let Some(probe) = self.probing.pop_front_if(|probe| probe.until <= now.time) {
+            let PendingProbe { address, client, interface, request, .. } = probe;
+            self.probing_clients.remove(&client);
             // A change of the configuration cancels all probes.
             let scope = self.scope_of(address).expect("a probed address is in a scope");
             let req = Request { client: &client, scope, interface, message: &request };
@@ -188,7 +189,9 @@ impl DhcpServer {
 
     /// Withdraws the offer to a client that has accepted another server's offer (RFC 2131 3.1.4).
     fn other_chosen(&mut self, req: Request<'_>, server: Ipv4Addr, out: &mut ServerOut) {
-        self.probing.retain(|probing| probing.client != *req.client);
+        if self.probing_clients.remove(req.client) {
+            self.probing.retain(|probing| probing.client != *req.client);
+        }
         if !self.config.profile.keeps_unchosen {
             for scope in self.scopes_on_segment(req.scope) {
                 let pool = &self.pools[scope];
@@ -221,9 +224,6 @@ impl DhcpServer {
 
     /// Writes the lease to disk and queues the DHCPACK until the write is durable.
     fn lease(&mut self, req: Request<'_>, address: Ipv4Addr, now: Now, out: &mut ServerOut) {
-        if self.held.len() >= HELD_MAX {
-            return;
-        }
         let scope = &self.config.scopes[req.scope];
         let until = scope.lease.map_or(WallTime::NEVER, |lease| Self::expiry_time(now, lease));
         let name = req.message.options.text(OptionCode::Hostname).unwrap_or_default();
