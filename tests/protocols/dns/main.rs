@@ -2,6 +2,7 @@
 
 mod caches;
 mod dns;
+mod limits;
 mod packet_fields;
 
 winstorm_test_support::lab!(

@@ -10,7 +10,8 @@ use winstorm_base::{Machine, Outbox, RngStream, SimTime, SpareOutbox};
 use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::PacketHeader;
 use winstorm_sim::{
-    Cloner, Handle, HostContext, ProtocolEvent, Received, Service, ServiceProcess, StopKind,
+    Cloner, Handle, HostContext, HostEventKind, ProtocolEvent, Received, Service, ServiceProcess,
+    StopKind,
 };
 
 /// The name of the DNS server in the service control manager.
@@ -64,6 +65,7 @@ fn apply_outputs(
             DnsServerOutput::Observe(ref name, event) => {
                 cx.emit_event(DnsProtocolEvent(name.clone(), event))
             }
+            DnsServerOutput::LimitReached(limit) => cx.emit(HostEventKind::LimitReached(limit)),
         }
     }
     cx.shared::<SpareOutbox<_>>().put_back(out);

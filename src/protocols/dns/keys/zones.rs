@@ -601,15 +601,18 @@ impl<'a> AliasTargets<'a> {
     ///
     /// The result is used to decide whether a lookup returned a correct answer.
     pub(super) fn names_defined_by(&self, records: &ZoneRecords) -> Vec<NameAssignment> {
-        /// The maximum number of records followed in an alias chain.
-        const DEPTH: usize = 8;
         let mut names = Vec::new();
         for (name, data) in records {
-            let chain = std::iter::successors(Some(data), |data| match data {
-                ZoneData::Alias(to) => records.get(to).or_else(|| self.record(to)),
-                _ => None,
-            });
-            let holders = match chain.take(DEPTH).last().unwrap_or(data) {
+            let mut last = data;
+            let mut followed = Vec::new();
+            while let ZoneData::Alias(to) = last
+                && !followed.contains(&to)
+                && let Some(next) = records.get(to).or_else(|| self.record(to))
+            {
+                followed.push(to);
+                last = next;
+            }
+            let holders = match last {
                 ZoneData::Addresses(addresses) | ZoneData::Registered(addresses, _) => {
                     addresses.iter().copied().map(Assignee::Address).collect()
                 }

@@ -1,4 +1,6 @@
 //! The caches of the answers that a resolver or server has received.
+//!
+//! A cache has no capacity. An expired answer stays until a new one for its name replaces it.
 
 use super::message::DnsAnswer;
 use super::name::DnsName;
@@ -6,9 +8,6 @@ use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::LookupOutcome;
-
-/// The capacity of a cache. When it is full, new answers are not stored until some expire.
-const ANSWERS_MAX: usize = 10_000;
 
 /// Answers by name, each with its expiry time.
 #[derive(Clone, Default, Debug)]
@@ -49,11 +48,8 @@ impl AnswerCache {
         max: SimDuration,
         now: SimTime,
     ) {
-        if self.0.len() >= ANSWERS_MAX {
-            self.0.retain(|_, (until, _)| now < *until);
-        }
         let life = SimDuration::from_secs(answer.ttl.into()).min(max);
-        if self.0.len() < ANSWERS_MAX && !life.is_zero() {
+        if !life.is_zero() {
             let answer = DnsAnswer { ttl: life.secs() as u32, ..answer.clone() };
             self.0.insert(name.clone(), (now + life, answer));
         }
@@ -94,15 +90,5 @@ impl SmbCache {
     /// Returns the entry for `name`, unless it has expired.
     pub(crate) fn get(&self, name: &NetbiosName, now: SimTime) -> Option<&SmbCacheEntry> {
         self.0.get(name).filter(|entry| now < entry.expires)
-    }
-
-    /// Stores `entry`, unless the cache is full.
-    pub(crate) fn put(&mut self, name: NetbiosName, entry: SmbCacheEntry, now: SimTime) {
-        if self.0.len() >= ANSWERS_MAX {
-            self.0.retain(|_, old| now < old.expires);
-        }
-        if self.0.len() < ANSWERS_MAX {
-            self.0.insert(name, entry);
-        }
     }
 }

@@ -479,7 +479,6 @@ impl<'a> Case<'_, 'a> {
         );
         let (code, blame) = match why {
             UpdateRefusal::Disabled => return self.updates_disabled(server, name, summary),
-            UpdateRefusal::Full => return self.event(server, "dns.update-refused", summary),
             UpdateRefusal::GlobalName => (
                 "dns.update-blocked",
                 Blame::server(ServerKeys::BLOCK_UPDATES).wanted("false".to_string()),

@@ -24,8 +24,6 @@ use update::{DynamicUpdate, HostRecord, TTL, VirtualName};
 use winstorm_base::{Machine, Now, RngStream, SimTime, earliest};
 use winstorm_wire::name_notices::HostRecordRequest;
 
-/// The maximum number of lookups in progress. Further lookups fail immediately.
-const SEARCHES_MAX: usize = 256;
 /// The TTL, in seconds, of responses to link-local queries (RFC 4795 2.8).
 const ON_LINK_TTL: u32 = 30;
 
@@ -204,12 +202,7 @@ impl Machine for Resolver {
             }
             ResolverInput::HostRecord(request) => self.set_host_record(request, now.time),
             ResolverInput::Resolve { request, name, caller } => {
-                let mut search = NameSearch::new(request, name, caller, state, now.time);
-                if self.searches.len() < SEARCHES_MAX {
-                    self.searches.push(search);
-                } else {
-                    out.push(search.finish());
-                }
+                self.searches.push(NameSearch::new(request, name, caller, state, now.time));
             }
             ResolverInput::Netbios { request, addresses, outcome } => {
                 let waiting = self.searches.iter_mut().filter(|search| search.request == request);

@@ -177,14 +177,14 @@ impl NameSearch {
         if self.fills_smb_cache && is_remote {
             let expires = cx.now + cx.state.config.profile.smb_cache_life;
             let entry = SmbCacheEntry { addresses: self.found.clone(), source: self.way, expires };
-            cx.state.smb_cache.put(self.netbios_name, entry, cx.now);
+            cx.state.smb_cache.0.insert(self.netbios_name, entry);
         }
         cx.out.push(self.finish());
         false
     }
 
     /// Takes the addresses found so far and returns them as the result of the lookup.
-    pub(super) fn finish(&mut self) -> ResolverOutput {
+    fn finish(&mut self) -> ResolverOutput {
         let NameSearch { request, started, way, .. } = *self;
         ResolverOutput::Resolved { request, started, addresses: take(&mut self.found), way }
     }

@@ -14,12 +14,13 @@ use super::cache::AnswerCache;
 use super::message::{DnsAnswer, DnsBody, DnsMessage, DnsStatus};
 use super::name::DnsName;
 use super::ports::PORT;
-use pending::{ClientRequest, Upstream, UpstreamKind};
+use pending::{ClientRequest, PENDING_LIMIT, PendingRequests, Upstream, UpstreamKind};
 use replicas::ReplicaBacklog;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
-use winstorm_base::sorted_map::Entry;
-use winstorm_base::{ByteRange, Machine, Now, Outbox, RngStream, SimDuration, SimTime, SortedMap};
+use winstorm_base::{
+    ByteRange, Limit, Machine, Now, Outbox, RngStream, SimDuration, SimTime, SortedMap,
+};
 use winstorm_wire::name_service::{NamePacket, Opcode, Rcode};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix, name_service};
 use zone::ttl_seconds;
@@ -28,14 +29,13 @@ use zone::ttl_seconds;
 const FORWARDER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
 /// How long a server tries to resolve a name before it fails, as measured with BIND and Samba.
 const RECURSION_TIMEOUT: SimDuration = SimDuration::from_secs(10);
-/// The maximum length of an alias chain. A longer chain is treated as a loop.
-const ALIASES_MAX: usize = 8;
-/// The maximum number of unanswered requests that this server may have sent to forwarders and WINS
-/// servers. Also the maximum number of client requests that may wait for the same answer. Excess
-/// requests are dropped.
-const WAITING_MAX: usize = 1024;
-/// The maximum number of names in a zone. A full zone refuses to register new names.
-const RECORDS_MAX: usize = 2_000_000;
+/// The limit on an alias chain, which ends a loop of aliases.
+const ALIASES_LIMIT: Limit = Limit {
+    max: 8,
+    unit: "aliases in a chain",
+    effect: "the DNS server assumes a loop and fails the query",
+    source: None,
+};
 
 /// An action or event that the DNS server passes to its host.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -44,6 +44,8 @@ pub enum DnsServerOutput {
     Send(SocketAddrV4, ByteRange),
     /// Reports an event that concerns a name.
     Observe(DnsName, DnsServerEvent),
+    /// Reports that a fixed limit took effect.
+    LimitReached(&'static Limit),
 }
 
 /// An event reported by the DNS server.
@@ -76,8 +78,6 @@ pub enum UpdateRefusal {
     Alias,
     #[error("the name is not a valid host name")]
     BadName,
-    #[error("the zone is full")]
-    Full,
 }
 
 type DnsOut = Outbox<DnsServerOutput>;
@@ -89,7 +89,7 @@ pub struct DnsServer {
     /// The current zones and settings. An administrator may change them while the server runs.
     pub config: DnsServerConfig,
     pub(crate) cache: AnswerCache,
-    pending: SortedMap<u16, Upstream>,
+    pending: PendingRequests,
     backlogs: SortedMap<Ipv4Addr, ReplicaBacklog>,
     /// The number of answers so far for each name that has several addresses in a zone.
     rotations: SortedMap<DnsName, usize>,
@@ -103,7 +103,7 @@ impl DnsServer {
         DnsServer {
             config,
             cache: AnswerCache::default(),
-            pending: SortedMap::new(),
+            pending: PendingRequests::default(),
             backlogs: SortedMap::new(),
             rotations: SortedMap::new(),
             rng,
@@ -115,7 +115,7 @@ impl DnsServer {
     /// replicas are kept.
     pub fn restart(&mut self) {
         self.cache = AnswerCache::default();
-        self.pending = SortedMap::new();
+        self.pending = PendingRequests::default();
     }
 
     /// Answers a query from the zones or the cache, or passes it to WINS or a forwarder.
@@ -127,12 +127,15 @@ impl DnsServer {
                 self.order_records(&name, &mut found.addresses);
                 return answer(client, found, out);
             }
-            Source::Alias(to) if client.aliases.len() < ALIASES_MAX => {
+            Source::Alias(to) if client.aliases.len() < ALIASES_LIMIT.max => {
                 client.aliases.push(to.clone());
                 client.ttl_max = client.ttl_max.min(self.config.own_ttl(&name).unwrap_or(u32::MAX));
                 return self.query(client, now, out);
             }
-            Source::Alias(_) => return answer(client, DnsAnswer::failed(), out),
+            Source::Alias(_) => {
+                out.push(DnsServerOutput::LimitReached(&ALIASES_LIMIT));
+                return answer(client, DnsAnswer::failed(), out);
+            }
             Source::Wins(Zone { wins, negative_ttl, .. }) => {
                 let negative_ttl = ttl_seconds(*negative_ttl);
                 let ttl = ttl_seconds(wins.cache);
@@ -258,7 +261,6 @@ impl DnsServer {
         }
         match zone.records.get(name) {
             Some(ZoneData::Alias(_)) => Some(UpdateRefusal::Alias),
-            None if zone.records.len() >= RECORDS_MAX => Some(UpdateRefusal::Full),
             _ => None,
         }
     }
@@ -266,22 +268,20 @@ impl DnsServer {
     /// Sends a request to a forwarder or WINS server. If an identical request is already pending,
     /// the waiting clients are added to that request instead.
     fn start(&mut self, mut request: Upstream, now: SimTime, out: &mut DnsOut) {
-        let is_same =
-            |pending: &&mut Upstream| pending.name == request.name && pending.kind == request.kind;
-        if let Some(Upstream { waiting, .. }) = self.pending.values_mut().find(is_same) {
-            request
-                .waiting
-                .retain(|client| waiting.len() < WAITING_MAX && !waiting.contains(client));
-            waiting.append(&mut request.waiting);
-        } else if self.pending.len() < WAITING_MAX {
-            self.last_id = self.last_id.wrapping_add(1);
-            if request.servers.is_empty() {
-                // The request goes to the Internet, which does not respond.
-                request.due = now + request.timeout;
-                self.pending.insert(self.last_id, request);
-            } else {
-                self.try_next(self.last_id, request, now, out);
-            }
+        if let Some(waiting) = self.pending.clients_of_same(&request) {
+            request.waiting.retain(|client| !waiting.contains(client));
+            return waiting.append(&mut request.waiting);
+        }
+        let Some(id) = self.pending.free_id_after(self.last_id) else {
+            return out.push(DnsServerOutput::LimitReached(&PENDING_LIMIT));
+        };
+        self.last_id = id;
+        if request.servers.is_empty() {
+            // The request goes to the Internet, which does not respond.
+            request.due = now + request.timeout;
+            self.pending.insert(id, request);
+        } else {
+            self.try_next(id, request, now, out);
         }
     }
 
@@ -335,12 +335,12 @@ impl DnsServer {
         if let Ok(packet) = NamePacket::decode(bytes)
             && packet.flags.is_response()
             && packet.opcode() == Opcode::Query
-            && let Entry::Occupied(entry) = self.pending.entry(packet.id)
-            && entry.get().servers.front() == Some(&from)
-            && let UpstreamKind::Wins { name, ttl, negative_ttl } = entry.get().kind
+            && let Some(request) = self.pending.get(packet.id)
+            && request.servers.front() == Some(&from)
+            && let UpstreamKind::Wins { name, ttl, negative_ttl } = request.kind
             && packet.is_about(&name, &ScopeId::none())
         {
-            let request = entry.remove();
+            let request = self.pending.remove(packet.id);
             let mut addresses = Vec::new();
             if packet.flags.rcode() == Rcode::Ok
                 && let Some(record) = &packet.answer
@@ -361,8 +361,7 @@ impl DnsServer {
         if let (Some(backlog), DnsBody::Updated(_)) = (self.backlogs.get_mut(&from), &body) {
             backlog.acknowledge(id);
         }
-        let Entry::Occupied(mut entry) = self.pending.entry(id) else { return };
-        let request = entry.get_mut();
+        let Some(request) = self.pending.get(id) else { return };
         let is_final = match (&request.kind, &body) {
             _ if request.servers.front() != Some(&from) => return,
             (UpstreamKind::Forward(DnsBody::Query), DnsBody::Answer(answer))
@@ -376,12 +375,12 @@ impl DnsServer {
             }
             _ => return,
         };
+        let request = self.pending.remove(id);
         if is_final {
-            let request = entry.remove();
             self.finish(request, &body, now, out);
         } else {
             // Move on to the next server at once.
-            request.due = now;
+            self.pending.insert(id, Upstream { due: now, ..request });
         }
     }
 }
@@ -411,8 +410,8 @@ impl Machine for DnsServer {
     }
 
     fn on_deadline(&mut self, now: Now, out: &mut DnsOut) {
-        let due = Vec::from_iter(self.pending.extract_if(.., |_, pending| pending.due <= now.time));
-        for (id, mut request) in due {
+        for id in self.pending.due_ids(now.time) {
+            let mut request = self.pending.remove(id);
             request.servers.pop_front();
             self.try_next(id, request, now.time, out);
         }
@@ -424,8 +423,8 @@ impl Machine for DnsServer {
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        let pending = self.pending.values().map(|request| request.due);
-        pending.chain(self.backlogs.values().filter_map(ReplicaBacklog::due)).min()
+        let backlogs = self.backlogs.values().filter_map(ReplicaBacklog::due);
+        backlogs.chain(self.pending.next_deadline()).min()
     }
 }
 
