@@ -3,6 +3,7 @@
 mod browser_reality;
 mod browsers;
 mod datagrams;
+mod limits;
 mod packet_fields;
 mod wire_golden;
 mod wire_properties;

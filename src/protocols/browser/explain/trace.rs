@@ -43,6 +43,11 @@ pub(crate) fn describe(host_event: &HostEvent<'_>, view: &View<'_>) -> Option<An
             format!("fetches the browse list from {}", from.text()),
             Vec::new(),
         ),
+        EventKind::Truncated { from, last, .. } => {
+            let (from, last) = (from.text(), last.text());
+            let text = format!("receives only 64 KB of the list of {from}, up to {last}");
+            Annotation::new(Routine, text, Vec::new())
+        }
         // The remaining events already appear in the timeline or as packets.
         EventKind::Status(_)
         | EventKind::Election(..)

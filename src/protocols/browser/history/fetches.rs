@@ -2,6 +2,7 @@
 
 use crate::host::events::BrowserId;
 use crate::machines::fetch::FetchFailure;
+use crate::machines::io::ListKind;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::Recording;
 use winstorm_sim::HostId;
@@ -23,6 +24,8 @@ pub(crate) struct Fetch {
     /// The time at which the attempt finished.
     pub at: SimTime,
     pub outcome: Result<(), FetchFailure>,
+    /// For each [`ListKind`], the last name that was received if the list was truncated.
+    pub truncated_after: [Option<NetbiosName>; 2],
 }
 
 impl Fetches {
@@ -44,12 +47,26 @@ impl Fetches {
         outcome: Result<(), FetchFailure>,
         run: &mut Recording<'_>,
     ) {
-        let previous = self.latest.insert((host, from, adapter), Fetch { at: run.now, outcome });
+        let fetch = Fetch { at: run.now, outcome, truncated_after: [None; 2] };
+        let previous = self.latest.insert((host, from, adapter), fetch);
         let Err(why) = outcome else { return };
         self.failures += 1;
         // The timeline shows only the first of a series of failures.
         if previous.is_none_or(|previous| previous.outcome.is_ok()) {
             run.note(host, format!("cannot fetch the browse list from {}: {why}", from.text()));
         }
+    }
+
+    /// Notes that a list of the latest fetch from the browser `from` ended after the name `last`.
+    pub(super) fn record_truncation(
+        &mut self,
+        (host, adapter): BrowserId,
+        from: NetbiosName,
+        kind: ListKind,
+        last: NetbiosName,
+    ) {
+        let fetch =
+            self.latest.get_mut(&(host, from, adapter)).expect("the fetch is reported first");
+        fetch.truncated_after[kind as usize] = Some(last);
     }
 }

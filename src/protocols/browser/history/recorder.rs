@@ -147,6 +147,9 @@ impl BrowserHistory {
                 self.census.fetched(at, id);
                 self.fetches.record(id, from, outcome, run);
             }
+            EventKind::Truncated { from, kind, last } => {
+                self.fetches.record_truncation(id, from, kind, last)
+            }
             EventKind::Listed(ListKind::Servers, ref changes) => {
                 self.census.listed(at, id, changes)
             }

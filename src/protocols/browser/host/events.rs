@@ -67,6 +67,14 @@ pub(crate) enum EventKind {
     Received(FrameKind, std::net::Ipv4Addr),
     /// The browser fetched, or failed to fetch, the lists of the named browser.
     Fetched(NetbiosName, Result<(), FetchFailure>),
+    /// A list of the fetch that was just reported ended at 64 KB (Q152076).
+    Truncated {
+        /// The browser that served the list.
+        from: NetbiosName,
+        kind: ListKind,
+        /// The last name that was received.
+        last: NetbiosName,
+    },
     /// The master accepted a server's announcement with the given period. The period is zero if the
     /// server is leaving.
     Announced(NetbiosName, SimDuration),

@@ -312,6 +312,7 @@ impl BrowserService {
             }
             Listed(kind, changes) => EventKind::Listed(kind, changes),
             Fetched(from, outcome) => EventKind::Fetched(from, outcome),
+            Truncated { from, kind, last } => EventKind::Truncated { from, kind, last },
             Announced(name, period) => EventKind::Announced(name, period),
             Sent(kind, bytes) => EventKind::Sent(kind, bytes),
         };

@@ -55,7 +55,6 @@ const BROWSER_KEYS: &[&str] = &[
     BrowserProfile::MAX_TTL,
     BrowserProfile::ASKS_CONTROLLERS,
     BrowserProfile::COMMENT_MAX,
-    BrowserProfile::ENTRIES_MAX,
     BrowserProfile::LISTED_NAME_MAX,
     BrowserProfile::DROPS_BACKUP_LIST_REQUESTS,
     BrowserProfile::REFUSE_RESET,

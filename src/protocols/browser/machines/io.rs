@@ -118,6 +118,14 @@ pub enum BrowserObservation {
     Announced(NetbiosName, SimDuration),
     /// The browser fetched, or failed to fetch, the lists of the named browser.
     Fetched(NetbiosName, Result<(), FetchFailure>),
+    /// A list of the fetch that was just reported ended at 64 KB (Q152076).
+    Truncated {
+        /// The browser that served the list.
+        from: NetbiosName,
+        kind: ListKind,
+        /// The last name that was received.
+        last: NetbiosName,
+    },
     /// The local master browser did not find the domain master browser. This is expected in a
     /// workgroup, which has no domain master.
     NoDomainMaster,

@@ -264,9 +264,8 @@ impl BrowseList {
         self.sweep_at
     }
 
-    /// Inserts or replaces an announced entry. A new name is dropped if the list already has `limit`
-    /// entries.
-    pub(super) fn put(&mut self, entry: BrowseEntry, limit: u32) -> ListChanges {
+    /// Inserts or replaces an announced entry.
+    pub(super) fn put(&mut self, entry: BrowseEntry) -> ListChanges {
         assert!(entry.is_local());
         let name = entry.name;
         let expires = entry.expires;
@@ -278,11 +277,8 @@ impl BrowseList {
                 self.promotable -= u32::from(old.is_promotable());
             }
             Err(index) => {
-                // A name that moves from `fetched` to `local` is no change, and needs no room.
+                // A name that moves from `fetched` to `local` is no change.
                 if !self.remove_fetched(name) {
-                    if self.len() >= limit as usize {
-                        return changes;
-                    }
                     changes.push((name, true));
                 }
                 self.local.insert(index, entry);
@@ -336,15 +332,13 @@ impl BrowseList {
 
     /// Merges a list that was fetched `from` another browser into this one.
     ///
-    /// Entries announced on this subnet are not overwritten. Removals come first and make room;
-    /// if the new names still exceed `limit`, those that sort last are dropped.
+    /// Entries announced on this subnet are not overwritten.
     pub(super) fn merge(
         &mut self,
         list: &FetchedList,
         from: EntrySource,
         expires: SimTime,
         unlisted: Unlisted,
-        limit: u32,
     ) -> ListChanges {
         let Renewal { is_listed, renewed, unknown } = self.renew(list, from, expires);
         let replaces = matches!(unlisted, Unlisted::Remove);
@@ -363,7 +357,7 @@ impl BrowseList {
                 !is_replaced
             });
         }
-        let new = self.admissible(unknown, limit);
+        let new = self.admissible(unknown);
         if !new.is_empty() {
             changes.extend(new.iter().map(|entry| (entry.name, true)));
             insert_sorted(&mut self.fetched, new);
@@ -411,15 +405,14 @@ impl BrowseList {
         Renewal { is_listed, renewed, unknown }
     }
 
-    /// Sorts `new`, and drops repeated names, local names and the entries that exceed `limit`.
-    fn admissible(&self, mut new: Vec<BrowseEntry>, limit: u32) -> Vec<BrowseEntry> {
+    /// Sorts `new`, and drops repeated names and local names.
+    fn admissible(&self, mut new: Vec<BrowseEntry>) -> Vec<BrowseEntry> {
         if !new.is_sorted_by(|a, b| a.name < b.name) {
             sort_by_key(&mut new, |entry| entry.name);
             new.dedup_by_key(|entry| entry.name);
         }
         let mut local = self.local.iter().map(|entry| entry.name).peekable();
         new.retain(|entry| !skip_past(&mut local, entry.name));
-        new.truncate((limit as usize).saturating_sub(self.len()));
         new
     }
 

@@ -343,12 +343,6 @@ profile! {
     /// The bug lasted up to patch level 4.
     announces_after_losing: bool = false;
 
-    /// The maximum number of entries in a browse list.
-    ///
-    /// The limit was chosen to bound floods. For the 64 KB limit of old versions, see `long_lists`.
-    #[key(advanced, range = 1..=1_000_000)]
-    entries_max: u32 = 100_000;
-
     /// Whether the browser can serve and fetch lists larger than 64 KB (Q152076).
     #[key(advanced)]
     long_lists: bool = !old;

@@ -102,16 +102,9 @@ impl<'a> Case<'a, '_> {
         if count < FULL_RESPONSE {
             return None;
         }
-        let mut hosts = [client].into_iter().chain(keepers.iter().map(|keeper| keeper.host));
-        let host = hosts.find(|&host| !self.profile(host).long_lists)?;
-        let summary = format!(
-            "The browse list of {} ends after {count} servers, because {} cannot transfer more \
-             than 64 KB (`long_lists` is false, Q152076).",
-            self.inquiry.name(client),
-            self.inquiry.name(host)
-        );
-        let suspect = self.key(host, BrowserProfile::LONG_LISTS, false, true);
-        self.report(host, Setting, "browser.list-truncated", summary, [suspect])
+        let hosts = [client].into_iter().chain(keepers.iter().map(|keeper| keeper.host));
+        let name = self.inquiry.name(client);
+        self.list_truncated(hosts, &format!("The browse list of {name} ends after {count} servers"))
     }
 
     /// Explains why no master of `electorate` answered the request of `client` that failed at `at`.

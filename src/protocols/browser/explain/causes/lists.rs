@@ -11,7 +11,6 @@
 use super::case::{Browser, Case, Entry, Reported, earlier_by};
 use crate::history::describe::describe_role;
 use crate::host::events::Electorate;
-use crate::host::service::machine_of;
 use crate::keys::plan::{BrowserPlanExt, ElectorateFilter};
 use crate::machines::io::ListKind;
 use crate::machines::list::{BrowseEntry, EntrySource};
@@ -26,9 +25,6 @@ use winstorm_scenario::{MissingName, Port, Suspect, unavailable_reason};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// The value of `entries_max` that is suggested for a full list.
-const SUGGESTED_ENTRIES_MAX: u32 = 100_000;
-
 impl<'a> Case<'a, '_> {
     /// Explains why the list of `browser` lacks an entry.
     pub(super) fn missing(&mut self, browser: Browser<'a>, entry: Entry) -> Option<Reported> {
@@ -40,7 +36,9 @@ impl<'a> Case<'a, '_> {
         }
         if self.entry(master, entry).is_some() {
             self.note_listed(master, entry);
-            return self.backup_behind(browser, master, &format!("has no entry for {name}"));
+            return self.fetch_truncated(browser.host, master.host, entry).or_else(|| {
+                self.backup_behind(browser, master, &format!("has no entry for {name}"))
+            });
         }
 
         let Some(origin) = self.origin_of(entry, electorate) else {
@@ -60,9 +58,6 @@ impl<'a> Case<'a, '_> {
         let subnet = &self.plan.subnets[electorate.subnet.index()].name;
         let hop = format!("{} is the master browser of {subnet}", self.inquiry.name(master.host));
         self.inquiry.passed(master.host, "browser.master-elected", hop);
-        if self.list_full(master, entry.kind).is_some() {
-            return Some(Reported);
-        }
         self.not_merged(origin, master, entry)
     }
 
@@ -103,7 +98,7 @@ impl<'a> Case<'a, '_> {
         let Some(&holder) = adapters.iter().find(|&&adapter| self.entry(adapter, entry).is_some())
         else {
             return self
-                .list_full(hub, entry.kind)
+                .fetch_truncated(hub.host, origin.host, entry)
                 .or_else(|| self.exchange(origin, hub, hub.host, &name));
         };
         self.note_listed(holder, entry);
@@ -122,7 +117,8 @@ impl<'a> Case<'a, '_> {
             );
             return self.report(hub.host, Setting, "browser.multihomed", summary, []);
         }
-        self.exchange(master, hub, master.host, &name)
+        self.fetch_truncated(master.host, hub.host, entry)
+            .or_else(|| self.exchange(master, hub, master.host, &name))
     }
 
     /// Notes in the explanation that an entry has come as far as the list of `browser`.
@@ -141,22 +137,6 @@ impl<'a> Case<'a, '_> {
         self.browsers().find(|browser| {
             browser.status.is_domain_master && browser.status.electorate.group == electorate.group
         })
-    }
-
-    /// Reports that a browser's list has no room, if that is so.
-    fn list_full(&mut self, browser: Browser<'_>, kind: ListKind) -> Option<Reported> {
-        let host = browser.host;
-        let limit = self.profile(browser.host).entries_max;
-        let list = machine_of(host, self.world)?.list(browser.adapter, kind)?;
-        if list.len() < limit as usize {
-            return None;
-        }
-        let summary = format!(
-            "The browse list of {} is full: `entries_max` is {limit}.",
-            self.inquiry.name(host)
-        );
-        let suspect = self.key(host, BrowserProfile::ENTRIES_MAX, limit, SUGGESTED_ENTRIES_MAX);
-        self.report(host, Setting, "browser.list-full", summary, [suspect])
     }
 
     /// Explains why no master in the domain of `reader` has heard from the server `name`.
@@ -215,7 +195,6 @@ impl<'a> Case<'a, '_> {
         let unheard = format!("The announcements of {server} do not reach {other}.");
         let reported = self
             .absent(master.host)
-            .or_else(|| self.list_full(master, ListKind::Servers))
             .or_else(|| self.unreachable(host, master, Port::Udp(PORT), period, &unheard));
         // The interval explains nothing once the master has been in office for longer than that.
         if reported.is_some() || self.now.since(since) > every {

@@ -6,7 +6,7 @@
 //!
 //! The interval between fetches is blamed last, and only if no step is known to have failed.
 
-use super::case::{ATTEMPT, Browser, Case, Reported, before};
+use super::case::{ATTEMPT, Browser, Case, Entry, Reported, before};
 use crate::keys::plan::BrowserPlanExt;
 use crate::machines::fetch::{FetchFailure, SESSION_PORT};
 use crate::machines::profile::{BrowserProfile, DomainRole};
@@ -227,6 +227,41 @@ impl<'a> Case<'a, '_> {
         );
         let suspect = self.interval(host, BrowserProfile::BACKUP_PERIODICITY, every);
         self.report(host, Timer, "browser.fetch-not-due", summary, [suspect])
+    }
+
+    /// Reports that the last list that `fetcher` got from `source` ended before `entry`, if that is
+    /// so.
+    pub(super) fn fetch_truncated(
+        &mut self,
+        fetcher: HostId,
+        source: HostId,
+        entry: Entry,
+    ) -> Option<Reported> {
+        let fetch = self.history.fetches.latest(fetcher, self.plan.listed_as(source))?;
+        // Lists are sorted, so an earlier name is missing for another reason.
+        let last = fetch.truncated_after[entry.kind as usize].filter(|&last| last < entry.name)?;
+        let ends = format!(
+            "The browse list that {} fetches from {} ends after {}",
+            self.inquiry.name(fetcher),
+            self.inquiry.name(source),
+            last.text()
+        );
+        self.list_truncated([source, fetcher], &ends)
+    }
+
+    /// Blames the first of `hosts` that cannot transfer a long list. `ends` states the consequence.
+    pub(super) fn list_truncated(
+        &mut self,
+        hosts: impl IntoIterator<Item = HostId>,
+        ends: &str,
+    ) -> Option<Reported> {
+        let host = hosts.into_iter().find(|&host| !self.profile(host).long_lists)?;
+        let summary = format!(
+            "{ends}, because {} cannot transfer more than 64 KB (`long_lists` is false, Q152076).",
+            self.inquiry.name(host)
+        );
+        let suspect = self.key(host, BrowserProfile::LONG_LISTS, false, true);
+        self.report(host, Setting, "browser.list-truncated", summary, [suspect])
     }
 
     /// Explains why the last fetch of `host` from the browser `from` failed, if it did.

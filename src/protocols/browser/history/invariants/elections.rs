@@ -29,8 +29,6 @@ const ROUND_GAP: SimDuration = SimDuration::from_secs(15);
 /// The value allows for backup browsers, which call an election within a minute if they have no
 /// master.
 const RESUMED_WITHIN: SimDuration = SimDuration::from_mins(2);
-/// The maximum number of rival pairs recorded per election.
-const PAIRS_MAX: usize = 4096;
 
 #[derive(Clone, Default)]
 pub(super) struct OpenElections(SortedMap<Electorate, OpenElection>);
@@ -73,9 +71,7 @@ impl OpenElections {
             return;
         }
         let own = plan.listed_as(host);
-        if open.outranks.len() < PAIRS_MAX {
-            open.outranks.insert([own, rival], host);
-        }
+        open.outranks.insert([own, rival], host);
         run.checked(ELECTIONS_END);
         let Some(&other) = open.outranks.get(&[rival, own]) else { return };
         open.is_reported = true;

@@ -6,8 +6,6 @@ use std::net::SocketAddrV4;
 use winstorm_base::SimTime;
 use winstorm_wire::ScopeId;
 
-/// The maximum number of datagrams being reassembled. Beyond it, the oldest is discarded.
-pub(super) const UNFINISHED_MAX: usize = 64;
 /// The maximum length of a datagram's data section, in bytes. The section holds the source name,
 /// the destination name and the user data. Each name takes 35 bytes plus its scope.
 const SECTION_MAX: usize = 2 * (35 + ScopeId::LEN_MAX) + USER_DATA_MAX;
@@ -52,9 +50,6 @@ impl Reassembly {
         let whole: Option<Vec<u8>> = section.iter().copied().collect();
         if whole.is_some() {
             self.0.remove(at);
-        } else if self.0.len() > UNFINISHED_MAX {
-            self.0.remove(0);
-            return Err(DatagramDiscarded::Incomplete);
         }
         Ok(whole)
     }

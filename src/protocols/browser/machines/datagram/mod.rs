@@ -11,7 +11,7 @@
 //! Datagrams are queued while their destination resolves, and are sent in order. A datagram that
 //! would exceed a 576-byte IP packet is fragmented. Datagrams for other scopes are ignored.
 //!
-//! Guarantees: no input causes a panic, and the send queue and the reassembly buffers are bounded.
+//! Guarantees: no input causes a panic, the send queue is bounded, and fragments expire.
 //!
 //! Not modelled: datagram distribution servers with their queries and errors, because WINS is not
 //! one.

@@ -1,6 +1,5 @@
 //! Unit tests that drive the datagram service one input at a time.
 
-use super::fragments::UNFINISHED_MAX;
 use super::*;
 use crate::machines::wire::mailslot::{BROWSE, MailslotStyle, MailslotWrite};
 use proptest::prelude::*;
@@ -146,17 +145,17 @@ fn fragments_begin_beyond_576_bytes_and_differ_in_flags_and_offset() {
 }
 
 #[test]
-fn partial_datagrams_are_bounded_and_kept_for_two_seconds() {
+fn partial_datagrams_are_kept_for_two_seconds() {
     let (mut sender, mut host) = (bench(), bench());
-    for n in 0..=UNFINISHED_MAX {
+    for n in 0..100 {
         sender.send(NetbiosName::ANY, LONGEST);
-        assert_eq!(host.receive(&sender.1[2 * n]) == ["Incomplete"], n == UNFINISHED_MAX);
+        assert!(host.receive(&sender.1[2 * n]).is_empty());
     }
-    assert!(host.receive(&sender.1[3])[0].starts_with("A<00>"), "the oldest alone made room");
+    assert!(host.receive(&sender.1[1])[0].starts_with("A<00>"), "the oldest is still there");
     let (time, mut out) = (SimTime(2_000_000_000), Outbox::default());
     assert_eq!(host.0.next_deadline(), Some(time));
     host.0.on_deadline(Now { time, ..START }, &mut out);
-    assert_eq!((out.items.len(), host.0.next_deadline()), (UNFINISHED_MAX - 1, None));
+    assert_eq!((out.items.len(), host.0.next_deadline()), (99, None));
     assert!(host.receive(&sender.1[5]).is_empty());
 }
 

@@ -20,15 +20,13 @@ const BROWSERS_KEPT: usize = 3;
 /// name). The response echoes the token, so the client can tell whether the domain master or the
 /// local master answered.
 const TO_DOMAIN_MASTER: u32 = 1 << 31;
-/// The maximum number of pending browse requests. The value is this model's choice.
-const BROWSES_MAX: usize = 64;
 /// The destination name to use in a NetBIOS session request when the server's real name is unknown
 /// (Q161431).
 const ANY_SERVER: NetbiosName = NetbiosName::from_bytes(*b"*SMBSERVER     \0");
 
 impl BrowserContext<'_> {
     pub(crate) fn browse(&mut self, request: u32, domain: NetbiosName) {
-        if !self.own.is_started || self.own.browses.len() >= BROWSES_MAX {
+        if !self.own.is_started {
             let servers = Err(BrowseFailure::NotReady);
             return self.out.push(BrowserOutput::Browsed { request, servers });
         }

@@ -42,9 +42,6 @@ const HEAD_START: SimDuration = SimDuration::from_secs(2);
 /// that master's lists. The measured delay is 70 to 90 s, which includes the latency of nmbd's main
 /// loop.
 const NMBD_FETCH_DELAY: SimDuration = SimDuration::from_secs(61);
-/// The maximum number of local masters waiting to be fetched by the domain master. Chosen to bound
-/// floods.
-const SCHEDULED_FETCHES_MAX: usize = 1024;
 
 impl BrowserContext<'_> {
     /// Performs the periodic list exchange for the current role.
@@ -137,9 +134,7 @@ impl BrowserContext<'_> {
 
     fn schedule_fetch(&mut self, after: SimDuration, fetch: Fetch, address: Ipv4Addr) {
         let scheduled = &mut self.own.scheduled_fetches;
-        if scheduled.len() + self.own.pending.len() < SCHEDULED_FETCHES_MAX
-            && scheduled.iter().all(|other| other.fetch.purpose != fetch.purpose)
-        {
+        if scheduled.iter().all(|other| other.fetch.purpose != fetch.purpose) {
             let due = if after.is_zero() { self.clock } else { self.now.time + after };
             scheduled.push(ScheduledFetch { due, fetch, address });
             self.run_due_fetches();
@@ -195,7 +190,13 @@ impl BrowserContext<'_> {
         self.resolve(fetch.server.with_suffix(Suffix::SERVER), Pending::Address(fetch));
     }
 
+    /// Starts `fetch`, unless it is still in progress from an earlier period.
     pub(crate) fn start_fetch(&mut self, fetch: Fetch, address: Ipv4Addr) {
+        // On a slow line, a list can take longer than the period. Overlapping fetches would then
+        // pile up and slow each other down without end.
+        if self.own.pending.iter().any(|(_, pending)| *pending == Pending::Lists(fetch)) {
+            return;
+        }
         let request = self.begin_request(Pending::Lists(fetch));
         let adapter = self.own.adapter;
         let server = fetch.server;
@@ -224,6 +225,14 @@ impl BrowserContext<'_> {
         match lists {
             Ok(lists) => {
                 self.own.failures = 0;
+                for (kind, list) in self.fetch_order().into_iter().zip(&lists) {
+                    if list.is_truncated
+                        && let Some(last) = list.iter().next_back()
+                    {
+                        let last = last.name.name(Suffix::WORKSTATION);
+                        self.observe(BrowserObservation::Truncated { from: server, kind, last });
+                    }
+                }
                 match &mut self.own.nmbd {
                     Some(nmbd) => nmbd.fetched.push((from, lists)),
                     None => self.merge_fetched_lists(from, &lists),
@@ -284,8 +293,6 @@ impl BrowserContext<'_> {
         let expires =
             self.now.time + profile.max_ttl.unwrap_or(profile.backup_periodicity) * PERIODS_KEPT;
         let unlisted = if profile.nmbd { Unlisted::Keep } else { Unlisted::Remove };
-        self.modify_list(kind, |list| {
-            list.merge(fetched, from, expires, unlisted, profile.entries_max)
-        });
+        self.modify_list(kind, |list| list.merge(fetched, from, expires, unlisted));
     }
 }

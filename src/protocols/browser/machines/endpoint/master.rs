@@ -48,7 +48,7 @@ impl BrowserContext<'_> {
         };
         let entry = ServerEntry { name: body.name, os_version, server_type, comment };
         let entry = BrowseEntry::new(entry, EntrySource::Subnet, expires);
-        self.modify_list(kind, |list| list.put(entry, self.profile.entries_max));
+        self.modify_list(kind, |list| list.put(entry));
         if self.servers().get(name).is_some() {
             self.report_announced(kind, name, period);
         }

@@ -157,7 +157,7 @@ pub(crate) enum FetchPurpose {
 }
 
 /// A fetch of another browser's lists.
-#[derive(Copy, Clone, Debug)]
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub(crate) struct Fetch {
     pub purpose: FetchPurpose,
     pub server: NetbiosName,
@@ -172,7 +172,7 @@ pub(crate) struct ScheduledFetch {
 }
 
 /// The purpose of an outstanding request to NetBT or to a session.
-#[derive(Clone, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) enum Pending {
     /// A lookup of the server's address, after which the fetch starts.
     Address(Fetch),

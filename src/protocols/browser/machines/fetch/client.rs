@@ -8,10 +8,6 @@ use crate::machines::wire::smb::rap::{ResponseEntries, ServerEnum};
 use crate::machines::wire::smb::{self, SmbHeader, SmbMessage, compose, rap};
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
-/// The maximum number of calls for one list, as a guard against a server whose list never ends.
-/// Chosen to allow about 150,000 entries.
-const CALLS_MAX: u8 = 64;
-
 #[derive(Clone, Debug)]
 pub(super) struct ListClient {
     pub(super) fetch: FetchRequest,
@@ -23,8 +19,6 @@ pub(super) struct ListClient {
     lists: Vec<FetchedList>,
     /// The list being fetched.
     list: FetchedList,
-    /// The number of calls made for `list`.
-    calls: u8,
     /// The parameters and data received so far in response to the last call.
     answer: [Vec<u8>; 2],
 }
@@ -32,7 +26,7 @@ pub(super) struct ListClient {
 impl ListClient {
     pub(super) fn new(fetch: FetchRequest) -> ListClient {
         let (header, lists, list, answer) = Default::default();
-        ListClient { fetch, is_idle: false, header, lists, list, calls: 0, answer }
+        ListClient { fetch, is_idle: false, header, lists, list, answer }
     }
 
     pub(super) fn connected(&self, own: NetbiosName, scope: &ScopeId, out: &mut Vec<u8>) {
@@ -125,7 +119,6 @@ impl ListClient {
         self.is_idle = question.is_none();
         let Some(question) = question else { return Some(std::mem::take(&mut self.lists)) };
         let header = self.next(smb::TRANSACTION);
-        self.calls += 1;
         let last = self.list.iter().next_back().map(|last| last.name);
         let call = ServerEnum {
             has_details: true,
@@ -172,12 +165,11 @@ impl ListClient {
         if let Some(last) = self.list.iter().next_back() {
             entries.skip_named(last.name);
         }
-        let can_continue = profile.long_lists && entries.len() > 0 && self.calls < CALLS_MAX;
+        let can_continue = profile.long_lists && entries.len() > 0;
         self.list.parts.push(entries);
         self.list.is_truncated = status != 0;
         if !(self.list.is_truncated && can_continue) {
             self.lists.push(std::mem::take(&mut self.list));
-            self.calls = 0;
         }
         Ok(self.next_call(out))
     }

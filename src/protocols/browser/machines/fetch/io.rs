@@ -26,7 +26,7 @@ pub struct SessionProfile {
     pub long_lists: bool,
     /// How long an idle client session stays open for another fetch.
     pub keep_connection: SimDuration,
-    /// How long to wait for a server's response.
+    /// How long a server may be silent while its response is awaited.
     pub timeout: SimDuration,
 }
 

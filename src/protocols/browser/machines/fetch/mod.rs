@@ -1,8 +1,8 @@
 //! The sessions of a host on TCP port 139, which fetch and serve browse lists with NetServerEnum2
 //! over SMB1.
 //!
-//! Guarantees: each fetch is answered once; no input causes a panic; the number of streams, their
-//! buffers and the lists they return are bounded.
+//! Guarantees: each fetch is answered once; no input causes a panic; a session times out only when
+//! it is silent, however long a list takes to arrive.
 //!
 //! Not modelled: dialects other than NT LM 0.12, users, signing and shares.
 
@@ -26,13 +26,6 @@ use winstorm_wire::{NetbiosName, ScopeId};
 
 /// AutoDisconnect: the idle time after which a server disconnects a client (Q138365).
 const AUTO_DISCONNECT: SimDuration = SimDuration::from_mins(15);
-/// The maximum number of open streams. Further streams are refused. The value is the simulator's
-/// own choice.
-const STREAMS_MAX: usize = 2048;
-/// The maximum number of response bytes that may accumulate for a client that sends requests
-/// without waiting for the responses. A client that exceeds the limit is disconnected. The value is
-/// chosen to hold four full responses.
-const ANSWERS_MAX: usize = 1 << 18;
 
 type SessionOutbox = Outbox<SessionOutput>;
 
@@ -105,9 +98,6 @@ impl ListSessions {
     ) {
         let Some(session) = self.open.get_mut(&stream) else {
             return match event {
-                SessionEvent::Accepted { .. } if self.open.len() >= STREAMS_MAX => {
-                    out.push(SessionOutput::Close { stream })
-                }
                 SessionEvent::Accepted { adapter } => {
                     let server = ListServer { adapter, buffer: None };
                     self.keep(stream, SessionSide::Server(server), Vec::new(), now)
@@ -211,14 +201,12 @@ impl ListSession {
             self.unread.extend_from_slice(bytes);
         }
         let mut rest = if is_continued { &self.unread[..] } else { bytes };
-        let reply_max = reply.len() + ANSWERS_MAX;
         while let Some((packet, len)) =
             SessionPacket::decode(rest).map_err(|_| FetchFailure::Broken)?
         {
             rest = &rest[len..];
             match &mut self.side {
                 _ if matches!(packet, SessionPacket::KeepAlive) => {}
-                _ if reply.len() > reply_max => return Err(FetchFailure::Broken),
                 SessionSide::Server(server) => server.on_packet(&packet, profile, lists, reply)?,
                 SessionSide::Client(client) => {
                     if let Some(lists) = client.on_packet(&packet, profile, reply)? {

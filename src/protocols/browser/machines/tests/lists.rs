@@ -34,7 +34,7 @@ fn check_list(steps: Vec<(usize, Vec<u8>, u64)>) {
         let changes = match step {
             0..3 => {
                 model.insert(letters[0], first.clone());
-                list.put(first, 99)
+                list.put(first)
             }
             3 | 4 => {
                 let from = [Upstream, Wins][step - 3];
@@ -44,7 +44,7 @@ fn check_list(steps: Vec<(usize, Vec<u8>, u64)>) {
                 for letter in &letters {
                     model.entry(*letter).or_insert(BrowseEntry::new(entry(letter), from, time));
                 }
-                list.merge(&letters.iter().map(entry).collect(), from, time, Unlisted::Remove, 99)
+                list.merge(&letters.iter().map(entry).collect(), from, time, Unlisted::Remove)
             }
             5 => {
                 model.remove(&letters[0]);
@@ -89,15 +89,6 @@ fn a_server_is_listed_for_three_of_its_periods() {
     assert_eq!(bench.wait(1).list(0, Servers), "B H0");
     bench.announce(ServerAnnouncement { server_type: ServerType::NONE, ..server("B", 900) });
     assert_eq!(bench.list(0, Servers), "H0");
-}
-
-#[test]
-fn a_list_takes_no_more_than_its_limit() {
-    let mut bench = Bench::default();
-    bench.add_with(Nt40, PrimaryController, |profile| profile.entries_max = 3).wait(60);
-    ["A", "B", "C"].iter().for_each(|name| _ = bench.announce(server(name, 900)));
-    bench.add_with(Nt40, BackupController, |profile| profile.entries_max = 2).wait(60);
-    assert_eq!([0, 1].map(|n| bench.list(n, Servers)), ["A B H0", "A B"]);
 }
 
 // browser rule: list/domains
