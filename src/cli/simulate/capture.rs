@@ -92,6 +92,7 @@ impl Capture for CaptureFile {
             receiver: frame.receiver.map(Station::hardware_address),
             ip_id: frame.identification,
             payload: frame.payload,
+            dropped: frame.dropped,
         };
         if let Some(writer) = &mut state.writer
             && let Err(error) = writer.frame(interface, frame.time, &packet)

@@ -1,12 +1,14 @@
 //! Integration tests of NetBIOS and WINS.
 
 mod empty_subnets;
+mod limits;
 mod many_servers;
 mod packet_fields;
 mod power_cut;
 mod power_cut_served;
 mod replication;
 mod several_adapters;
+mod slow_lines;
 mod wins_model;
 mod wins_support;
 mod wire_golden;

@@ -54,7 +54,14 @@ impl Capture {
             [2, 0, a, b, c, d]
         });
         let receiver = (!broadcast).then_some(receiver);
-        let packet = CapturedPacket { header, sender, receiver, ip_id: self.packets, payload };
+        let packet = CapturedPacket {
+            header,
+            sender,
+            receiver,
+            ip_id: self.packets,
+            payload,
+            dropped: None,
+        };
         self.writer.frame(self.lan, self.time, &packet).expect("a written packet");
     }
 

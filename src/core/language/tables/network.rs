@@ -116,7 +116,8 @@ pub struct MediumKeys<'a> {
     /// The data rate, such as `64kbit/s` or `100Mbps`. Default: no limit.
     #[key(kind = Bandwidth)]
     pub bandwidth: Spanned<'a, Option<u64>>,
-    /// The size of the queue in which packets wait if `bandwidth` is limited.
+    /// The size of the queue in which packets wait if `bandwidth` is limited. It must hold at least one
+    /// full packet of 1,500 bytes.
     #[key(kind = Size, default = "64KB")]
     pub queue: Spanned<'a, u64>,
 }

@@ -12,6 +12,7 @@ use crate::world::types::DurationRange;
 use crate::world::world_plan::{LinkPlan, RouterPlan, SubnetPlan};
 use petgraph::unionfind::UnionFind;
 use std::net::Ipv4Addr;
+use winstorm_base::figures::grouped;
 use winstorm_base::{Prefix, SimDuration, SortedMap, unique_in_order};
 use winstorm_language::diagnose::{Basis, Diagnostic};
 use winstorm_language::document::{Item, Span};
@@ -30,6 +31,8 @@ const FIRST_HOST: u32 = 10;
 const SUBNET_DELAY: SimDuration = SimDuration::from_micros(100);
 /// The delay of a link that sets none.
 const LINK_DELAY: SimDuration = SimDuration::from_millis(5);
+/// The size in bytes of the largest IP packet on Ethernet (RFC 894).
+const PACKET_BYTES_MAX: u64 = 1500;
 
 /// A kind of named part of the network.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
@@ -84,7 +87,7 @@ impl PlanBuilder<'_> {
             // An invalid network has been reported. Use a placeholder, so that the name still
             // resolves.
             let prefix = cidr.or(Prefix::new(Ipv4Addr::UNSPECIFIED, 30)).expect("/30 is allowed");
-            let medium = medium(&keys.medium, SUBNET_DELAY);
+            let medium = self.medium(&keys.medium, SUBNET_DELAY);
             let offline_addresses = match keys.offline_addresses {
                 OfflineResponse::Silent => OfflineAddresses::Silent,
                 OfflineResponse::Unreachable => OfflineAddresses::Unreachable,
@@ -209,7 +212,7 @@ impl PlanBuilder<'_> {
                     }
                 }
             }
-            let medium = medium(&keys.medium, LINK_DELAY);
+            let medium = self.medium(&keys.medium, LINK_DELAY);
             self.index_network_part(NetworkPart::Link, &entry.key, self.plan.links.len());
             self.plan.links.push(LinkPlan { name: entry.key.clone(), ends: [a, b], sites, medium });
         }
@@ -485,18 +488,26 @@ impl PlanBuilder<'_> {
         let message = format!("subnet `{name}` ({prefix}) is full");
         self.out.refuse(span, message, format!("no address is left for router `{router}`"));
     }
-}
 
-/// Reads the properties of a subnet or link. `delay` is the default delay.
-fn medium(keys: &MediumKeys<'_>, delay: SimDuration) -> MediumConfig {
-    MediumConfig {
-        delay: keys.delay.unwrap_or(DurationRange::fixed(delay)).bounds(),
-        jitter: keys.jitter,
-        loss: keys.loss,
-        duplicate: keys.duplicate,
-        reorder: keys.reorder.value,
-        reorder_extra: keys.reorder_by.value,
-        bandwidth_bits_per_s: keys.bandwidth.value,
-        queue_bytes_max: keys.queue.value,
+    /// Reads the properties of a subnet or link. `delay` is the default delay.
+    fn medium(&mut self, keys: &MediumKeys<'_>, delay: SimDuration) -> MediumConfig {
+        // Such a line would carry small packets and lose every full one, so that no transfer ends.
+        if let Some(entry) = keys.queue.entry
+            && keys.queue.value < PACKET_BYTES_MAX
+        {
+            let bytes = grouped(PACKET_BYTES_MAX);
+            let message = format!("this queue cannot hold a full packet of {bytes} bytes");
+            self.out.refuse(entry.node.span, message, "use 2KB or more; the default is 64KB");
+        }
+        MediumConfig {
+            delay: keys.delay.unwrap_or(DurationRange::fixed(delay)).bounds(),
+            jitter: keys.jitter,
+            loss: keys.loss,
+            duplicate: keys.duplicate,
+            reorder: keys.reorder.value,
+            reorder_extra: keys.reorder_by.value,
+            bandwidth_bits_per_s: keys.bandwidth.value,
+            queue_bytes_max: keys.queue.value,
+        }
     }
 }

@@ -6,7 +6,9 @@ use super::wins::WinsPart;
 use super::wins_events::WinsProtocolEvent;
 use crate::machines::nameserver::{Effects, RecordTransition, Scratch};
 use crate::machines::nbt::{NameState, NbtOutput};
-use crate::machines::wins::{BackupReason, Observation, StoreOp, StreamEnd, StreamId, WinsInput, WinsOutput};
+use crate::machines::wins::{
+    BackupReason, Observation, StoreOp, StreamEnd, StreamId, WinsInput, WinsOutput,
+};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::Outbox;
 use winstorm_sim::net::{InterfaceId, PacketHeader};
@@ -126,6 +128,7 @@ impl Effects for SimulatedEffects<'_, '_> {
                 let entry = LogEntry { name: Some(name), peer: Some(from), is_rare: true, ..entry };
                 self.cx.emit(HostEventKind::Logged(entry));
             }
+            NbtOutput::LimitReached(limit) => self.cx.emit(HostEventKind::LimitReached(limit)),
             NbtOutput::Stopped => self.stopped = self.extra_address.is_none(),
         }
     }
@@ -176,7 +179,9 @@ impl Effects for SimulatedEffects<'_, '_> {
         };
         match self.cx.connect(local, to) {
             Some(opened) => drop(wins.outgoing.insert(stream, opened)),
-            None => wins.follow_ups.push(WinsInput::StreamClosed { stream, reason: StreamEnd::Local }),
+            None => {
+                wins.follow_ups.push(WinsInput::StreamClosed { stream, reason: StreamEnd::Local })
+            }
         }
     }
 

@@ -562,7 +562,9 @@ impl Service for NetbiosNameService {
             Data(bytes) => WinsInput::StreamData { stream, bytes },
             Refused => WinsInput::StreamClosed { stream, reason: StreamEnd::Refused },
             Closed | Reset => WinsInput::StreamClosed { stream, reason: StreamEnd::ByPeer },
-            TimedOut | Unreachable => WinsInput::StreamClosed { stream, reason: StreamEnd::TimedOut },
+            TimedOut | Unreachable => {
+                WinsInput::StreamClosed { stream, reason: StreamEnd::TimedOut }
+            }
         };
         self.handle_wins(input, cx);
     }

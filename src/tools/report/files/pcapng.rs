@@ -7,7 +7,7 @@
 use etherparse::icmpv4::DestUnreachableHeader;
 use etherparse::{Icmpv4Type, IpHeaders, Ipv4Header, PacketBuilder, TcpHeader, UdpHeader};
 use pcap_file::pcapng::PcapNgWriter;
-use pcap_file::pcapng::blocks::enhanced_packet::EnhancedPacketBlock;
+use pcap_file::pcapng::blocks::enhanced_packet::{EnhancedPacketBlock, EnhancedPacketOption};
 use pcap_file::pcapng::blocks::interface_description::{
     InterfaceDescriptionBlock, InterfaceDescriptionOption,
 };
@@ -18,7 +18,7 @@ use std::net::Ipv4Addr;
 use std::time::Duration;
 use thiserror::Error;
 use winstorm_base::SimTime;
-use winstorm_sim::net::{PacketHeader, TTL_DEFAULT, TcpSegment, Transport};
+use winstorm_sim::net::{DropCause, PacketHeader, TTL_DEFAULT, TcpSegment, Transport};
 
 /// The maximum TCP payload per segment, as on Ethernet. Longer payloads are split.
 pub const SEGMENT_LEN_MAX: usize = 1460;
@@ -54,6 +54,8 @@ pub struct CapturedPacket<'a> {
     pub ip_id: u16,
     /// The UDP or TCP payload.
     pub payload: &'a [u8],
+    /// Why the packet did not cross this interface, if it did not. The reason becomes its comment.
+    pub dropped: Option<DropCause>,
 }
 
 /// An error in writing a capture.
@@ -129,7 +131,9 @@ impl<W: Write> CaptureWriter<W> {
                 timestamp,
                 original_len: self.frame.len() as u32,
                 data: Cow::Borrowed(&self.frame),
-                options: Vec::new(),
+                options: Vec::from_iter(packet.dropped.map(|cause| {
+                    EnhancedPacketOption::Comment(format!("dropped: {cause}").into())
+                })),
             };
             self.writer.write_pcapng_block(block).map(drop).map_err(write_error)
         };
@@ -240,7 +244,7 @@ mod tests {
             [7, 2].map(|host| SocketAddrV4::new([10, 1, 0, host].into(), 137));
         let header = PacketHeader { source, destination, ttl: 128, transport: Transport::Udp };
         let (sender, receiver) = ([2, 0, 10, 1, 0, 7], Some([2, 0, 10, 1, 0, 2]));
-        CapturedPacket { header, sender, receiver, ip_id: 1, payload }
+        CapturedPacket { header, sender, receiver, ip_id: 1, payload, dropped: None }
     }
 
     fn segment(payload: &[u8]) -> CapturedPacket<'_> {

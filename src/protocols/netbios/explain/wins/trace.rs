@@ -12,7 +12,9 @@ use crate::history::wins::recorder::WinsHistory;
 use crate::history::wins::traced::{TracedServer, record_of};
 use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::WinsProtocolEvent;
-use crate::machines::wins::{NameRecord, Observation, PullKind, RecordState, RequestKind, WinsServer};
+use crate::machines::wins::{
+    NameRecord, Observation, PullKind, RecordState, RequestKind, WinsServer,
+};
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
 use winstorm_base::figures::{abbreviate_list, pluralize};
@@ -222,7 +224,11 @@ impl TracedServer {
                 unnamed(Change, format!("pulls {records} owned by {owner} from {from}"))
             }
             Observation::PullFailed { partner, kind, error, .. } => {
-                let verb = if kind == PullKind::Verification { "verify replicas with" } else { "pull from" };
+                let verb = if kind == PullKind::Verification {
+                    "verify replicas with"
+                } else {
+                    "pull from"
+                };
                 unnamed(Decision, format!("fails to {verb} {}: {error}", who(partner)))
             }
             Observation::PullBlocked { partner, name, owner } => {
@@ -262,6 +268,7 @@ impl TracedServer {
             // The record, the response or the timeline already reports these observations.
             Observation::Answered { positive: true, .. }
             | Observation::State { .. }
+            | Observation::ChallengesFull
             | Observation::Releasing { .. }
             | Observation::ChangedDuringChallenge { .. }
             | Observation::MembersChanged { .. }

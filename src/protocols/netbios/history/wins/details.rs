@@ -6,7 +6,9 @@ use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::WinsProtocolEvent;
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::wins::replication::PullError;
-use crate::machines::wins::{Observation, Owner, PullKind, RecordState, RequestKind, VersionId, WinsEvent};
+use crate::machines::wins::{
+    Observation, Owner, PullKind, RecordState, RequestKind, VersionId, WinsEvent,
+};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Recording;
@@ -434,7 +436,8 @@ impl WinsDetails {
             }
             Observation::PullBegan { partner } => _ = past.pull_starts.insert(partner, at),
             Observation::PullFailed { partner, kind, error, retries, suspended_until }
- if kind != PullKind::Verification => {
+                if kind != PullKind::Verification =>
+            {
                 let clock = run.world.host(host).clock();
                 let suspended_until = suspended_until.map(|until| clock.sim_time(until));
                 let failure = PullFailure { at, kind, error, retries, suspended_until };

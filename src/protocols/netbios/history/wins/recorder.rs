@@ -101,6 +101,7 @@ pub(crate) struct ServerHistory {
     /// because the database of a stopped server cannot be inspected.
     pub(crate) known: SortedMap<Owner, VersionId>,
     pub(super) waited_for_versions: bool,
+    pub(super) reached_challenges_max: bool,
     pub(super) had_burst: bool,
 }
 
@@ -123,6 +124,7 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
             longest_delay: SimDuration::ZERO,
             known: SortedMap::new(),
             waited_for_versions: false,
+            reached_challenges_max: false,
             had_burst: false,
         });
     }
@@ -330,6 +332,7 @@ impl WinsHistory {
                 );
                 server.had_burst = true;
             }
+            Observation::ChallengesFull => server.reached_challenges_max = true,
             Observation::ChallengeBegan { .. } => totals.add(&CHALLENGES, 1),
             Observation::Conflict { name, incoming, kept } => {
                 totals.add(&REPLICA_CONFLICTS, 1);
@@ -341,8 +344,12 @@ impl WinsHistory {
                 server.counts.add(&RECORDS_PULLED, records.into());
                 self.on_pull(index, host, seen, run);
             }
-            Observation::PullBegan { partner } => self.pull_failures.on_start(index, partner, run.now),
-            Observation::PullFailed { partner, kind, error, .. } if kind != PullKind::Verification => {
+            Observation::PullBegan { partner } => {
+                self.pull_failures.on_start(index, partner, run.now)
+            }
+            Observation::PullFailed { partner, kind, error, .. }
+                if kind != PullKind::Verification =>
+            {
                 let partner = self.servers.iter().position(|server| server.address == partner);
                 if let Some(partner) = partner
                     && self.running_host(partner, run).is_some()

@@ -46,8 +46,8 @@ pub use counters::{Counters, KindCounts, LastTimes, OutcomeCounts};
 pub use events::WinsEvent;
 pub(crate) use injected_bugs::WinsInjectedBug;
 pub use io::{
-    BackupReason, EventSubject, Observation, OperatorAction, PullKind, PutRecord, RequestKind, StoreOp, StreamEnd,
-    StreamId, WinsInput, WinsOutput,
+    BackupReason, EventSubject, Observation, OperatorAction, PullKind, PutRecord, RequestKind,
+    StoreOp, StreamEnd, StreamId, WinsInput, WinsOutput,
 };
 pub use lmhosts::{LmhostsEntry, LmhostsWarning, lmhosts_warnings, parse_lmhosts};
 pub use maintenance::schedule::Schedule;

@@ -49,7 +49,9 @@ impl Replication {
                 continue;
             }
             match (announcement.up, self.partner_index(address)) {
-                (true, None) if !ctx.has_reached(&DISCOVERED_PARTNERS, self.discovered_partners.len()) => {
+                (true, None)
+                    if !ctx.has_reached(&DISCOVERED_PARTNERS, self.discovered_partners.len()) =>
+                {
                     self.discovered_partners.insert(address);
                     self.partners.push(Partner::both_ways(address, INTERVAL));
                     // Servers that have been running for a long time discovered each other long ago.

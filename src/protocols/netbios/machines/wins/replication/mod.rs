@@ -57,7 +57,8 @@ use super::record::{NameRecord, Owner};
 use super::security::policy::ChangeSource;
 use crate::machines::wire::discovery::Announcement;
 use crate::machines::wire::replication::{
-    FrameError, Message, PACKET_LEN_MAX, PORT, ReplicationBody, Start, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
+    FrameError, Message, PACKET_LEN_MAX, PORT, ReplicationBody, Start, StopReason,
+    VERSION_MINOR_NT4, VERSION_MINOR_W2K,
 };
 use apply::{ApplyOutcome, apply_challenge_outcome};
 use association::{Association, Handshake, Purpose, StartOutcome};

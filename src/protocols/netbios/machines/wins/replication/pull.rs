@@ -167,7 +167,7 @@ impl Replication {
                 };
                 if let Some(Offer { version: max, from }) = refill {
                     let all = Fetch::new(from, owner, VersionId::FIRST, max);
- plan.push_back(Fetch { refill: true, ..all });
+                    plan.push_back(Fetch { refill: true, ..all });
                 }
                 continue;
             }

@@ -3,9 +3,7 @@
 
 use super::scripted_partners::*;
 use super::*;
-use crate::machines::wins::replication::{
-    BACKOFF_INTERVALS, DISCOVERED_PARTNERS, NAME_LEN_MAX,
-};
+use crate::machines::wins::replication::{BACKOFF_INTERVALS, DISCOVERED_PARTNERS, NAME_LEN_MAX};
 use crate::machines::wire::discovery::Announcement;
 use crate::machines::wire::replication::{
     OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord, ReplicationBody, Start,
