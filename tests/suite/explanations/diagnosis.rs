@@ -409,3 +409,9 @@ fn the_harm_of_an_article_is_named() {
         assert_contains_all(output.split("causal chain").next().expect("three lines"), &[expected]);
     }
 }
+
+#[test]
+fn why_explains_a_swarm_run_in_which_the_budget_withheld_a_fault() {
+    let swarm = "scenarios/swarms/names.toml";
+    expect_code(0, &["why", swarm, "--seed", "3", "--metric", "failover.time"]);
+}

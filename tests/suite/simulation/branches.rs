@@ -369,3 +369,40 @@ fn a_fault_that_was_to_outlast_the_run_can_be_repaired_in_a_branch() {
         );
     }
 }
+
+#[test]
+fn a_branch_keeps_a_fault_that_the_budget_has_withheld() {
+    let budget = "swarm = { heal_at = '100min', budget = [{ hosts = 'pc-*', at_once = 1 }] }\n\
+                  [[expect]]\ngoal = 'back'\nafter = 'heal'\nwithin = '10min'\nregistered.hosts = 'pc-*'\n";
+    let second = EARLY_FAULT.replace("10min", "630s").replace("pc-1", "pc-2");
+    let plan = plan(&format!("{OFFICE}{budget}{EARLY_FAULT}{second}{LATE_FAULT}"));
+    let snapshots = &snapshots_at([time_at("30min")], &plan);
+    assert!(check(&plan, snapshots) > 0);
+    assert!(check_with(&plan, snapshots, |options| options.skipped = vec![2]) > 0);
+}
+
+#[test]
+fn a_branch_tells_apart_a_triggered_fault_and_another_of_the_same_instant() {
+    // The triggered fault is the first in the schedule, but the second to begin.
+    let with = |lasts: [&str; 2]| {
+        let [triggered, timed] = lasts;
+        plan(&format!(
+            "{OFFICE}step = [{{ at = '5min', shut_down = 'pc-1' }}]\n\
+             [[fault]]\nat = '3min'\nlasts = '{triggered}'\n\
+             corrupt_message = {{ kind = 'release', from = 'pc-1', nth = 1 }}\n\
+             [[fault]]\nat = '5min'\nlasts = '{timed}'\npower_cut = 'pc-2'\n"
+        ))
+    };
+    let parent = with(["20s", "2h"]);
+    let mut snapshots = Snapshots::at([time_at("30min")], 0);
+    let options = RunOptions { snapshots: Some(&mut snapshots), ..RunOptions::default() };
+    let faults = run_plan(&parent, options).faults;
+    assert!(faults.len() == 2 && faults[0].from == faults[1].from, "{faults:?}");
+
+    for (lasts, resumes) in [(["20s", "2h"], true), (["20s", "1h"], true), (["1h", "2h"], false)] {
+        let saved = check_with(&with(lasts), &snapshots, |options| {
+            (options.lanes, options.details) = (false, false)
+        });
+        assert_eq!(saved > 0, resumes, "{lasts:?}");
+    }
+}

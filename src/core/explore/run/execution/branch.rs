@@ -5,6 +5,7 @@
 //! only if that run would have been the same as the original up to the pause. In case of doubt, an
 //! earlier snapshot is used, or none.
 
+use super::driver::LateEnd;
 use super::observers::Recorded;
 use super::simulation::{RunState, Simulation};
 use super::world_builder::fault_actor_name;
@@ -57,20 +58,15 @@ impl Simulation {
             return None;
         }
         let schedule = Schedule::new(plan, course, &triggers.fired);
-        if !self.has_same_past(plan, &schedule)
-            || !observers.can_reschedule(plan, &schedule, self.paused_at)
-        {
+        let moved_ends = self.reconcile_past(plan, &schedule)?;
+        if !observers.can_reschedule(plan, &schedule, self.paused_at) {
             return None;
         }
 
         let mut branch = self.try_clone(course, recorded)?;
         let Simulation { kernel, state, actor_names, .. } = &mut branch;
-        for (index, planned) in self.past_of(&schedule).iter().enumerate() {
-            if let Some(until) =
-                planned.until.filter(|_| planned.until != driver.occurrences[index].until)
-            {
-                state.driver.end_at(index, until, kernel);
-            }
+        for (end, until) in moved_ends {
+            state.driver.end_at(end, until, kernel);
         }
         let actors = &mut state.driver.action_state.actors;
         for _ in added_faults {
@@ -153,27 +149,40 @@ impl Simulation {
         all.all(|(index, fault)| !is_prepared_at_start(fault) || is_unchanged(index))
     }
 
-    /// Returns whether `schedule` agrees with the simulation's own on everything before the pause.
-    fn has_same_past(&self, plan: &Plan, schedule: &Schedule) -> bool {
-        let own = &*self.state.schedule;
-        // The IDs of the events that a fault causes follow those of all its starts.
-        let has_same_ids = |past: &PlannedOccurrence| {
-            own.occurrences_max[past.fault.index()] == schedule.occurrences_max[past.fault.index()]
-        };
+    /// Compares `schedule` with the simulation's own on everything before the pause. Returns the ends
+    /// that must be moved for the two to agree, each with its new time, or `None` if that is not enough.
+    ///
+    /// The driver's occurrences cannot stand in for the simulation's schedule: a budget may have
+    /// withheld some, and their order can differ.
+    fn reconcile_past(&self, plan: &Plan, schedule: &Schedule) -> Option<Vec<(LateEnd, SimTime)>> {
+        let RunState { driver, observers, schedule: own, .. } = &self.state;
+        let (old_past, new_past) = (self.past_of(own), self.past_of(schedule));
+        if old_past.len() != new_past.len()
+            || !self.armed_in(&driver.plan, own).eq(self.armed_in(plan, schedule))
+        {
+            return None;
+        }
+
         // Lanes, budgets and the record of drawn actions take note of a fault's end when the fault begins.
-        let recorded = self.state.observers.recorded;
+        let recorded = observers.recorded;
         let may_move_ends = !recorded.lanes && !recorded.drawn && plan.swarm.is_none();
         let rest_of_run = self.paused_at..=SimTime::ZERO + plan.duration;
-        let agrees = |(index, (old, new)): (usize, (&PlannedOccurrence, &PlannedOccurrence))| {
-            let ends_earlier = may_move_ends
-                && self.state.driver.can_end_earlier(index)
-                && new.until.is_some_and(|until| rest_of_run.contains(&until));
-            old.begins_like(new) && (old.until == new.until || ends_earlier)
-        };
-        self.past_of(own).len() == self.past_of(schedule).len()
-            && self.past_of(own).iter().zip(self.past_of(schedule)).enumerate().all(agrees)
-            && self.past_of(own).iter().all(has_same_ids)
-            && self.armed_in(&self.state.driver.plan, own).eq(self.armed_in(plan, schedule))
+        let mut moved_ends = Vec::new();
+        for (old, new) in old_past.iter().zip(new_past) {
+            // The IDs of the events that a fault causes follow those of all its starts.
+            let fault = old.fault.index();
+            if !old.begins_like(new)
+                || own.occurrences_max[fault] != schedule.occurrences_max[fault]
+            {
+                return None;
+            }
+            if old.until != new.until {
+                let until =
+                    new.until.filter(|until| may_move_ends && rest_of_run.contains(until))?;
+                moved_ends.push((driver.late_end(old.fault, old.from)?, until));
+            }
+        }
+        Some(moved_ends)
     }
 
     fn past_of<'a>(&self, schedule: &'a Schedule) -> &'a [PlannedOccurrence] {

@@ -24,7 +24,7 @@ use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::observation::isolation::update_isolation;
 use winstorm_scenario::observation::serving::{BootAborted, Reachability, endpoint};
 use winstorm_scenario::{
-    ActionContext, ActionState, Boot, DrawnFault, EntryRef, Occurrence, Plan, PlanActors,
+    ActionContext, ActionState, Boot, DrawnFault, EntryRef, FaultRef, Occurrence, Plan, PlanActors,
     ProbeSource, ServiceRole, StepRef, WorkloadRef,
 };
 use winstorm_sim::kernel::Kernel;
@@ -35,12 +35,13 @@ use winstorm_sim::{Cloner, Handle, HostId, HostState, World, kind};
 pub(crate) struct Driver {
     pub(crate) plan: Arc<Plan>,
     pub(crate) action_state: ActionState,
-    /// All fault occurrences, in order of start time.
+    /// All fault occurrences, in order of start time. Those of one instant are in the order in which
+    /// they were released, which differs from the schedule's if a trigger fired at that instant.
     pub(crate) occurrences: Vec<Occurrence>,
     /// The indices of the occurrences that have stopped hosts and may not have ended, ascending.
     stopping: Vec<usize>,
-    /// For the occurrences that [can end earlier](Driver::can_end_earlier), the event that ends them.
-    late_ends: SortedMap<usize, EventId>,
+    /// The ends that [can be moved](Driver::late_end), by the fault and the start of their occurrence.
+    late_ends: SortedMap<(FaultRef, SimTime), LateEnd>,
     /// The steps that were executed, in order and each with its time.
     pub(crate) steps: Vec<(StepRef, SimTime)>,
     pub(crate) budgets: Budgets,
@@ -57,6 +58,14 @@ pub(crate) struct Driver {
     peers: Vec<HostId>,
     /// The name servers. Empty until a fault is scheduled.
     pub(crate) name_servers: Vec<HostId>,
+}
+
+/// The end of an occurrence that has begun, and was to last beyond the end of the run.
+#[derive(Copy, Clone)]
+pub(crate) struct LateEnd {
+    /// The index in [`Driver::occurrences`].
+    index: usize,
+    event: EventId,
 }
 
 /// The way in which a fault occurrence keeps its hosts from running.
@@ -150,16 +159,18 @@ impl Driver {
         }
     }
 
-    /// Returns whether the occurrence at `index` has begun, and can still be [ended](Driver::end_at) earlier.
-    pub(crate) fn can_end_earlier(&self, index: usize) -> bool {
-        self.late_ends.contains_key(&index)
+    /// Returns the end of the occurrence of `fault` that began at the time `from`, if that occurrence
+    /// can still be [ended](Driver::end_at) earlier.
+    pub(crate) fn late_end(&self, fault: FaultRef, from: SimTime) -> Option<LateEnd> {
+        self.late_ends.get(&(fault, from)).copied()
     }
 
-    /// Lets the occurrence at `index` end at the time `until`, as if that had been planned from its start.
-    pub(crate) fn end_at(&mut self, index: usize, until: SimTime, sched: &mut Kernel) {
+    /// Moves `end` to the time `until`, as if that had been planned from the start of its occurrence.
+    pub(crate) fn end_at(&mut self, end: LateEnd, until: SimTime, sched: &mut Kernel) {
         // The first event with this ID stays in the queue, but the run ends before it is due.
-        let id = self.late_ends.remove(&index).expect("the occurrence can end earlier");
+        let LateEnd { index, event: id } = end;
         let occurrence = &mut self.occurrences[index];
+        self.late_ends.remove(&(occurrence.fault, occurrence.from));
         occurrence.until = Some(until);
         let target = self.action_state.actors.fault_actors[occurrence.fault.index()];
         sched.schedule_reserved(Event {
@@ -329,7 +340,7 @@ impl Driver {
         if let Some(until) = occurrence.until {
             let id = context.sched.schedule(until, actor, kind::END | index as u32);
             if until > SimTime::ZERO + self.plan.duration && !occurrence.has_announced_end() {
-                self.late_ends.insert(index, id);
+                self.late_ends.insert((occurrence.fault, now), LateEnd { index, event: id });
             }
         }
         true
