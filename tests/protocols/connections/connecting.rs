@@ -287,6 +287,26 @@ fn a_program_that_awaits_an_answer_notices_a_dead_server_as_measured() {
 }
 
 #[test]
+fn smb_clients_give_up_a_silent_server_as_measured() {
+    let measured = [
+        ("smbclient", 20.0),
+        ("smbprotocol", 939.0),
+        ("pysmb", 30.0),
+        ("jcifs", 30.0),
+        ("impacket", 60.0),
+    ];
+    let text = scenario(&measured.map(|(client, _)| client), &[ONLINE], "silent", "");
+    let text = text + "fault = [{ at = '61s', power_cut = 'server' }]";
+    let plan = lab::try_load(&text, &["duration=20min"]).unwrap();
+    let result = lab::run_default(&plan);
+    for (index, (client, seconds)) in measured.into_iter().enumerate() {
+        let noticed = noted_at(&result, &format!("w{index} loses")).unwrap() - 61.0;
+        assert!(is_close(noticed, seconds), "{client}: {noticed} s, but measured {seconds} s");
+    }
+    assert!(result.metric_caveats.is_empty(), "{:?}", result.metric_caveats);
+}
+
+#[test]
 fn keepalive_does_not_end_a_connection_whose_server_is_only_slow() {
     let result = lab::run(&scenario(&["odbc"], &[ONLINE], "silent", "request_takes = '5min'"));
     assert_eq!(lab::figure(&result, "connections.w0.answers"), 2.0);
@@ -354,4 +374,26 @@ fn half_of_the_logins_fail_wherever_the_order_of_the_addresses_varies() {
         let all = failed + lab::figure(&result, "connections.w0.answers");
         assert!((0.35..=0.65).contains(&(failed / all)), "{overrides:?}: {failed} of {all}");
     }
+}
+
+#[test]
+fn a_server_answers_more_than_a_thousand_programs() {
+    let result = lab::run(
+        r#"
+title = "many programs"
+duration = "90s"
+subnet.lan = "10.1.0.0/16"
+host.wins = { on = "lan", wins = true }
+host.server = { on = "lan", nbt.servers = ["wins"] }
+host."pc-{1..1100}" = { on = "lan", nbt = { servers = ["wins"], node_type = "P" } }
+[workload.app.connections]
+hosts = "pc-*"
+to = "server"
+client = "windows-smb"
+from = "1min"
+every = "1min"
+request_takes = "5s"
+"#,
+    );
+    assert_eq!(lab::figure(&result, "connections.app.answers"), 1100.0);
 }

@@ -10,7 +10,6 @@ title = "keys"
 duration = "5min"
 subnet.lan = "10.1.0.0/16"
 host.server = {{ on = "lan" }}
-host."client-{{1..501}}" = {{ on = "lan", boot = "off" }}
 host.desk = {{ on = "lan" }}
 workload.app.connections = {{ {keys} }}
 "#
@@ -22,7 +21,6 @@ fn a_setting_that_cannot_work_is_an_error() {
     for (keys, message) in [
         ("hosts = 'desk', to = 'GHOST#20', client = 'odbc'", "nothing would answer"),
         ("hosts = 'desk', to = 'server.corp.example', client = 'odbc'", "a name without a domain"),
-        ("hosts = 'client-*', to = 'server', client = 'odbc'", "at most 500 programs"),
         (
             "hosts = 'desk', to = 'server', client = 'tedious', request_takes = '20s'",
             "waits only 20 s",

@@ -10,10 +10,6 @@ use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{StreamEvent, TcpStreamId};
 use winstorm_sim::{Cloner, Host, HostContext, HostNotice, Received, Service, StopKind};
 
-/// The most programs that a scenario may have. It leaves room in one server's table of TCP streams for
-/// a connection from each, and for one that each has abandoned.
-pub(crate) const CONNECTIONS_MAX: usize = 500;
-
 /// The interval at which the server looks whether it can complete a request that it keeps waiting.
 const RETRY_INTERVAL: SimDuration = SimDuration::from_millis(50);
 
@@ -30,6 +26,8 @@ pub(crate) struct Listener {
     streams: SortedMap<TcpStreamId, Ipv4Addr>,
     /// The requests that the server is working on. A connection has at most one.
     requests: SortedMap<TcpStreamId, PendingRequest>,
+    /// The time at which each of `requests` is due, so that no event has to search them all.
+    deadlines: SortedSet<(SimTime, TcpStreamId)>,
     /// The addresses whose connections a planned failover has left open. These are served for the moment
     /// until the address goes offline, so that the result does not depend on the phase of the requests.
     left_open: SortedSet<Ipv4Addr>,
@@ -78,16 +76,26 @@ impl Listener {
 
     fn forget(&mut self, stream: TcpStreamId) {
         self.streams.remove(&stream);
-        self.requests.remove(&stream);
+        self.take_request(stream);
+    }
+
+    /// Keeps `request` until the time `due`, in place of any other request on `stream`.
+    fn delay(&mut self, stream: TcpStreamId, request: &[u8], due: SimTime) {
+        self.take_request(stream);
+        self.requests.insert(stream, PendingRequest { due, bytes: request.into() });
+        self.deadlines.insert((due, stream));
+    }
+
+    fn take_request(&mut self, stream: TcpStreamId) -> Option<PendingRequest> {
+        let request = self.requests.remove(&stream)?;
+        self.deadlines.remove(&(request.due, stream));
+        Some(request)
     }
 
     fn answer(&mut self, stream: TcpStreamId, request: &[u8], cx: &mut HostContext<'_>) {
         let address = self.streams[&stream];
         if self.delays_requests_at.is_some_and(|delays| delays(cx.own_host(), address)) {
-            self.requests.insert(
-                stream,
-                PendingRequest { due: cx.time() + RETRY_INTERVAL, bytes: request.into() },
-            );
+            self.delay(stream, request, cx.time() + RETRY_INTERVAL);
         } else if !self.keeps_connections(address, cx.own_host())
             || !cx.stream_send(stream, request)
         {
@@ -125,11 +133,7 @@ impl Service for Listener {
             }
             StreamEvent::Data(bytes) if self.streams.contains_key(&stream) => {
                 match decode_request(bytes) {
-                    Some(takes) if !takes.is_zero() => {
-                        let request =
-                            PendingRequest { due: cx.time() + takes, bytes: bytes.clone() };
-                        self.requests.insert(stream, request);
-                    }
+                    Some(takes) if !takes.is_zero() => self.delay(stream, bytes, cx.time() + takes),
                     _ => self.answer(stream, bytes, cx),
                 }
             }
@@ -138,13 +142,14 @@ impl Service for Listener {
     }
 
     fn next_deadline(&self) -> Option<SimTime> {
-        self.requests.values().map(|request| request.due).min()
+        self.deadlines.first().map(|&(due, _)| due)
     }
 
     fn on_deadline(&mut self, cx: &mut HostContext<'_>) {
-        let now = cx.time();
-        let due = Vec::from_iter(self.requests.extract_if(.., |_, request| request.due <= now));
-        for (stream, request) in due {
+        while let Some(&(due, stream)) = self.deadlines.first()
+            && due <= cx.time()
+        {
+            let request = self.take_request(stream).expect("each deadline has a request");
             self.answer(stream, &request.bytes, cx);
         }
     }
@@ -166,6 +171,7 @@ impl Service for Listener {
     fn on_host_down(&mut self, _: StopKind, _: &mut HostContext<'_>) {
         self.streams.clear();
         self.requests.clear();
+        self.deadlines.clear();
         self.left_open.clear();
     }
 
@@ -182,6 +188,7 @@ impl Service for Listener {
             Some(&HostNotice::AddressDown { interface, .. }) => {
                 let (_, address, _) = cx.world().net.interface(interface);
                 self.requests.retain(|stream, _| self.streams[stream] != address);
+                self.deadlines.retain(|(_, stream)| self.requests.contains_key(stream));
             }
             // A connection that was left open does not come back to life with its address.
             Some(&HostNotice::AddressUp { interface, .. }) => {

@@ -1,7 +1,6 @@
 //! The keyword `connections` of a workload, and the step `reconnect`.
 
 use super::plan::{ConnectionsPlan, Server, workloads};
-use crate::host::listener::CONNECTIONS_MAX;
 use crate::host::programs::ProgramService;
 use crate::machines::behavior::{AddressOrder, Behavior, KeepaliveTimes, Retries, Usage};
 use crate::machines::presets::{Driver, Evidence};
@@ -194,13 +193,6 @@ fn read_plan(
     let hosts = keys.hosts.and_then(|node| builder.clients(node));
     let (server, server_name) = read_server(builder, keys.to?)?;
     let hosts = hosts?;
-    let earlier: usize = workloads(&builder.plan).iter().map(|workload| workload.hosts.len()).sum();
-    if earlier + hosts.len() > CONNECTIONS_MAX {
-        let message =
-            format!("a scenario can have at most {CONNECTIONS_MAX} programs that connect");
-        let hint = "programs of one kind behave alike, so a few hosts are enough";
-        builder.out.refuse_literal(keys.hosts?.span, message, hint);
-    }
 
     let preset = keys.client?.preset();
     let with_option = preset.multi_subnet_failover.filter(|_| keys.multi_subnet_failover.value);

@@ -7,7 +7,7 @@ use winstorm_base::SortedMap;
 use winstorm_netbios::keys::nbt::resolver::ResolverHook;
 use winstorm_scenario::metrics::OutagePhase;
 use winstorm_scenario::metrics::definition::slug;
-use winstorm_scenario::{Plan, Setup, WorldBuilder, WorldPlan};
+use winstorm_scenario::{MemoryUse, Plan, Setup, WorldBuilder, WorldPlan};
 use winstorm_sim::HostId;
 use winstorm_sim::net::{Keepalive, TcpConfig};
 
@@ -33,6 +33,11 @@ impl Setup for ConnectionsSetup {
 
     fn is_used_by(&self, plan: &Plan) -> bool {
         !workloads(plan).is_empty()
+    }
+
+    fn memory(&self, plan: &Plan) -> Vec<MemoryUse> {
+        let programs = workloads(plan).iter().map(|workload| workload.hosts.len() as u64).sum();
+        vec![MemoryUse::new("programs that connect", programs, 6000)]
     }
 
     // By now, the other protocols have given their hosts the TCP stacks that they need.

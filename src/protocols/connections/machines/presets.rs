@@ -105,9 +105,8 @@ const SQL: Behavior = Behavior { connect_timeout: seconds(15), ..PLAIN };
 /// A program in Java, whose runtime has a cache of its own.
 const JAVA: Behavior = Behavior { cache_life: SimDuration::from_secs(30), ..PLAIN };
 
-/// An SMB library that waits a minute for anything.
-const PATIENT_SMB: Behavior =
-    Behavior { address_timeout: seconds(60), request_timeout: seconds(60), ..PLAIN };
+/// An SMB library in Python, which gives each address a minute to accept a connection.
+const PYTHON_SMB: Behavior = Behavior { address_timeout: seconds(60), ..PLAIN };
 
 const FREETDS: Behavior = Behavior {
     order: AddressOrder::Parallel,
@@ -210,27 +209,30 @@ impl Driver {
                     request_timeout: seconds(20),
                     ..PLAIN
                 };
-                preset("smbclient", ConnectingMeasured("4.17.12"), behavior)
+                preset("smbclient", Measured("4.17.12"), behavior)
             }
             Driver::Smbprotocol => {
-                let behavior = Behavior { order: InTurn, ..PATIENT_SMB };
-                preset("smbprotocol", ConnectingMeasured("1.17.0"), behavior)
+                // Its timeout covers only connecting, so a request waits until TCP gives up.
+                preset("smbprotocol", Measured("1.17.0"), Behavior { order: InTurn, ..PYTHON_SMB })
             }
-            Driver::Pysmb => preset(
-                "pysmb",
-                ConnectingMeasured("1.2.15"),
-                Behavior { order: InTurn, ..PATIENT_SMB },
-            ),
+            Driver::Pysmb => {
+                let behavior =
+                    Behavior { order: InTurn, request_timeout: seconds(30), ..PYTHON_SMB };
+                preset("pysmb", Measured("1.2.15"), behavior)
+            }
             Driver::Jcifs => {
                 let behavior = Behavior {
                     address_timeout: seconds(30),
                     retries: Retries::OncePerAddress,
-                    request_timeout: seconds(60),
+                    request_timeout: seconds(30),
                     ..JAVA
                 };
-                preset("jCIFS", ConnectingMeasured("1.3.19"), behavior)
+                preset("jCIFS", Measured("1.3.19"), behavior)
             }
-            Driver::Impacket => preset("impacket", ConnectingMeasured("0.13.1"), PATIENT_SMB),
+            Driver::Impacket => {
+                let behavior = Behavior { request_timeout: seconds(60), ..PYTHON_SMB };
+                preset("impacket", Measured("0.13.1"), behavior)
+            }
             Driver::WindowsSql => {
                 let behavior = Behavior { order: InTurn, ..ODBC };
                 preset("an older SQL Server driver", Documents, behavior)
