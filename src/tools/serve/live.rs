@@ -542,10 +542,13 @@ impl LiveServer {
         });
         self.drain_streams();
         if let Some(hook) = self.effects.hook.take() {
-            let dropped = &mut self.effects.counters.hooks_lost;
-            *dropped += hook.finish();
-            if *dropped > 0 {
-                tracing::warn!(dropped, "the --on-change program did not process all changes");
+            let dropped = hook.finish();
+            self.effects.counters.hooks_lost += dropped;
+            if dropped > 0 {
+                tracing::warn!(
+                    dropped,
+                    "the server is stopping, so the --on-change program did not process all changes"
+                );
             }
         }
         // The final counters were not explicitly requested, so omit them if only warnings are

@@ -121,6 +121,19 @@ impl EventLog {
         if matches!(event, WinsEvent::LmhostsNameSkipped | WinsEvent::LmhostsAddressSkipped) {
             return;
         }
+        // A scavenging pass gets one line, with its counts, when it has finished.
+        if matches!(
+            event,
+            WinsEvent::ScavengeStarted
+                | WinsEvent::RangeToScavenge
+                | WinsEvent::RangeScavenged
+                | WinsEvent::ScavengeOwnProgress
+                | WinsEvent::ScavengeReplicaProgress
+                | WinsEvent::OwnScavenged
+                | WinsEvent::TombstonesScavenged
+        ) {
+            return;
+        }
         let Some(left_out) = self.limits.entry(event).or_default().admit(now) else { return };
         let id = event.number(self.version);
         let message = event.message();
@@ -134,8 +147,6 @@ impl EventLog {
             WinsEvent::NotificationAccepted
             | WinsEvent::ConfigurationChanged
             | WinsEvent::RangeEmpty
-            | WinsEvent::OwnScavenged
-            | WinsEvent::TombstonesScavenged
             | WinsEvent::OwnerRemoved
             | WinsEvent::ShuttingDown => {
                 tracing::info!(target: BULK, id, name, peer, left_out, "{message}")

@@ -122,7 +122,9 @@ impl ControlPort {
             let Ok(has_progressed) = connection.step(target) else { continue };
             let session = &connection.session;
             let is_stalled = !session.is_working() && now.since(session.active_at) >= IDLE_TIMEOUT;
-            if !is_stalled && !session.is_finished() {
+            if is_stalled {
+                tracing::warn!("closed a control connection that was idle for {IDLE_TIMEOUT}");
+            } else if !session.is_finished() {
                 self.connections.push_back(connection);
             }
             if has_progressed {
@@ -142,6 +144,7 @@ impl ControlPort {
             let idle = sessions.enumerate().filter(|(_, session)| !session.is_working());
             let Some((oldest, _)) = idle.min_by_key(|(_, session)| session.active_at) else {
                 let why = format!("the server is busy with {CONNECTIONS_MAX} other requests");
+                tracing::warn!("refused a control connection: {why}");
                 let mut line = Vec::new();
                 push_line(&Outcome::Failed(why), &mut line);
                 // The connection is closed whether or not the explanation fits.
@@ -149,6 +152,9 @@ impl ControlPort {
                 return;
             };
             self.connections.remove(oldest);
+            tracing::warn!(
+                "closed an idle control connection, because {CONNECTIONS_MAX} were open"
+            );
         }
         let interest = Interest::READABLE | Interest::WRITABLE;
         if self.registry.register(&mut stream, self.token, interest).is_ok() {

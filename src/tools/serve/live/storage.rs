@@ -22,7 +22,8 @@ const HANG: SimDuration = SimDuration::from_secs(3);
 /// The time without a completed file operation after which burst responses stop. They acknowledge
 /// names that are not stored, so they must not begin merely because a hang has filled the queue.
 const BURST_HANG: SimDuration = SimDuration::from_millis(250);
-/// Maximum time that a stopping server waits for its backups.
+/// Maximum time that a stopping server waits for its backups. It covers the whole backup, because a
+/// service manager limits the whole stop, by default to 90 s in systemd.
 const FINAL_BACKUP_TIMEOUT: SimDuration = SimDuration::from_secs(60);
 /// The interval at which a starting or stopping server polls the database thread.
 const WAIT_INTERVAL: Duration = Duration::from_millis(1);
@@ -56,7 +57,7 @@ impl LiveServer {
         let backup = self.backup_failed.iter().map(|why| format!("the last backup failed: {why}"));
         let recording =
             self.recording_failed.iter().map(|why| format!("the recording has stopped: {why}"));
-        disk.chain(backup).chain(recording).collect()
+        disk.chain(backup).chain(recording).chain(self.effects.hook_problem()).collect()
     }
 
     /// Returns the server's health, for the metrics port.

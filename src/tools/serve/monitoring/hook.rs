@@ -10,8 +10,9 @@
 //! programs are often shell scripts. Names with a NetBIOS scope are skipped too.
 //!
 //! A dedicated thread runs one instance at a time, in the order of the changes; the server never
-//! waits for it. Changes that do not fit into the queue are counted and dropped. Each instance
-//! has its own process group, which is killed if the instance times out or the server stops.
+//! waits for it. No program can keep up with a pull, so the queue has room for several changes of
+//! every record. Further changes are counted and dropped. Each instance has its own process group,
+//! which is killed if the instance times out or the server stops.
 
 use crate::platform::is_executable;
 use mio::unix::pipe;
@@ -23,16 +24,19 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::mpsc::{Receiver, Sender, channel, sync_channel};
 use std::thread::{Builder, sleep};
 use std::time::Duration;
 use winstorm_base::WallTime;
 use winstorm_netbios::nameserver::RecordTransition;
-use winstorm_netbios::wins::{NameRecord, RecordState};
+use winstorm_netbios::wins::{Member, NameRecord, RecordState};
 use winstorm_wire::NetbiosName;
 
-/// Maximum number of name changes that can be queued for the `--on-change` program.
-const QUEUE_MAX: usize = 4096;
+/// The number of changes that can be queued, however small the database is. Each takes about 70 bytes.
+const QUEUED_BASE: u64 = 100_000;
+/// The number of further changes that can be queued for each record. It lets every record be added,
+/// refreshed twice and deleted before the program has dealt with any.
+const QUEUED_PER_RECORD: u64 = 4;
 /// Maximum run time of the program.
 const TIME_MAX: Duration = Duration::from_secs(10);
 /// Maximum time for which a stopping server waits for queued changes.
@@ -53,17 +57,22 @@ const POLL_INTERVAL_MAX: Duration = Duration::from_millis(20);
 /// The arguments for one invocation of the `--on-change` program.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct HookCall {
-    arguments: Vec<String>,
+    /// The arguments, separated by spaces, which none of them contains.
+    line: Box<str>,
 }
 
 /// A handle to the thread that runs the program. Dropping the handle kills the program.
 #[derive(Debug)]
 pub(crate) struct Hook {
     /// The queue of changes, or `None` once the server is stopping.
-    queue: Option<SyncSender<HookCall>>,
+    queue: Option<Sender<HookCall>>,
     /// Disconnects when the thread ends.
     ended: Receiver<()>,
     progress: Arc<Progress>,
+    /// The limit on the queue. It never shrinks, because deleted records need room too.
+    queued_max: u64,
+    /// Whether the queue was at its limit when the current input began.
+    is_full: bool,
 }
 
 /// The state shared with the hook thread.
@@ -91,7 +100,7 @@ impl Hook {
             let why = "the file is not executable (use chmod +x)";
             return Err(io::Error::new(io::ErrorKind::PermissionDenied, why));
         }
-        let (queue, changes) = sync_channel::<HookCall>(QUEUE_MAX);
+        let (queue, changes) = channel::<HookCall>();
         let (sender, ended) = sync_channel(1);
         let progress = Arc::new(Progress::default());
         let shared = progress.clone();
@@ -101,7 +110,7 @@ impl Hook {
                 let mut stderr = Vec::new();
                 if let Err(error) = run(&program, &call, &shared.canceled, &mut stderr) {
                     tracing::warn!(
-                        change = call.arguments[..3].join(" "),
+                        change = Vec::from_iter(call.arguments().take(3)).join(" "),
                         stderr = last_line(&stderr),
                         "--on-change {}: {error}",
                         program.display()
@@ -110,12 +119,27 @@ impl Hook {
                 shared.unfinished.fetch_sub(1, Ordering::Relaxed);
             }
         })?;
-        Ok(Hook { queue: Some(queue), ended, progress })
+        Ok(Hook { queue: Some(queue), ended, progress, queued_max: QUEUED_BASE, is_full: false })
+    }
+
+    /// Decides whether the changes of the next input are queued, in a database of so many `records`.
+    ///
+    /// The decision holds for the whole input, because one response of a partner can fill an empty
+    /// database.
+    pub(crate) fn begin_input(&mut self, records: usize) {
+        self.queued_max = self.queued_max.max(QUEUED_BASE + QUEUED_PER_RECORD * records as u64);
+        self.is_full = self.progress.unfinished.load(Ordering::Relaxed) >= self.queued_max;
+    }
+
+    /// Returns the number of waiting changes at which further ones are dropped.
+    pub(crate) fn queued_max(&self) -> u64 {
+        self.queued_max
     }
 
     /// Queues a change. Returns `false` if the change was dropped.
     pub(crate) fn enqueue(&self, change: HookCall) -> bool {
-        let queued = self.queue.as_ref().is_some_and(|queue| queue.try_send(change).is_ok());
+        let queued =
+            !self.is_full && self.queue.as_ref().is_some_and(|queue| queue.send(change).is_ok());
         self.progress.unfinished.fetch_add(queued.into(), Ordering::Relaxed);
         queued
     }
@@ -160,11 +184,11 @@ impl HookCall {
             WallTime::NEVER => 0,
             stamp => WallTime(stamp.0.saturating_sub(wall.0)).secs(),
         };
-        let mut call = HookCall::new(operation, &record.name, if held { ttl } else { 0 })?;
         if held {
-            call.arguments.extend(record.members.as_slice().iter().map(|m| m.address.to_string()));
+            HookCall::new(operation, &record.name, ttl, record.members.as_slice())
+        } else {
+            HookCall::new(operation, &record.name, 0, &[])
         }
-        Some(call)
     }
 
     /// Returns the invocation for a deleted record, or `None` if the record was not active or its
@@ -176,14 +200,20 @@ impl HookCall {
         if change?.before != Some(RecordState::Active) {
             return None;
         }
-        HookCall::new("delete", name, 0)
+        HookCall::new("delete", name, 0, &[])
     }
 
-    /// Creates a call without addresses, or returns `None` if the name is unsafe.
-    fn new(operation: &str, name: &NetbiosName, ttl: u64) -> Option<HookCall> {
-        let base = safe_name(name)?.into();
-        let suffix = format!("{:02x}", name.suffix().0);
-        Some(HookCall { arguments: vec![operation.into(), base, suffix, ttl.to_string()] })
+    /// Creates a call, or returns `None` if the name is unsafe.
+    fn new(operation: &str, name: &NetbiosName, ttl: u64, members: &[Member]) -> Option<HookCall> {
+        let mut line = format!("{operation} {} {:02x} {ttl}", safe_name(name)?, name.suffix().0);
+        for member in members {
+            line += &format!(" {}", member.address);
+        }
+        Some(HookCall { line: line.into() })
+    }
+
+    fn arguments(&self) -> impl Iterator<Item = &str> {
+        self.line.split(' ')
     }
 }
 
@@ -207,7 +237,7 @@ fn run(
     let (writer, reader) = pipe::new()?;
     writer.set_nonblocking(false)?;
     let mut child = Command::new(program)
-        .args(&call.arguments)
+        .args(call.arguments())
         .process_group(0)
         .stdin(Stdio::null())
         .stdout(Stdio::null())
@@ -253,7 +283,7 @@ fn last_line(output: &[u8]) -> Option<String> {
 mod tests {
     use super::*;
     use std::net::Ipv4Addr;
-    use winstorm_netbios::wins::{Member, Members, NameKind, Origin, Owner, VersionId};
+    use winstorm_netbios::wins::{Members, NameKind, Origin, Owner, VersionId};
     use winstorm_wire::name_service::NodeType;
     use winstorm_wire::{ScopeId, Suffix};
 
@@ -294,14 +324,32 @@ mod tests {
                 (before != Some(after)).then_some(RecordTransition { before, after: Some(after) });
             let call =
                 HookCall::stored(&record(b"FILES-1", after), change, WallTime(30_000_000_000));
-            assert_eq!(call.map(|call| call.arguments.join(" ")).as_deref(), expected);
+            assert_eq!(call.map(|call| call.line).as_deref(), expected);
         }
         let name = record(b"FILES-1", Active).name;
         let gone = |before| {
             HookCall::deleted(&name, Some(RecordTransition { before: Some(before), after: None }))
         };
-        assert_eq!(gone(Active).unwrap().arguments.join(" "), "delete FILES-1 20 0");
+        assert_eq!(&*gone(Active).unwrap().line, "delete FILES-1 20 0");
         assert_eq!(gone(Released), None);
+    }
+
+    #[test]
+    fn the_queue_has_room_for_the_database_but_is_bounded() {
+        // Nothing takes changes from this queue.
+        let (queue, _changes) = channel();
+        let (queue, ended, progress) = (Some(queue), channel().1, Arc::default());
+        let mut hook = Hook { queue, ended, progress, queued_max: QUEUED_BASE, is_full: false };
+        let call = HookCall::stored(&record(b"A", RecordState::Active), None, WallTime(0)).unwrap();
+        let mut input = |records: usize, changes: usize| {
+            hook.begin_input(records);
+            (0..changes).filter(|_| hook.enqueue(call.clone())).count()
+        };
+        assert_eq!(input(0, 200_000), 200_000, "a pull fills the database");
+        assert_eq!(input(200_000, 100_000), 100_000, "half of the records are deleted");
+        assert_eq!(input(100_000, 100_000), 100_000, "the others are deleted");
+        let flood: usize = (0..600).map(|_| input(1, 1000)).sum();
+        assert_eq!(400_000 + flood as u64, QUEUED_BASE + QUEUED_PER_RECORD * 200_000);
     }
 
     #[test]

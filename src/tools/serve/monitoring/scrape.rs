@@ -62,7 +62,12 @@ impl MetricsPort {
         for (mut stream, _) in (0..SCRAPES_MAX).map_while(|_| self.listener.accept().ok()) {
             let both = Interest::READABLE | Interest::WRITABLE;
             if registry.register(&mut stream, self.token, both).is_ok() {
-                self.scrapes.truncate(SCRAPES_MAX - 1);
+                if self.scrapes.len() == SCRAPES_MAX {
+                    self.scrapes.pop_back();
+                    tracing::warn!(
+                        "--metrics: closed the oldest connection, because {SCRAPES_MAX} were open"
+                    );
+                }
                 self.scrapes.push_front(Scrape { stream, request: Vec::new(), unsent: Vec::new() });
             }
         }
@@ -91,7 +96,11 @@ impl Scrape {
         while self.unsent.is_empty() {
             let count = self.stream.read(&mut piece)?;
             self.request.extend(&piece[..count]);
-            if count == 0 || self.request.len() > REQUEST_LEN_MAX {
+            if self.request.len() > REQUEST_LEN_MAX {
+                tracing::warn!("--metrics: refused a request of more than {REQUEST_LEN_MAX} bytes");
+                return Err(ErrorKind::InvalidData.into());
+            }
+            if count == 0 {
                 return Err(ErrorKind::InvalidData.into());
             }
             if self.request.windows(4).any(|end| end == b"\r\n\r\n") {

@@ -9,6 +9,7 @@ use crate::monitoring::counters::LiveCounters;
 use crate::monitoring::hook::{Hook, HookCall};
 use crate::monitoring::security_log::SecurityLog;
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
+use winstorm_base::figures::pluralize;
 use winstorm_base::{Now, Outbox};
 use winstorm_netbios::nameserver::{Effects, NameHost, RecordTransition, Scratch, is_request};
 use winstorm_netbios::wins::{
@@ -66,6 +67,9 @@ impl LiveEffects {
     /// Delivers an input to the host and records it, if a recording is active.
     pub(crate) fn deliver(&mut self, host: &mut NameHost, input: HostInput<'_>) {
         let Some(input) = self.screen(host, input) else { return };
+        if let Some(hook) = &mut self.hook {
+            hook.begin_input(host.wins().map_or(0, |wins| wins.core().names.len()));
+        }
         feed(host, input, self.now, self);
         if let Some(recorder) = &mut self.recorder {
             recorder.input(&input, self.now, host.digest());
@@ -117,9 +121,19 @@ impl LiveEffects {
             self.counters.hooks_lost += 1;
             tracing::warn!(
                 dropped = self.counters.hooks_lost,
-                "the --on-change program is too slow; notifications were dropped"
+                limit = hook.queued_max(),
+                "the queue of the --on-change program is full, so changes were dropped"
             );
         }
+    }
+
+    /// Returns a sentence for the server's health if the `--on-change` program has missed changes.
+    pub(crate) fn hook_problem(&self) -> Option<String> {
+        let lost = self.counters.hooks_lost;
+        (lost > 0).then(|| {
+            let changes = pluralize(lost, "change");
+            format!("the --on-change program has missed {changes}, because its queue was full")
+        })
     }
 }
 
@@ -200,6 +214,15 @@ impl Effects for LiveEffects {
                     peer = %partner,
                     retries,
                     "a pull failed: the partner is unreachable, or refused or ended the connection"
+                );
+            }
+            Observation::Scavenged { released, tombstoned, deleted, verified } => {
+                tracing::info!(
+                    released,
+                    tombstoned,
+                    deleted,
+                    to_verify = verified,
+                    "a scavenging pass has finished"
                 );
             }
             Observation::StaticRefused { error } => {

@@ -295,3 +295,63 @@ fn a_deleted_database_is_noticed_and_can_still_be_exported() {
     assert!(admin(1, &folder, "scavenge").stderr.contains("cannot be written"));
     assert!(admin(0, &folder, "export").stdout.contains("FILES"));
 }
+
+#[test]
+fn the_hook_is_called_for_every_name_of_a_large_pull() {
+    const NAMES: usize = 5000;
+    let folders = [Folder::new(), Folder::new()];
+    let old = partner(230, 231, &folders[0]);
+    Client::new(address(232), &old).register_many("HOST", NAMES);
+
+    // The program makes no progress until the pull is over.
+    let [calls, gate] = ["calls", "gate"].map(|name| folders[1].path().join(name));
+    let script = folders[1].script(&format!(
+        "echo $1 $2 >> {}\nuntil [ -e {} ]; do sleep 0.1; done",
+        arg(&calls),
+        arg(&gate)
+    ));
+    let options = ["--partner", &old.address.to_string(), "--on-change", &script];
+    let new = Server::start(address(231), &folders[1], &options);
+    let last = format!("HOST-{}", NAMES - 1);
+    pull_until(&folders[1], &Client::new(address(232), &new), &last, true);
+    assert_eq!(new.counters()["hooks_lost"], 0);
+    admin(0, &folders[1], "status");
+
+    fs::write(gate, "").unwrap();
+    let added = || fs::read_to_string(&calls).unwrap_or_default().matches("add HOST-").count();
+    // Each wait has its own time limit.
+    for count in (500..=NAMES).step_by(500) {
+        wait_for("the calls", || added() >= count);
+    }
+    assert_eq!(added(), NAMES);
+}
+
+#[test]
+fn a_scavenging_pass_logs_one_line() {
+    let folder = Folder::new();
+    let server = Server::start(address(233), &folder, &[]);
+    Client::new(address(234), &server).register_many("HOST", 20);
+    let export = folder.path().join("export");
+    admin(0, &folder, &format!("export {}", arg(&export)));
+    drop(server);
+
+    let mut expired = String::new();
+    for line in fs::read_to_string(&export).unwrap().lines() {
+        let mut line: Value = serde_json::from_str(line).unwrap();
+        if line["record"]["name"].as_str().is_some_and(|name| name.starts_with("HOST")) {
+            line["record"]["expires"] = 1_000_000_000.into();
+        }
+        expired += &format!("{line}\n");
+    }
+    fs::write(&export, expired).unwrap();
+    let folder = Folder::new();
+    let mut server = Server::start(address(233), &folder, &[]);
+    admin(0, &folder, &format!("restore {}", arg(&export)));
+
+    admin(0, &folder, "scavenge");
+    server.wait_for_log("a scavenging pass has finished released=20");
+    // The log also has a line for the command.
+    let is_of_pass = |line: &String| line.contains("scaveng") && !line.contains("admin:");
+    let lines = Vec::from_iter(server.log().into_iter().filter(is_of_pass));
+    assert!(lines.len() == 1 && lines[0].contains("INFO"), "{lines:?}");
+}
