@@ -34,4 +34,9 @@ pub(crate) fn measure(_: SimTime, view: &View<'_>, out: &mut Readings) {
         let packets = pluralize(count, "packet");
         out.warnings.push(format!("{packets} to {to} had no receiver: {reason}"));
     }
+    if history.undelivered.len() > WARNINGS_MAX {
+        let others = (history.undelivered.len() - WARNINGS_MAX) as u64;
+        let others = pluralize(others, "other destination");
+        out.warnings.push(format!("packets to {others} had no receiver"));
+    }
 }

@@ -19,6 +19,7 @@ use std::process::{Child, ChildStdout, Command, Stdio};
 use winstorm_base::{Now, SimDuration, SimTime, SortedSet};
 use winstorm_sim::{HostContext, Received};
 
+/// The maximum length of a reply. It stops a program that prints an endless line.
 const REPLY_BYTES_MAX: usize = 16 << 20;
 /// The number of characters of an invalid reply that the error quotes.
 const QUOTED_CHARS: usize = 80;
@@ -125,6 +126,9 @@ impl LineProgram {
         };
         if !line.trim_ascii().starts_with(b"{") {
             return Err(invalid(&"messages belong on standard error"));
+        }
+        if line.len() >= REPLY_BYTES_MAX && !line.ends_with(b"\n") {
+            return Err(invalid(&format!("it is longer than {} MiB", REPLY_BYTES_MAX >> 20)));
         }
         let reply: Reply = serde_json::from_slice(&line).map_err(|error| invalid(&error))?;
         if reply.turn != self.turn {
