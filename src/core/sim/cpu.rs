@@ -46,10 +46,6 @@ pub const QUERIES: usize = 1;
 /// The index in [`Cpu::peak_lengths`] of the queue for replication segments.
 pub const REPLICATION: usize = 2;
 
-/// Maximum number of queued replication segments. TCP's window keeps a well-behaved peer below this
-/// limit.
-const REPLICATION_MAX: usize = 65_536;
-
 /// The size in bytes of the record for a unique name in a replication message (MS-WINSRA 2.2.10).
 const RECORD_BYTES: u64 = 48;
 
@@ -85,7 +81,8 @@ impl<T> Cpu<T> {
         let (queue, limit) = match work {
             CpuWork::Registration | CpuWork::Release => (NAME_CHANGES, config.name_changes_max),
             CpuWork::Query => (QUERIES, config.queries_max),
-            CpuWork::Replication => (REPLICATION, REPLICATION_MAX),
+            // TCP's window bounds what each peer can add.
+            CpuWork::Replication => (REPLICATION, usize::MAX),
         };
         if self.queues[queue].len() >= limit {
             return Err(item);
@@ -186,6 +183,12 @@ mod tests {
             order.push((cpu.finish().unwrap(), cost.0 / 1_000_000));
         }
         assert_eq!(order, [(1, 40), (4, 2), (2, 40)]);
+    }
+
+    #[test]
+    fn no_segment_is_dropped() {
+        let mut cpu = cpu();
+        assert!((0..100_000).all(|item| cpu.submit(CpuWork::Replication, 1460, item).is_ok()));
     }
 
     #[test]

@@ -69,7 +69,7 @@ pub use world::event::{
     PacketStage, ProtocolEvent,
 };
 pub use world::hardware::{Hardware, HardwareSpec};
-pub use world::host::{Host, PARKED_MAX};
+pub use world::host::Host;
 pub use world::service::{HostNotice, Received, Service, ServicePlacement, ServiceProcess};
 pub use world::service_control::ServiceControlEvent;
 pub use world::sharing::{BusSpec, LOST_DELAYED_WRITE};

@@ -52,7 +52,7 @@ use context::{Adapter, HostContext};
 use dyn_clone::DynClone;
 use event::{HostEventKind, HostEvents, ObservedPacket, PacketStage};
 use hardware::{Hardware, HardwareSpec, LocalDisk, QueuedPacket};
-use host::{Host, PARKED_MAX, ServiceSlot};
+use host::{Host, PARKED_LIMIT, ServiceSlot};
 use service::{Control, HostNotice, Received, Service};
 use std::any::{Any, TypeId};
 use std::cell::Cell;
@@ -656,11 +656,14 @@ impl World {
     pub(super) fn receive(&mut self, h: usize, packet: PacketHandle, sched: &mut Kernel) {
         let host = &mut self.hosts[h];
         match host.state {
-            HostState::Paused if host.parked.len() < PARKED_MAX => {
+            HostState::Paused if host.parked.len() < PARKED_LIMIT.max => {
                 self.net.mark_queued(packet, ActorId(h as u32));
                 return host.parked.push(packet);
             }
-            HostState::Paused => return self.drop_packet(packet, DropCause::QueueFull),
+            HostState::Paused => {
+                self.drop_packet(packet, DropCause::QueueFull);
+                return self.emit(h, HostEventKind::LimitReached(&PARKED_LIMIT), sched);
+            }
             HostState::Off | HostState::Booting => {
                 return self.drop_packet(packet, DropCause::InterfaceDown);
             }

@@ -17,8 +17,8 @@
 
 use super::volume::CachedWrite;
 use super::{
-    BusAnswer, BusEventKind, BusViolation, CACHE_BYTES_MAX, FileAnswer, FileError, Flush,
-    Initiator, MountPhase, ScsiError, SharedBus, Signature,
+    BusAnswer, BusEventKind, BusViolation, FileAnswer, FileError, Flush, Initiator, MountPhase,
+    ScsiError, SharedBus, Signature,
 };
 use crate::disk::{Disk, DiskLease};
 use redb::StorageBackend;
@@ -284,10 +284,7 @@ impl SharedBus {
             }
             mount.cache.push(CachedWrite { file: file.to_owned(), offset, bytes: bytes.to_vec() });
             bus.next_due = bus.next_due.min(write_at);
-            if waiting + bytes.len() <= CACHE_BYTES_MAX {
-                return Ok((now, ()));
-            }
-            Ok((bus.write_cache(i, node, now)?, ()))
+            Ok((now, ()))
         })
     }
 

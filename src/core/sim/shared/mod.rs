@@ -38,8 +38,7 @@ mod volume;
 pub(crate) mod tests;
 
 pub use faults::{BusFault, DiskDefect, MediaError};
-pub(crate) use params::CACHE_BYTES_MAX;
-pub use params::{BusParams, BusQuirks, EVENTS_MAX};
+pub use params::{BusParams, BusQuirks};
 pub use types::{
     BootReport, BusAnswer, BusEvent, BusEventKind, BusViolation, Chkdsk, FileError, Flush,
     Initiator, MountError, MountPhase, MountRule, Mounted, NodeCounters, ResetScope, ScsiError,
@@ -69,7 +68,6 @@ pub struct SharedBus {
     /// A lower bound on the time of the next background work.
     next_due: SimTime,
     events: Vec<BusEvent>,
-    events_missed: u64,
 }
 
 /// The configuration of a disk on a shared bus.
@@ -221,11 +219,6 @@ impl SharedBus {
         std::mem::take(&mut self.events)
     }
 
-    /// Returns the number of events dropped because the event buffer was full.
-    pub fn events_missed(&self) -> u64 {
-        self.events_missed
-    }
-
     /// Returns the time at which a node's cache is next written to disk, if any.
     #[inline]
     pub fn next_deadline(&self) -> Option<SimTime> {
@@ -277,11 +270,7 @@ impl SharedBus {
 
     fn emit(&mut self, at: SimTime, disk: Option<usize>, kind: BusEventKind) {
         let disk = disk.map(|i| self.disks[i].signature);
-        if self.events.len() < EVENTS_MAX {
-            self.events.push(BusEvent { at, disk, kind });
-        } else {
-            self.events_missed += 1;
-        }
+        self.events.push(BusEvent { at, disk, kind });
     }
 
     /// Returns the mount of a node that has just been granted access to the disk at index `i`.

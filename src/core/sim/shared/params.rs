@@ -2,17 +2,6 @@
 
 use winstorm_base::SimDuration;
 
-/// The maximum number of bytes that a node caches for one disk. A write that exceeds the limit
-/// flushes the cache immediately.
-///
-/// The limit exists to bound the simulator's memory use. In Windows, the limit depends on the
-/// amount of memory.
-pub(crate) const CACHE_BYTES_MAX: usize = 4 << 20;
-
-/// The maximum number of events buffered for [`super::SharedBus::take_events`]. Further events are
-/// only counted until the buffer is drained.
-pub const EVENTS_MAX: usize = 4096;
-
 /// The timing and quirks of a bus and its disks.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct BusParams {

@@ -14,11 +14,16 @@ use crate::host_state::HostState;
 use crate::net::{InterfaceId, PacketHandle, SubnetId};
 use std::any::Any;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, TimerId, WallTime};
+use winstorm_base::{Limit, SimTime, TimerId, WallTime};
 
-/// Maximum number of datagrams buffered for a paused host. Further ones are dropped, as by a full
-/// socket buffer.
-pub const PARKED_MAX: usize = 512;
+/// The packets that are buffered for a paused host. A real host has such a buffer too, in its adapter
+/// or hypervisor, but the size is a guess.
+pub(crate) const PARKED_LIMIT: Limit = Limit {
+    max: 512,
+    unit: "packets that wait for a paused host",
+    effect: "further packets are dropped",
+    source: None,
+};
 
 /// A service installed on a host, with its cached deadline.
 #[derive(Debug)]

@@ -119,16 +119,14 @@ fn the_cache_is_written_back_in_order_and_is_lost_in_a_crash() {
 }
 
 #[test]
-fn a_flush_and_a_full_cache_write_at_once() {
+fn a_flush_writes_at_once_but_a_large_cache_does_not() {
     let (mut bus, now) = bus_online();
     let _ = bus.append(A, Q, "a", b"a", Flush::Behind, now);
     let flushed = bus.flush(A, Q, now);
     assert!(flushed.at > now && bus.next_deadline().is_none());
-    let big = vec![1; CACHE_BYTES_MAX];
+    let big = vec![1; 5 << 20];
     assert_eq!(bus.append(A, Q, "big", &big, Flush::Behind, flushed.at).at, flushed.at);
-    let over = bus.append(A, Q, "big", b"1", Flush::Behind, flushed.at);
-    assert!(over.at > flushed.at + SimDuration::from_secs(1), "it waits for four megabytes");
-    assert!(bus.next_deadline().is_none());
+    assert!(bus.next_deadline().is_some());
 }
 
 #[test]
@@ -382,10 +380,10 @@ fn an_enclosure_that_loses_power_forgets_its_reservations() {
 }
 
 #[test]
-fn overflowing_events_are_counted_not_kept() {
+fn every_event_is_kept_until_it_is_taken() {
     let mut bus = bus();
-    for reset in 0..EVENTS_MAX as u64 + 10 {
+    for reset in 0..5000 {
         let _ = bus.reset(A, ResetScope::Target(Q), t(reset));
     }
-    assert_eq!((bus.take_events().len(), bus.events_missed()), (EVENTS_MAX, 10));
+    assert_eq!(bus.take_events().len(), 5000);
 }
