@@ -5,6 +5,7 @@ mod clock_drift;
 mod determinism;
 mod failure_domains;
 mod fault_effects;
+mod fault_limits;
 mod fault_targets;
 #[cfg(target_os = "linux")]
 mod growth;

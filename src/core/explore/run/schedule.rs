@@ -217,7 +217,7 @@ fn start_times(fault: &FaultPlan, duration: SimDuration, stream: &mut RngStream)
         FaultSchedule::Every { first, every, until } => {
             let mut times = Vec::new();
             let mut at = first;
-            while at < until.min(end) && times.len() < FaultSchedule::OCCURRENCES_MAX {
+            while at < until.min(end) {
                 times.push(at);
                 // A gap of zero would never advance the time.
                 at = stream.draw_future_time(|stream| {

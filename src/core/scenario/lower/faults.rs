@@ -10,13 +10,19 @@ use crate::metrics::values::slug;
 use crate::plan::fault::{Fault, FaultPlan, FaultSchedule};
 use crate::plan::trigger::Trigger;
 use crate::world::types::{DurationRange, FaultRef};
-use winstorm_base::SimTime;
+use winstorm_base::figures::grouped;
+use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::check::has_key_or_misspelling;
 use winstorm_language::diagnose::{Basis, Diagnostic};
 use winstorm_language::document::{Item, Table, Toml, write_value};
 use winstorm_language::grammar::{Kind, Vocabulary};
 use winstorm_language::tables::{FaultEntryKeys, FaultKeys, TriggerKeys, WhenKey, tables_of};
 use winstorm_language::{Keys, Spanned, values};
+
+/// The most occurrences of faults that a run may be expected to have. An event has 24 bits for the
+/// number of its occurrence, and half of that range is left for random intervals that turn out short.
+const OCCURRENCES_MAX: u64 = 8_000_000;
+const _: () = assert!(2 * OCCURRENCES_MAX <= winstorm_sim::kind::INDEX as u64);
 
 /// The action at the time for which a fault is scheduled.
 #[derive(Copy, Clone, PartialEq)]
@@ -258,7 +264,27 @@ impl PlanBuilder<'_> {
             let hint = format!("the first occurrence is at {first}");
             self.out.refuse_literal(span, "the repetition ends before it starts", hint);
         }
-        FaultSchedule::Every { first, every, until }
+        let schedule = FaultSchedule::Every { first, every, until };
+        if !every.low.is_zero() {
+            self.check_occurrence_count(schedule, keys);
+        }
+        schedule
+    }
+
+    /// Reports the repeating fault with which a run would have more occurrences than it can number.
+    fn check_occurrence_count(&mut self, schedule: FaultSchedule, keys: &FaultKeys<'_>) {
+        let duration = self.plan.duration;
+        let mut earlier = 0_u64;
+        for fault in &self.plan.faults {
+            earlier = earlier.saturating_add(fault.schedule.expected_count(duration));
+        }
+        let total = earlier.saturating_add(schedule.expected_count(duration));
+        // The maximum stands for an invalid duration, which has been reported.
+        if earlier <= OCCURRENCES_MAX && total > OCCURRENCES_MAX && duration != SimDuration::MAX {
+            let message = format!("with this interval, faults occur {} times", grouped(total));
+            let hint = format!("a run can have at most {} occurrences", grouped(OCCURRENCES_MAX));
+            self.out.refuse_literal(keys.every.span(), message, hint);
+        }
     }
 
     /// Reports a fault that has no key for its start. A misspelled key counts as present, because

@@ -111,9 +111,16 @@ pub enum FaultSchedule {
 }
 
 impl FaultSchedule {
-    /// The maximum number of occurrences of one fault; a longer schedule is truncated. One fault per
-    /// second for a whole day stays below the limit.
-    pub const OCCURRENCES_MAX: usize = 100_000;
+    /// Returns about how often the fault occurs in a run of the length `duration`.
+    pub(crate) fn expected_count(self, duration: SimDuration) -> u64 {
+        match self {
+            FaultSchedule::At(_) | FaultSchedule::Between(..) => 1,
+            FaultSchedule::Every { first, every, until } => {
+                let mean = every.low.nanos().midpoint(every.high.nanos()).max(1);
+                until.min(SimTime::ZERO + duration).0.saturating_sub(first.0) / mean
+            }
+        }
+    }
 }
 
 /// The behavior of a fault: its targets, and how it begins and ends.

@@ -3,12 +3,10 @@
 //! The sizes here and in the plugins were fitted to the peak resident memory of 64-bit Linux builds.
 //! `tests/memory/estimate.rs` checks them against runs.
 
-use super::fault::FaultSchedule;
 use super::memory_use::MemoryUse;
 use super::scenario_plan::Plan;
 use crate::world::target::HostTarget;
 use crate::world::world_plan::GroupPlan;
-use winstorm_base::SimTime;
 
 /// The memory of the program itself and of a small run.
 const FIXED_BYTES: u64 = 14 << 20;
@@ -60,18 +58,10 @@ impl Plan {
                 * entry.probe.lines.len().max(1) as u64
         });
 
-        let end = SimTime::ZERO + self.duration;
         let mut occurrences = 0;
         let mut targets = 0;
         for fault in &self.faults {
-            let count = match fault.schedule {
-                FaultSchedule::Every { first, every, until } => {
-                    let mean = every.low.nanos().midpoint(every.high.nanos()).max(1);
-                    let count = until.min(end).0.saturating_sub(first.0) / mean;
-                    count.min(FaultSchedule::OCCURRENCES_MAX as u64)
-                }
-                FaultSchedule::At(_) | FaultSchedule::Between(..) => 1,
-            };
+            let count = fault.schedule.expected_count(self.duration);
             occurrences += count;
             targets += count * fault.what.hosts.as_ref().map_or(0, HostTarget::drawn_count) as u64;
         }

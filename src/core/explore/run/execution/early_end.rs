@@ -6,7 +6,7 @@ use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 use winstorm_scenario::{ConditionEvaluation, Plan};
 
 /// The time that a system gets to recover from a fault, unless the run is shorter than four times
-/// as much. Browse lists, the slowest state, need most of it.
+/// as much. Browse lists, the slowest state, need most of it. The value is a guess.
 const RECOVERY_TIME: SimDuration = SimDuration::from_hours(1);
 
 /// After the scenario's own last fault or step, and after a bad lookup, a run goes on for at least

@@ -12,10 +12,6 @@ use winstorm_scenario::metrics::losses::Losses;
 use winstorm_scenario::{CompletedLookup, HostHistory, Occurrence, Plan};
 use winstorm_sim::{HostId, World};
 
-/// The maximum number of recent fault occurrences that are searched for the cause when a client
-/// gives up on a server.
-const OVERLAPS_MAX: usize = 64;
-
 /// The history of the lookups of a run.
 #[derive(Clone)]
 pub(crate) struct LookupHistory {
@@ -28,6 +24,10 @@ pub(crate) struct LookupHistory {
     /// The times that clients took to give up on a server, by the index of the fault occurrence that
     /// hit the server.
     pub(crate) detection_times: SortedMap<usize, Distribution>,
+    /// The number of occurrences that had begun at the latest detection.
+    begun: usize,
+    /// The indices of those among them that had not ended, ascending.
+    active: Vec<usize>,
 }
 
 impl LookupHistory {
@@ -39,6 +39,8 @@ impl LookupHistory {
             losses: Losses::default(),
             impact: ImpactHistory::new(plan),
             detection_times: SortedMap::new(),
+            begun: 0,
+            active: Vec::new(),
         }
     }
 
@@ -87,12 +89,14 @@ impl LookupHistory {
         is_server: &dyn Fn(HostId) -> bool,
         occurrences: &[Occurrence],
     ) {
-        let begun = &occurrences[..occurrences.partition_point(|fault| fault.from <= now)];
-        let cause = begun.iter().rev().take(OVERLAPS_MAX).find(|fault| {
-            fault.took_effect()
-                && fault.until.is_none_or(|until| now <= until)
-                && fault.hosts.iter().copied().any(is_server)
-        });
+        let begun = occurrences.partition_point(|fault| fault.from <= now);
+        self.active.extend(self.begun..begun);
+        self.begun = begun;
+        self.active.retain(|&index| occurrences[index].until.is_none_or(|until| now <= until));
+
+        let mut latest_first = self.active.iter().rev().map(|&index| &occurrences[index]);
+        let cause = latest_first
+            .find(|fault| fault.took_effect() && fault.hosts.iter().copied().any(is_server));
         if let Some(fault) = cause {
             let times = self.detection_times.entry(fault.index).or_default();
             times.record_duration(now.since(fault.from));

@@ -3,8 +3,9 @@
 use crate::run::recording::lookup_history::LookupHistory;
 use crate::run::recording::suspects::{FaultView, end_of};
 use crate::run::verdicts::caveats::mark_lookup_metrics;
-use winstorm_base::figures::abbreviate_list;
+use winstorm_base::figures::{abbreviate_list, grouped};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::cost::{Interruptions, charge_interruptions};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::{Distribution, Period};
@@ -98,6 +99,15 @@ impl EndedRun<'_> {
         }
 
         let measured = &self.faults.occurrences[..spans.len().min(faults::MEASURED_MAX)];
+        if let Some(first) = self.faults.occurrences[..spans.len()].get(measured.len()) {
+            out.warnings.push(format!(
+                "faults occurred {} times, and only the first {} have metrics of their own, such as a \
+                 recovery time; those from {} on have none",
+                grouped(spans.len() as u64),
+                faults::MEASURED_MAX,
+                clock(first.from)
+            ));
+        }
         let effects = self.effects_on_servers(measured);
         let labels = labels(self.view.plan, self.faults.occurrences);
         for (fault, label) in measured.iter().zip(&labels) {
