@@ -23,7 +23,8 @@ const HANG: SimDuration = SimDuration::from_secs(3);
 /// The time without a completed file operation after which burst responses stop. They acknowledge
 /// names that are not stored, so they must not begin merely because a hang has filled the queue.
 const BURST_HANG: SimDuration = SimDuration::from_millis(250);
-/// Maximum time that a stopping server waits for its backups.
+/// Maximum time that a stopping server waits for its backups. It covers the whole backup, because a
+/// service manager limits the whole stop, by default to 90 s in systemd.
 const FINAL_BACKUP_TIMEOUT: SimDuration = SimDuration::from_secs(60);
 /// The interval at which a starting or stopping server polls the database thread.
 const WAIT_INTERVAL: Duration = Duration::from_millis(1);
@@ -58,14 +59,13 @@ impl LiveServer {
         let recording =
             self.recording_failed.iter().map(|why| format!("the recording has stopped: {why}"));
         let mut problems = Vec::from_iter(disk.chain(backup).chain(recording));
-        for status in
-            self.host.wins().into_iter().flat_map(|wins| wins.replication().partner_statuses())
-        {
+        problems.extend(self.effects.hook_problem());
+        let Some(wins) = self.host.wins() else { return problems };
+        for status in wins.replication().partner_statuses() {
             // One failure is ordinary, as when the partner is being restarted.
             if let Some(FailedPulls { count: count @ 2.., error }) = status.failed_pulls {
-                let partner = status.partner.address;
-                problems
-                    .push(format!("the last {count} pulls from {partner} have failed: {error}"));
+                let peer = status.partner.address;
+                problems.push(format!("the last {count} pulls from {peer} have failed: {error}"));
             }
         }
         problems
