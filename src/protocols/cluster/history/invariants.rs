@@ -40,9 +40,6 @@ use winstorm_scenario::{Checking, InvariantSet, View};
 use winstorm_sim::shared::{BusViolation, Initiator, Signature};
 use winstorm_sim::{DiskRestored, HostEventKind};
 
-/// The maximum number of global updates whose digests are kept, far more than are ever in flight at
-/// once.
-const UPDATES_MAX: usize = 4096;
 /// The events that report a damaged quorum log, or a missing or damaged checkpoint of the database.
 const DAMAGED_LOG: [u16; 3] = [1015, 1016, 1019];
 /// The article on the arbitration that lets two nodes win.
@@ -708,9 +705,6 @@ impl Invariants {
         let dropped = (self.dropped_update == Some(sequence)).then_some("Q225081");
         let quirk = self.logging_quirk(cx).or(dropped);
         self.committed.insert(sequence, Commit { digest, at: cx.at, quirk });
-        while self.committed.len() > UPDATES_MAX {
-            self.committed.pop_first();
-        }
     }
 
     /// Returns the article that explains why the quorum log cannot be relied on now: a switch has

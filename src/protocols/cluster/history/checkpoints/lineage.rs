@@ -3,19 +3,15 @@
 //! The changes to one part of a key form a tree, in which the parent of a change is the change that
 //! it overwrote. The tree branches when two nodes continue from the same version. A write extends
 //! the branch of its node, and a restore moves the node to the branch of the restored content.
+//!
+//! Saved changes are kept too, because a restore can go back to any earlier version. A branch can
+//! thus be very long, and saves and restores walk only along its end.
 
 use super::listed::CheckpointId;
 use super::parts::{KeyPart, PartContent, PartPath, content_at, differences};
 use crate::machines::wire::{NodeId, NodeSet};
 use winstorm_base::{SimTime, SortedMap, SortedSet, sorted_by_key};
 use winstorm_registry::{KeyPath, RegKey};
-
-/// The maximum number of changes to one part that are tracked individually. Beyond it, a write is
-/// merged into the unsaved change that it overwrites, which then counts both writes.
-const CHANGES_MAX: usize = 16_384;
-/// The number of recent changes to one part that are remembered even if they are saved. A restore
-/// that goes back further loses more changes than are counted, which makes the count a lower bound.
-const RECENT_KEPT: usize = 2_048;
 
 /// The position of a change among all changes to its key, in order of time.
 type ChangeNumber = u64;
@@ -33,10 +29,7 @@ pub(crate) struct Write {
 /// A change to one part of a key.
 #[derive(Clone, Debug)]
 struct Change {
-    /// The last of the `count` writes that this entry represents. The first was made at `from`.
     write: Write,
-    from: SimTime,
-    count: u64,
     after: PartContent,
     parent: Option<ChangeNumber>,
     /// The nodes whose copies descend from this change.
@@ -52,8 +45,6 @@ struct PartLineage {
     changes: SortedMap<ChangeNumber, Change>,
     /// The latest change that each node's copy descends from.
     heads: SortedMap<NodeId, ChangeNumber>,
-    /// Whether a loss has reached back to changes that are no longer remembered.
-    has_uncounted_loss: bool,
 }
 
 /// The changes to one key on all nodes.
@@ -165,11 +156,6 @@ impl KeyLineage {
         changes.any(|change| change.is_pending() && change.write.owned.contains(&checkpoint))
     }
 
-    /// Returns `true` if more changes may be lost than were counted; see [`RECENT_KEPT`].
-    pub(super) fn has_uncounted_loss(&self) -> bool {
-        self.parts.values().any(|part| part.has_uncounted_loss)
-    }
-
     /// Returns the changes that are lost because a resource continues with the copy of `successor`,
     /// ordered by node and part. No change is returned twice.
     pub(super) fn continue_with(&mut self, successor: &Successor<'_>) -> Vec<LostChanges> {
@@ -200,8 +186,8 @@ impl KeyLineage {
                     lost.push(LostChanges {
                         place: place.clone(),
                         node: first.write.node,
-                        count: run.iter().map(|change| change.count).sum(),
-                        first: first.from,
+                        count: run.len() as u64,
+                        first: first.write.at,
                         last: last.write.at,
                         content: last.after.clone(),
                     });
@@ -223,18 +209,8 @@ impl PartLineage {
     /// Extends the branch of the writing node by a change to `after`.
     fn add(&mut self, number: ChangeNumber, after: PartContent, write: &Write) {
         let parent = self.heads.get(&write.node).copied();
-        if self.changes.len() >= CHANGES_MAX
-            && let Some(last) = parent.and_then(|parent| self.changes.get_mut(&parent))
-            && last.is_pending()
-        {
-            (last.write.at, last.after) = (write.at, after);
-            last.count += 1;
-            return;
-        }
         let change = Change {
             write: write.clone(),
-            from: write.at,
-            count: 1,
             after,
             parent,
             holders: NodeSet::only(write.node),
@@ -249,7 +225,6 @@ impl PartLineage {
     /// of them, or `None` if it was saved before.
     fn save(&mut self, node: NodeId, read: SimTime) -> Option<ChangeNumber> {
         let head = *self.heads.get(&node)?;
-        self.forget_old_changes(head);
         let mut latest = None;
         let mut next = Some(head);
         while let Some(number) = next
@@ -265,33 +240,41 @@ impl PartLineage {
         latest
     }
 
-    /// Bounds the memory for a value that is written and saved throughout a long run. The change
-    /// `head`, which is being saved, is kept.
-    fn forget_old_changes(&mut self, head: ChangeNumber) {
-        if self.changes.len() < 2 * RECENT_KEPT {
-            return;
-        }
-        let recent = *self.changes.keys().nth_back(RECENT_KEPT).expect("there are more changes");
-        self.changes
-            .retain(|&number, change| number > recent || number == head || change.is_pending());
-    }
-
     /// Moves `node` to the branch that ends with the restored `content`.
     ///
     /// The content identifies the version, because the file need not hold the latest save: a second
     /// writer can bring back an older one, and a node can fail before it learns that its save
     /// succeeded.
     fn restore(&mut self, node: NodeId, content: &PartContent) {
-        for change in self.changes.values_mut() {
-            change.holders.remove(node);
+        let mut matching = self.changes.iter().rev().filter(|(_, change)| change.after == *content);
+        let latest = matching.next();
+        let saved = latest.into_iter().chain(matching).find(|(_, change)| change.is_saved);
+        let restored = saved.or(latest).map(|(&number, _)| number);
+
+        let mut left = self.heads.remove(&node);
+        self.heads.extend(restored.map(|head| (node, head)));
+        // A parent has a lower number than its children, so the two walks meet where the branches fork.
+        let mut entered = restored;
+        while left != entered {
+            if left > entered {
+                let change = left.and_then(|number| self.changes.get_mut(&number));
+                left = change.and_then(|change| {
+                    change.holders.remove(node);
+                    change.parent
+                });
+            } else {
+                let change = entered.and_then(|number| self.changes.get_mut(&number));
+                entered = change.and_then(|change| {
+                    change.holders.insert(node);
+                    change.parent
+                });
+            }
         }
-        let matching = self.changes.iter().filter(|(_, change)| change.after == *content);
-        let restored = matching.max_by_key(|&(&number, change)| (change.is_saved, number));
-        let mut next = restored.map(|(&number, _)| number);
-        self.heads.remove(&node);
-        self.heads.extend(next.map(|head| (node, head)));
-        while let Some(change) = next.and_then(|number| self.changes.get_mut(&number)) {
-            change.holders.insert(node);
+
+        let mut next = restored;
+        while let Some(change) = next.and_then(|number| self.changes.get_mut(&number))
+            && !change.is_saved
+        {
             change.is_saved = true;
             next = change.parent;
         }
@@ -327,8 +310,6 @@ impl PartLineage {
                 lost.push(change.clone());
             }
         }
-        let is_forgotten = next.is_some_and(|number| !self.changes.contains_key(&number));
-        self.has_uncounted_loss |= is_forgotten && !has_same_content && !lost.is_empty();
         lost.reverse();
         lost
     }

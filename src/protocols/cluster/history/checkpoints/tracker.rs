@@ -506,7 +506,8 @@ impl KeyTracker {
             }
             // Only the next start of the resource would show the fate of its unsaved changes.
             if let Some(lineage) = self.listed.get(&id).and_then(|key| self.lineages.get(key))
-                && (lineage.has_uncounted_loss() || is_stopped && lineage.has_pending_change(id))
+                && is_stopped
+                && lineage.has_pending_change(id)
             {
                 self.undercounted.insert(id.0);
             }

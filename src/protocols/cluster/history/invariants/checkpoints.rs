@@ -25,10 +25,6 @@ use crate::machines::wire::{NodeId, NodeSet, ResourceId};
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{Excuse, Violation};
 
-/// The maximum number of saved digests kept per key.
-const SAVES_MAX: usize = 4096;
-/// The maximum number of unfinished writes that are remembered per node and checkpoint file.
-const UNFINISHED_MAX: usize = 64;
 /// The time by which a busy node may be late in starting to save a registry checkpoint.
 const SAVE_TOLERANCE: SimDuration = SimDuration::from_millis(100);
 /// The event that reports that a quorum file could not be written.
@@ -250,10 +246,7 @@ impl CheckpointChecker {
             KeyEvent::Saved => {
                 tracked.forget_change(key);
                 tracked.owed.remove(&key);
-                let saved = self.saved.entry(key).or_default();
-                if saved.len() < SAVES_MAX {
-                    saved.insert(digest);
-                }
+                self.saved.entry(key).or_default().insert(digest);
             }
             KeyEvent::NotSaved => {
                 // The service attempted the save in time. A missing key has nothing to save, and
@@ -311,8 +304,7 @@ impl CheckpointChecker {
     fn check_was_saved(&self, cx: &mut CheckContext, key: u64, digest: u64) {
         let Some(saved) = self.saved.get(&key) else { return };
         cx.out.checked(invariant::RESTORED_WAS_SAVED);
-        // A full set may lack the digest of a later save.
-        if saved.len() == SAVES_MAX || saved.contains(&digest) {
+        if saved.contains(&digest) {
             return;
         }
 
@@ -441,10 +433,7 @@ impl CheckpointChecker {
         let file = self.files.entry((resource, number)).or_default();
         // Another node can save the key again while the resource is offline, on request.
         file.final_save.take_if(|save| save.node != cx.node);
-        let unfinished = file.unfinished.entry(cx.node).or_default();
-        if unfinished.len() < UNFINISHED_MAX {
-            unfinished.push(digest);
-        }
+        file.unfinished.entry(cx.node).or_default().push(digest);
     }
 
     /// Records that the node has written the content `digest` to the file of a checkpoint.

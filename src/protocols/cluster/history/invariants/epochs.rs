@@ -6,7 +6,7 @@
 //! Forced quorum or a restored disk can start a second history. That excuses a violation only if a node
 //! takes part that may still have the other history; see [`Fork`].
 
-use super::{Invariants, UPDATES_MAX};
+use super::Invariants;
 use crate::history::describe::QUORUM;
 use crate::history::inspector::CheckContext;
 use crate::keys::invariant;
@@ -233,9 +233,6 @@ impl Invariants {
         let rival = successor.or_else(|| commits.get(&position.changes).copied());
         let Some(rival) = rival else {
             commits.insert(position.changes, position);
-            if commits.len() > UPDATES_MAX {
-                commits.pop_first();
-            }
             return;
         };
         let action = format!(

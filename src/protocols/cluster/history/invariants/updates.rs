@@ -1,9 +1,7 @@
 //! Checks each global update that a node applies: the members apply the same updates in the same
 //! order, and no node carries on after reusing the sequence number of a confirmed update.
 
-use super::{
-    AppliedUpdate, Invariants, SequenceReuse, UPDATES_MAX, allow_time_to_halt, update_name,
-};
+use super::{AppliedUpdate, Invariants, SequenceReuse, allow_time_to_halt, update_name};
 use crate::history::inspector::CheckContext;
 use crate::keys::invariant;
 use crate::machines::wire::NodeId;
@@ -26,12 +24,6 @@ impl Invariants {
             self.record_new_update(cx, update);
         } else {
             self.check_same_update(cx, update);
-        }
-        while self.updates.len() > UPDATES_MAX {
-            self.updates.pop_first();
-        }
-        while self.logged.len() > UPDATES_MAX {
-            self.logged.pop_first();
         }
     }
 
