@@ -49,15 +49,9 @@ pub enum RegistryError {
     /// The key was deleted while the handle was open (ERROR_KEY_DELETED).
     #[error("key `{0}` was deleted while it was open")]
     KeyDeleted(KeyPath),
-    /// Too many keys are open. The field holds the maximum number of handles.
-    #[error("more than {0} keys are open")]
-    TooManyHandles(usize),
     /// The watch was removed, or never existed.
     #[error("watch {} does not exist", .0.0)]
     NoSuchWatch(WatchId),
-    /// Too many keys are being watched. The field holds the maximum number of watches.
-    #[error("more than {0} keys are watched")]
-    TooManyWatches(usize),
     /// The specified hive is not mounted.
     #[error("hive `{0}` is not mounted")]
     NoSuchHive(String),

@@ -51,12 +51,12 @@ pub use reg_text::{
 };
 pub use save_restore::{Caller, RestoreOptions, STORAGE_LOST_MAX};
 pub use security::{ACCOUNT_MAX, EVERYONE, GRANTS_MAX, Rights, SecurityDescriptor};
-pub use tree::{HANDLES_MAX, Registry};
+pub use tree::Registry;
 pub use value::{
     REG_BINARY, REG_DWORD, REG_EXPAND_SZ, REG_MULTI_SZ, REG_NONE, REG_QWORD, REG_SZ,
     VALUE_DATA_MAX, VALUE_NAME_MAX, Value, ValueError,
 };
-pub use watch::{WATCHES_MAX, WatchFilter};
+pub use watch::WatchFilter;
 
 #[cfg(test)]
 mod tests;

@@ -13,12 +13,6 @@ use super::value::{Value, check_value_name};
 use super::watch::{WatchFilter, Watches};
 use winstorm_base::{SortedMap, SortedSet};
 
-/// The maximum number of open registry handles on a host.
-///
-/// The limit stands in for a process's quota, so that a handle leak (Q316772) eventually causes
-/// failures.
-pub const HANDLES_MAX: usize = 65_536;
-
 #[derive(Clone, PartialEq, Eq, Debug)]
 struct Handle {
     path: KeyPath,
@@ -238,7 +232,7 @@ impl Registry {
     ///
     /// # Errors
     ///
-    /// Fails if the key does not exist or there are too many watches.
+    /// Fails if the key does not exist.
     pub fn watch(
         &mut self,
         path: &KeyPath,
@@ -246,7 +240,7 @@ impl Registry {
         filter: WatchFilter,
     ) -> Result<WatchId, RegistryError> {
         self.existing(path)?;
-        self.watches.add(path, subtree, filter)
+        Ok(self.watches.add(path, subtree, filter))
     }
 
     /// Arms a watch again after it was signalled. Changes made in the meantime are not reported.
@@ -290,12 +284,9 @@ impl Registry {
     ///
     /// # Errors
     ///
-    /// Fails if the key does not exist or too many handles are open.
+    /// Fails if the key does not exist.
     pub fn open(&mut self, path: &KeyPath, process: &str) -> Result<HandleId, RegistryError> {
         self.existing(path)?;
-        if self.handles.len() >= HANDLES_MAX {
-            return Err(RegistryError::TooManyHandles(HANDLES_MAX));
-        }
         self.last_handle += 1;
         let id = HandleId(self.last_handle);
         let handle = Handle { path: path.clone(), process: process.into(), deleted: false };

@@ -12,12 +12,6 @@ use std::ops::BitOr;
 use std::ops::Bound;
 use winstorm_base::SortedMap;
 
-/// The maximum number of registry watches on a host.
-///
-/// The limit is enough for every registry checkpoint in the largest cluster, which has 1,674
-/// resources, and for the watches of other services.
-pub const WATCHES_MAX: usize = 8_192;
-
 /// The kinds of change that signal a watch.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct WatchFilter(u8);
@@ -71,21 +65,13 @@ pub(super) struct Watches {
 }
 
 impl Watches {
-    pub(super) fn add(
-        &mut self,
-        path: &KeyPath,
-        subtree: bool,
-        filter: WatchFilter,
-    ) -> Result<WatchId, RegistryError> {
-        if self.all.len() >= WATCHES_MAX {
-            return Err(RegistryError::TooManyWatches(WATCHES_MAX));
-        }
+    pub(super) fn add(&mut self, path: &KeyPath, subtree: bool, filter: WatchFilter) -> WatchId {
         self.last += 1;
         let id = WatchId(self.last);
         let watch = KeyWatch { path: path.clone(), subtree, filter, armed: true, signalled: false };
         self.all.insert(id, watch);
         arm(&mut self.armed, path, id);
-        Ok(id)
+        id
     }
 
     pub(super) fn path(&self, id: WatchId) -> Result<&KeyPath, RegistryError> {

@@ -140,10 +140,8 @@ fn a_handle_lasts_until_it_is_closed() {
 }
 
 #[test]
-fn handles_have_a_limit() {
+fn handles_have_no_limit() {
     let mut registry = sample();
     let key = path("Software");
-    let opened = (0..=HANDLES_MAX).map(|_| registry.open(&key, "leak"));
-    let refused = opened.filter(|id| *id == Err(RegistryError::TooManyHandles(HANDLES_MAX)));
-    assert_eq!(refused.count(), 1);
+    assert!((0..70_000).all(|_| registry.open(&key, "leak").is_ok()));
 }

@@ -160,10 +160,8 @@ fn watches_on_one_key_are_independent() {
 }
 
 #[test]
-fn watches_have_a_limit() {
+fn watches_have_no_limit() {
     let mut registry = sample();
     let key = path("Software");
-    let watches = (0..=WATCHES_MAX).map(|_| registry.watch(&key, true, WatchFilter::ALL));
-    let refused = watches.filter(|id| *id == Err(RegistryError::TooManyWatches(WATCHES_MAX)));
-    assert_eq!(refused.count(), 1);
+    assert!((0..10_000).all(|_| registry.watch(&key, true, WatchFilter::ALL).is_ok()));
 }
