@@ -43,6 +43,13 @@ impl HostContext<'_> {
         opened
     }
 
+    /// Returns the number of bytes given to `stream` that the peer has not acknowledged, whether or not
+    /// they have been sent. An unknown stream has none.
+    pub fn stream_unacknowledged(&self, stream: TcpStreamId) -> usize {
+        let sockets = self.world.hosts[self.h].sockets.as_ref();
+        sockets.map_or(0, |sockets| sockets.tcp.unacknowledged(stream))
+    }
+
     /// Returns the local address of `stream`, or `None` if the stream is unknown.
     pub fn stream_address(&self, stream: TcpStreamId) -> Option<Ipv4Addr> {
         Some(*self.world.hosts[self.h].sockets.as_ref()?.tcp.local_end(stream)?.ip())

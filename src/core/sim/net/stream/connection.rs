@@ -72,7 +72,7 @@ pub(super) struct Connection {
     /// The deadline under which the stack has indexed the connection.
     pub(super) indexed_deadline: Option<SimTime>,
     /// The unacknowledged and unsent bytes, starting at `send_unacked`.
-    buffer: VecDeque<u8>,
+    pub(super) buffer: VecDeque<u8>,
     /// The oldest unacknowledged sequence number (SND.UNA in RFC 793).
     send_unacked: u32,
     /// The next sequence number to send, which is rewound on a timeout.

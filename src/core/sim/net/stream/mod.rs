@@ -393,6 +393,11 @@ impl TcpStack {
         self.connections.get(&stream).map(|connection| connection.local)
     }
 
+    /// Returns the number of bytes in the send buffer of a stream, or 0 if the stream does not exist.
+    pub(crate) fn unacknowledged(&self, stream: TcpStreamId) -> usize {
+        self.connections.get(&stream).map_or(0, |connection| connection.buffer.len())
+    }
+
     /// Returns the number of streams. The count includes closed streams that are kept only to
     /// acknowledge late segments.
     #[cfg(test)]
