@@ -22,6 +22,10 @@ impl Case {
         let path = format!("{folder}/{name}.toml");
         let overrides = Vec::from_iter(overrides.iter().map(ToString::to_string));
         let plan = Arc::new(lab::file_plan(path, &overrides));
+        Case::run_plan(name, plan)
+    }
+
+    pub(crate) fn run_plan(name: &str, plan: Arc<Plan>) -> Case {
         let result = winstorm_explore::run(name, &plan, RunOptions::default()).expect("it runs");
         Case { plan, result }
     }

@@ -11,6 +11,7 @@ mod clustered_wins;
 mod database_checkpoints;
 mod history;
 mod key_history;
+mod limits;
 mod packet_fields;
 mod placement;
 mod procedures;

@@ -56,6 +56,7 @@ impl ClusterHost {
                     self.file(ticket, place, &path, operation, cx);
                 }
                 ClusterOutput::Share { host, request } => self.request_share(host, *request, cx),
+                ClusterOutput::LimitReached(limit) => cx.emit(HostEventKind::LimitReached(limit)),
                 ClusterOutput::InterfaceState { network, is_failed } => {
                     self.set_interface_state(network, is_failed, cx)
                 }

@@ -4,8 +4,19 @@
 use super::events::KeyEvent;
 use super::service::{CLUSTER_KEY, ClusterHost};
 use crate::machines::io::{ClusterInput, RegistryAction, RegistryReply, Ticket};
-use winstorm_registry::{Caller, Checks, KeyPath, RestoreOptions, WatchFilter};
-use winstorm_sim::HostContext;
+use winstorm_base::Limit;
+use winstorm_registry::{
+    Caller, Checks, KeyPath, RegistryError, RestoreOptions, STORAGE_LOST_MAX, WatchFilter,
+};
+use winstorm_sim::{HostContext, HostEventKind};
+
+/// The guessed point at which the documented leak of Q189061 ruins a hive.
+const STORAGE_LOST_LIMIT: Limit = Limit {
+    max: STORAGE_LOST_MAX as usize,
+    unit: "bytes that restores of checkpoints leak in a hive (Q189061)",
+    effect: "the hive is corrupt, and further restores fail",
+    source: None,
+};
 
 /// The process and account under which the cluster service accesses the registry.
 pub(crate) const CALLER: Caller<'static> =
@@ -41,6 +52,9 @@ impl ClusterHost {
                     Err(_) if digest == before => KeyEvent::NotRestored,
                     Err(_) => KeyEvent::Spoilt,
                 };
+                if matches!(restored, Err(RegistryError::HiveCorrupt(_))) {
+                    cx.emit(HostEventKind::LimitReached(&STORAGE_LOST_LIMIT));
+                }
                 self.answers.push_back(answer(ticket, RegistryReply::Restored(restored)));
                 cx.registry_changed();
                 cx.emit_event(event.on(&key, digest));

@@ -584,7 +584,7 @@ impl Service for ClusterHost {
         let sessions = if self.sessions.is_empty() {
             None
         } else {
-            self.sessions.values().filter_map(|session| session.deadline).min()
+            self.sessions.values().filter_map(ShareSession::deadline).min()
         };
         earliest(&[machine, self.next_due, sessions, self.start_at, self.stop_by, self.hang_limit])
     }

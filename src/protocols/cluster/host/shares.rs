@@ -15,9 +15,13 @@ use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{StreamEvent, TcpStreamId};
 use winstorm_sim::{Cloner, HostContext, Received, Service, StopKind};
 
-/// How long a node waits for a share that has a connection but does not respond. This is a guess: it
-/// is longer than the redirector's 45 s, because one request stands for several SMB operations.
-const RESPONSE_TIMEOUT: SimDuration = SimDuration::from_mins(2);
+/// How long a node waits for a share that neither takes more of the request nor sends more of the
+/// response. This is a guess: it is longer than the redirector's 45 s, because one request stands for
+/// several SMB operations.
+const SILENCE_TIMEOUT: SimDuration = SimDuration::from_mins(2);
+
+/// The interval at which a node checks how much of a request TCP has delivered.
+const PROGRESS_INTERVAL: SimDuration = SimDuration::from_secs(1);
 
 /// The file server that offers a node's quorum share, or witnesses. It runs whenever the host does.
 #[derive(Clone, Debug, Default)]
@@ -50,8 +54,17 @@ pub(crate) struct ShareSession {
     /// The frame that waits for a connection.
     unsent: Vec<u8>,
     received: Vec<u8>,
-    /// The time at which the outstanding request fails, if there is one.
-    pub(crate) deadline: Option<SimTime>,
+    outstanding: Option<Outstanding>,
+}
+
+/// The progress of a request that has no response yet.
+#[derive(Copy, Clone, Debug)]
+struct Outstanding {
+    /// The time at which the request fails, unless more bytes cross.
+    fails_at: SimTime,
+    /// The number of bytes of the request that had not been acknowledged at `checked_at`.
+    undelivered: usize,
+    checked_at: SimTime,
 }
 
 impl Service for ShareServer {
@@ -145,7 +158,7 @@ impl ClusterHost {
             |(_, work)| !matches!(work, ScheduledWork::Answer(answer) if is_obsolete(answer)),
         );
         let mut session = self.sessions.remove(&host).unwrap_or_default();
-        if session.deadline.is_some() {
+        if session.outstanding.is_some() {
             std::mem::take(&mut session).close(cx);
         }
         if self.is_own_share(host) {
@@ -153,11 +166,16 @@ impl ClusterHost {
             let answer = ClusterInput::Share { host, response: Box::new(response) };
             return self.later(at, ScheduledWork::Answer(answer), cx);
         }
-        session.deadline = Some(cx.time() + RESPONSE_TIMEOUT);
+        let (now, bytes) = (cx.time(), frame(&request));
+        session.outstanding = Some(Outstanding {
+            fails_at: now + SILENCE_TIMEOUT,
+            undelivered: bytes.len(),
+            checked_at: now,
+        });
         let is_under_way = if let Some(&stream) = session.streams.first() {
-            cx.stream_send(stream, &frame(&request))
+            cx.stream_send(stream, &bytes)
         } else {
-            (session.streams, session.unsent) = (self.connect(host, cx), frame(&request));
+            (session.streams, session.unsent) = (self.connect(host, cx), bytes);
             !session.streams.is_empty()
         };
         self.sessions.insert(host, session);
@@ -184,10 +202,13 @@ impl ClusterHost {
                 cx.stream_send(stream, &std::mem::take(&mut session.unsent))
             }
             StreamEvent::Data(bytes) => {
+                if let Some(request) = &mut session.outstanding {
+                    request.fails_at = cx.time() + SILENCE_TIMEOUT;
+                }
                 session.received.extend_from_slice(bytes);
                 match take_frame(&mut session.received) {
                     Ok(Some(response)) => {
-                        session.deadline = None;
+                        session.outstanding = None;
                         self.answers
                             .push_back(ClusterInput::Share { host, response: Box::new(response) });
                         // A witness is used so rarely that an open connection could go stale unnoticed.
@@ -207,10 +228,15 @@ impl ClusterHost {
         }
     }
 
-    /// Fails the requests that have waited for too long.
+    /// Fails the requests whose shares have been silent for too long.
     pub(super) fn time_out_sessions(&mut self, cx: &mut HostContext<'_>) {
         let now = cx.time();
-        let is_late = |session: &ShareSession| session.deadline.is_some_and(|at| at <= now);
+        for session in self.sessions.values_mut() {
+            session.check_progress(cx);
+        }
+        let is_late = |session: &ShareSession| {
+            session.outstanding.is_some_and(|request| request.fails_at <= now)
+        };
         while let Some((&host, _)) = self.sessions.iter().find(|(_, session)| is_late(session)) {
             self.end_session(host, cx);
         }
@@ -219,7 +245,7 @@ impl ClusterHost {
     /// Closes the connection to `host`, and fails the request that is outstanding on it.
     fn end_session(&mut self, host: ShareHost, cx: &mut HostContext<'_>) {
         let session = self.sessions.remove(&host).expect("the caller has found the session");
-        if session.deadline.is_some() {
+        if session.outstanding.is_some() {
             let response = Box::new(ShareResponse::Failed);
             self.answers.push_back(ClusterInput::Share { host, response });
         }
@@ -257,6 +283,26 @@ impl ClusterHost {
 }
 
 impl ShareSession {
+    /// Returns the time at which [`ClusterHost::time_out_sessions`] has work for this session.
+    pub(crate) fn deadline(&self) -> Option<SimTime> {
+        let request = self.outstanding?;
+        if request.undelivered == 0 {
+            return Some(request.fails_at);
+        }
+        Some(request.fails_at.min(request.checked_at + PROGRESS_INTERVAL))
+    }
+
+    /// Restarts the timeout if the share has acknowledged more of the request since the last check.
+    fn check_progress(&mut self, cx: &HostContext<'_>) {
+        let Some(request) = &mut self.outstanding else { return };
+        let in_streams: usize = self.streams.iter().map(|&id| cx.stream_unacknowledged(id)).sum();
+        let undelivered = self.unsent.len() + in_streams;
+        if undelivered < request.undelivered {
+            request.fails_at = cx.time() + SILENCE_TIMEOUT;
+        }
+        (request.undelivered, request.checked_at) = (undelivered, cx.time());
+    }
+
     pub(crate) fn close(self, cx: &mut HostContext<'_>) {
         for stream in self.streams {
             cx.stream_close(stream);

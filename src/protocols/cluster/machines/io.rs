@@ -14,7 +14,7 @@ use super::wire::{
 };
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{ByteRange, SimDuration};
+use winstorm_base::{ByteRange, Limit, SimDuration};
 use winstorm_registry::{HiveFile, KeyPath, RegistryError};
 
 /// Identifies a request by the part of the service that made it and a number chosen by that part.
@@ -195,6 +195,8 @@ pub enum ClusterOutput {
         /// The request.
         request: Box<ShareRequest>,
     },
+    /// Report that a fixed limit has taken effect.
+    LimitReached(&'static Limit),
     /// Perform an operation on the node's registry.
     Registry {
         /// The ticket to return with the reply.

@@ -20,7 +20,8 @@ use winstorm_base::{SimDuration, SimTime};
 /// The path of the file with the [`WitnessRecord`] on a disk witness.
 pub(crate) const DISK_FILE: &str = r"Cluster\Witness.log";
 
-/// The time after which a request has failed. The real value is not published.
+/// The time after which a request has failed. This is a guess. A request that crosses the network and
+/// its response have about 100 bytes each, so the time need not depend on the line.
 const REQUEST_TIMEOUT: SimDuration = SimDuration::from_secs(20);
 
 /// The result of a request to a witness.

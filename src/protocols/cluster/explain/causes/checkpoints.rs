@@ -15,6 +15,7 @@ use crate::host::events::KeyEvent;
 use crate::host::registry::CALLER;
 use crate::host::service::CLUSTER_KEY;
 use crate::keys::grammar::ResourceKeys;
+use crate::machines::config::QuorumStore;
 use crate::machines::database::{Database, RegistryCheckpoint};
 use crate::machines::io::ClusterObservation::{CheckpointSaved, CheckpointSkipped};
 use crate::machines::io::{ClusterObservation, ResourceState};
@@ -233,8 +234,14 @@ impl Case<'_, '_> {
         let end = match self.save_outcome(change) {
             SaveOutcome::Saved => return None,
             SaveOutcome::WriteFailed(defect) => {
+                let store = match self.plan.config.store() {
+                    QuorumStore::SharedDisk(_) => "the quorum disk",
+                    QuorumStore::Replicas => "the quorum shares of the nodes",
+                    QuorumStore::Database => "the cluster database",
+                    QuorumStore::OwnDisk => "the node's local quorum",
+                };
                 let problem = defect.map_or("could not be written", |defect| defect.description());
-                let summary = format!("{not_saved}: the quorum disk {problem}.");
+                let summary = format!("{not_saved}: {store} {problem}.");
                 return self.event(node, "cluster.checkpoint-write-failed", summary);
             }
             SaveOutcome::KeyUnreadable => {

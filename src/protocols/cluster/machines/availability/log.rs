@@ -2,9 +2,6 @@
 
 use crate::machines::wire::{Fork, LogPosition};
 
-/// The most forks that a log remembers. A replica that has missed more failovers is seeded anew.
-const FORKS_MAX: usize = 256;
-
 /// The log of one replica, all of which is on its disk.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub(crate) struct Log {
@@ -18,9 +15,6 @@ impl Log {
     pub(super) fn branch(&mut self, fork: Fork) {
         assert_eq!(fork.start, self.end);
         self.forks.retain(|own| own.start <= self.end);
-        if self.forks.len() == FORKS_MAX {
-            self.forks.remove(0);
-        }
         self.forks.push(fork);
     }
 
@@ -37,13 +31,9 @@ impl Log {
     }
 
     /// Returns the position up to which this log has the writes of `fork`, or `None` if it does not descend
-    /// from that fork. The forks that it no longer remembers count as complete.
+    /// from that fork.
     pub(crate) fn end_of(&self, fork: Fork) -> Option<LogPosition> {
-        let next = match self.forks.binary_search(&fork) {
-            Ok(index) => index + 1,
-            Err(0) if self.forks.first()?.start > fork.start => 0,
-            Err(_) => return None,
-        };
+        let next = self.forks.binary_search(&fork).ok()? + 1;
         Some(self.forks.get(next).map_or(self.end, |next| next.start.min(self.end)))
     }
 

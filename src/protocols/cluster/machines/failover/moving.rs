@@ -18,9 +18,6 @@ use winstorm_base::SimDuration;
 const CLAIM_DELAY: SimDuration = SimDuration::from_secs(5);
 /// The delay before a failed proposal is retried. Chosen for this model.
 const PROPOSE_AGAIN: SimDuration = SimDuration::from_secs(1);
-/// The maximum number of past failover times that are stored per group. A failover threshold above
-/// this number can never be reached. Real thresholds are ten or less.
-const FAILOVERS_MAX: usize = 1000;
 
 impl Failover {
     /// Proposes an update and returns its proposal number. `proposal` determines how the result is
@@ -76,9 +73,6 @@ impl Failover {
         group.vacant = false;
         if reason == OwnerChange::FailedOver {
             group.failovers.push_back(now);
-            if group.failovers.len() > FAILOVERS_MAX {
-                group.failovers.pop_front();
-            }
         }
         self.timers.clear(Timer::Claim(id));
         cx.notice(Notice::GroupMoved { group: id, to: node });

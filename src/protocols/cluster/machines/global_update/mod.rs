@@ -41,10 +41,6 @@ use std::collections::VecDeque;
 use std::sync::Arc;
 use winstorm_base::SortedMap;
 
-/// The maximum number of queued proposals on a node. Further ones are refused with error 170
-/// (busy). Only an administrator's script, not the service itself, can fill the queue.
-const PROPOSALS_MAX: usize = 4096;
-
 /// An update that this node has proposed.
 #[derive(Clone, Debug)]
 struct QueuedProposal {
@@ -214,9 +210,6 @@ impl GlobalUpdates {
 
     /// Queues an update for proposal. Completes with a `Proposed` notice.
     pub(crate) fn propose(&mut self, asker: Proposer, update: Update, cx: &mut Context<'_>) {
-        if self.proposals.len() >= PROPOSALS_MAX {
-            return cx.notice(Notice::Proposed { asker, result: Err(errors::BUSY) });
-        }
         self.next_number += 1;
         self.proposals.push_back(QueuedProposal { number: self.next_number, asker, update });
         self.next_proposal(cx);

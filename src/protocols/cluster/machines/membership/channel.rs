@@ -5,8 +5,9 @@
 //! acknowledgements, either piggybacked on its own segments or alone after a short delay.
 //! Unacknowledged segments are retransmitted indefinitely with exponential back-off, because
 //! detecting dead nodes is left to the heartbeats. A channel lasts as long as the two incarnations
-//! that it connects are both members.
+//! that it connects are both members. [`Pacing`] keeps a long message from flooding a slow line.
 
+use super::pacing::Pacing;
 use crate::machines::context::Buffers;
 use crate::machines::wire::{FRAGMENT_MAX, Segment};
 use std::collections::VecDeque;
@@ -15,7 +16,7 @@ use winstorm_base::{SimDuration, SimTime, SortedMap, earliest};
 /// How long an acknowledgment waits for a message to piggyback on.
 const RPC_ACK_DELAY: SimDuration = SimDuration::from_millis(20);
 
-/// The maximum retransmission timeout of messages between nodes.
+/// The retransmission timeout at which the doubling ends. A slow line can make the timeout longer.
 const RPC_RETRANSMIT_MAX: SimDuration = SimDuration::from_secs(2);
 
 /// The initial retransmission timeout of messages between nodes.
@@ -26,11 +27,6 @@ const RPC_RETRANSMIT: SimDuration = SimDuration::from_millis(250);
 /// The maximum number of segments in flight, which is the range that one selective acknowledgement
 /// covers.
 const WINDOW: u64 = 64;
-/// The maximum number of bytes queued for one node. A database snapshot is about 200 KB, so a node
-/// with a longer queue has not answered for a long time and counts as lost.
-pub(super) const QUEUE_MAX: usize = 64 << 20;
-/// The maximum length of a received message in bytes. Longer messages are dropped.
-const MESSAGE_MAX: usize = 64 << 20;
 
 /// A reliable message channel to and from one node.
 #[derive(Clone, Debug, Default)]
@@ -39,15 +35,14 @@ pub(super) struct Channel {
     sent: u64,
     unacked: VecDeque<SentSegment>,
     queue: VecDeque<QueuedMessage>,
-    /// The number of bytes in `queue` and `unacked`.
-    queued: usize,
+    pacing: Pacing,
+    /// See [`Channel::advanced_at`].
+    advanced_at: Option<SimTime>,
     /// The sequence number up to which all segments have been received.
     received: u64,
     /// The segments that arrived before their predecessors, by sequence number.
     early: SortedMap<u64, EarlySegment>,
     partial: Vec<u8>,
-    /// Whether the incoming message is too long, so that the rest of it is dropped too.
-    too_long: bool,
     ack_due: Option<SimTime>,
     /// Whether a segment has arrived again, which suggests that its acknowledgement was lost.
     owes_repeated_ack: bool,
@@ -77,20 +72,41 @@ struct SentSegment {
     kind: u8,
     flags: u8,
     bytes: Vec<u8>,
+    /// The time of the first attempt.
+    sent_at: SimTime,
+    /// The number of bytes that were in flight then, including this segment.
+    flight: usize,
     attempts: u32,
     due: SimTime,
     acked: bool,
 }
 
-impl Channel {
-    /// Queues a message. Returns `false`, and drops the message, if the queue is full.
-    pub(super) fn push(&mut self, kind: u8, body: Vec<u8>) -> bool {
-        if self.queued + body.len() > QUEUE_MAX {
+impl SentSegment {
+    /// Handles an acknowledgement of this segment. Returns `true` if it is the first, and the message has
+    /// further segments.
+    fn acknowledge(&mut self, now: SimTime, pacing: &mut Pacing) -> bool {
+        if std::mem::replace(&mut self.acked, true) {
             return false;
         }
-        self.queued += body.len();
+        // The acknowledgement of a repeated segment is ambiguous (Karn's rule), and an overdue one has
+        // waited for this node's own pause.
+        if self.attempts == 1 && now <= self.due {
+            pacing.measure(self.flight, now.since(self.sent_at));
+        }
+        self.flags & 1 == 0
+    }
+}
+
+impl Channel {
+    /// Queues a message.
+    pub(super) fn push(&mut self, kind: u8, body: Vec<u8>) {
         self.queue.push_back(QueuedMessage { kind, body, offset: 0 });
-        true
+    }
+
+    /// Returns the latest time at which a segment that does not end its message arrived or was
+    /// acknowledged. A timeout that waits for a long message counts from then.
+    pub(super) fn advanced_at(&self) -> Option<SimTime> {
+        self.advanced_at
     }
 
     /// Returns the time of the next retransmission or acknowledgement.
@@ -135,7 +151,8 @@ impl Channel {
                 continue;
             }
             let doubled = RPC_RETRANSMIT * (1 << piece.attempts.min(10));
-            piece.due = now + doubled.min(RPC_RETRANSMIT_MAX);
+            piece.due =
+                now + doubled.min(RPC_RETRANSMIT_MAX).max(self.pacing.timeout(piece.flight));
             piece.attempts += 1;
             let SentSegment { sequence, kind, flags, .. } = *piece;
             send(Segment { sequence, ack, selective_ack, kind, flags, bytes: &piece.bytes });
@@ -168,11 +185,17 @@ impl Channel {
         }
         let in_order = sequence == self.received + 1;
         // Acknowledge every second segment immediately, as well as any segment that reveals a loss.
-        let at_once = !in_order || self.ack_due.is_some() || !self.early.is_empty();
+        // The sender of a long message may be waiting to measure the line by its first segment.
+        let begins_long_message = self.partial.is_empty() && !segment.is_last();
+        let at_once =
+            !in_order || self.ack_due.is_some() || !self.early.is_empty() || begins_long_message;
         self.ack_due = Some(if at_once { now } else { now + RPC_ACK_DELAY });
         if sequence <= self.received {
             self.owes_repeated_ack = true;
             return;
+        }
+        if !segment.is_last() {
+            self.advanced_at = Some(now);
         }
         if in_order {
             self.take(kind, flags, bytes, complete, buffers);
@@ -196,15 +219,9 @@ impl Channel {
         buffers: &mut Buffers,
     ) {
         self.received += 1;
-        self.too_long |= self.partial.len() + bytes.len() > MESSAGE_MAX;
-        if !self.too_long {
-            self.partial.extend_from_slice(bytes);
-        }
+        self.partial.extend_from_slice(bytes);
         if flags & 1 != 0 {
-            let message = std::mem::replace(&mut self.partial, buffers.take());
-            if !std::mem::take(&mut self.too_long) {
-                complete.push((kind, message));
-            }
+            complete.push((kind, std::mem::replace(&mut self.partial, buffers.take())));
         }
     }
 
@@ -212,8 +229,11 @@ impl Channel {
         if segment.ack > self.sent {
             return;
         }
-        while let Some(piece) = self.unacked.pop_front_if(|piece| piece.sequence <= segment.ack) {
-            self.queued -= piece.bytes.len();
+        while let Some(mut piece) = self.unacked.pop_front_if(|piece| piece.sequence <= segment.ack)
+        {
+            if piece.acknowledge(now, &mut self.pacing) {
+                self.advanced_at = Some(now);
+            }
             buffers.put_back(piece.bytes);
         }
         let Some(highest) = segment.selective_ack.checked_ilog2() else { return };
@@ -221,7 +241,9 @@ impl Channel {
         for piece in &mut self.unacked {
             let place = piece.sequence.wrapping_sub(segment.ack + 2);
             if place < 64 && segment.selective_ack >> place & 1 != 0 {
-                piece.acked = true;
+                if piece.acknowledge(now, &mut self.pacing) {
+                    self.advanced_at = Some(now);
+                }
             } else if piece.sequence < highest && piece.attempts == 1 {
                 // Later segments have arrived, so this one was lost.
                 piece.due = now;
@@ -231,8 +253,13 @@ impl Channel {
 
     /// Splits queued messages into segments while the window has room.
     fn fill(&mut self, now: SimTime) {
+        if self.queue.is_empty() {
+            return;
+        }
         let first = self.unacked.front().map_or(self.sent + 1, |piece| piece.sequence);
-        while self.sent + 1 < first + WINDOW {
+        let in_flight = self.unacked.iter().filter(|piece| !piece.acked);
+        let mut flight = in_flight.map(|piece| Pacing::size_of(piece.bytes.len())).sum();
+        while self.sent + 1 < first + WINDOW && self.pacing.has_room(flight) {
             let Some(message) = self.queue.front_mut() else { return };
             let end = message.body.len().min(message.offset + FRAGMENT_MAX);
             let kind = message.kind;
@@ -246,11 +273,14 @@ impl Channel {
                 self.queue.pop_front();
             }
             self.sent += 1;
+            flight += Pacing::size_of(bytes.len());
             self.unacked.push_back(SentSegment {
                 sequence: self.sent,
                 kind,
                 flags: u8::from(last),
                 bytes,
+                sent_at: now,
+                flight,
                 attempts: 0,
                 due: now,
                 acked: false,

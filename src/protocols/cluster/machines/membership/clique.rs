@@ -5,16 +5,28 @@
 
 use crate::machines::profile::IdOrder;
 use crate::machines::wire::{NodeId, NodeSet};
+use winstorm_base::Limit;
 
-/// The maximum number of branches explored in the search for the largest set of fully connected
-/// nodes. At the limit, the best set found so far is used. Realistic clusters need only a few
-/// branches; only contrived connectivity reaches the limit.
-const BRANCHES_MAX: u32 = 100_000;
+/// The bound on the search for the largest set of fully connected nodes, which can take exponential
+/// time. Only dozens of nodes with many scattered faults between them reach it.
+const BRANCHES_LIMIT: Limit = Limit {
+    max: 100_000,
+    unit: "steps in a regroup's search for the nodes that can all communicate",
+    effect: "the best set so far is used, which may leave out more nodes than necessary",
+    source: None,
+};
+
+/// A set of nodes that can all communicate with each other.
+pub(super) struct Clique {
+    pub nodes: NodeSet,
+    /// The limit that ended the search, if one did. A larger set may then exist.
+    pub limit: Option<&'static Limit>,
+}
 
 /// Returns the largest subset of `nodes` in which all nodes can communicate with each other and
 /// which contains all of `needed`. `rows` holds the nodes that each node can communicate with, and
 /// must be [`symmetric`]. Of equally large subsets, the one with the lowest IDs is returned.
-pub(super) fn largest(rows: &[NodeSet], nodes: NodeSet, needed: NodeSet) -> NodeSet {
+pub(super) fn largest(rows: &[NodeSet], nodes: NodeSet, needed: NodeSet) -> Clique {
     largest_preferring(IdOrder::LowestId, rows, nodes, needed)
 }
 
@@ -24,12 +36,13 @@ pub(super) fn largest_preferring(
     rows: &[NodeSet],
     nodes: NodeSet,
     needed: NodeSet,
-) -> NodeSet {
+) -> Clique {
     let within =
         needed.iter().fold(nodes, |left, node| left.intersection(row(rows, node)).union(needed));
     let mut search = Search { rows, order, best: NodeSet::EMPTY, branches: 0 };
     search.expand(needed, within.without(needed));
-    search.best
+    let limit = (search.branches > BRANCHES_LIMIT.max).then_some(&BRANCHES_LIMIT);
+    Clique { nodes: search.best, limit }
 }
 
 /// Reduces a connectivity matrix to the links that work in both directions. Each input row holds
@@ -63,7 +76,7 @@ struct Search<'a> {
     rows: &'a [NodeSet],
     order: IdOrder,
     best: NodeSet,
-    branches: u32,
+    branches: usize,
 }
 
 impl Search<'_> {
@@ -83,7 +96,7 @@ impl Search<'_> {
             self.best = chosen;
         }
         let Some(first) = self.order.choose(open) else { return };
-        if chosen.len() + open.len() <= self.best.len() || self.branches > BRANCHES_MAX {
+        if chosen.len() + open.len() <= self.best.len() || self.branches > BRANCHES_LIMIT.max {
             return;
         }
         open.remove(first);
@@ -131,19 +144,21 @@ mod tests {
             let all = NodeSet::from_bits((1 << n) - 1);
             let nodes = NodeSet::from_bits(nodes).union(NodeSet::from_bits(nodes >> 20)).intersection(all);
             let must = NodeSet::only(NodeId(must)).intersection(nodes);
-            prop_assert_eq!(largest(&rows, nodes, must), brute_force(&rows, nodes, must));
+            prop_assert_eq!(largest(&rows, nodes, must).nodes, brute_force(&rows, nodes, must));
         }
     }
 
     #[test]
     fn a_full_matrix_of_64_needs_one_branch_and_a_hard_one_ends() {
         let all = NodeSet::from_bits(u64::MAX);
-        assert_eq!(largest(&symmetric(&[all; 64]), all, NodeSet::EMPTY), all);
+        let found = largest(&symmetric(&[all; 64]), all, NodeSet::EMPTY);
+        assert_eq!((found.nodes, found.limit), (all, None));
         // 32 disconnected pairs give 2^32 largest cliques.
         let pairs: Vec<NodeSet> =
             (0..64).map(|i: u8| all.without(NodeSet::only(NodeId((i ^ 1) + 1)))).collect();
         let found = largest(&symmetric(&pairs), all, NodeSet::EMPTY);
-        assert_eq!(found.bits(), 0x5555_5555_5555_5555, "the lower of each pair");
+        assert_eq!(found.limit, Some(&BRANCHES_LIMIT));
+        assert_eq!(found.nodes.bits(), 0x5555_5555_5555_5555, "the lower of each pair");
     }
 
     #[test]
@@ -152,7 +167,10 @@ mod tests {
         let both = symmetric(&rows);
         assert_eq!(both.iter().map(|r| r.bits()).collect::<Vec<_>>(), [0b011, 0b111, 0b110]);
         assert_eq!(component(&both, NodeId(1)).bits(), 0b111);
-        assert_eq!(largest(&both, NodeSet::from_bits(7), NodeSet::EMPTY).bits(), 0b011);
-        assert_eq!(largest(&both, NodeSet::from_bits(7), NodeSet::only(NodeId(3))).bits(), 0b110);
+        assert_eq!(largest(&both, NodeSet::from_bits(7), NodeSet::EMPTY).nodes.bits(), 0b011);
+        assert_eq!(
+            largest(&both, NodeSet::from_bits(7), NodeSet::only(NodeId(3))).nodes.bits(),
+            0b110
+        );
     }
 }

@@ -40,9 +40,9 @@ use winstorm_base::{SimDuration, SimTime, earliest};
 /// The real value is not published.
 const JOIN_TRIES: u32 = 5;
 
-/// How long a joining node waits for each step of the join.
+/// How long a joining node waits for each step of the join, or for the next part of the snapshot.
 ///
-/// The node waits equally long for a busy cluster to admit it. The real value is not published.
+/// The node waits equally long for a busy cluster to admit it. This is a guess.
 const JOIN_TIMEOUT: SimDuration = SimDuration::from_secs(30);
 
 /// The refusals after which a joining node does not try again.
@@ -298,6 +298,7 @@ impl Membership {
     /// Ends the phases that have timed out, or else sends the probes or the request that are due.
     pub(super) fn on_join_deadline(&mut self, cx: &mut Context<'_>) {
         let now = cx.now.time;
+        self.extend_join_timeouts();
         if self.sponsoring.as_ref().is_some_and(|join| join.until <= now) {
             self.abort_join(errors::JOIN_ABORTED, cx);
         }
@@ -346,6 +347,21 @@ impl Membership {
                 self.send_everywhere(sponsor, ClusterBody::Join(self.applicant(cx)), cx);
             }
             _ => {}
+        }
+    }
+
+    /// Makes the timeouts of a join count from the last part of the snapshot that got through.
+    fn extend_join_timeouts(&mut self) {
+        let sponsor = self.joining.as_ref().and_then(Joining::sponsor);
+        if let Some(at) = sponsor.and_then(|node| self.advanced_at(node))
+            && let Some(joining) = &mut self.joining
+        {
+            joining.until = joining.until.max(at + JOIN_TIMEOUT);
+        }
+        if let Some(at) = self.sponsoring.as_ref().and_then(|join| self.advanced_at(join.joiner))
+            && let Some(join) = &mut self.sponsoring
+        {
+            join.until = join.until.max(at + JOIN_TIMEOUT);
         }
     }
 

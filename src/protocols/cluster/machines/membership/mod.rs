@@ -10,6 +10,7 @@
 //! | `clique` | the largest set of nodes that can all communicate |
 //! | `join` | how a node finds a sponsor, and how the sponsor admits it |
 //! | `channel` | reliable, ordered messages to one node (KB 258750) |
+//! | `pacing` | how much a channel sends at once, and how long it waits for acknowledgements |
 //!
 //! Every start of the service, and every new attempt to join, is a new *incarnation* of the node.
 //! Messages from or for another incarnation are rejected. A non-member that behaves like a member
@@ -28,6 +29,7 @@ mod clique;
 mod discovery;
 mod heartbeat;
 mod join;
+mod pacing;
 mod quarantine;
 mod regroup;
 mod route_health;
@@ -252,17 +254,18 @@ impl Membership {
         self.send_kind(to, kind.code(), body, cx);
     }
 
-    /// Queues a reliable message. `kind` is [`KIND_JOIN`] or the code of an [`RpcKind`]. A member
-    /// whose channel accepts no more messages counts as dead.
+    /// Queues a reliable message. `kind` is [`KIND_JOIN`] or the code of an [`RpcKind`].
     fn send_kind(&mut self, to: NodeId, kind: u8, body: Vec<u8>, cx: &mut Context<'_>) {
         if !self.is_peer(to) || to == cx.me {
             return;
         }
-        if self.peers[index(to)].channel.push(kind, body) {
-            self.flush(to, cx);
-        } else if self.members.contains(to) {
-            self.declare_dead(to, cx);
-        }
+        self.peers[index(to)].channel.push(kind, body);
+        self.flush(to, cx);
+    }
+
+    /// Returns the latest time at which a part of a long message to or from `node` got through.
+    pub(crate) fn advanced_at(&self, node: NodeId) -> Option<SimTime> {
+        self.peers.get(index(node))?.channel.advanced_at()
     }
 
     /// Starts a regroup that does not wait for the member `node`.

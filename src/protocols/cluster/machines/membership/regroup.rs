@@ -33,7 +33,7 @@ use super::{Membership, clique, index};
 use crate::machines::config::Witness;
 use crate::machines::context::{Context, Notice};
 use crate::machines::events::ClusterEvent;
-use crate::machines::io::{ClusterObservation, HaltReason};
+use crate::machines::io::{ClusterObservation, ClusterOutput, HaltReason};
 use crate::machines::profile::PruningRule;
 use crate::machines::votes::{Partition, Verdict};
 use crate::machines::wire::{
@@ -387,20 +387,26 @@ impl Membership {
     /// Returns a proposal for the new membership, or `None` if another node should make the
     /// proposal. The proposing node is the lowest-numbered one among the nodes that can reach each
     /// other. If these nodes cannot continue, each of them gets a proposal without members.
-    fn propose(&self, regroup: &RegroupState, cx: &Context<'_>) -> Option<Proposal> {
+    fn propose(&self, regroup: &RegroupState, cx: &mut Context<'_>) -> Option<Proposal> {
         let two_way = clique::symmetric(&regroup.rows);
         let reached = clique::component(&two_way, cx.me);
         let candidates = reached.without(regroup.left);
         let is_tie_breaker = reached.lowest() == Some(cx.me);
         let by = cx.me.0;
+        let mut nodes_of = |found: clique::Clique| {
+            if let Some(limit) = found.limit {
+                cx.out.push(ClusterOutput::LimitReached(limit));
+            }
+            found.nodes
+        };
         if cx.config.is_failover_cluster() {
             let first = match cx.config.profile.pruning_keeps {
                 PruningRule::MostVotes => candidates.intersection(self.votes.voters),
                 PruningRule::MostNodes => candidates,
             };
             let order = cx.config.profile.pruning_prefers;
-            let core = clique::largest_preferring(order, &two_way, first, NodeSet::EMPTY);
-            let set = clique::largest_preferring(order, &two_way, candidates, core);
+            let core = nodes_of(clique::largest_preferring(order, &two_way, first, NodeSet::EMPTY));
+            let set = nodes_of(clique::largest_preferring(order, &two_way, candidates, core));
             return is_tie_breaker.then_some(Proposal {
                 by,
                 set: set.bits(),
@@ -412,10 +418,10 @@ impl Membership {
         let holders =
             [regroup.won.intersection(candidates), regroup.owners.intersection(candidates)];
         let mut holder = holders.into_iter().find_map(NodeSet::lowest);
-        let mut set = clique::largest(&two_way, candidates, holder.into_iter().collect());
+        let mut set = nodes_of(clique::largest(&two_way, candidates, holder.into_iter().collect()));
         // The owner of a disk would defend it, but a majority can take the replicas from their owner.
         if self.votes.witness == Witness::None && !self.votes.is_majority(set) {
-            set = clique::largest(&two_way, candidates, NodeSet::EMPTY);
+            set = nodes_of(clique::largest(&two_way, candidates, NodeSet::EMPTY));
             holder = holder.filter(|&node| set.contains(node));
         }
         // The nodes take turns with the replicas, so that those that cannot reach them do not keep

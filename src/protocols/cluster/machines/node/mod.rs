@@ -438,6 +438,10 @@ impl Service {
             self.election.on_deadline(self.membership.votes(), self.membership.members(), cx);
         }
         if due(self.quorum.next_deadline()) {
+            if let Some(at) = self.quorum.owner().and_then(|node| self.membership.advanced_at(node))
+            {
+                self.quorum.transfer_advanced(at);
+            }
             self.quorum.on_deadline(&self.database, &mut self.disks, cx);
         }
         self.dispatch_notices(cx);

@@ -13,15 +13,9 @@ use crate::machines::wire::{
 };
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 
-/// The maximum number of pending file requests. The limit applies separately to this node's
-/// requests and to those received from other nodes.
-///
-/// A node has only a few checkpoints per resource. Requests beyond the limit fail as if the quorum
-/// were unreachable.
-const REQUESTS_MAX: usize = 4096;
-
-/// The time after which a request for a quorum file fails. This is long enough for an arbitration,
-/// a mount and an ordinary disk check. The node that runs a longer check waits for it.
+/// The time without progress after which a request for a quorum file fails. This is a guess, long
+/// enough for an arbitration, a mount and an ordinary disk check. The node that runs a longer check
+/// waits for it.
 const REQUEST_TIMEOUT: SimDuration = SimDuration::from_mins(10);
 
 /// The delay before retrying a request that reached a node that no longer owns the quorum.
@@ -71,10 +65,6 @@ impl Files {
         operation: QuorumFileOperation,
         cx: &mut Context<'_>,
     ) {
-        if self.local.len() >= REQUESTS_MAX {
-            let result = QuorumFileResult::Failed;
-            return cx.notice(Notice::QuorumFileDone { ticket, result });
-        }
         self.last_number = self.last_number.wrapping_add(1);
         let expires = cx.now.time + REQUEST_TIMEOUT;
         self.local.insert(self.last_number, FileRequest { ticket, path, operation, expires });
@@ -162,11 +152,7 @@ impl Files {
     pub(crate) fn rpc(&mut self, from: NodeId, body: &[u8], cx: &mut Context<'_>) {
         match FileMessage::decode(body) {
             Ok(FileMessage::Request { number, path, operation }) => {
-                if self.remote.len() < REQUESTS_MAX {
-                    self.remote.push(RemoteRequest { node: from, number, path, operation });
-                } else {
-                    answer(from, number, QuorumFileResult::Failed, cx);
-                }
+                self.remote.push(RemoteRequest { node: from, number, path, operation });
             }
             // The quorum has moved. Retry once the new owner is known.
             Ok(FileMessage::NotHere { number }) if self.is_sent_to(number, from) => {
@@ -230,10 +216,10 @@ impl Files {
         self.end_retry_delays(now);
     }
 
-    /// Gives every request its full time again.
-    pub(super) fn restart_timeouts(&mut self, now: SimTime) {
+    /// Gives every request its full time from `since`, unless it was made later.
+    pub(super) fn restart_timeouts(&mut self, since: SimTime) {
         for request in self.local.values_mut() {
-            request.expires = now + REQUEST_TIMEOUT;
+            request.expires = request.expires.max(since + REQUEST_TIMEOUT);
         }
     }
 

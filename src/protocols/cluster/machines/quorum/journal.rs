@@ -25,10 +25,6 @@ use winstorm_base::SimTime;
 /// The path of the file whose presence invalidates the log.
 pub(super) const TOMBSTONE: &str = r"MSCS\tombstone";
 
-/// The maximum number of queued jobs. Only one global update is in flight at a time, so the queue
-/// is normally short; further changes are refused.
-const JOBS_MAX: usize = 256;
-
 /// The state of the quorum log on the quorum owner.
 #[derive(Clone, Debug, Default)]
 pub(super) struct QuorumJournal {
@@ -187,10 +183,7 @@ impl QuorumJournal {
     }
 
     /// Queues a change to be logged.
-    pub(super) fn change(&mut self, change: SequencedChange, cx: &mut Context<'_>) {
-        if self.jobs.len() >= JOBS_MAX {
-            return report(Some(change), Err(errors::NOT_ENOUGH_SPACE), cx);
-        }
+    pub(super) fn change(&mut self, change: SequencedChange) {
         self.jobs.push_back(Job::Change(change));
     }
 

@@ -417,7 +417,7 @@ impl Quorum {
         let has_log = self.journal.is_open() || self.opening.is_some();
         let is_disabled = self.switches.fix_quorum || self.switches.no_quorum_logging;
         if has_log && !is_disabled && !self.is_closed {
-            self.journal.change(change, cx);
+            self.journal.change(change);
             return self.run_journal(database, cx);
         }
         // The other members have the change only in memory, which is not enough while a node is down.
@@ -561,6 +561,12 @@ impl Quorum {
         }
     }
 
+    /// Records that a long message to or from the quorum owner advanced at the time `at`. It may be a
+    /// file, or hold one up, so the timeouts of this node's file requests count from then.
+    pub(crate) fn transfer_advanced(&mut self, at: SimTime) {
+        self.files.restart_timeouts(at);
+    }
+
     /// Runs the timers that have expired.
     pub(crate) fn on_deadline(
         &mut self,
@@ -578,7 +584,10 @@ impl Quorum {
         }
         self.journal.on_deadline(cx);
         // A halt would only start the check of the disk all over again.
-        if self.owner == Some(cx.me) && !self.volume.is_open() {
+        let is_checking_disk = self.owner == Some(cx.me) && !self.volume.is_open();
+        // The owner of replicas halts if their shares fall silent. Until then, files may be crossing.
+        let awaits_shares = self.owner.is_some() && cx.config.store() == QuorumStore::Replicas;
+        if is_checking_disk || awaits_shares {
             self.files.restart_timeouts(cx.now.time);
         }
         // A failed read would start a resource without its checkpoint.

@@ -26,10 +26,11 @@ use crate::machines::wire::{
 use std::collections::VecDeque;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 
-/// The delay before a share that has failed is tried again.
+/// The delay before a share that has failed is tried again. This is a guess.
 const RETRY_DELAY: SimDuration = SimDuration::from_secs(5);
 
-/// The number of failures in a row after which a share counts as lost until it responds.
+/// The number of failures in a row after which a share counts as lost until it responds. This is a
+/// guess.
 const FAILURES_MAX: u32 = 3;
 
 /// How long a claim waits for further shares if its majority includes an empty replica. That node
@@ -41,9 +42,6 @@ const CLAIMS_MAX: u32 = 16;
 
 /// The number of changes that wait for a slow share. Beyond that, it receives all files instead.
 const BACKLOG_MAX: usize = 256;
-
-/// The total size of the files in bytes. One message must hold them, and the simulated TCP buffers 4 MiB.
-const BYTES_MAX: usize = 4_000_000;
 
 /// The quorum owner's view of the replicas.
 #[derive(Clone, Debug, Default)]
@@ -297,12 +295,6 @@ impl Replicas {
                     FileResult::Names(copy.files.values().map(|file| file.path.clone()).collect());
                 None
             }
-            FileOperation::Replace(bytes) | FileOperation::Overwrite(bytes)
-                if copy.size_without(&path) + bytes.len() > BYTES_MAX =>
-            {
-                result = FileResult::Full;
-                None
-            }
             FileOperation::Replace(bytes) | FileOperation::Overwrite(bytes) => {
                 Some(FileChange::Replace(ShareFile { path, bytes }))
             }
@@ -366,12 +358,6 @@ impl Claim {
 }
 
 impl Replica {
-    /// Returns the total size of the files other than `path`, in bytes.
-    fn size_without(&self, path: &str) -> usize {
-        let others = self.files.values().filter(|file| !file.path.eq_ignore_ascii_case(path));
-        others.map(|file| file.bytes.len()).sum()
-    }
-
     fn apply(&mut self, change: FileChange) {
         self.stamp.version += 1;
         match change {

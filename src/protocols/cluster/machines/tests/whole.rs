@@ -330,7 +330,10 @@ impl WholeLab {
                 self.later(secs(60), host, Event::Start);
             }
             ClusterOutput::Stopped => self.clear_host(host),
-            ClusterOutput::Log(_) | ClusterOutput::Answer { .. } | ClusterOutput::Observe(_) => {}
+            ClusterOutput::LimitReached(_)
+            | ClusterOutput::Log(_)
+            | ClusterOutput::Answer { .. }
+            | ClusterOutput::Observe(_) => {}
         }
     }
 

@@ -37,7 +37,6 @@ errors! {
     5 ACCESS_DENIED "access denied"
     112 DISK_FULL "the disk is full"
     145 NOT_EMPTY "the group still has resources"
-    170 BUSY "the resource is busy"
     183 ALREADY_EXISTS "the object already exists"
     1009 DATABASE_DAMAGED "the database is damaged"
     1062 SERVICE_NOT_ACTIVE "the cluster service is not running on the node"

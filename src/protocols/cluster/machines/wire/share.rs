@@ -17,9 +17,6 @@ pub const SHARE_PORT: u16 = 445;
 /// The TCP port of a cloud witness, which Windows reaches by HTTPS.
 pub const CLOUD_PORT: u16 = 443;
 
-/// The maximum length of a frame in bytes, as in SMB over TCP.
-const FRAME_MAX: u32 = (1 << 24) - 1;
-
 /// The version of a whole replica. A later stamp compares as greater.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub struct Stamp {
@@ -107,8 +104,8 @@ layout!(enum ShareResponse {
 pub fn frame<'a>(message: &impl Wire<'a>) -> Vec<u8> {
     let body = message.to_bytes();
     let checksum = crc32fast::hash(&body).to_le_bytes();
-    let length = ((checksum.len() + body.len()) as u32).to_be_bytes();
-    [&length[..], &checksum, &body].concat()
+    let length = u32::try_from(checksum.len() + body.len()).expect("a message is below 4 GiB");
+    [&length.to_be_bytes()[..], &checksum, &body].concat()
 }
 
 /// Removes the first frame from `received` and decodes its message. Returns `None` if the frame is
@@ -120,9 +117,6 @@ pub fn frame<'a>(message: &impl Wire<'a>) -> Vec<u8> {
 pub fn take_frame<T: for<'a> Wire<'a>>(received: &mut Vec<u8>) -> DecodeResult<Option<T>> {
     let Some((&length, rest)) = received.split_first_chunk() else { return Ok(None) };
     let length = u32::from_be_bytes(length);
-    if length > FRAME_MAX {
-        return Err(ClusterWireError::TooLong((length - FRAME_MAX) as usize));
-    }
     let Some(frame) = rest.get(..length as usize) else { return Ok(None) };
     let mut reader = ClusterReader::new(frame);
     let checksum = reader.u32()?;

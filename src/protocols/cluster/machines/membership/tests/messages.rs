@@ -89,14 +89,11 @@ fn no_message_outlives_the_incarnation_of_either_end() {
 }
 
 #[test]
-fn a_member_whose_queue_overflows_is_removed() {
+fn a_message_of_any_size_arrives() {
     let mut lab = MembershipLab::new(3, 1, ClusterProfile::w2k(3), 1).assembled();
-    lab.run(secs(5));
-    for _ in 0..80 {
-        lab.send(2, 3, vec![0; 1 << 20]);
-    }
-    lab.run(secs(60));
-    assert_eq!(lab.alive(), set(&[1, 2]));
+    lab.send(2, 3, vec![0; 65 << 20]);
+    assert!(lab.run_until(secs(120), |lab| lab.nodes[2].received.len() == 1));
+    assert_eq!(lab.alive(), set(&[1, 2, 3]));
 }
 
 /// Tests two channels without membership, over a network that drops, duplicates and reorders
@@ -116,7 +113,7 @@ fn channels_deliver_once_and_in_order() {
                 let from = rng.below(2) as usize;
                 let mut body = sent[from].to_le_bytes().to_vec();
                 body.resize(4 + rng.below(9000) as usize, from as u8);
-                assert!(ends[from].push(9, body));
+                ends[from].push(9, body);
                 sent[from] += 1;
             }
             while let Some(due) = wire.first_entry().filter(|first| first.key().0 <= now) {
