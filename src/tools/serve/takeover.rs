@@ -32,9 +32,9 @@ const ADDRESS_POLL_INTERVAL: SimDuration = SimDuration::from_secs(1);
 /// The maximum interval at which a takeover copies the old server's database again while that
 /// server is still running.
 const COPY_INTERVAL_MAX: SimDuration = SimDuration::from_secs(60);
-/// Timeout for each message from the old server.
+/// The time for which the old server may be silent.
 const COPY_TIMEOUT: SimDuration = SimDuration::from_secs(30);
-/// The timeout for each message from a replication partner during a takeover. The timeout is short,
+/// The time for which a replication partner may be silent during a takeover. The timeout is short,
 /// because no server answers clients until the takeover is complete.
 const PARTNER_TIMEOUT: SimDuration = SimDuration::from_secs(3);
 

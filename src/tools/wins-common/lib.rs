@@ -8,7 +8,7 @@
 //!
 //! | module | contents |
 //! | --- | --- |
-//! | `client`, `partner` | what all clients share, and the pull of a database |
+//! | `client`, `pace`, `partner` | what all clients share, the minimum rate of a peer, and the pull of a database |
 //! | `access`, `settings` | access lists, record limits and validated settings |
 //! | `change`, `input` | an administrator's changes, and the served host with all its inputs |
 //! | `record`, `tap`, `replay` | records every input to a file, and replays it |

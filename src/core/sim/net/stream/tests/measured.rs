@@ -93,7 +93,9 @@ fn transfers_take_the_time_and_the_bytes_that_a_real_kernel_needs() {
             runs.sort_by(|a, b| a.0.total_cmp(&b.0));
             let (our_seconds, our_kilobytes) = runs[runs.len() / 2];
             let ratios = [our_seconds / seconds, our_kilobytes as f64 / kilobytes as f64];
-            let row = format!("{transfer:?}, {seconds} s, {kilobytes} KB: ratios {ratios:.2?}");
+            let row = format!(
+                "{transfer:?}: {our_seconds:.1} s and {our_kilobytes} KB, measured {seconds} s and {kilobytes} KB"
+            );
             println!("{row}");
             if ratios.iter().any(|ratio| !(1.0 / factor..=factor).contains(ratio)) {
                 misses.push(row);

@@ -132,6 +132,7 @@ fn the_next_pull_continues_after_the_announced_version() {
     assert_eq!(bench.pulled(A, &[up_to(A, 30_506)], &[]), [OwnerRecord::new(A, 30_506, 30_506)]);
 }
 
+// rule: assoc/timeout
 #[test]
 fn a_response_that_keeps_arriving_is_awaited_except_by_a_simulated_samba() {
     for mut bench in [simulated(nt40()), real(w2k3()), real(samba())] {
