@@ -49,6 +49,18 @@ fn a_busy_connection_is_reset_at_its_next_retransmission() {
 }
 
 #[test]
+fn after_two_minutes_a_busy_connection_is_reset_after_133_or_160_seconds() {
+    let mut seen = SortedSet::new();
+    for seed in 1..=8 {
+        let simulated =
+            reset_after(&lab::run_seed(&scenario(true, 120, BUSY).replace("220s", "5min"), seed));
+        let measured = [133, 160].into_iter().find(|&real| is_close(simulated, real.into()));
+        seen.insert(measured.unwrap_or_else(|| panic!("seed {seed}: {simulated} s")));
+    }
+    assert_eq!(Vec::from_iter(seen), [133, 160]);
+}
+
+#[test]
 fn without_an_announcement_a_busy_connection_is_reset_after_54_or_107_seconds() {
     let mut seen = SortedSet::new();
     for seed in 1..=8 {
