@@ -16,7 +16,8 @@ use std::io::{self, ErrorKind, Read, Write};
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::time::Instant;
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_netbios::wins::replication::{RATE_MIN, SPLITS_MAX};
+use winstorm_console::noteln;
+use winstorm_netbios::wins::replication::{PullError, RATE_MIN, SPLITS_MAX};
 use winstorm_netbios::wire::replication::{
     self, FrameError, FrameReader, Message, OwnerRecord, ReplicaRecord, ReplicationBody, Start,
     StopReason, VERSION_MAJOR, VERSION_MINOR_W2K, split_versions,
@@ -57,7 +58,7 @@ pub struct PullOptions {
     /// The maximum number of records across all owners.
     pub records_max: u64,
     /// Whether the user can set these options on the command line, with flags such as `--from` and
-    /// `--timeout`. If so, error messages suggest those flags.
+    /// `--timeout`. If so, error messages suggest those flags, and notes are printed.
     pub has_options: bool,
 }
 
@@ -123,6 +124,8 @@ struct Puller {
     frames: FrameReader,
     /// The peer's association handle, included in outgoing messages.
     peer_handle: u32,
+    /// Whether the server has sent its owner-version map, and so does admit this client.
+    is_admitted: bool,
     unsolicited: u32,
     records: u64,
     /// The number of requests that have been split because their response was too long.
@@ -163,6 +166,7 @@ impl Puller {
             socket,
             frames,
             peer_handle: 0,
+            is_admitted: false,
             unsolicited: 0,
             records: 0,
             splits: 0,
@@ -188,6 +192,7 @@ impl Puller {
         let ReplicationBody::MapResponse { owners, .. } = self.receive()? else {
             return Err(self.protocol_error("unexpected response to the owner-version map request"));
         };
+        self.is_admitted = true;
         if owners.len() > OWNERS_MAX {
             let limit = OWNERS_MAX as u64;
             let advice = "; the database is probably corrupt";
@@ -218,7 +223,14 @@ impl Puller {
                     );
                 }
                 Err(NoResponse::Refused(error)) if self.splits < SPLITS_MAX => {
-                    ends.push(split_versions(from, upto).ok_or(error)?);
+                    let Some(middle) = split_versions(from, upto) else { return Err(error) };
+                    if self.splits == 0 && self.options.has_options {
+                        noteln!(
+                            "note: asking for the records in parts, as they may not fit in one \
+                             response: {error}"
+                        );
+                    }
+                    ends.push(middle);
                     self.reopen()?;
                     continue;
                 }
@@ -289,14 +301,14 @@ impl Puller {
         let mut pace = Pace::new(SimTime::ZERO);
         loop {
             let server = self.options.server;
-            let frame = self.frames.next_frame().map_err(|error| {
-                let failed = ClientError::Failed(format!(
-                    "{server} does not use the WINS replication protocol: {error}"
-                ));
-                match error {
-                    FrameError::TooLong { .. } => NoResponse::Refused(failed),
-                    FrameError::TooShort { .. } => NoResponse::Failed(failed),
+            let frame = self.frames.next_frame().map_err(|error| match error {
+                FrameError::TooLong { claimed, .. } if self.is_admitted => {
+                    let error = PullError::TooLong { bytes: claimed };
+                    NoResponse::Refused(ClientError::Failed(format!("{server}: {error}")))
                 }
+                _ => NoResponse::Failed(ClientError::Failed(format!(
+                    "{server} does not use the WINS replication protocol: {error}"
+                ))),
             })?;
             let Some(frame) = frame else {
                 let count = self.read_more().map_err(NoResponse::Failed)?;
@@ -314,8 +326,11 @@ impl Puller {
             match message.body {
                 ReplicationBody::Stop(reason) => {
                     let why = describe_stop_reason(reason);
-                    let advice = self.rejection_advice();
-                    let what = format!("ended the association ({why}): {advice}");
+                    let what = if self.is_admitted {
+                        format!("refused the request for records ({why})")
+                    } else {
+                        format!("ended the association ({why}): {}", self.rejection_advice())
+                    };
                     return Err(NoResponse::Refused(self.server_error(what)));
                 }
                 ReplicationBody::Notification(_)
@@ -345,6 +360,9 @@ impl Puller {
                 return Ok(len);
             }
             Err((ErrorKind::Interrupted, _)) => return Ok(0),
+            Ok(0) | Err((ErrorKind::ConnectionReset, _)) if pending == 0 && self.is_admitted => {
+                "closed the connection instead of sending records".to_string()
+            }
             Ok(0) | Err((ErrorKind::ConnectionReset, _)) if pending == 0 => {
                 format!("closed the connection without responding: {}", self.rejection_advice())
             }

@@ -391,7 +391,8 @@ mod tests {
     fn streamed_records_encode_like_a_response() {
         for records in [vec![], vec![record("A#20")], vec![record("A#20"), record("B#1B")]] {
             let (mut streamed, mut whole) = (vec![1], vec![1]);
-            let count = Message::encode_records(7, records.iter().cloned(), u32::MAX, &mut streamed);
+            let count =
+                Message::encode_records(7, records.iter().cloned(), u32::MAX, &mut streamed);
             assert_eq!(count, Some(records.len() as u32));
             Message::records_response(7, records).encode(&mut whole);
             assert_eq!(streamed, whole);

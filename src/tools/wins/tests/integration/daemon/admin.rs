@@ -12,7 +12,7 @@ use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 
 #[track_caller]
-fn admin(code: i32, folder: &Folder, command: &str) -> Finished {
+pub(super) fn admin(code: i32, folder: &Folder, command: &str) -> Finished {
     let store = folder.store();
     expect_code(
         code,

@@ -8,6 +8,7 @@ mod admin;
 mod config;
 mod disk;
 mod guard;
+mod pulls;
 mod streams;
 
 use crate::support::loopback::address_in_block;

@@ -29,7 +29,7 @@ pub(crate) fn encoded(message: &Message) -> Vec<u8> {
     bytes_from(|out| message.encode(out))
 }
 
-fn receive(stream: &mut TcpStream) -> ReplicationBody {
+pub(super) fn receive(stream: &mut TcpStream) -> ReplicationBody {
     let mut frame = vec![0; 4];
     stream.read_exact(&mut frame).expect("a length");
     let length = u32::from_be_bytes(frame[..].try_into().expect("four bytes"));
@@ -69,7 +69,7 @@ fn idle_kb(server: &Server) -> u64 {
     take_peak_kb(server)
 }
 
-/// Starts a server that has 30,000 records, which fill one replication response.
+/// Starts a server that has 30,000 static records, and a few of its own names.
 fn large_server(at: Ipv4Addr, folder: &Folder, options: &[&str]) -> Server {
     let lmhosts = folder.path().join("lmhosts");
     let text: String = (0..10_000).map(|n| format!("10.0.0.1 HOST-{n}\n")).collect();
@@ -127,7 +127,7 @@ fn non_partners_that_never_read_take_little_memory() {
     server.wait_for_log("too many responses are unread");
     let response = receive(&mut request_records(outsider(64), &server, 1));
     assert!(
-        matches!(response, ReplicationBody::RecordsResponse(records) if records.len() == 30_000)
+        matches!(response, ReplicationBody::RecordsResponse(records) if records.len() > 30_000)
     );
     assert!(take_peak_kb(&server) < idle + MEMORY_KB_MAX);
 }

@@ -760,7 +760,7 @@ fn malformed_messages_from_a_peer_end_the_pull() {
         let _ = line.stream.write_all(&[0, 0, 0, 40, 0]);
     });
     assert_pull_fails(
-        "did not send a complete message within 300 ms (5 bytes received)",
+        "was silent for 300 ms after 5 bytes of a message",
         &["--timeout", "300ms"],
         |line| {
             line.accept();
@@ -792,25 +792,40 @@ fn malformed_messages_from_a_peer_end_the_pull() {
     });
 }
 
-/// A peer that sends an occasional byte must not stall the pull forever.
+/// The minimum rate takes two minutes to test; see `tests/scripts/faults/long_pulls.py`.
 #[test]
-fn a_trickling_message_times_out() {
-    assert_pull_fails(
-        "did not send a complete message within 500 ms",
-        &["--timeout", "500ms"],
-        |line| {
-            line.accept();
-            line.receive();
-            let mut bytes = Vec::new();
-            Message::map_response(line.handle, vec![OwnerRecord::new(A, 0, 5)]).encode(&mut bytes);
-            for byte in bytes {
-                thread::sleep(Duration::from_millis(100));
-                if line.stream.write_all(&[byte]).is_err() {
-                    break;
-                }
-            }
-        },
-    );
+fn a_message_may_take_longer_than_the_timeout() {
+    let (port, peer) = partner(|line| {
+        line.accept();
+        line.receive();
+        let mut bytes = Vec::new();
+        Message::map_response(line.handle, Vec::new()).encode(&mut bytes);
+        for byte in bytes {
+            thread::sleep(Duration::from_millis(100));
+            line.stream.write_all(&[byte]).expect("sent");
+        }
+        line.receive();
+    });
+    assert_contains(&pull(0, &port, &["--timeout", "2s"]).stdout, &["records: 0\n"]);
+    peer.join().expect("the peer ends");
+}
+
+#[test]
+fn a_peer_that_has_sent_its_map_is_not_taken_for_a_stranger() {
+    let asked = |line: &mut PeerConnection| {
+        line.open(&[OwnerRecord::new(A, 0, 5)]);
+        line.wanted();
+    };
+    assert_pull_fails("closed the connection instead of sending records", &[], asked);
+    assert_pull_fails("refused the request for records (reason 4: error)", &[], move |line| {
+        asked(line);
+        line.send(&Message::stop(line.handle, StopReason::Error));
+    });
+    assert_pull_fails("4,294,967,295 bytes exceeds the limit of 16 MiB", &[], move |line| {
+        asked(line);
+        let _ = line.stream.write_all(&[0xFF; 64]);
+        line.receive();
+    });
 }
 
 #[test]

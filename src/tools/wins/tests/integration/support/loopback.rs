@@ -19,7 +19,7 @@ use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 /// The name service port. Tests avoid collisions by using unique addresses.
 const NAME_PORT: u16 = 21_137;
-const REPLICATION_PORT: u16 = 21_042;
+pub(crate) const REPLICATION_PORT: u16 = 21_042;
 
 /// Maximum number of times that a client sends a request, a second apart.
 const TRIES: u32 = 20;
