@@ -213,8 +213,8 @@ impl Effects for LiveEffects {
             Observation::PullFailed { partner, kind: PullKind::Verification, error, .. } => {
                 tracing::warn!(peer = %partner, "a verification of replicas failed: {error}");
             }
-            Observation::PullFailed { partner, error, retries, .. } => {
-                tracing::warn!(peer = %partner, retries, "a pull failed: {error}");
+            Observation::PullFailed { partner, error, .. } => {
+                tracing::warn!(peer = %partner, "a pull failed: {error}");
             }
             Observation::ResponseTooLong { peer, owner } => tracing::warn!(
                 %peer,
