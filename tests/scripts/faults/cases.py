@@ -16,21 +16,17 @@ import time
 from pathlib import Path
 
 from harness import (
-    METRICS_PORT, START_REQUEST, WINDOW, Clock, Server, associate, encode_name, map_request, new_client, query_packet,
-    read_message, records_request, registration_packet, run, udp_socket, wait_until,
+    METRICS_PORT, START_REQUEST, WINDOW, Clock, Server, associate, case, encode_name, map_request, new_client,
+    query_packet, read_message, records_request, registration_packet, run, udp_socket, wait_until,
 )
 
-CASES = {}
+# The cases mostly wait, so several can share a core.
+CONCURRENT_CASES = 4
 LARGE_DATABASE = int(os.environ.get("NAMES", 30000))
 MEMORY_GROWTH_MAX_MB = 64
 PARTNER = "127.0.0.3"
 METRICS = ("--metrics", f"127.0.0.2:{METRICS_PORT}")
 MINUTE, DAY, YEAR = 60, 86400, 365 * 86400
-
-
-def case(function):
-    CASES[function.__name__.replace("_", "-")] = function
-    return function
 
 
 def populated(*options, names=500, **settings):

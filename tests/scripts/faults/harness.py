@@ -22,17 +22,24 @@ METRICS_PORT = 9137
 WINDOW = 100
 RETRANSMIT_SECONDS = 0.5
 WACK = 7
+# The functions that are marked with `case`, by name.
+CASES = {}
 
 _client_numbers = itertools.count()
 _name_numbers = itertools.count()
+
+
+def case(function):
+    CASES[function.__name__.replace("_", "-")] = function
+    return function
 
 
 def run(command):
     subprocess.run(command.split(), check=True)
 
 
-def wait_until(what, condition):
-    deadline = time.monotonic() + PATIENCE
+def wait_until(what, condition, patience=PATIENCE):
+    deadline = time.monotonic() + patience
     while not condition():
         assert time.monotonic() < deadline, f"timed out waiting until {what}"
         time.sleep(0.05)
@@ -57,6 +64,11 @@ def registration_packet(name, address):
     """Returns a registration of a unique name without its transaction ID."""
     question = struct.pack(">5H", 0x2900, 1, 0, 0, 1) + encode_name(name) + struct.pack(">HH", 32, 1)
     return question + struct.pack(">HHHIHH", 0xC00C, 32, 1, 300000, 6, 0x6000) + socket.inet_aton(address)
+
+
+def release_packet(name, address):
+    """Returns a release of a unique name without its transaction ID."""
+    return struct.pack(">H", 0x3000) + registration_packet(name, address)[2:]
 
 
 def is_positive(response):
@@ -240,6 +252,11 @@ class Server:
         pull = subprocess.run(command, capture_output=True, text=True)
         assert pull.returncode == 0, f"the partner cannot pull: {pull.stderr}"
         assert next(reversed(self.acknowledged)) in pull.stdout, "the pull lacks the newest name"
+
+    def admin(self, *arguments):
+        """Runs `winstorm-wins admin`, and returns the finished process."""
+        command = [WINSTORM_WINS, "admin", "--store", self.store, *arguments]
+        return subprocess.run(command, capture_output=True, text=True)
 
     def connect(self, source, port=42):
         return socket.create_connection((self.address, port), PATIENCE, (source, 0))

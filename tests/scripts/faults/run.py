@@ -1,5 +1,9 @@
-"""Runs the cases of cases.py, each in its own network, mount and process namespaces. Started by run.sh."""
+"""Runs the cases of a module, each in its own network, mount and process namespaces.
 
+Usage: run.py MODULE [CASE...]. Started by run.sh and long-pulls.sh.
+"""
+
+import importlib
 import os
 import subprocess
 import sys
@@ -9,11 +13,9 @@ import traceback
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
-from cases import CASES
-from harness import run
+from harness import CASES, run
 
-# The cases mostly wait, so several can share a core.
-CONCURRENT_CASES = 4
+MODULE = importlib.import_module(sys.argv[1])
 UNSHARE = "unshare --net --mount --pid --fork --kill-child --mount-proc".split()
 
 
@@ -36,7 +38,7 @@ def run_case(name):
     """Runs one case in a child process, prints its result, and returns whether it passed."""
     start = time.monotonic()
     with tempfile.TemporaryDirectory(prefix="winstorm-faults.") as folder:
-        command = [*UNSHARE, sys.executable, "-B", os.path.abspath(__file__), "--isolated", name]
+        command = [*UNSHARE, sys.executable, "-B", os.path.abspath(__file__), MODULE.__name__, "--isolated", name]
         child = subprocess.run(command, cwd=folder, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True)
     passed = child.returncode == 0
     result = f"{'PASS' if passed else 'FAIL'} {name} ({time.monotonic() - start:.0f} s)"
@@ -51,11 +53,11 @@ def main(names):
         if name not in CASES:
             print(f"error: unknown case `{name}`; the cases are:", *CASES, sep="\n  ", file=sys.stderr)
             return 2
-    with ThreadPoolExecutor(CONCURRENT_CASES) as pool:
+    with ThreadPoolExecutor(MODULE.CONCURRENT_CASES) as pool:
         results = list(pool.map(run_case, names or CASES))
     print(f"{sum(results)} of {len(results)} cases passed")
     return 0 if all(results) else 1
 
 
 if __name__ == "__main__":
-    sys.exit(main(sys.argv[1:]))
+    sys.exit(main(sys.argv[2:]))

@@ -14,4 +14,4 @@ root=$(cd "$here/../../.." && pwd)
 
 enter_private_network "$0" "$@"
 find_winstorm_wins
-WINSTORM_WINS=$winstorm_wins exec python3 -B "$here/run.py" "$@"
+WINSTORM_WINS=$winstorm_wins exec python3 -B "$here/run.py" cases "$@"
