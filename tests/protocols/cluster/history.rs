@@ -234,7 +234,7 @@ fn injected_bugs_are_found_without_a_quorum_disk() {
         ("local-quorum", "restore-after-online", 1, "restored-before-start"),
         ("majority-node-set", "late-rearm", 1, "changes-are-saved"),
         ("majority-node-set", "restore-after-online", 1, "restored-before-start"),
-        ("majority-node-set", "no-locker-succession", 18, "update-order"),
+        ("majority-node-set", "no-locker-succession", 43, "update-order"),
         ("five-nodes", "keeps-earlier-record", 10, "nothing-committed-lost"),
     ] {
         let (seed, injected) =

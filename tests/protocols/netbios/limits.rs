@@ -41,12 +41,13 @@ fn a_run_warns_of_a_full_name_table() {
 
 #[test]
 fn a_run_warns_of_registrations_that_find_no_room_for_a_challenge() {
+    const CLIENT: &str = "on = 'lan', nbt.servers = ['wins'], names = ['APP{n}#20']";
     for (limit, is_full) in [(3, false), (1, true)] {
         let result = run(&format!(
             "{LAN}fault = [{{ at = '2min', power_cut = 'old-*' }}]
              host.wins = {{ on = 'lan', boot = '0s', wins.challenges_max = {limit} }}
-             host.'old-{{1..2}}' = {{ on = 'lan', boot = '1min', nbt.servers = ['wins'], names = ['APP{{n}}#20'] }}
-             host.'new-{{1..2}}' = {{ on = 'lan', boot = '3min', nbt.servers = ['wins'], names = ['APP{{n}}#20'] }}"
+             host.'old-{{1..2}}' = {{ boot = '1min', {CLIENT} }}
+             host.'new-{{1..2}}' = {{ boot = '3min', {CLIENT} }}"
         ));
         assert_eq!(warns(&result, "`challenges_max`"), is_full);
     }

@@ -79,7 +79,10 @@ fn a_response_may_take_over_a_minute_unless_samba_waits_for_it() {
     Branch::new("nt40-sp6", 1000, line).assert_replicates();
     let result = Branch::new("samba", 1000, line).run();
     assert!(!holds(&result, "agreement"));
-    insta::assert_snapshot!(result.warnings.join("\n"), @"");
+    insta::assert_snapshot!(result.warnings.join("\n").replace(": ", ":\n"), @r"
+    9 pulls by far from near failed without any fault, last at 00:57:17.955:
+    Samba allows 60 s for a whole response, and gave up after 65,700 bytes
+    ");
 }
 
 #[test]
@@ -88,7 +91,7 @@ fn only_a_pull_that_no_fault_or_stopped_partner_explains_gives_a_warning() {
         let result = Branch { more, ..Branch::new("nt40-sp6", 1, "delay = '30ms'") }.run();
         result.warnings.iter().any(|warning| warning.contains("without any fault"))
     };
-    assert!(!warns("fault = [{ at = '29min', for = '5min', link_down = 'line' }]"));
+    assert!(!warns("fault = [{ at = '29min', lasts = '5min', link_down = 'line' }]"));
     assert!(!warns("fault = [{ at = '29min', power_cut = 'near' }]"));
     assert!(!warns("step = [{ at = '29min', shut_down = 'near' }]"));
     let stranger = "host.stranger = { on = 'branch', boot = '1min', wins.pull_from = ['near'] }
@@ -121,6 +124,9 @@ fn one_response_brings_the_records_of_thirty_thousand_computers() {
 #[test]
 #[ignore = "10,000 computers and 15 servers"]
 fn the_planning_example_stays_within_its_published_bound() {
+    const MORNING: &str = "boot = '04:00..06:00'";
+    const TRUNK: &str = "bandwidth = '512kbit/s', delay = '20ms'";
+    const LINE: &str = "bandwidth = '64kbit/s', delay = '30ms'";
     let mut text = "title = 'three hubs and twelve branches'\nduration = '12h'\n".to_string();
     for hub in 1..=3 {
         let (next, last) = (hub % 3 + 1, (hub + 1) % 3 + 1);
@@ -129,22 +135,23 @@ fn the_planning_example_stays_within_its_published_bound() {
         writeln!(
             text,
             "subnet.hub-{hub} = '10.{hub}.0.0/16'
-             link.core-{hub} = {{ joins = ['hub-{hub}', 'hub-{next}'], bandwidth = '512kbit/s', delay = '20ms' }}
-             host.hub-wins-{hub}.on = 'hub-{hub}'
-             host.hub-wins-{hub}.wins.pull_interval = '1h'
-             host.hub-wins-{hub}.wins.pull_from = [
-                 {{ host = 'hub-wins-{next}', interval = '30min' }},
-                 {{ host = 'hub-wins-{last}', interval = '30min' }}{partners}]
-             host.'h{hub}-{{1..2000}}' = {{ on = 'hub-{hub}', boot = '04:00..06:00', nbt.servers = ['hub-wins-{hub}'] }}"
+             link.core-{hub} = {{ joins = ['hub-{hub}', 'hub-{next}'], {TRUNK} }}
+             host.center-{hub}.on = 'hub-{hub}'
+             host.center-{hub}.wins.pull_interval = '1h'
+             host.center-{hub}.wins.pull_from = [
+                 {{ host = 'center-{next}', interval = '30min' }},
+                 {{ host = 'center-{last}', interval = '30min' }}{partners}]
+             host.'h{hub}-{{1..2000}}' = {{ on = 'hub-{hub}', {MORNING}, nbt.servers = ['center-{hub}'] }}"
         )
         .unwrap();
         for n in branches {
             writeln!(
                 text,
                 "subnet.branch-{n} = '10.1{n:02}.0.0/16'
-                 link.line-{n} = {{ joins = ['branch-{n}', 'hub-{hub}'], bandwidth = '64kbit/s', delay = '30ms' }}
-                 host.wins-{n} = {{ on = 'branch-{n}', wins = {{ pull_interval = '1h', pull_from = ['hub-wins-{hub}'] }} }}
-                 host.'b{n}-{{1..333}}' = {{ on = 'branch-{n}', boot = '04:00..06:00', nbt.servers = ['wins-{n}'] }}"
+                 link.line-{n} = {{ joins = ['branch-{n}', 'hub-{hub}'], {LINE} }}
+                 host.wins-{n}.on = 'branch-{n}'
+                 host.wins-{n}.wins = {{ pull_interval = '1h', pull_from = ['center-{hub}'] }}
+                 host.'b{n}-{{1..333}}' = {{ on = 'branch-{n}', {MORNING}, nbt.servers = ['wins-{n}'] }}"
             )
             .unwrap();
         }

@@ -90,7 +90,7 @@ fn a_new_failure_fails_and_a_cured_or_known_one_does_not() {
     assert_contains(&folder.run(0, "compare bad bad").stdout, &["known failure"]);
     // The printed command must fail although the file has been corrected since.
     for line in ["compare good bad", "compare bad good --merge"] {
-        assert_contains(&folder.run(1, line).stdout, &["rerun  winstorm run bad --seed 1\n"]);
+        assert_contains(&folder.run(1, line).stdout, &["rerun  winstorm run bad --seed "]);
     }
     folder.run(1, "run bad --seed 1");
 }

@@ -2,7 +2,8 @@
 
 use crate::lab::{errors_of, figure, run, run_default, try_load};
 use crate::support::{assert_contains, summary_of};
-use winstorm_scenario::metrics::RunResult;
+use winstorm_base::SimTime;
+use winstorm_scenario::metrics::{OutagePhase, RunResult};
 
 /// A cluster on the subnet `servers`. The subnet `campus` has no host.
 const CLUSTER: &str = "
@@ -234,8 +235,10 @@ fn loss_or_a_filter_that_stops_a_program_is_downtime() {
     }
     let half = "loss = { on = 'pc-office', odds = '50%' }";
     let measured = with_fault(ROOMS, half, &[PROGRAM]);
-    let outage = figure(&measured, "connections.office.outage");
-    assert!(outage > 10.0 && figure(&measured, SALES) == outage);
+    // TCP's backoff can outlast the loss. That part of the outage is reconnection, not downtime.
+    let outage = measured.clients[0].longest_outage(SimTime::ZERO).unwrap();
+    let stalled = outage.phases[OutagePhase::Network as usize].as_secs_f64();
+    assert!(stalled > 10.0 && figure(&measured, SALES) == stalled);
     assert_contains(&with_fault(ROOMS, half, &[ALL_USERS]).warnings.concat(), &["packet loss"]);
 }
 

@@ -130,7 +130,8 @@ fn lost_by_a_wipe(interval: &str) -> Metric {
 fn saved_changes_are_lost_with_the_only_disk_that_had_them() {
     let lost = lost_by_a_wipe("1min");
     assert_eq!((lost.max, lost.is_lower_bound), (19.0, false));
-    assert!(lost_by_a_wipe("200ms").is_lower_bound, "the oldest changes are not remembered");
+    let many = lost_by_a_wipe("200ms");
+    assert!((5500.0..6000.0).contains(&many.max) && !many.is_lower_bound, "{many:?}");
 }
 
 #[test]

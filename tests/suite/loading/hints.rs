@@ -47,7 +47,7 @@ fn a_boolean_in_place_of_a_table_gets_a_hint() {
 #[test]
 fn a_key_that_takes_effect_in_an_alternative_causes_no_warning() {
     let warnings = |more| {
-        let loaded = load_with(&format!("subnet.a.queue = '1KB'\n{more}"), &[]);
+        let loaded = load_with(&format!("subnet.a.queue = '2KB'\n{more}"), &[]);
         loaded.unwrap_or_else(|errors| panic!("{errors}")).plan.notes.len()
     };
     assert_eq!(warnings(""), 1);

@@ -40,7 +40,7 @@ fn notes(more: &str, overrides: &[&str]) -> Vec<String> {
 fn a_key_without_its_prerequisite_causes_a_warning() {
     assert_eq!(notes("", &[]), [""; 0]);
     for (set, key) in [
-        ("subnet.office={ network = '10.0.0.0/24', queue = '1KB' }", "queue"),
+        ("subnet.office={ network = '10.0.0.0/24', queue = '2KB' }", "queue"),
         ("link.wan.reorder_by=50ms", "reorder_by"),
         ("host.wins.wins={ pull_interval = '10min' }", "pull_interval"),
         ("host.wins.wins={ push_after_changes = 30 }", "push_after_changes"),

@@ -29,10 +29,11 @@ use winstorm_sim::{
 /// The name of the default instance in the service control manager.
 pub(crate) const SQL_SERVICE: &str = "MSSQLSERVER";
 
-/// Replicas try to connect every second, and leave it to the session timeout to give up.
-/// Chosen for this model.
+/// The connections between replicas try again every second, and leave it to the session timeout to give up.
+/// Chosen for this model. A round trip of over a second repeats each message, which has only a few bytes.
 const ENDPOINT_TCP: TcpConfig = TcpConfig {
     initial_rto: TICK,
+    rto_max: TICK,
     connect_retransmissions: u16::MAX as u32,
     linear_connect_retransmissions: u16::MAX as u32,
     retransmission_limit: RetransmissionLimit::Count(u16::MAX as u32),

@@ -140,7 +140,7 @@ fn survivors_of_permanent_faults_are_one_clique() {
         assert!(up.is_empty() || !alive.is_empty(), "seed {seed}: no node survives of {up:?}");
         ends[alive.len()] += 1;
     }
-    let least = seeds(600).end / 15;
+    let least = seeds(600).end / 12;
     assert!(ends[1..5].iter().all(|&n| n > least), "clusters of all sizes survive: {ends:?}");
 }
 
