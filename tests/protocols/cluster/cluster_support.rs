@@ -279,6 +279,7 @@ impl Lab {
             disks: disks.collect(),
             config: Arc::new(config),
             hosts: (0..nodes as u32).map(HostId).collect(),
+            tcp: (0..nodes).map(|_| TcpConfig::W2K).collect(),
             subnets: subnets.to_vec(),
             bus: BusParams { recovers_by_log: true, ..BusParams::default() },
             switches: StartSwitches::default(),

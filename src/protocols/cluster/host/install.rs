@@ -43,15 +43,15 @@ pub(super) fn set_up(
     let cards: Arc<[_]> = (0..spec.hosts.len()).map(|place| cards(world, &spec, place)).collect();
     let spec = Arc::new(spec);
     let site = world.shared_mut::<Clusters>().0.len();
-    for (&host, node) in spec.hosts.iter().zip(1..) {
+    for ((&host, &tcp), node) in spec.hosts.iter().zip(&spec.tcp).zip(1..) {
         if spec.config.store() == QuorumStore::Replicas {
-            add_share_server(world, host);
+            add_share_server(world, host, tcp);
         } else if !spec.witnesses.is_empty() {
-            world.add_streams(host, TcpConfig::W2K);
+            world.add_streams(host, tcp);
         }
         // Services stop in reverse order, so SQL Server runs until the node has handed over its groups.
         if spec.config.has_availability_group() {
-            world.add_streams(host, TcpConfig::W2K);
+            world.add_streams(host, tcp);
             world.add_service(host, Box::new(SqlHost::new(site, NodeId(node), spec.clone())));
         }
         let service = ClusterHost::new(site, NodeId(node), spec.clone(), cards.clone());
@@ -111,7 +111,7 @@ fn install_witness(world: &mut World, spec: &ClusterSpec, bus: usize, sched: &mu
     let witness_record = WitnessRecord::default().to_bytes();
     // A future witness is like one that has not been needed yet.
     for server in &spec.witnesses {
-        add_share_server(world, server.host);
+        add_share_server(world, server.host, server.tcp);
         let path = own_path(&witness::share_file(&spec.config.name));
         install_file(world, server.host, |disk| disk.replace_file(&path, &witness_record));
     }
@@ -129,9 +129,9 @@ fn install_file(world: &World, host: HostId, write: impl FnOnce(&Disk) -> io::Re
 }
 
 /// Makes `host` serve quorum shares and witnesses. Several clusters may use the same host.
-fn add_share_server(world: &mut World, host: HostId) {
+fn add_share_server(world: &mut World, host: HostId, tcp: TcpConfig) {
     if world.host(host).service::<ShareServer>().is_none() {
-        world.add_streams(host, TcpConfig::W2K);
+        world.add_streams(host, tcp);
         world.add_service(host, Box::<ShareServer>::default());
     }
 }

@@ -8,7 +8,7 @@ use crate::machines::wire::{DiskId, GroupId, NodeId, NodeSet, ResourceId, Witnes
 use std::net::SocketAddrV4;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
-use winstorm_sim::net::SubnetId;
+use winstorm_sim::net::{SubnetId, TcpConfig};
 use winstorm_sim::shared::{BusParams, SharedBus, SharedDiskSpec, Signature};
 use winstorm_sim::{HostId, World};
 use winstorm_wire::CodePage;
@@ -23,6 +23,8 @@ pub struct ClusterSpec {
     /// The host of each node, indexed by node number minus one. Each host has a
     /// [`SystemSpec`](winstorm_sim::SystemSpec) with its additional adapters.
     pub hosts: Vec<HostId>,
+    /// The TCP parameters of each node, in the order of `hosts`.
+    pub tcp: Vec<TcpConfig>,
     /// The servers that have the witness at some time, by their number in a [`WitnessChoice`].
     pub witnesses: Vec<WitnessServer>,
     /// The resources that clients do not need.
@@ -51,6 +53,7 @@ pub struct WitnessServer {
     pub host: HostId,
     pub kind: WitnessKind,
     pub address: SocketAddrV4,
+    pub tcp: TcpConfig,
 }
 
 /// The run-time state of a cluster, shared by its nodes and visible to observers.

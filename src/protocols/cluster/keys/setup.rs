@@ -148,6 +148,7 @@ impl Setup for ClusterSetup {
                 code_page: cluster.code_page,
                 config: Arc::new(cluster.config.clone()),
                 hosts: cluster.hosts.clone(),
+                tcp: cluster.hosts.iter().map(|&host| plan.group_of(host).hardware().tcp).collect(),
                 witnesses: witness_servers(plan, cluster),
                 auxiliary: auxiliary_resources(&cluster.config),
                 with_sql_program: with_sql_program(plan, cluster),
@@ -195,7 +196,8 @@ fn witness_servers(plan: &WorldPlan, cluster: &ClusterPlan) -> Vec<WitnessServer
     for &(host, kind) in &cluster.witness_servers {
         let port = if kind == WitnessKind::Cloud { CLOUD_PORT } else { SHARE_PORT };
         let address = SocketAddrV4::new(plan.hosts[host.index()].address, port);
-        servers.push(WitnessServer { host, kind, address });
+        let tcp = plan.group_of(host).hardware().tcp;
+        servers.push(WitnessServer { host, kind, address, tcp });
     }
     servers
 }
