@@ -10,6 +10,8 @@ pub(super) struct CongestionWindow {
     size: usize,
     /// The size at which slow start ends (ssthresh).
     threshold: usize,
+    /// The size before the window was last halved.
+    size_before_loss: usize,
     /// The bytes acknowledged in congestion avoidance since the window last grew.
     acknowledged: usize,
     /// The maximum segment size in bytes.
@@ -21,7 +23,13 @@ impl CongestionWindow {
     pub(super) fn new(segments: usize, segment: usize) -> CongestionWindow {
         assert!(segments > 0 && segment > 0, "a window holds at least one segment");
         let size = segments * segment;
-        CongestionWindow { size, threshold: usize::MAX, acknowledged: 0, segment }
+        CongestionWindow {
+            size,
+            threshold: usize::MAX,
+            size_before_loss: size,
+            acknowledged: 0,
+            segment,
+        }
     }
 
     /// Returns the size of the window in bytes.
@@ -46,11 +54,17 @@ impl CongestionWindow {
         }
     }
 
-    /// Halves the window after a loss, at which `outstanding` bytes were unacknowledged.
-    pub(super) fn halve(&mut self, outstanding: usize) {
-        self.threshold = (outstanding.min(self.size) / 2).max(2 * self.segment);
+    /// Halves the window after a loss.
+    pub(super) fn halve(&mut self) {
+        self.size_before_loss = self.size;
+        self.threshold = (self.size / 2).max(2 * self.segment);
         self.size = self.threshold;
         self.acknowledged = 0;
+    }
+
+    /// Lets slow start regain the size from before a loss that has turned out to be none (RFC 4015).
+    pub(super) fn undo(&mut self) {
+        self.threshold = self.threshold.max(self.size_before_loss);
     }
 
     /// Begins slow start again, from at most `segments` segments.

@@ -436,7 +436,7 @@ impl Connection {
     /// Completes the handshake once the local SYN has been acknowledged.
     fn establish(&mut self, segment: &TcpSegment, now: SimTime) {
         self.state = TcpState::Open;
-        self.rto = self.rto.min(RTO_WITHOUT_SAMPLE);
+        self.rto = RTO_WITHOUT_SAMPLE.min(self.config.rto_max);
         self.sample_round_trip(segment.acknowledgement, now);
         self.send_unacked = self.send_max;
         self.send_next = self.send_max;
@@ -489,16 +489,27 @@ impl Connection {
                 self.duplicate_acks = self.duplicate_acks.saturating_sub(counted as u32);
                 return self.retransmit_first(now, out);
             }
-            Some(Recovery::Fast { .. }) => self.recovery = None,
+            Some(Recovery::Fast { .. }) => {
+                // Little may be in flight now, and a whole window at once would overflow the queue.
+                let in_flight = self.outstanding().div_ceil(self.config.segment_bytes_max);
+                self.congestion.restart(in_flight.max(1) + 1);
+                self.recovery = None;
+            }
             Some(Recovery::Timeout { end, doubt }) if !before(end, self.send_unacked) => {
-                self.congestion.grow(bytes, self.peer_window as usize);
+                // An acknowledgement may cover data that arrived long ago (RFC 3465 section 2.3).
+                let counted = bytes.min(self.config.segment_bytes_max);
+                self.congestion.grow(counted, self.peer_window as usize);
                 let doubt = match doubt {
                     Doubt::AwaitsFirstAck if self.send_unacked == end => Doubt::Spurious,
                     Doubt::AwaitsFirstAck if self.send_new_segments(now, out) => {
                         Doubt::AwaitsSecondAck
                     }
                     Doubt::AwaitsFirstAck | Doubt::Lost => Doubt::Lost,
-                    Doubt::AwaitsSecondAck | Doubt::Spurious => Doubt::Spurious,
+                    Doubt::AwaitsSecondAck => {
+                        self.congestion.undo();
+                        Doubt::Spurious
+                    }
+                    Doubt::Spurious => Doubt::Spurious,
                 };
                 self.recovery = Some(Recovery::Timeout { end, doubt });
             }
@@ -538,7 +549,7 @@ impl Connection {
         self.duplicate_acks += 1;
         if self.recovery.is_none() && self.duplicate_acks >= self.config.duplicate_acks {
             self.recovery = Some(Recovery::Fast { end: self.send_max });
-            self.congestion.halve(self.outstanding());
+            self.congestion.halve();
             self.retransmit_first(now, out);
             self.retransmit_at = Some(now + self.rto);
         }
@@ -744,8 +755,8 @@ impl Connection {
             self.send_syn(now, out);
         } else {
             // One loss halves the threshold once, however many timeouts its repair takes.
-            if self.recovery.is_none() {
-                self.congestion.halve(self.outstanding());
+            if self.retries == 1 && !matches!(self.recovery, Some(Recovery::Fast { .. })) {
+                self.congestion.halve();
             }
             self.congestion.restart(1);
             let doubt = match self.recovery {
