@@ -156,6 +156,6 @@ pub enum CpuWork {
     Release,
     /// A name query or node status request.
     Query,
-    /// A chunk of a replication stream.
+    /// A replicated record.
     Replication,
 }

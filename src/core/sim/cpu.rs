@@ -43,21 +43,17 @@ pub struct Cpu<T> {
 pub const NAME_CHANGES: usize = 0;
 /// The index in [`Cpu::peak_lengths`] of the queue for name queries.
 pub const QUERIES: usize = 1;
-/// The index in [`Cpu::peak_lengths`] of the queue for replication segments.
+/// The index in [`Cpu::peak_lengths`] of the queue for replicated records.
 pub const REPLICATION: usize = 2;
 
-/// The size in bytes of the record for a unique name in a replication message (MS-WINSRA 2.2.10).
-const RECORD_BYTES: u64 = 48;
-
 impl CpuConfig {
-    /// Returns the service time of one work item. `bytes` is used only for replication, which is
-    /// charged per record.
-    pub fn cost(&self, work: CpuWork, bytes: usize) -> SimDuration {
+    /// Returns the service time of one request or replicated record.
+    pub fn cost(&self, work: CpuWork) -> SimDuration {
         match work {
             CpuWork::Registration => self.registration,
             CpuWork::Release => self.release,
             CpuWork::Query => self.query,
-            CpuWork::Replication => self.replication * (bytes as u64).div_ceil(RECORD_BYTES),
+            CpuWork::Replication => self.replication,
         }
     }
 }
@@ -69,25 +65,25 @@ impl<T> Cpu<T> {
         Cpu { config, queues, next_queue: 0, busy: None, peak_lengths }
     }
 
-    /// Queues `item` for processing. `work` selects the queue and the service time. `bytes` is the
-    /// length of the item's message, which affects the service time of replication.
+    /// Queues `item` for processing. `work` selects the queue and the service time, which is spent
+    /// `count` times.
     ///
     /// # Errors
     ///
     /// Returns `item` if its queue is full.
     #[inline]
-    pub fn submit(&mut self, work: CpuWork, bytes: usize, item: T) -> Result<(), T> {
+    pub fn submit(&mut self, work: CpuWork, count: u32, item: T) -> Result<(), T> {
         let config = &self.config;
         let (queue, limit) = match work {
             CpuWork::Registration | CpuWork::Release => (NAME_CHANGES, config.name_changes_max),
             CpuWork::Query => (QUERIES, config.queries_max),
-            // TCP's window bounds what each peer can add.
+            // A server has one pull in progress at a time.
             CpuWork::Replication => (REPLICATION, usize::MAX),
         };
         if self.queues[queue].len() >= limit {
             return Err(item);
         }
-        self.queues[queue].push_back((self.config.cost(work, bytes), item));
+        self.queues[queue].push_back((self.config.cost(work) * u64::from(count), item));
         self.peak_lengths[queue] = self.peak_lengths[queue].max(self.queues[queue].len());
         Ok(())
     }
@@ -173,10 +169,10 @@ mod tests {
     #[test]
     fn queues_are_served_in_turn_and_bounded() {
         let mut cpu = cpu();
-        assert_eq!(cpu.submit(CpuWork::Registration, 68, 1), Ok(()));
-        assert_eq!(cpu.submit(CpuWork::Registration, 68, 2), Ok(()));
-        assert_eq!(cpu.submit(CpuWork::Registration, 68, 3), Err(3), "the queue is full");
-        assert_eq!(cpu.submit(CpuWork::Query, 68, 4), Ok(()));
+        assert_eq!(cpu.submit(CpuWork::Registration, 1, 1), Ok(()));
+        assert_eq!(cpu.submit(CpuWork::Registration, 1, 2), Ok(()));
+        assert_eq!(cpu.submit(CpuWork::Registration, 1, 3), Err(3), "the queue is full");
+        assert_eq!(cpu.submit(CpuWork::Query, 1, 4), Ok(()));
         let mut order = Vec::new();
         while let Some(cost) = cpu.start() {
             assert_eq!(cpu.start(), None, "one thing at a time");
@@ -186,16 +182,10 @@ mod tests {
     }
 
     #[test]
-    fn no_segment_is_dropped() {
-        let mut cpu = cpu();
-        assert!((0..100_000).all(|item| cpu.submit(CpuWork::Replication, 1460, item).is_ok()));
-    }
-
-    #[test]
     fn a_crash_empties_everything() {
         let mut cpu = cpu();
-        cpu.submit(CpuWork::Query, 68, 1).unwrap();
-        cpu.submit(CpuWork::Release, 68, 2).unwrap();
+        cpu.submit(CpuWork::Query, 1, 1).unwrap();
+        cpu.submit(CpuWork::Release, 1, 2).unwrap();
         cpu.start();
         assert_eq!(cpu.remove_matching(|_| true), [2, 1]);
         assert_eq!(cpu.start(), None);

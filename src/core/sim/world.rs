@@ -51,7 +51,7 @@ use attached_bus::AttachedBus;
 use context::{Adapter, HostContext};
 use dyn_clone::DynClone;
 use event::{HostEventKind, HostEvents, ObservedPacket, PacketStage};
-use hardware::{Hardware, HardwareSpec, LocalDisk, QueuedPacket};
+use hardware::{Hardware, HardwareSpec, LocalDisk, QueuedWork, WorkSubject};
 use host::{Host, PARKED_LIMIT, ServiceSlot};
 use service::{Control, HostNotice, Received, Service};
 use std::any::{Any, TypeId};
@@ -102,6 +102,10 @@ impl<T> Clone for NoticeQueue<T> {
 pub trait SharedValue: Any + DynClone + Send {}
 impl<T: Any + Clone + Send> SharedValue for T {}
 dyn_clone::clone_trait_object!(SharedValue);
+
+/// The number of replicated records that the processor stores before a waiting request has its turn.
+/// They are about what one TCP segment holds.
+const RECORDS_PER_TURN: u32 = 30;
 
 /// A notification to be processed after the current service callback returns.
 #[derive(Debug)]
@@ -685,8 +689,8 @@ impl World {
                 // The service returns the processor work that the datagram needs, if any.
                 let deliver =
                     |slot| self.deliver_datagram(h, slot, packet, sched, Service::on_datagram)?;
-                match slot.and_then(deliver) {
-                    Some(work) => self.submit(h, work, QueuedPacket { packet, slot }, sched),
+                match slot.and_then(deliver).zip(slot) {
+                    Some((work, slot)) => self.submit(h, work, slot, packet, sched),
                     None => {
                         self.net.mark_taken(packet, ActorId(h as u32));
                         self.net.release(packet);
@@ -703,13 +707,10 @@ impl World {
                     self.refuse_stream(h, packet, sched);
                     self.net.release(packet);
                 } else {
-                    let segment = QueuedPacket { packet, slot: None };
-                    self.submit(h, CpuWork::Replication, segment, sched);
+                    self.deliver_segment(h, packet, sched);
                 }
             }
-            Transport::HostUnreachable { .. } => {
-                self.serve(h, QueuedPacket { packet, slot: None }, sched);
-            }
+            Transport::HostUnreachable { .. } => self.deliver_segment(h, packet, sched),
         }
         self.rearm(h, sched);
     }
@@ -834,18 +835,34 @@ impl World {
 
 /// Processor and streams.
 impl World {
-    /// Queues a packet for the host's processor, or drops it if the queue is full.
-    fn submit(&mut self, h: usize, work: CpuWork, queued: QueuedPacket, sched: &mut Kernel) {
-        let bytes = self.net.packet(queued.packet).payload.len();
+    /// Queues a request for the host's processor, or drops it if the queue is full.
+    fn submit(
+        &mut self,
+        h: usize,
+        work: CpuWork,
+        slot: usize,
+        packet: PacketHandle,
+        sched: &mut Kernel,
+    ) {
+        let queued = QueuedWork { slot, subject: WorkSubject::Datagram(packet) };
         let Some(hardware) = &mut self.hosts[h].hardware else {
             // A host without a modelled processor responds immediately.
             return self.serve(h, queued, sched);
         };
-        self.net.mark_queued(queued.packet, ActorId(h as u32));
-        if let Err(QueuedPacket { packet, .. }) = hardware.cpu.submit(work, bytes, queued) {
+        self.net.mark_queued(packet, ActorId(h as u32));
+        if hardware.cpu.submit(work, 1, queued).is_err() {
             self.drop_packet(packet, DropCause::QueueFull);
             return self.emit(h, HostEventKind::QueueFull, sched);
         }
+        self.start_work(h, sched);
+    }
+
+    /// Queues the first part of `count` replicated records for the host's processor.
+    pub(super) fn submit_records(&mut self, h: usize, slot: usize, count: u32, sched: &mut Kernel) {
+        let part = count.min(RECORDS_PER_TURN);
+        let queued = QueuedWork { slot, subject: WorkSubject::Records { left: count - part } };
+        let hardware = self.hosts[h].hardware.as_mut().expect("the host has a processor");
+        hardware.cpu.submit(CpuWork::Replication, part, queued).expect("this queue has no limit");
         self.start_work(h, sched);
     }
 
@@ -867,12 +884,26 @@ impl World {
         self.rearm(h, sched);
     }
 
-    /// Processes a packet whose processor time has elapsed.
-    fn serve(&mut self, h: usize, QueuedPacket { packet, slot }: QueuedPacket, sched: &mut Kernel) {
+    /// Continues with work whose processor time has elapsed.
+    fn serve(&mut self, h: usize, QueuedWork { slot, subject }: QueuedWork, sched: &mut Kernel) {
+        match subject {
+            WorkSubject::Datagram(packet) => {
+                self.net.mark_taken(packet, ActorId(h as u32));
+                self.deliver_datagram(h, slot, packet, sched, Service::on_served);
+                self.net.release(packet);
+            }
+            WorkSubject::Records { left: 0 } => {
+                self.call(h, slot, sched, |service, cx| service.on_records_processed(cx));
+            }
+            WorkSubject::Records { left } => self.submit_records(h, slot, left, sched),
+        }
+    }
+
+    /// Passes a packet to the host's TCP stack. That takes no processor time, so that a busy server
+    /// acknowledges as promptly as a real kernel does.
+    fn deliver_segment(&mut self, h: usize, packet: PacketHandle, sched: &mut Kernel) {
         self.net.mark_taken(packet, ActorId(h as u32));
-        if let Some(slot) = slot {
-            self.deliver_datagram(h, slot, packet, sched, Service::on_served);
-        } else if let Some(sockets) = &mut self.hosts[h].sockets {
+        if let Some(sockets) = &mut self.hosts[h].sockets {
             let view = self.net.packet(packet);
             let mut out = self.tcp_out.take();
             sockets.tcp.handle_segment(&view.header, view.payload, sched.now(), &mut out);
@@ -894,13 +925,12 @@ impl World {
             });
         }
         let Some(hardware) = &mut self.hosts[h].hardware else { return };
-        let is_dropped = |queued: &QueuedPacket| {
-            let is_segment = queued.slot.is_none();
-            slot.is_none() || (is_stack_reset && is_segment) || queued.slot == slot
-        };
+        let is_dropped = |queued: &QueuedWork| slot.is_none_or(|slot| queued.slot == slot);
         for queued in hardware.cpu.remove_matching(is_dropped) {
-            self.net.mark_lost(queued.packet, DropCause::ServiceStopped);
-            self.net.release(queued.packet);
+            if let WorkSubject::Datagram(packet) = queued.subject {
+                self.net.mark_lost(packet, DropCause::ServiceStopped);
+                self.net.release(packet);
+            }
         }
         if !hardware.cpu.is_busy() {
             sched.cancel(hardware.cpu_timer);

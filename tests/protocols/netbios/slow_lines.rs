@@ -26,10 +26,14 @@ impl Branch {
         format!(
             "title = 'a pull over a line'
              duration = '59min'
-             subnet = {{ head = '10.1.0.0/16', branch = '10.2.0.0/24' }}
+             subnet.head = '10.1.0.0/16'
+             subnet.branch = '10.2.0.0/24'
              link.line = {{ joins = ['head', 'branch'], {line} }}
              host.near = {{ on = 'head', boot = '0s', profile = '{profile}', wins.pull_from = ['far'] }}
-             host.far = {{ on = 'branch', boot = '0s', profile = '{profile}', wins.pull_from = ['near'] }}
+             host.far.on = 'branch'
+             host.far.boot = '0s'
+             host.far.profile = '{profile}'
+             host.far.wins.pull_from = ['near']
              host.'pc-{{1..{computers}}}' = {{ on = 'head', boot = '5min..15min', nbt.servers = ['near'] }}
              expect = [{{ goal = 'agreement', databases_agree = true, after = '30min', within = '28min' }}]
              {more}"
@@ -81,7 +85,7 @@ fn a_response_may_take_over_a_minute_unless_samba_waits_for_it() {
     assert!(!holds(&result, "agreement"));
     insta::assert_snapshot!(result.warnings.join("\n").replace(": ", ":\n"), @r"
     9 pulls by far from near failed without any fault, last at 00:57:17.955:
-    Samba allows 60 s for a whole response, and gave up after 65,700 bytes
+    Samba allows 60 s for a whole response, and gave up after 65,700 of 144,264 bytes
     ");
 }
 
@@ -97,6 +101,11 @@ fn only_a_pull_that_no_fault_or_stopped_partner_explains_gives_a_warning() {
     let stranger = "host.stranger = { on = 'branch', boot = '1min', wins.pull_from = ['near'] }
                     fault = [{ at = '20min', power_cut = 'pc-1' }]";
     assert!(warns(stranger));
+    let elsewhere = "host.stranger = { on = 'branch', boot = '1min', wins.pull_from = ['near'] }
+                     subnet.annex = '10.3.0.0/24'
+                     link.other.joins = ['head', 'annex']
+                     fault = [{ at = '1s', delay = { on = 'other', by = '1ms' } }]";
+    assert!(warns(elsewhere));
 }
 
 #[test]
@@ -108,6 +117,24 @@ fn ten_thousand_computers_replicate_over_a_long_line() {
     }
     let slow = Branch::new("samba", 10_000, "bandwidth = '128kbit/s', delay = '200ms'").run();
     assert!(!holds(&slow, "agreement"));
+}
+
+/// Real Linux needed 9.5 s for this response, and a real Samba had stored it after 24 s.
+#[test]
+#[ignore = "10,000 computers"]
+fn a_response_is_stored_after_it_has_arrived_as_measured() {
+    let line = "bandwidth = '1544kbit/s', delay = '200ms'";
+    let seconds_until_stored = |more| {
+        let result = Branch { more, ..Branch::new("samba", 10_000, line) }.assert_replicates();
+        // The oldest name is as old as the schedule, and the request follows three round trips.
+        figure(&result, "replication.lag") - 1800.0 - 1.2
+    };
+    let transfer = seconds_until_stored("host.far.cpu.replication = '1ns'");
+    assert!((7.0..12.0).contains(&transfer), "{transfer}");
+    let stored = seconds_until_stored("");
+    assert!((21.0..27.0).contains(&stored), "{stored}");
+    // Samba's timeout does not cover the storing.
+    assert!(seconds_until_stored("host.far.cpu.replication = '5ms'") > 150.0);
 }
 
 #[test]

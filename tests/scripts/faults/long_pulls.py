@@ -328,7 +328,7 @@ def partner_falls_silent():
     def respond(stream, handle):
         stream.sendall(response_start(handle, 48_020).ljust(20_000, b"\0"))
 
-    cause = r"the partner was silent for 6\d s after 20,000 bytes"
+    cause = r"the connection was silent for 6\d s after 20,000 bytes"
     check_gives_up(respond, cause, "was silent for .* after 20,?000 bytes")
 
 

@@ -410,6 +410,7 @@ impl Rig {
                 }
                 WinsOutput::StreamClose { stream } => drop(self.streams.remove(&stream)),
                 WinsOutput::Store(op) => self.keep(op, &out, features),
+                WinsOutput::ProcessRecords(_) => panic!("no processor time is charged"),
                 WinsOutput::Undo(_) => panic!("no undo was requested"),
                 WinsOutput::Backup(_) => self.backup = true,
                 WinsOutput::Observe(seen) => self.observe(seen, features),

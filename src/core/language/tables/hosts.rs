@@ -147,7 +147,7 @@ pub struct CpuKeys {
     /// The time to process a name query.
     #[key(default = "300us")]
     pub query: SimDuration,
-    /// The time to process a replication segment.
+    /// The time to store a replicated record, once the whole response has arrived.
     #[key(default = "500us")]
     pub replication: SimDuration,
     /// The maximum number of queued name changes (Q154410).

@@ -218,12 +218,17 @@ impl Occurrence {
             || ends.iter().any(|&a| has_rule_for(a) && ends.iter().any(|&b| lies_between(a, b)))
     }
 
+    /// Like [`Self::lies_between_any`], but also counts a rule on a link that the packets must cross.
+    pub fn lies_on_path(&self, ends: &[Endpoint], now: SimTime, world: &World) -> bool {
+        let links = SortedSet::from_iter(self.effects(world).filter_map(RuleEffect::link));
+        self.lies_between_any(ends, now, world)
+            || ends.windows(2).any(|pair| world.net.needs_links(&links, pair[0].0, pair[1].0))
+    }
+
     /// Records whether the occurrence, which has just begun, lies between two of the name `servers`. After
     /// a repair, the routes no longer show that.
     pub fn note_servers(&mut self, servers: &[Endpoint], now: SimTime, world: &World) {
-        let links = SortedSet::from_iter(self.effects(world).filter_map(RuleEffect::link));
-        self.lay_between_servers = self.lies_between_any(servers, now, world)
-            || servers.windows(2).any(|pair| world.net.needs_links(&links, pair[0].0, pair[1].0));
+        self.lay_between_servers = self.lies_on_path(servers, now, world);
     }
 
     /// Returns `true` if the occurrence has obstructed the path between two name servers.

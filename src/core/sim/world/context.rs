@@ -190,6 +190,17 @@ impl HostContext<'_> {
         self.sched.fold(digest);
     }
 
+    /// Spends the processor time of `count` replicated records, in turns with the host's requests.
+    /// [`Service::on_records_processed`](crate::Service::on_records_processed) follows, unless the
+    /// service ends first.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the host has no processor.
+    pub fn process_records(&mut self, count: u32) {
+        self.world.submit_records(self.h, self.slot, count, self.sched);
+    }
+
     /// Emits a host event to the histories and the trace.
     pub fn emit(&mut self, what: HostEventKind<'static>) {
         self.world.emit(self.h, what, self.sched);

@@ -17,19 +17,28 @@ pub struct HardwareSpec {
     pub tcp: TcpConfig,
 }
 
-/// A packet that waits for the processor.
+/// Work that waits for the processor.
 #[derive(Copy, Clone, Debug)]
-pub struct QueuedPacket {
-    pub(crate) packet: PacketHandle,
-    /// The index of the service that will handle the packet; `None` for a TCP segment.
-    pub(crate) slot: Option<usize>,
+pub struct QueuedWork {
+    /// The index of the service that asked for the work.
+    pub(crate) slot: usize,
+    pub(crate) subject: WorkSubject,
+}
+
+/// What the processor works on.
+#[derive(Copy, Clone, Debug)]
+pub(crate) enum WorkSubject {
+    /// A request, which the service then gets.
+    Datagram(PacketHandle),
+    /// A part of the records of a pull. `left` more follow it.
+    Records { left: u32 },
 }
 
 /// The run-time state of a server's processor.
 #[derive(Clone, Debug)]
 pub struct Hardware {
     pub(crate) slowdowns: Slowdowns,
-    pub(crate) cpu: Cpu<QueuedPacket>,
+    pub(crate) cpu: Cpu<QueuedWork>,
     pub(crate) cpu_timer: TimerId,
 }
 
@@ -47,7 +56,7 @@ impl Hardware {
     }
 
     /// Returns the processor and its queues.
-    pub fn cpu(&self) -> &Cpu<QueuedPacket> {
+    pub fn cpu(&self) -> &Cpu<QueuedWork> {
         &self.cpu
     }
 }

@@ -73,6 +73,9 @@ pub trait Service: Any + Debug + Send {
     /// Handles a datagram after the processor has done the work requested by [`Service::on_datagram`].
     fn on_served(&mut self, _received: &Received<'_>, _cx: &mut HostContext<'_>) {}
 
+    /// Handles the end of the work requested by [`HostContext::process_records`].
+    fn on_records_processed(&mut self, _cx: &mut HostContext<'_>) {}
+
     /// Handles a broadcast to a subnet and port for which the service has enabled
     /// [sniffing](HostContext::sniff). Ordinary subscribers receive the broadcast first.
     ///

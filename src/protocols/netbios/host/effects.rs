@@ -203,6 +203,10 @@ impl Effects for SimulatedEffects<'_, '_> {
         }
     }
 
+    fn process_records(&mut self, count: u32) {
+        self.cx.process_records(count);
+    }
+
     fn backup(&mut self, reason: BackupReason) {
         if reason != BackupReason::AtStop
             && let Some(wins) = &mut self.wins

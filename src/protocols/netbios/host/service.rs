@@ -542,6 +542,10 @@ impl Service for NetbiosNameService {
         });
     }
 
+    fn on_records_processed(&mut self, cx: &mut HostContext<'_>) {
+        self.handle_wins(WinsInput::RecordsProcessed, cx);
+    }
+
     fn refuses_connection(&self, port: u16, at: Ipv4Addr, host: &Host) -> bool {
         let Some(part) = &self.wins else { return false };
         port == DISCOVERY_PORT && self.wins().is_some() && !part.listens_at(at, host.address())

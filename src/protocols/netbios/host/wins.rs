@@ -407,6 +407,7 @@ impl NetbiosNameService {
             wins.share_records(cx.shared::<RecordPool>());
         }
         wins.enable_undo();
+        wins.charge_for_records();
         wins.load(loaded);
         part.fingerprint = FingerprintTracker::new(&wins.core().names);
 

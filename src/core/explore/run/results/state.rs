@@ -8,7 +8,7 @@ use winstorm_sim::cpu::{NAME_CHANGES, QUERIES, REPLICATION};
 use winstorm_sim::{HostId, HostState, World};
 
 const HOSTS: StateTableHeader = ("hosts", &["state", "subnet", "address"]);
-const QUEUES: StateTableHeader = ("queues", &["processor", "changes", "queries", "TCP segments"]);
+const QUEUES: StateTableHeader = ("queues", &["processor", "changes", "queries", "pulls"]);
 
 /// Returns the state tables of `hosts` in a world that has run until `at`.
 pub fn state(plan: &Plan, world: &World, at: SimTime, hosts: &[HostId]) -> Vec<StateTable> {
@@ -42,9 +42,9 @@ fn common_state(view: &HostView<'_>, out: &mut StateTables) {
         && let Some(hardware) = host.hardware()
     {
         let cpu = hardware.cpu();
-        let [changes, queries, segments] =
+        let [changes, queries, pulls] =
             [NAME_CHANGES, QUERIES, REPLICATION].map(|queue| cpu.waiting(queue));
         let processor = if cpu.is_busy() { "busy" } else { "idle" };
-        out.row(QUEUES, &[&processor, &changes, &queries, &segments]);
+        out.row(QUEUES, &[&processor, &changes, &queries, &pulls]);
     }
 }

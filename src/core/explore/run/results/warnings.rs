@@ -44,7 +44,9 @@ pub(crate) fn failures_without_fault(
                 format!("{count} {subject} failed without any fault, last at {at}: {reason}")
             }
             (_, false) => {
-                format!("{count} failed without any fault, last that {subject} at {at}: {reason}")
+                format!(
+                    "{count} failed without any fault; the last was {subject}, at {at}: {reason}"
+                )
             }
         });
     }
@@ -61,6 +63,5 @@ fn may_have_hit(fault: &Occurrence, attempt: &FailedAttempt, run: &EndedRun<'_>)
     // A mere delay interrupts nothing by itself, but it can make a timeout expire.
     let ends = Vec::from_iter(attempt.hosts.iter().map(|&host| endpoint(host, world)));
     fault.may_interrupt(&attempt.hosts, run.end, run.view.plan, actions, world)
-        || fault.impairs_link(world)
-        || fault.lies_between_any(&ends, run.end, world)
+        || fault.lies_on_path(&ends, run.end, world)
 }

@@ -19,6 +19,7 @@ use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::wins::replication::{PullError, REQUEST_TIMEOUT};
 use crate::machines::wins::{PullKind, UPDATE_COUNT, WinsProfile};
 use std::net::Ipv4Addr;
+use winstorm_base::figures::grouped;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::quoted;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
@@ -212,14 +213,22 @@ impl Case<'_, '_> {
             return self.report(self.shorten(cause.fix(setting, [1000]), wait));
         }
 
-        if matches!(error, PullError::Unfinished { .. }) {
+        if let PullError::Unfinished { length, .. } = error {
+            let kbit_per_s = (u64::from(length) * 8).div_ceil(REQUEST_TIMEOUT.secs() * 1000);
             let summary = format!(
                 "The pull by {puller} from {source} failed at {}: {error}. Samba keeps nothing of \
-                 such a response, so every pull fails until the line carries it in time.",
-                clock(at)
+                 such a response, which needs over {} kbit/s to arrive in time.",
+                clock(at),
+                grouped(kbit_per_s)
             );
             let cause = reason(to, Timer, "wins.response-unfinished", summary);
-            return self.report(self.shorten(cause, wait));
+            let cause = self.shorten(cause, wait);
+            // The first failure of a series may be due to an interruption.
+            return if retries == 0 {
+                self.ask_or_report(&question, cause)
+            } else {
+                self.report(cause)
+            };
         }
 
         let backs_off = kind == PullKind::Standard && self.profile(to).pull_retry_step.is_some();

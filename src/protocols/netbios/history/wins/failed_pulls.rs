@@ -12,8 +12,8 @@ use winstorm_scenario::metrics::{FailedAttempt, Readings};
 /// The history of failed pulls. Servers are identified by their index in the WINS history.
 #[derive(Clone, Default)]
 pub(super) struct PullFailures {
-    /// The starts of the last two pulls, the latest last, by puller and partner.
-    starts: SortedMap<(usize, Ipv4Addr), [SimTime; 2]>,
+    /// The start of the latest pull, by puller and partner.
+    starts: SortedMap<(usize, Ipv4Addr), SimTime>,
     failures: Vec<Failure>,
 }
 
@@ -21,7 +21,7 @@ pub(super) struct PullFailures {
 struct Failure {
     puller: usize,
     partner: usize,
-    /// The period in which something may have happened that explains the failure.
+    /// The start of the pull, and the time of its failure.
     period: (SimTime, SimTime),
     error: PullError,
 }
@@ -29,8 +29,7 @@ struct Failure {
 impl PullFailures {
     /// Records that `puller` has begun to pull from the address `partner`.
     pub(super) fn on_start(&mut self, puller: usize, partner: Ipv4Addr, now: SimTime) {
-        let starts = self.starts.entry((puller, partner)).or_insert([now; 2]);
-        *starts = [starts[1], now];
+        self.starts.insert((puller, partner), now);
     }
 
     /// Records that a pull has failed. `partner` is the index and the history of a server that is running.
@@ -41,10 +40,9 @@ impl PullFailures {
         error: PullError,
         now: SimTime,
     ) {
-        let Some(&[previous, latest]) = self.starts.get(&(puller, history.address)) else { return };
-        // A connection that was kept open may have been lost at any time since its last use.
-        let since = if error == (PullError::Closed { received: 0 }) { previous } else { latest };
-        if history.started < since {
+        let Some(&since) = self.starts.get(&(puller, history.address)) else { return };
+        // A stale connection is the trace of something that happened before the pull.
+        if history.started < since && error != PullError::Stale {
             self.failures.push(Failure { puller, partner, period: (since, now), error });
         }
     }

@@ -73,6 +73,8 @@ pub trait Effects {
     fn stream_send(&mut self, _stream: StreamId, _bytes: &[u8]) {}
     /// Closes a stream.
     fn stream_close(&mut self, _stream: StreamId) {}
+    /// Spends the processor time for the records of a response. See [`WinsOutput::ProcessRecords`].
+    fn process_records(&mut self, _count: u32) {}
     /// Adds a database change to the next commit. If the change affects the state of a record,
     /// the last argument gives the old and the new state.
     fn store(&mut self, _op: &StoreOp, _out: &Outbox<WinsOutput>, _: Option<RecordTransition>) {}
@@ -537,6 +539,7 @@ impl NameHost {
                     server.fold(DigestTag::StreamSend, u64::from(stream.0), NO_ADDRESS, bytes);
                     fx.stream_send(stream, bytes);
                 }
+                WinsOutput::ProcessRecords(count) => fx.process_records(count),
                 WinsOutput::StreamClose { stream } => {
                     server.fold(DigestTag::StreamClose, u64::from(stream.0), NO_ADDRESS, &[]);
                     fx.stream_close(stream);

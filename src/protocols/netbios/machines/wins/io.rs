@@ -71,6 +71,8 @@ pub enum WinsInput<'a> {
     StreamData { stream: StreamId, bytes: &'a [u8] },
     /// A stream has ended, or an outgoing one failed to connect.
     StreamClosed { stream: StreamId, reason: StreamEnd },
+    /// The processor time that [`WinsOutput::ProcessRecords`] asked for has been spent.
+    RecordsProcessed,
     /// Another server's announcement arrived on UDP port 42 (MS-WINSRA 2.2.1).
     Discovery {
         /// The sender.
@@ -225,6 +227,9 @@ pub enum WinsOutput {
     StreamSend { stream: StreamId, bytes: ByteRange },
     /// Close a stream.
     StreamClose { stream: StreamId },
+    /// Spend the processor time for a response with this many records, and then report
+    /// [`WinsInput::RecordsProcessed`]. See [`super::WinsServer::charge_for_records`].
+    ProcessRecords(u32),
     /// Send an announcement from UDP port 42 to the multicast group of WINS servers. An environment
     /// without multicast ignores it.
     Multicast {

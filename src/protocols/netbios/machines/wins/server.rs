@@ -102,6 +102,12 @@ impl WinsServer {
         self.core.timer_phase = phase;
     }
 
+    /// Makes the server hold each response to a pull until the driver has spent simulated processor time
+    /// on it. See [`WinsOutput::ProcessRecords`].
+    pub fn charge_for_records(&mut self) {
+        self.replication.charges_for_records = true;
+    }
+
     /// Makes the server keep its [`Schedule`] in the database. `stored` is the schedule that the
     /// database holds, if any. Call this before [`WinsInput::Start`].
     pub fn keep_schedule(&mut self, stored: Option<Schedule>) {
@@ -479,6 +485,7 @@ impl Machine for WinsServer {
             WinsInput::StreamClosed { stream, reason } => {
                 replication.stream_closed(stream, reason, ctx);
             }
+            WinsInput::RecordsProcessed => replication.store_response(ctx),
             WinsInput::Discovery { bytes, .. } => replication.on_discovery_datagram(bytes, ctx),
             WinsInput::Durable { ticket } => self.core.durable(ticket),
             WinsInput::BackupDone { ok } => self.backups.done(ok, ctx),

@@ -67,6 +67,10 @@ pub(super) struct Association {
     pub(super) received: u32,
     /// The time at which the last of those bytes arrived, or else that of the request.
     pub(super) silent_since: SimTime,
+    /// The time of the last request.
+    asked: SimTime,
+    /// The time at which the last complete message arrived.
+    pub(super) last_message: SimTime,
     /// Whether a request has ever been answered on this association. If so, losing the connection
     /// may only mean that the peer restarted, so it is worth reconnecting.
     pub(super) proven: bool,
@@ -106,6 +110,8 @@ impl Association {
             deadline: Some(now + REQUEST_TIMEOUT),
             received: 0,
             silent_since: now,
+            asked: now,
+            last_message: now,
             proven: false,
         }
     }
@@ -113,6 +119,7 @@ impl Association {
     /// Begins to wait for the response to a request that is sent at `now`.
     pub(super) fn await_response(&mut self, now: SimTime) {
         self.deadline = Some(now + REQUEST_TIMEOUT);
+        self.asked = now;
         self.received = 0;
         self.silent_since = now;
     }
@@ -135,11 +142,15 @@ impl Association {
         // Samba's timeout covers the whole response (measured on 4.17). A real server with Samba's
         // profile has no reason to copy that fault.
         if ctx.core.profile.version.is_samba() && !ctx.core.has_policy() {
-            return Some(PullError::Unfinished { received });
+            if ctx.now.time.since(self.silent_since) > REQUEST_TIMEOUT / 2 {
+                return Some(self.silence(ctx.now.time));
+            }
+            let length = self.reader.announced_len().unwrap_or(received);
+            return Some(PullError::Unfinished { received, length });
         }
         // Otherwise a series of other messages could keep the pull waiting forever.
-        if received > ctx.message_len_max() {
-            return Some(PullError::TooLong { bytes: received });
+        if self.last_message > self.asked + REQUEST_TIMEOUT {
+            return Some(PullError::Unanswered);
         }
         self.deadline = Some(silence_ends);
         None

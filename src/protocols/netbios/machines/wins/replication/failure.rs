@@ -3,7 +3,7 @@
 use super::REQUEST_TIMEOUT;
 use crate::machines::wire::replication::PACKET_LEN_MAX;
 use std::fmt;
-use winstorm_base::figures::pluralize;
+use winstorm_base::figures::{grouped, pluralize};
 
 /// The reason why a pull from a partner failed.
 ///
@@ -22,13 +22,21 @@ pub enum PullError {
     },
     /// The partner closed or reset the connection.
     Closed { received: u32 },
+    /// A connection that had been open before the pull began was gone, as after a restart of the partner.
+    Stale,
     /// Nothing arrived for `seconds`, so this server or its TCP gave up.
     Silent { received: u32, seconds: u32 },
+    /// The partner kept sending messages that were not the response.
+    Unanswered,
     /// The response fell below the minimum rate of a real server.
     TooSlow { received: u32 },
     /// The response was incomplete at the end of Samba's timeout, which covers all of it.
-    Unfinished { received: u32 },
-    /// The partner sent or announced more than [`PACKET_LEN_MAX`] bytes, which a real server refuses.
+    Unfinished {
+        received: u32,
+        /// The length in bytes of the whole response.
+        length: u32,
+    },
+    /// The partner announced more than [`PACKET_LEN_MAX`] bytes, which a real server refuses.
     TooLong { bytes: u32 },
     /// A message could not be decoded, or held a name that is too long.
     Malformed,
@@ -51,19 +59,24 @@ impl fmt::Display for PullError {
                 f.write_str("the partner refused the request for records")
             }
             PullError::Closed { received } => {
-                write!(f, "the partner closed the connection after {}", count(received))
+                write!(f, "the partner closed or reset the connection after {}", count(received))
             }
+            PullError::Stale => f.write_str("the connection that had been kept open was gone"),
             PullError::Silent { received, seconds } => {
-                write!(f, "the partner was silent for {seconds} s after {}", count(received))
+                write!(f, "the connection was silent for {seconds} s after {}", count(received))
+            }
+            PullError::Unanswered => {
+                f.write_str("the partner sent other messages, but no response")
             }
             PullError::TooSlow { received } => {
                 write!(f, "the response fell below the minimum rate after {}", count(received))
             }
-            PullError::Unfinished { received } => write!(
+            PullError::Unfinished { received, length } => write!(
                 f,
-                "Samba allows {} s for a whole response, and gave up after {}",
+                "Samba allows {} s for a whole response, and gave up after {} of {}",
                 REQUEST_TIMEOUT.secs(),
-                count(received)
+                grouped(received.into()),
+                count(length)
             ),
             PullError::TooLong { bytes } => write!(
                 f,

@@ -2,7 +2,7 @@
 //! progress so far.
 
 use crate::machines::wins::{Owner, PullKind, StreamId, VersionId};
-use crate::machines::wire::replication::{OwnerRecord, split_versions};
+use crate::machines::wire::replication::{OwnerRecord, ReplicaRecord, split_versions};
 use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
@@ -35,6 +35,8 @@ pub(super) struct Job {
     /// The record requests still to be sent, or `None` until all maps have arrived.
     pub(super) plan: Option<VecDeque<Fetch>>,
     pub(super) waiting: Option<PullWait>,
+    /// A response that has arrived and has yet to be stored, with its request.
+    pub(super) response: Option<(Fetch, Vec<ReplicaRecord>)>,
     /// The connection on which the partner sent its notification, if this server must pull over
     /// that same connection instead of opening its own.
     pub(super) reversed_stream: Option<StreamId>,

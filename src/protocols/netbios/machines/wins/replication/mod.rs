@@ -149,6 +149,8 @@ pub struct Replication {
     period_ends: Option<SimTime>,
     streams_opened: u32,
     handles_given: u32,
+    /// See [`super::WinsServer::charge_for_records`].
+    pub(super) charges_for_records: bool,
 }
 
 impl Ctx<'_> {
@@ -241,9 +243,13 @@ impl Replication {
         }
         let mut partners = std::mem::take(&mut self.partners);
         partners.retain(|partner| !self.discovered_partners.contains(&partner.address));
-        let streams_opened = self.streams_opened;
-        let handles_given = self.handles_given;
-        *self = Replication { streams_opened, handles_given, ..Replication::new(partners) };
+        let Replication { streams_opened, handles_given, charges_for_records, .. } = *self;
+        *self = Replication {
+            streams_opened,
+            handles_given,
+            charges_for_records,
+            ..Replication::new(partners)
+        };
     }
 
     /// Accepts an incoming connection, or closes it if there are too many associations.
@@ -509,6 +515,7 @@ impl Replication {
 
     fn on_message(&mut self, stream: StreamId, message: Message, ctx: &mut Ctx<'_>) {
         let association = self.associations.get_mut(&stream).expect("the message came from it");
+        association.last_message = ctx.now.time;
         let peer = association.peer;
         let about = EventSubject::peer(peer);
         if !message.is_wins() {
@@ -546,7 +553,7 @@ impl Replication {
             ReplicationBody::RecordsRequest(wanted) => self.serve_records(stream, wanted, ctx),
             ReplicationBody::Notification(update) => self.on_notification(stream, update, ctx),
             ReplicationBody::MapResponse { owners, .. } => self.on_map(stream, &owners, ctx),
-            ReplicationBody::RecordsResponse(records) => self.on_records(stream, &records, ctx),
+            ReplicationBody::RecordsResponse(records) => self.on_records(stream, records, ctx),
             ReplicationBody::StartRequest(_)
             | ReplicationBody::StartResponse(_)
             | ReplicationBody::UnknownOpcode { .. }

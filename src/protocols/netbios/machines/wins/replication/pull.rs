@@ -28,7 +28,7 @@ use super::verify::compare;
 use super::{Association, BACKOFF_INTERVALS, FailedPulls, PullError, Purpose, Replication};
 use crate::machines::wins::core::Ctx;
 use crate::machines::wins::events::WinsEvent;
-use crate::machines::wins::io::{EventSubject, Observation, PullKind, StreamId};
+use crate::machines::wins::io::{EventSubject, Observation, PullKind, StreamId, WinsOutput};
 use crate::machines::wins::partners::{PULL_INTERVAL, ReplicationScope, owner_wanted};
 use crate::machines::wins::record::{NameRecord, VersionId};
 use crate::machines::wins::security::policy::ChangeSource;
@@ -75,7 +75,7 @@ impl Replication {
                 }
             }
             let Some(job) = &mut self.current else { return };
-            if job.waiting.is_some() {
+            if job.waiting.is_some() || job.response.is_some() {
                 return;
             }
             if let Some(&partner) = job.to_ask.front() {
@@ -113,9 +113,7 @@ impl Replication {
         let (stream, open) = match existing {
             Some(association) => (association.stream, association.is_open()),
             // The notifier opened that connection, so this server cannot open it again.
-            None if reversed.is_some() => {
-                return self.give_up_on(partner, PullError::Closed { received: 0 }, ctx);
-            }
+            None if reversed.is_some() => return self.give_up_on(partner, PullError::Stale, ctx),
             None => (self.connect(partner, purpose, ctx), false),
         };
         if open && let Some(association) = self.associations.get_mut(&stream) {
@@ -206,13 +204,12 @@ impl Replication {
     pub(super) fn on_records(
         &mut self,
         stream: StreamId,
-        records: &[ReplicaRecord],
+        records: Vec<ReplicaRecord>,
         ctx: &mut Ctx<'_>,
     ) {
         // A peer may send a response that was not requested.
         let awaiting = self.current.as_mut().filter(|job| job.awaits_response(stream));
         let Some(job) = awaiting else { return };
-        let verifies = job.is_verification();
         // MS-WINSRA <8>: a single overlong name field causes the whole response to be discarded.
         let too_long = |record: &ReplicaRecord| record.name_len() > NAME_LEN_MAX;
         if ctx.core.profile.long_names_refused && records.iter().any(too_long) {
@@ -220,11 +217,25 @@ impl Replication {
         }
         let Some(fetch) = job.plan.as_mut().and_then(|plan| plan.pop_front()) else { return };
         self.mark_answered(stream, fetch.from, ctx);
-        ctx.core.source = ChangeSource::Peer(fetch.from);
-        if verifies {
-            self.verify_records(fetch, records, ctx);
+        let count = records.len() as u32;
+        self.current_job().response = Some((fetch, records));
+        if self.charges_for_records && count > 0 {
+            ctx.out.push(WinsOutput::ProcessRecords(count));
         } else {
-            self.apply_records(fetch, records, ctx);
+            self.store_response(ctx);
+        }
+    }
+
+    /// Stores or verifies the records of the response that has arrived, and continues the pull.
+    pub(in crate::machines::wins) fn store_response(&mut self, ctx: &mut Ctx<'_>) {
+        // The service may have been restarted since the response arrived.
+        let Some(job) = &mut self.current else { return };
+        let Some((fetch, records)) = job.response.take() else { return };
+        ctx.core.source = ChangeSource::Peer(fetch.from);
+        if job.is_verification() {
+            self.verify_records(fetch, &records, ctx);
+        } else {
+            self.apply_records(fetch, &records, ctx);
         }
         self.advance(ctx);
     }
@@ -417,7 +428,8 @@ impl Replication {
     /// Handles the loss of an association if the current pull is waiting on it, by retrying or by
     /// giving up on the partner.
     ///
-    /// Only a connection that had worked before is retried, and only once.
+    /// Only a connection that had worked before and has brought nothing of the response is retried,
+    /// and only once.
     pub(super) fn job_lost(&mut self, lost: &Association, error: PullError, ctx: &mut Ctx<'_>) {
         use PullError::{Closed, Rejected, Silent, TooLong};
         let Some(job) = self.current.as_mut().filter(|job| job.waits_for(lost.stream)) else {
@@ -436,13 +448,16 @@ impl Replication {
         }
         // A server with `pull_retry_step` repeats the whole pull at once instead.
         let repeats = job.kind == JobKind::Standard && ctx.core.profile.pull_retry_step.is_some();
-        let may_be_restart = matches!(error, Closed { .. } | Rejected { .. } | Silent { .. });
+        let may_be_restart =
+            matches!(error, Closed { received: 0 } | Rejected { .. } | Silent { received: 0, .. });
         if may_be_restart && lost.proven && can_connect && !job.reopened && !repeats {
             job.reopened = true;
             job.waiting = None;
             return;
         }
-        self.give_up_on(partner, error, ctx);
+        let is_first_use = lost.proven && !job.responded.contains(&partner);
+        let is_stale = is_first_use && !job.is_verification() && error == Closed { received: 0 };
+        self.give_up_on(partner, if is_stale { PullError::Stale } else { error }, ctx);
     }
 
     /// Ends the part of the current pull that concerns `partner`, as a failure.

@@ -143,18 +143,29 @@ fn a_response_that_keeps_arriving_is_awaited_except_by_a_simulated_samba() {
     let mut bench = simulated(samba());
     let conn = bench.await_records(100);
     bench.trickle(conn, 6);
-    assert_eq!(bench.pull_errors(), [PullError::Unfinished { received: 500 }]);
+    assert_eq!(bench.pull_errors(), [PullError::Unfinished { received: 500, length: 4824 }]);
 }
 
 #[test]
 fn a_response_that_stops_is_given_up_after_a_minute_of_silence() {
-    let mut bench = real(samba());
+    let mut bench = real(w2k3());
     let conn = bench.await_records(100);
     bench.trickle(conn, 20);
     bench.wait(SECOND * 59);
     assert_eq!(bench.pull_errors(), []);
     bench.wait(SECOND);
     assert_eq!(bench.pull_errors(), [PullError::Silent { received: 2000, seconds: 60 }]);
+}
+
+#[test]
+fn other_messages_do_not_keep_a_pull_waiting() {
+    let mut bench = real(w2k3());
+    let conn = bench.await_records(100);
+    for _ in 0..3 {
+        bench.wait(SECOND * 50);
+        bench.send_message(conn.stream, &Message::map_request(conn.handle + 1));
+    }
+    assert_eq!(bench.pull_errors(), [PullError::Unanswered]);
 }
 
 #[test]
@@ -201,6 +212,16 @@ fn a_failed_pull_has_its_reason_and_a_success_ends_the_series() {
     bench.streamed.clear();
     bench.feed(A, A, &records(1..=1));
     assert_eq!(failed(&bench), None);
+}
+
+#[test]
+fn samba_fails_at_a_connection_that_its_partner_has_lost_since_the_last_pull() {
+    let mut bench = simulated(WinsProfile { persistent_associations: true, ..samba() });
+    bench.feed(A, A, &records(1..=1));
+    bench.operate(OperatorAction::PullNow { partner: Some(A) });
+    let stream = bench.opened[0].stream;
+    bench.give(WinsInput::StreamClosed { stream, reason: StreamEnd::ByPeer });
+    assert_eq!(bench.pull_errors(), [PullError::Stale]);
 }
 
 #[test]

@@ -206,6 +206,7 @@ impl Bench {
                 WinsOutput::Multicast { ttl, bytes, .. } => {
                     self.multicast.push((self.now.time, ttl, out.bytes(bytes).to_vec()));
                 }
+                WinsOutput::ProcessRecords(_) => panic!("no processor time is charged"),
                 WinsOutput::StreamClose { stream } => self.closed.push(stream),
                 WinsOutput::Connect { stream, to } => {
                     self.connects.push((self.now.time, stream, *to.ip()));

@@ -82,6 +82,12 @@ impl FrameReader {
         Ok(Some(&self.buffer[start..end]))
     }
 
+    /// Returns the length in bytes of the next message with its length field, once that field has arrived.
+    pub(crate) fn announced_len(&self) -> Option<u32> {
+        let length = self.buffer[self.position..].first_chunk::<LENGTH_LEN>()?;
+        Some(u32::from_be_bytes(*length).saturating_add(LENGTH_LEN as u32))
+    }
+
     /// Returns the number of buffered bytes not yet returned as a message.
     pub fn pending_len(&self) -> usize {
         self.buffer.len() - self.position

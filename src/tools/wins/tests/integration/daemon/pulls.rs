@@ -94,7 +94,7 @@ fn a_connection_that_the_partner_closes_is_reported_with_its_bytes() {
     receive(&mut stream);
     stream.write_all(&[0, 0, 0, 41, 0, 0, 0]).expect("sent");
     drop(stream);
-    assert_failed(&server, &folder, 1, "the partner closed the connection after 7 bytes");
+    assert_failed(&server, &folder, 1, "the partner closed or reset the connection after 7 bytes");
 }
 
 #[test]
