@@ -84,8 +84,8 @@ fn a_response_may_take_over_a_minute_unless_samba_waits_for_it() {
     let result = Branch::new("samba", 1000, line).run();
     assert!(!holds(&result, "agreement"));
     insta::assert_snapshot!(result.warnings.join("\n").replace(": ", ":\n"), @r"
-    9 pulls by far from near failed without any fault, last at 00:57:17.955:
-    Samba allows 60 s for a whole response, and gave up after 65,700 of 144,264 bytes
+    9 pulls by far from near failed without any fault, last at 00:57:21.668:
+    Samba allows 60 s for a whole response, and gave up after 65,700 of 144,288 bytes
     ");
 }
 

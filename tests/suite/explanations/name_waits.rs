@@ -164,7 +164,7 @@ fn a_slow_answer_of_the_secondary_is_a_wait_of_its_own() {
 fn a_failover_in_a_storm_is_due_to_the_queue_and_the_pauses_of_the_client() {
     let findings = explain(STORM, "failover.time");
     assert_eq!(waits(&findings)[0], ("wins.queue-delay", 4));
-    assert_eq!(codes(&findings), ["nbt.retry-not-due", "wins.queue-delay"]);
+    assert_eq!(codes(&findings), ["nbt.retry-not-due", "nbt.server-not-asked", "wins.queue-delay"]);
 }
 
 #[test]

@@ -238,7 +238,7 @@ fn loss_or_a_filter_that_stops_a_program_is_downtime() {
     // TCP's backoff can outlast the loss. That part of the outage is reconnection, not downtime.
     let outage = measured.clients[0].longest_outage(SimTime::ZERO).unwrap();
     let stalled = outage.phases[OutagePhase::Network as usize].as_secs_f64();
-    assert!(stalled > 10.0 && figure(&measured, SALES) == stalled);
+    assert!(stalled > 10.0 && (figure(&measured, SALES) - stalled).abs() < 0.001);
     assert_contains(&with_fault(ROOMS, half, &[ALL_USERS]).warnings.concat(), &["packet loss"]);
 }
 

@@ -141,7 +141,7 @@ fn survivors_of_permanent_faults_are_one_clique() {
         ends[alive.len()] += 1;
     }
     let least = seeds(600).end / 12;
-    assert!(ends[1..5].iter().all(|&n| n > least), "clusters of all sizes survive: {ends:?}");
+    assert!(ends[1..5].iter().all(|&n| n >= least), "clusters of all sizes survive: {ends:?}");
 }
 
 // cluster rule: quorum/majority

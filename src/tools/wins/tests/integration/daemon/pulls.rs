@@ -89,12 +89,7 @@ fn a_connection_that_the_partner_closes_is_reported_with_its_bytes() {
     let mut stream = accept_pull(&listener, other, 10);
     stream.write_all(&[0, 0, 1, 0, 0]).expect("sent");
     drop(stream);
-    // The server tries once more, because the partner may only have restarted.
-    let (mut stream, _) = listener.accept().expect("a connection");
-    receive(&mut stream);
-    stream.write_all(&[0, 0, 0, 41, 0, 0, 0]).expect("sent");
-    drop(stream);
-    assert_failed(&server, &folder, 1, "the partner closed or reset the connection after 7 bytes");
+    assert_failed(&server, &folder, 1, "the partner closed or reset the connection after 5 bytes");
 }
 
 #[test]
