@@ -87,8 +87,8 @@ impl HostContext<'_> {
 impl World {
     /// Gives a host a TCP stack, unless the host already has one.
     ///
-    /// If the host has no simulated processor, the stack handles incoming segments immediately
-    /// instead of queueing them.
+    /// The stack handles incoming segments immediately. Like a kernel, it does not wait for a
+    /// program that keeps the host's processor busy.
     pub fn add_streams(&mut self, id: HostId, config: TcpConfig) {
         let sockets = &mut self.hosts[id.0 as usize].sockets;
         sockets.get_or_insert_with(|| Box::new(StreamSockets::new(config)));

@@ -374,7 +374,7 @@ impl Connection {
             return ConnectionFate::Alive;
         }
         if self.user_closed && !payload.is_empty() && i64::from(ahead) + payload.len() as i64 > 0 {
-            // Nobody will read this data, so stop the sender (RFC 1122 section 4.2.2.13).
+            // The program has closed the socket, so stop the sender (RFC 1122 section 4.2.2.13).
             self.abort(out);
             return ConnectionFate::Gone;
         }
