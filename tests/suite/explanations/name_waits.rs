@@ -218,6 +218,25 @@ fn a_convergence_time_has_a_wait_for_each_hop() {
 }
 
 #[test]
+fn a_retry_that_outlasts_the_deadline_is_not_said_to_be_due_later() {
+    // The cut ends the first pull at 00:31:30. Samba retries at once, which takes 20 s.
+    let plan = Arc::new(lab::plan(
+        "title = 'a slow retry'
+        duration = '35min'
+        subnet = { head = '10.1.0.0/16', branch = '10.2.0.0/24' }
+        link.line = { joins = ['head', 'branch'], bandwidth = '64kbit/s', delay = '30ms' }
+        host.h = { on = 'head', boot = '0s', profile = 'samba', wins.pull_from = ['b'] }
+        host.b = { on = 'branch', boot = '0s', profile = 'samba', wins.pull_from = ['h'] }
+        host.'pc-{1..1000}' = { on = 'head', boot = '00:05..00:10', nbt.servers = ['h'] }
+        fault = [{ at = '00:30:35', lasts = '30s', link_down = 'line' }]
+        expect = [{ goal = 'agree', databases_agree = true, after = '00:30', within = '95s' }]",
+    ));
+    let findings = investigate(&plan, &lab::run_default(&plan), 0);
+    assert_eq!(waits(&findings).last(), Some(&("wins.pull-in-progress", 4)));
+    assert_contains(&findings.causes[0].summary, &["after 35,040 bytes. It is retried at once."]);
+}
+
+#[test]
 fn a_server_that_a_step_has_shut_down_is_not_blamed_on_a_fault() {
     let rest = "
         step = [{ at = '60min', shut_down = 'wb' }, { at = '80min', boot = 'wb' }]

@@ -51,8 +51,8 @@ fn a_run_warns_if_a_paused_host_drops_packets() {
     let warnings = |lasts: &str| {
         let text = format!(
             "{OFFICE}fault = [{{ at = '2min', lasts = '{lasts}', pause = 'first' }}]\n\
-             host.'desk-{{1..20}}' = {{ on = 'lan', nbt.servers = ['first'] }}\n\
-             workload.work.lookups = {{ hosts = 'desk-*', names = 'desk-*', every = '30s', cache = false }}"
+             host.'user-{{1..20}}' = {{ on = 'lan', nbt.servers = ['first'] }}\n\
+             workload.work.lookups = {{ hosts = 'user-*', names = 'user-*', every = '30s', cache = false }}"
         );
         lab::run(&text).warnings.join("\n")
     };

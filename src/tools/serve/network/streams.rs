@@ -502,7 +502,7 @@ impl PeerStream {
         self.last_read.max(self.last_write)
     }
 
-    /// Returns why the stream must be closed, if it must: for the host, and in words for the log.
+    /// Returns why the stream must be closed, if it must: for the host, and as text for the log.
     fn stall_reason(&self, now: SimTime) -> Option<(StreamEnd, &'static str)> {
         let since = |at: SimTime| now.since(at);
         let waiting = self.out_at < self.out.len() || self.state != StreamState::Open;

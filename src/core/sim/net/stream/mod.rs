@@ -50,7 +50,7 @@ pub struct TcpConfig {
     pub keepalive: Option<Keepalive>,
     /// When a stream whose data goes unacknowledged times out.
     pub retransmission_limit: RetransmissionLimit,
-    /// Whether the host notices that nobody answers its ARP requests, and stops lengthening the
+    /// Whether the host notices that its ARP requests get no answer, and stops lengthening the
     /// timeout while an address is reported as unreachable (RFC 6069). Linux does both.
     pub detects_unreachable: bool,
     /// The number of duplicate acknowledgements that trigger a fast retransmit: `TcpMaxDupAcks`.

@@ -120,6 +120,14 @@ impl Case<'_, '_> {
                 settings.push(self.wins_setting(to, WinsProfile::PULL_RETRIES, Some(&retries)));
                 ("wins.pulls-suspended", format!("{puller} has suspended its pulls from {source}"))
             }
+            // The history has the retry only once it has a result.
+            PullState::Failed(failure) if self.is_retried_at_once(to, failure) => {
+                settings.clear();
+                (
+                    "wins.pull-in-progress",
+                    format!("{puller} repeats a failed pull from {source} ({})", failure.error),
+                )
+            }
             PullState::Failed(PullFailure { error, .. }) => {
                 if let Some(step) = self.profile(to).pull_retry_step {
                     settings =
@@ -175,6 +183,13 @@ impl Case<'_, '_> {
             };
         }
         PullProgress { next_pull: until, last_success: None, is_pulling: false }
+    }
+
+    /// Returns whether `puller` repeats the pull that ended in `failure` without a delay.
+    fn is_retried_at_once(&self, puller: HostId, failure: PullFailure) -> bool {
+        failure.kind == PullKind::Standard
+            && failure.retries == 0
+            && self.profile(puller).pull_retry_step.is_some()
     }
 
     /// Reports how `failure` has delayed `subject`, if it has.
@@ -233,6 +248,8 @@ impl Case<'_, '_> {
 
         let backs_off = kind == PullKind::Standard && self.profile(to).pull_retry_step.is_some();
         let retry = match (self.pull_interval(from, to), next_pull.map(clock)) {
+            _ if self.is_retried_at_once(to, failure) => "is retried at once".into(),
+            _ if self.pull_progress(wait).is_pulling => "is being retried".into(),
             (_, Some(next)) if backs_off => {
                 format!("is retried after a growing delay, at {next}")
             }
