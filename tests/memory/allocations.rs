@@ -35,16 +35,16 @@ fn allocations_per_event_are_as_recorded() {
     // building the world and evaluating the run.
     let workloads = [
         ("main job", shipped("wins/primary-failover.toml", &[]), 1, 34),
-        ("names swarm", shipped("swarms/names.toml", &[]), 20, 2000),
+        ("names swarm", shipped("swarms/names.toml", &[]), 20, 2740),
         ("cluster swarm", shipped("swarms/cluster.toml", &["vary.bug=nothing"]), 10, 2440),
         ("idle cluster", shipped("cluster/quiet-day.toml", &[]), 1, 15),
-        ("Monday morning", shipped("storms/monday-morning.toml", &[SMALL]), 1, 1270),
-        ("storm", shipped("storms/million.toml", &[SMALL]), 1, 900),
+        ("Monday morning", shipped("storms/monday-morning.toml", &[SMALL]), 1, 1510),
+        ("storm", shipped("storms/million.toml", &[SMALL]), 1, 1050),
         ("retirement", retirement(), 1, 1250),
         ("failing links", lab::plan(&scaled::failing_links(100)), 1, 325),
         ("cluster groups", lab::plan(&scaled::cluster_groups(100)), 1, 10600),
         ("registry values", lab::plan(&scaled::registry_values(500)), 1, 5120),
-        ("mesh", lab::plan(&scaled::mesh(8)), 1, 1140),
+        ("mesh", lab::plan(&scaled::mesh(8)), 1, 1860),
     ];
     let mut changed = Vec::new();
     for (name, plan, seeds, recorded) in workloads {

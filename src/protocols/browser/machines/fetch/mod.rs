@@ -97,14 +97,12 @@ impl ListSessions {
         out: &mut SessionOutbox,
     ) {
         let Some(session) = self.open.get_mut(&stream) else {
-            return match event {
-                SessionEvent::Accepted { adapter } => {
-                    let server = ListServer { adapter, buffer: None };
-                    self.keep(stream, SessionSide::Server(server), Vec::new(), now)
-                }
-                // The session has already ended on this side.
-                _ => {}
-            };
+            // Any other event belongs to a session that has already ended on this side.
+            if let SessionEvent::Accepted { adapter } = event {
+                let server = ListServer { adapter, buffer: None };
+                self.keep(stream, SessionSide::Server(server), Vec::new(), now);
+            }
+            return;
         };
         let mut done = Ok(());
         let mut fetched = None;
