@@ -126,8 +126,8 @@ fn a_response_is_stored_after_it_has_arrived_as_measured() {
     let line = "bandwidth = '1544kbit/s', delay = '200ms'";
     let seconds_until_stored = |more| {
         let result = Branch { more, ..Branch::new("samba", 10_000, line) }.assert_replicates();
-        // The oldest name is as old as the schedule, and the request follows three round trips.
-        figure(&result, "replication.lag") - 1800.0 - 1.2
+        // The databases differ from one pull to the next, whose request follows one round trip.
+        figure(&result, "databases.total_divergence_time") - 1800.0 - 0.4
     };
     let transfer = seconds_until_stored("host.far.cpu.replication = '1ns'");
     assert!((7.0..12.0).contains(&transfer), "{transfer}");

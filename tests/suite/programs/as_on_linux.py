@@ -308,15 +308,18 @@ def second_loopback_address():
 
 
 def connecting_to_a_missing_host():
-    """This check needs the simulated network."""
+    """This check needs the simulated network. Linux gives up after three ARP requests, in 3 s."""
     stream = socket.socket()
-    stream.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, struct.pack("ll", int(PAUSE), 0))
-    with pause(), fails(errno.EINPROGRESS):
+    stream.setsockopt(socket.SOL_SOCKET, socket.SO_SNDTIMEO, struct.pack("ll", 1, 0))
+    start = time.monotonic()
+    with fails(errno.EINPROGRESS):
         stream.connect(("10.1.0.99", 9))
+    assert round(time.monotonic() - start) == 1
     with fails(errno.ENOTCONN):
         stream.getpeername()
     select.select([], [stream], [])
-    assert stream.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) == errno.ETIMEDOUT
+    assert round(time.monotonic() - start) == 3
+    assert stream.getsockopt(socket.SOL_SOCKET, socket.SO_ERROR) == errno.EHOSTUNREACH
     with fails(errno.ENOTCONN):
         stream.getpeername()
 
