@@ -12,9 +12,9 @@ use std::fmt;
 pub struct Limit {
     /// The highest number that is allowed.
     pub max: usize,
-    /// What is counted, in the plural, such as `simultaneous name queries`.
+    /// The things that are counted, in the plural, such as `simultaneous name queries`.
     pub unit: &'static str,
-    /// What happens beyond the limit, as a clause, such as `further lookups fail`.
+    /// The consequence of exceeding the limit, as a clause, such as `further lookups fail`.
     pub effect: &'static str,
     /// The document or product that the number comes from, or `None` if it is winstorm's own.
     pub source: Option<&'static str>,

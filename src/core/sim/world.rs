@@ -104,7 +104,7 @@ impl<T: Any + Clone + Send> SharedValue for T {}
 dyn_clone::clone_trait_object!(SharedValue);
 
 /// The number of replicated records that the processor stores before a waiting request has its turn.
-/// They are about what one TCP segment holds.
+/// One TCP segment holds about as many.
 const RECORDS_PER_TURN: u32 = 30;
 
 /// A notification to be processed after the current service callback returns.

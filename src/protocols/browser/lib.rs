@@ -2,8 +2,8 @@
 //!
 //! NetBT owns the names; the browser requests name operations through its outputs.
 //!
-//! Guarantees: no input causes a panic; each user
-//! request is answered once; a host that is not a browser wakes only to announce itself.
+//! Guarantees: no input causes a panic; each user request is answered once; a host that is not a
+//! browser wakes only to announce itself.
 //!
 //! Not modelled: transports other than TCP/IP, and a browser that fetches another domain's list for
 //! its client.

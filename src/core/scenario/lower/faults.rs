@@ -83,6 +83,8 @@ impl PlanBuilder<'_> {
                 background: exemption.background,
                 bundle,
             };
+            let occurrences = fault.schedule.expected_count(self.plan.duration);
+            self.occurrence_count = self.occurrence_count.saturating_add(occurrences);
             self.plan.faults.push(fault);
         }
     }
@@ -274,10 +276,7 @@ impl PlanBuilder<'_> {
     /// Reports the repeating fault with which a run would have more occurrences than it can number.
     fn check_occurrence_count(&mut self, schedule: FaultSchedule, keys: &FaultKeys<'_>) {
         let duration = self.plan.duration;
-        let mut earlier = 0_u64;
-        for fault in &self.plan.faults {
-            earlier = earlier.saturating_add(fault.schedule.expected_count(duration));
-        }
+        let earlier = self.occurrence_count;
         let total = earlier.saturating_add(schedule.expected_count(duration));
         // The maximum stands for an invalid duration, which has been reported.
         if earlier <= OCCURRENCES_MAX && total > OCCURRENCES_MAX && duration != SimDuration::MAX {

@@ -108,6 +108,7 @@ pub(crate) fn lower(
         hosts_in_name_order: Vec::new(),
         dead_end_links: OnceCell::new(),
         label_numbers: SortedMap::new(),
+        occurrence_count: 0,
         addresses: SortedMap::new(),
         written_addresses: SortedSet::new(),
         reserved: SortedSet::new(),

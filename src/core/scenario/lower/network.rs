@@ -497,7 +497,7 @@ impl PlanBuilder<'_> {
         {
             let bytes = grouped(PACKET_BYTES_MAX);
             let message = format!("this queue cannot hold a full packet of {bytes} bytes");
-            self.out.refuse(entry.node.span, message, "use 2KB or more; the default is 64KB");
+            self.out.refuse(entry.node.span, message, "use 2KB or more, or omit the key");
         }
         MediumConfig {
             delay: keys.delay.unwrap_or(DurationRange::fixed(delay)).bounds(),

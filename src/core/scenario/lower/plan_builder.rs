@@ -80,6 +80,8 @@ pub struct PlanBuilder<'a> {
     pub(super) dead_end_links: OnceCell<Vec<bool>>,
     /// The last number that was appended to a label to make it unique, by kind and label.
     pub(super) label_numbers: SortedMap<(&'static str, String), u32>,
+    /// The number of occurrences that the faults read so far are expected to have.
+    pub(super) occurrence_count: u64,
     /// The owner of each assigned address.
     pub(super) addresses: SortedMap<Ipv4Addr, AddressOwner>,
     /// The addresses that the scenario assigns explicitly.

@@ -25,7 +25,7 @@ pub struct QueuedWork {
     pub(crate) subject: WorkSubject,
 }
 
-/// What the processor works on.
+/// The subject of a piece of work on the processor.
 #[derive(Copy, Clone, Debug)]
 pub(crate) enum WorkSubject {
     /// A request, which the service then gets.

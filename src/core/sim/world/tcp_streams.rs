@@ -31,13 +31,16 @@ impl HostContext<'_> {
         local: Ipv4Addr,
         to: SocketAddrV4,
     ) -> Option<TcpStreamId> {
-        self.world.hosts[self.h].sockets.as_ref()?;
+        let mut lacks_port = false;
         let opened = self.world.with_sockets(self.h, self.sched, |sockets, now, out| {
-            let opened = sockets.tcp.connect_with(config, local, to, now, out)?;
-            sockets.users.insert(opened, self.slot);
-            Some(opened)
+            let opened = sockets.tcp.connect_with(config, local, to, now, out);
+            match opened {
+                Some(stream) => _ = sockets.users.insert(stream, self.slot),
+                None => lacks_port = true,
+            }
+            opened
         });
-        if opened.is_none() {
+        if lacks_port {
             self.emit(HostEventKind::LimitReached(&USER_PORTS_LIMIT));
         }
         opened

@@ -518,7 +518,7 @@ impl PeerStream {
                 return Some((StreamEnd::TimedOut, "stopped in the middle of a message"));
             }
             if self.inbound.pace.is_too_slow(now) {
-                return Some((StreamEnd::TooSlow, "sent a message at less than 1 kbit/s"));
+                return Some((StreamEnd::TooSlow, "sent a message too slowly"));
             }
         }
         let idle = !self.partner && since(self.last_active()) > NON_PARTNER_IDLE_MAX;
@@ -620,7 +620,7 @@ mod tests {
             assert_eq!(send_after_50_s(8_000), []);
         }
         assert_eq!([1, 1].map(&mut send_after_50_s), [[], []]);
-        assert_eq!(send_after_50_s(1), [(PEER, "sent a message at less than 1 kbit/s")]);
+        assert_eq!(send_after_50_s(1), [(PEER, "sent a message too slowly")]);
     }
 
     #[test]

@@ -28,7 +28,7 @@ pub(crate) fn failures_without_fault(
 ) -> Vec<String> {
     let mut by_noun: SortedMap<&str, Vec<&FailedAttempt>> = SortedMap::new();
     for attempt in attempts {
-        if !run.faults.occurrences.iter().any(|fault| may_have_hit(fault, attempt, run)) {
+        if !may_be_due_to_fault(attempt, run) {
             by_noun.entry(attempt.noun).or_default().push(attempt);
         }
     }
@@ -53,15 +53,16 @@ pub(crate) fn failures_without_fault(
     warnings
 }
 
-/// Returns whether `fault` acted on the hosts of `attempt`, or on the network between them, in its time.
-fn may_have_hit(fault: &Occurrence, attempt: &FailedAttempt, run: &EndedRun<'_>) -> bool {
-    let FaultView { actions, world, .. } = run.faults;
+/// Returns whether a fault acted on the hosts of `attempt`, or on the network between them, in its time.
+fn may_be_due_to_fault(attempt: &FailedAttempt, run: &EndedRun<'_>) -> bool {
+    let FaultView { occurrences, actions, world, .. } = run.faults;
+    let plan = run.view.plan;
     let (since, until) = attempt.period;
-    if until < fault.from || end_of(fault, run.view.plan) < since {
-        return false;
-    }
-    // A mere delay interrupts nothing by itself, but it can make a timeout expire.
     let ends = Vec::from_iter(attempt.hosts.iter().map(|&host| endpoint(host, world)));
-    fault.may_interrupt(&attempt.hosts, run.end, run.view.plan, actions, world)
-        || fault.lies_on_path(&ends, run.end, world)
+    let overlaps = |fault: &&Occurrence| fault.from <= until && since <= end_of(fault, plan);
+    // A mere delay interrupts nothing by itself, but it can make a timeout expire.
+    occurrences.iter().filter(overlaps).any(|fault| {
+        fault.may_interrupt(&attempt.hosts, run.end, plan, actions, world)
+            || fault.lies_on_path(&ends, run.end, world)
+    })
 }

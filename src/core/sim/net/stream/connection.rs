@@ -102,7 +102,7 @@ pub(super) struct Connection {
     closing: bool,
     fin_acked: bool,
     /// The number of segments that duplicate acknowledgements show to have arrived behind a hole.
-    /// They have left the network, so each makes room for another (RFC 3042, RFC 5681 section 3.2).
+    /// Each has left the network, and so makes room for another (RFC 3042, RFC 5681 section 3.2).
     duplicate_acks: u32,
     /// The next sequence number expected from the peer (RCV.NXT).
     receive_next: u32,
@@ -159,7 +159,7 @@ enum Recovery {
 enum Doubt {
     /// Only the first unacknowledged segment has been sent again.
     AwaitsFirstAck,
-    /// That segment is acknowledged, and new data has been sent instead of the old. The next
+    /// The repeated segment is acknowledged, and new data has been sent instead of the old. The next
     /// acknowledgement shows whether the old data is still arriving.
     AwaitsSecondAck,
     /// The old data is arriving, and is not sent again.
@@ -249,8 +249,8 @@ impl Connection {
 
     /// Handles the report that the segment with the number `sequence` found no host.
     ///
-    /// That ends a connection attempt. An established connection treats the error as temporary
-    /// (RFC 1122 section 4.2.3.9).
+    /// The report ends a connection attempt. An established connection treats the error as
+    /// temporary (RFC 1122 section 4.2.3.9).
     pub(super) fn handle_unreachable(
         &mut self,
         sequence: u32,

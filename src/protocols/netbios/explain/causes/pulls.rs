@@ -187,9 +187,13 @@ impl Case<'_, '_> {
 
     /// Returns whether `puller` repeats the pull that ended in `failure` without a delay.
     fn is_retried_at_once(&self, puller: HostId, failure: PullFailure) -> bool {
-        failure.kind == PullKind::Standard
-            && failure.retries == 0
-            && self.profile(puller).pull_retry_step.is_some()
+        self.backs_off(puller, failure) && failure.retries == 0
+    }
+
+    /// Returns whether `puller` repeats the pull that ended in `failure` after growing delays, rather
+    /// than with its next regular pull.
+    fn backs_off(&self, puller: HostId, failure: PullFailure) -> bool {
+        failure.kind == PullKind::Standard && self.profile(puller).pull_retry_step.is_some()
     }
 
     /// Reports how `failure` has delayed `subject`, if it has.
@@ -201,7 +205,7 @@ impl Case<'_, '_> {
         subject: &str,
     ) -> bool {
         let Wait { from, to, since, .. } = wait;
-        let PullFailure { at, kind, error, retries, suspended_until } = failure;
+        let PullFailure { at, error, retries, suspended_until, .. } = failure;
         let source = self.plan.server_name(from);
         let puller = self.plan.server_name(to);
         let question = self.pull_question(wait, at);
@@ -246,11 +250,10 @@ impl Case<'_, '_> {
             };
         }
 
-        let backs_off = kind == PullKind::Standard && self.profile(to).pull_retry_step.is_some();
         let retry = match (self.pull_interval(from, to), next_pull.map(clock)) {
             _ if self.is_retried_at_once(to, failure) => "is retried at once".into(),
             _ if self.pull_progress(wait).is_pulling => "is being retried".into(),
-            (_, Some(next)) if backs_off => {
+            (_, Some(next)) if self.backs_off(to, failure) => {
                 format!("is retried after a growing delay, at {next}")
             }
             // A pull that has happened may have followed a notification rather than the schedule.

@@ -1,6 +1,7 @@
 //! The part of the WINS history that only explanations need.
 
 use super::backlogs::{Backlogs, Queue};
+use super::recorder::ServerHistory;
 use crate::history::phases::Phases;
 use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::WinsProtocolEvent;
@@ -10,6 +11,7 @@ use crate::machines::wins::{
     Observation, Owner, PullKind, RecordState, RequestKind, VersionId, WinsEvent,
 };
 use std::net::Ipv4Addr;
+use std::ops::Range;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
 use winstorm_scenario::Recording;
 use winstorm_sim::{HostEvent, HostEventKind, HostId};
@@ -99,8 +101,6 @@ pub(crate) struct ServerDetails {
     pub refused: SortedMap<Ipv4Addr, SimTime>,
     /// The state of the pulls from each partner.
     pub pulls: SortedMap<Ipv4Addr, Phases<PullState>>,
-    /// The start of the latest pull from each partner.
-    pull_starts: SortedMap<Ipv4Addr, SimTime>,
     /// The partners whose latest records ended at a static record, with its name and owner.
     pub blockers: SortedMap<Ipv4Addr, (NetbiosName, Owner)>,
 }
@@ -250,12 +250,11 @@ impl ServerDetails {
         newer.filter_map(|(&owner, _)| self.behind_since(source, owner)).min()
     }
 
-    /// Records that the pull from `partner` has come to `state` at the time `at`.
-    fn on_pull_result(&mut self, partner: Ipv4Addr, state: PullState, at: SimTime) {
-        let began = self.pull_starts.get(&partner).copied().unwrap_or(at);
+    /// Records that the pull from `partner` has come to `state`, after running for `period`.
+    fn on_pull_result(&mut self, partner: Ipv4Addr, state: PullState, period: Range<SimTime>) {
         let pulls = self.pulls.entry(partner).or_default();
-        pulls.set(began..at, PullState::Running);
-        pulls.set_from(at, state);
+        pulls.set(period.clone(), PullState::Running);
+        pulls.set_from(period.end, state);
     }
 
     /// Returns since when `source` has had a version of `owner` that this server has yet to pull.
@@ -352,15 +351,20 @@ impl ServerDetails {
 }
 
 impl WinsDetails {
-    /// Keeps what later questions need to know about `event`.
-    pub(crate) fn record(&mut self, event: &HostEvent<'_>, run: &Recording<'_>) {
+    /// Keeps what later questions need to know about `event`, which comes from a host of the server
+    /// with the given `history`.
+    pub(super) fn record(
+        &mut self,
+        event: &HostEvent<'_>,
+        history: &ServerHistory,
+        run: &Recording<'_>,
+    ) {
         let HostEvent { at, host, kind } = *event;
         let own_event = kind.protocol_event::<WinsProtocolEvent>();
         if own_event.is_none() && matches!(kind, HostEventKind::Protocol(..)) {
             return;
         }
-        let Some(server) = run.plan.server_on(host) else { return };
-        let past = self.servers.entry(server).or_default();
+        let past = self.servers.entry(history.id).or_default();
         match (kind, own_event) {
             (HostEventKind::QueueFull, _) => past.queue_full = Some(at),
             (HostEventKind::Logged(entry), _) => past.logged = Some((at, entry.message)),
@@ -385,23 +389,25 @@ impl WinsDetails {
             (_, Some(WinsProtocolEvent::Down)) => past.stops.push(Stop { at, until: SimTime::MAX }),
             (_, Some(&WinsProtocolEvent::Observed(seen))) => {
                 past.on_name_observation(seen, at);
-                self.on_server_observation(server, host, seen, run);
+                self.on_server_observation(history, host, seen, run);
             }
             _ => {}
         }
     }
 
-    /// Records an observation about the queues, the versions or the pulls of `server`, which runs
-    /// on `host`.
+    /// Records an observation about the queues, the versions or the pulls of a server that runs on
+    /// `host`.
     fn on_server_observation(
         &mut self,
-        server: HostId,
+        history: &ServerHistory,
         host: HostId,
         seen: Observation,
         run: &Recording<'_>,
     ) {
+        let server = history.id;
         let past = self.servers.entry(server).or_default();
         let at = run.now;
+        let pull_period = |partner| history.pull_starts.get(&partner).copied().unwrap_or(at)..at;
         match seen {
             Observation::Answered { request: RequestKind::Query, .. } => {
                 past.backlogs.sample(Queue::Queries, host, run);
@@ -434,14 +440,13 @@ impl WinsDetails {
             Observation::Logged(WinsEvent::PullRefused, about) => {
                 past.refused.extend(about.peer.map(|peer| (peer, at)));
             }
-            Observation::PullBegan { partner } => _ = past.pull_starts.insert(partner, at),
             Observation::PullFailed { partner, kind, error, retries, suspended_until }
                 if kind != PullKind::Verification =>
             {
                 let clock = run.world.host(host).clock();
                 let suspended_until = suspended_until.map(|until| clock.sim_time(until));
                 let failure = PullFailure { at, kind, error, retries, suspended_until };
-                past.on_pull_result(partner, PullState::Failed(failure), at);
+                past.on_pull_result(partner, PullState::Failed(failure), pull_period(partner));
             }
             Observation::PullBlocked { partner, name, owner } => {
                 past.blockers.insert(partner, (name, owner));
@@ -449,7 +454,7 @@ impl WinsDetails {
             Observation::Pulled { from, owner, records } => {
                 past.blockers.remove(&from);
                 let failure = past.latest_failure(from);
-                past.on_pull_result(from, PullState::Idle, at);
+                past.on_pull_result(from, PullState::Idle, pull_period(from));
                 if records > 0
                     && let Some(from) = run.plan.server_at(from)
                     && let Some(source) = self.servers.get(&from)

@@ -4,16 +4,13 @@
 use super::recorder::ServerHistory;
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::wins::replication::PullError;
-use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::SimTime;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{FailedAttempt, Readings};
 
 /// The history of failed pulls. Servers are identified by their index in the WINS history.
 #[derive(Clone, Default)]
 pub(super) struct PullFailures {
-    /// The start of the latest pull, by puller and partner.
-    starts: SortedMap<(usize, Ipv4Addr), SimTime>,
     failures: Vec<Failure>,
 }
 
@@ -27,22 +24,19 @@ struct Failure {
 }
 
 impl PullFailures {
-    /// Records that `puller` has begun to pull from the address `partner`.
-    pub(super) fn on_start(&mut self, puller: usize, partner: Ipv4Addr, now: SimTime) {
-        self.starts.insert((puller, partner), now);
-    }
-
-    /// Records that a pull has failed. `partner` is the index and the history of a server that is running.
+    /// Records that a pull by `puller` has failed, although `partner` is running.
     pub(super) fn on_failure(
         &mut self,
+        servers: &[ServerHistory],
         puller: usize,
-        (partner, history): (usize, &ServerHistory),
+        partner: usize,
         error: PullError,
         now: SimTime,
     ) {
-        let Some(&since) = self.starts.get(&(puller, history.address)) else { return };
+        let source = &servers[partner];
+        let Some(&since) = servers[puller].pull_starts.get(&source.address) else { return };
         // A stale connection is the trace of something that happened before the pull.
-        if history.started < since && error != PullError::Stale {
+        if source.started < since && error != PullError::Stale {
             self.failures.push(Failure { puller, partner, period: (since, now), error });
         }
     }

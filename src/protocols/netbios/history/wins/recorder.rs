@@ -100,6 +100,8 @@ pub(crate) struct ServerHistory {
     /// The highest version that the server has of each owner. It is recorded during the run,
     /// because the database of a stopped server cannot be inspected.
     pub(crate) known: SortedMap<Owner, VersionId>,
+    /// The start of the latest pull from each partner.
+    pub(super) pull_starts: SortedMap<Ipv4Addr, SimTime>,
     pub(super) waited_for_versions: bool,
     pub(super) reached_challenges_max: bool,
     pub(super) had_burst: bool,
@@ -123,6 +125,7 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
             dropped: StepSeries::default(),
             longest_delay: SimDuration::ZERO,
             known: SortedMap::new(),
+            pull_starts: SortedMap::new(),
             waited_for_versions: false,
             reached_challenges_max: false,
             had_burst: false,
@@ -152,8 +155,11 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
 impl History for WinsHistory {
     fn record(&mut self, event: &HostEvent<'_>, run: &mut Recording<'_>) {
         let host = event.host;
-        if let Some(details) = &mut self.details {
-            details.record(event, run);
+        if self.details.is_some()
+            && let Some(index) = self.index_of(host)
+            && let Some(details) = &mut self.details
+        {
+            details.record(event, &self.servers[index], run);
         }
         // Most events are irrelevant, so their kind is tested before their host.
         if let Some(event) = event.kind.protocol_event() {
@@ -344,9 +350,7 @@ impl WinsHistory {
                 server.counts.add(&RECORDS_PULLED, records.into());
                 self.on_pull(index, host, seen, run);
             }
-            Observation::PullBegan { partner } => {
-                self.pull_failures.on_start(index, partner, run.now)
-            }
+            Observation::PullBegan { partner } => _ = server.pull_starts.insert(partner, run.now),
             Observation::PullFailed { partner, kind, error, .. }
                 if kind != PullKind::Verification =>
             {
@@ -354,8 +358,7 @@ impl WinsHistory {
                 if let Some(partner) = partner
                     && self.running_host(partner, run).is_some()
                 {
-                    let partner = (partner, &self.servers[partner]);
-                    self.pull_failures.on_failure(index, partner, error, run.now);
+                    self.pull_failures.on_failure(&self.servers, index, partner, error, run.now);
                 }
                 self.on_pull(index, host, seen, run);
             }
