@@ -30,13 +30,17 @@ impl Counter {
         duration: "15min",
     };
 
-    /// Runs the scenario. `more` continues the cluster's table.
     fn run(&self, more: &str) -> Case {
+        Case::run_plan("limits", lab::plan(&self.text(more)))
+    }
+
+    /// Returns the scenario. `more` continues the cluster's table.
+    fn text(&self, more: &str) -> String {
         let Counter { nodes, profile, line, kilobytes, every, duration } = self;
         // A character takes two bytes in a hive.
         let value = |number| format!("\"v{number}\"=\"{}\"\n", "x".repeat(5000));
         let values = String::from_iter((0..kilobytes / 10).map(value));
-        let text = format!(
+        format!(
             r#"
 title = "a service counts in its checkpointed key"
 duration = "{duration}"
@@ -60,8 +64,7 @@ networks.lan = "all"
 group.count.starts_on = "node-1"
 group.count.resource.counter = {{ type = "generic-service", service = "Counter", checkpoints = ['Software\Counter'] }}
 {more}"#
-        );
-        Case::run_plan("limits", lab::plan(&text))
+        )
     }
 }
 
@@ -149,6 +152,21 @@ fn a_share_may_take_minutes_to_receive_or_send_a_checkpoint() {
     // The save goes to two shares. The next owner claims the files of the
     // remaining share, installs them there, and sends the key to the node that restores it.
     assert_crosses(counter, &more, 5.0);
+}
+
+#[test]
+fn a_majority_node_set_forms_on_a_slow_network_or_is_warned_of() {
+    for line in ["bandwidth = '9600bit/s'", "bandwidth = '19200bit/s'", "delay = '300ms'"] {
+        let text = Counter { nodes: 3, line, ..Counter::SMALL }.text(NODE_SET);
+        assert!(lab::warnings_of(&text).contains("at most 500 ms (KB 280743)"), "{line}");
+    }
+    for (nodes, line) in [(3, "bandwidth = '28800bit/s'"), (5, "bandwidth = '33600bit/s'")] {
+        let counter = Counter { nodes, line, kilobytes: 200, every: "5min", ..Counter::SMALL };
+        assert_eq!(lab::warnings_of(&counter.text(NODE_SET)), "");
+        let case = counter.run(NODE_SET);
+        let figures = ["cluster.formed", "cluster.joined"].map(|metric| case.figure(metric));
+        assert_eq!(figures, [1.0, f64::from(nodes - 1)], "{line}");
+    }
 }
 
 #[test]

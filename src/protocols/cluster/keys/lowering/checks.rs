@@ -11,13 +11,13 @@ use crate::keys::grammar::{PropertyKeys, ResourceKeys};
 use crate::machines::config::{QuorumKind, ResourceConfig, ResourceKind, WitnessKind};
 use crate::machines::profile::ClusterVersion;
 use crate::machines::resource_type::ResourceType;
-use crate::machines::wire::{NodeSet, ResourceId};
-use winstorm_base::{SortedMap, SortedSet};
+use crate::machines::wire::{NetworkId, NodeSet, ResourceId};
+use winstorm_base::{SimDuration, SortedMap, SortedSet};
 use winstorm_language::diagnose::{Basis, Diagnostic, nearest};
 use winstorm_language::document::Item;
 use winstorm_language::{Keys, Spanned};
 use winstorm_registry::KeyPath;
-use winstorm_scenario::PlanBuilder;
+use winstorm_scenario::{PlanBuilder, amounts};
 use winstorm_sim::HostId;
 
 /// Reads and validates the quorum setting.
@@ -135,6 +135,43 @@ pub(super) fn check_cluster(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
     }
     check_singletons(builder, draft);
     check_groups(builder, draft);
+    warn_of_slow_networks(builder, draft);
+}
+
+/// Warns if a full packet and its acknowledgment take too long on every network between the nodes of a
+/// server cluster. A single transfer can then hold up the heartbeats and votes until they time out.
+fn warn_of_slow_networks(builder: &mut PlanBuilder<'_>, draft: &Draft<'_>) {
+    /// The longest round trip between nodes that Microsoft supports before Server 2008 (KB 280743).
+    const ROUND_TRIP_MAX: SimDuration = SimDuration::from_millis(500);
+    /// The size of a full packet and of its acknowledgment.
+    const ROUND_TRIP_BITS: u64 = (1500 + 40) * 8;
+
+    let config = draft.config();
+    if config.is_failover_cluster() || draft.plan.hosts.len() < 2 {
+        return;
+    }
+    let round_trip = |network: NetworkId| {
+        let medium =
+            &builder.plan.subnets[draft.plan.subnets[usize::from(network.0)].index()].medium;
+        let sending_ms =
+            medium.bandwidth_bits_per_s.and_then(|rate| (ROUND_TRIP_BITS * 1000).checked_div(rate));
+        let (shortest_delay, _) = medium.delay;
+        shortest_delay * 2 + SimDuration::from_millis(sending_ms.unwrap_or(0))
+    };
+    let Some(fastest) = config.internal_networks().map(round_trip).min() else { return };
+    if fastest > ROUND_TRIP_MAX {
+        let message = format!(
+            "a round trip between the nodes takes {} with a full packet, but Microsoft supports at \
+             most {} (KB 280743)",
+            amounts::time(fastest),
+            amounts::time(ROUND_TRIP_MAX),
+        );
+        let span = draft.keys.networks.map_or(draft.span, |networks| networks.span);
+        builder.out.warn(Diagnostic::new(span, message).note(
+            "whether the cluster forms and stays up then depends on the sizes and timeouts of \
+             winstorm's own messages, which are guesses",
+        ));
+    }
 }
 
 /// Reports each dependency cycle once, as a path.
