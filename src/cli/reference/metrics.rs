@@ -6,7 +6,7 @@ use crate::cli::shared::output::SummaryFormat;
 use clap::Args;
 use serde::Serialize;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_results::statistics::{printed_name, without_occurrence};
+use winstorm_results::statistics::printed_name;
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition};
 use winstorm_scenario::metrics::{Metric, RunResult};
 use winstorm_scenario::{Plugins, nearest};
@@ -82,8 +82,7 @@ pub(crate) fn recorded_metric<'a>(
         |metric: &&Metric| result.headlines.iter().any(|headline| headline.metric == metric.name);
     let mut fitting = Vec::from_iter(result.metrics.iter().filter(|metric| metric.n > 0));
     if plugins.catalogue().find(name).is_some() {
-        // A sweep names the metric of a repeating fault without the number of an occurrence.
-        fitting.retain(|metric| metric.name == name || without_occurrence(&metric.name) == name);
+        fitting.retain(|metric| metric.name == name);
     } else {
         let definitions = matching_metrics(plugins, name);
         fitting.retain(|metric| {

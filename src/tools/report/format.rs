@@ -119,7 +119,6 @@ mod tests {
         for (name, text) in [
             ("lookup.time", "Lookup time"),
             ("fault.power-cut.convergence_time", "Convergence time (power-cut)"),
-            ("fault.cut.2.convergence_time", "Convergence time (cut #2)"),
             ("cluster.cluster-group.downtime", "Downtime of cluster-group"),
             ("cluster.downtime", "Downtime"),
             ("cluster.mars.detection_time", "Detection (mars)"),

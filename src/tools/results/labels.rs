@@ -9,11 +9,7 @@ pub fn metric_label(catalogue: &Catalogue, name: &str) -> String {
         return capitalize(&catalogue::describe_event(id, catalogue.events()));
     }
     let Some(definition) = catalogue.find(name) else { return name.to_string() };
-    match &definition.parts(name).unwrap_or_default()[..] {
-        // The label of a repeating fault is followed by a dot and the number of the occurrence.
-        [label] if name.starts_with("fault.") => definition.title_for(&[&label.replace('.', " #")]),
-        parts => definition.title_for(parts),
-    }
+    definition.title_for(&definition.parts(name).unwrap_or_default())
 }
 
 /// Returns `text` with its first letter in uppercase.

@@ -331,6 +331,7 @@ fn evaluate(
         metrics,
         mut zeros,
         headlines,
+        recoveries,
         list_updates,
         mut metric_caveats,
         assumptions,
@@ -401,6 +402,7 @@ fn evaluate(
         metrics,
         headlines,
         longest_failovers,
+        recoveries,
         list_updates,
         storms: plan.storms().filter(|storm| storm.from <= end).collect(),
         evaluated_lookups: EVALUATED_RESULTS

@@ -252,14 +252,14 @@ impl<'a> Moments<'a> {
         Moments { plan, schedule, by_fault, last_heal }
     }
 
-    /// Returns the times of `moment`: several for a repeating fault, none if it never occurs.
+    /// Returns the times of `moment`: several for the start of a repeating fault, none if it never occurs.
     pub(crate) fn times_of(&self, moment: Moment) -> Vec<SimTime> {
         let of = |fault: FaultRef| self.by_fault[fault.index()].iter();
         match moment {
             Moment::At(at) => vec![at],
             Moment::FaultBegins(fault) => of(fault).map(|occurrence| occurrence.from).collect(),
             Moment::FaultHeals(fault) => {
-                of(fault).filter_map(|occurrence| occurrence.until).collect()
+                of(fault).filter_map(|occurrence| occurrence.until).max().into_iter().collect()
             }
             Moment::LastHeal => self.last_heal.into_iter().collect(),
             Moment::Step(step) => Vec::from_iter(self.schedule.step_times[step.index()]),
@@ -287,8 +287,8 @@ impl<'a> Moments<'a> {
 
     /// Returns the time intervals that `period` covers in this run, in order.
     ///
-    /// A period that refers to a repeating fault has several intervals. Each interval runs from an
-    /// occurrence of `period.from` to the next occurrence of `period.until`.
+    /// An interval runs from a time of `period.from` to the next time of `period.until`, so a period
+    /// that ends at the start of a repeating fault can have several.
     pub(crate) fn intervals_of(&self, period: &Period) -> Vec<(SimTime, SimTime)> {
         let end = self.end();
         let mut ends = self.times_of(period.until);
@@ -298,7 +298,9 @@ impl<'a> Moments<'a> {
             let next = ends.get(ends.partition_point(|&until| until <= from));
             next.map_or(end, |&until| until.min(end))
         };
-        starts.map(|from| (from, end_after(from))).collect()
+        let mut intervals = Vec::from_iter(starts.map(|from| (from, end_after(from))));
+        intervals.dedup_by_key(|&mut (_, until)| until);
+        intervals
     }
 }
 

@@ -1,9 +1,8 @@
 //! An inquiry into a failure, and the questions that any protocol can ask or answer.
 
-use crate::metrics::values::slug;
 use crate::metrics::{
-    Cause, CauseKind, CauseRole, ClusteredService, CriticalPath, Findings, Hop, LongestFailover,
-    Readings, Violation,
+    Cause, CauseKind, CauseRole, ClusteredService, CriticalPath, Disturbance, Findings, Hop,
+    LongestFailover, Readings, Violation,
 };
 use crate::observation::condition::View;
 use crate::observation::host_history::HostOutage;
@@ -78,21 +77,10 @@ impl<'a> Inquiry<'a> {
         self.occurrences.iter().filter(|fault| fault.took_effect())
     }
 
-    /// Returns the fault occurrences to which `label`, a part of a metric's name, refers.
-    pub fn occurrences_of(&self, label: &str) -> Vec<&'a Occurrence> {
-        let mut found = Vec::new();
-        for (index, fault) in self.view.plan.faults.iter().enumerate() {
-            let Some(rest) = label.strip_prefix(&slug(&fault.label)) else { continue };
-            let mut own = self.faults().filter(|one| one.fault.index() == index);
-            // The occurrences of a repeated fault are numbered from 1.
-            let number = rest.strip_prefix('.').and_then(|number| number.parse::<usize>().ok());
-            match number {
-                Some(number) => found.extend(own.nth(number.saturating_sub(1))),
-                None if rest.is_empty() => found.extend(own),
-                None => {}
-            }
-        }
-        found
+    /// Returns the fault to which `label`, a part of a metric's name, refers, if it has had an effect.
+    pub fn fault_labeled(&self, label: &str) -> Option<Disturbance<'a>> {
+        let all = Disturbance::all(self.occurrences, self.view.plan, self.at);
+        all.into_iter().find(|fault| fault.label == label)
     }
 
     /// Returns `true` if `metric` is a failover time whose worst value comes from a failover from `from`

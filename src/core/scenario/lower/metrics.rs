@@ -5,7 +5,7 @@ use super::PlanBuilder;
 use crate::metrics::definition::MetricDefinition;
 use crate::metrics::values::slug;
 use crate::observation::condition::MetricCondition;
-use crate::plan::fault::{FaultPlan, FaultSchedule};
+use crate::plan::fault::FaultPlan;
 use crate::world::types::Span;
 use winstorm_language::diagnose::{Basis, Diagnostic, listed, nearest};
 use winstorm_language::document::{Item, Table};
@@ -119,19 +119,9 @@ impl PlanBuilder<'_> {
         })
     }
 
-    /// Returns the faults that the segment `part` of a metric name refers to. Such a segment is a
-    /// fault's label. For a repeating fault, the label is followed by a dot and the occurrence
-    /// number.
+    /// Returns the faults that the segment `part` of a metric name refers to.
     fn faults_named<'a>(&'a self, part: &'a str) -> impl Iterator<Item = &'a FaultPlan> {
-        self.plan.faults.iter().filter(move |fault| {
-            let Some(rest) = part.strip_prefix(slug(&fault.label).as_str()) else { return false };
-            match fault.schedule {
-                FaultSchedule::Every { .. } => {
-                    rest.strip_prefix('.').is_some_and(|n| n.parse::<u32>().is_ok_and(|n| n > 0))
-                }
-                _ => rest.is_empty(),
-            }
-        })
+        self.plan.faults.iter().filter(move |fault| slug(&fault.label) == part)
     }
 
     /// Returns the names of the metrics that this scenario could record.
@@ -164,7 +154,7 @@ impl PlanBuilder<'_> {
                 let families = self.plan.swarm.iter().flat_map(|swarm| &swarm.families);
                 Some(families.map(|family| family.name.clone()).collect())
             }
-            "LABEL" => Some(self.plan.faults.iter().map(metric_name_part).collect()),
+            "LABEL" => Some(self.plan.faults.iter().map(|fault| slug(&fault.label)).collect()),
             "HOST" => Some(self.plan.hosts.iter().map(|host| host.name.clone()).collect()),
             // The metric's own plugin is asked first, so that two plugins can use the same word.
             _ => {
@@ -206,15 +196,5 @@ impl PlanBuilder<'_> {
         });
         let all: Vec<String> = all.collect();
         format!("the pattern is `{}`; {}", definition.display_pattern(), all.join("; "))
-    }
-}
-
-/// Returns the text that identifies `fault` in metric names. For a repeating fault, the text refers
-/// to the first occurrence and ends in `.1`.
-fn metric_name_part(fault: &FaultPlan) -> String {
-    let label = slug(&fault.label);
-    match fault.schedule {
-        FaultSchedule::Every { .. } => format!("{label}.1"),
-        _ => label,
     }
 }

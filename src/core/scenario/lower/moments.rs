@@ -61,7 +61,7 @@ impl Plan {
                 ends.reduce(|a, b| TimeBounds {
                     earliest: a.earliest.max(b.earliest),
                     latest: a.latest.max(b.latest),
-                    repeats: false,
+                    ..a
                 })
             }
         }
@@ -173,8 +173,19 @@ fn begin(fault: &FaultPlan) -> TimeBounds {
     }
 }
 
-/// Returns the bounds on the end of `fault`, or `None` if it never heals.
+/// Returns the bounds on the last end of `fault`, or `None` if it never heals.
 fn end(fault: &FaultPlan) -> Option<TimeBounds> {
-    let (begin, DurationRange { low, high }) = (begin(fault), fault.length()?);
-    Some(TimeBounds { earliest: begin.earliest + low, latest: begin.latest + high, ..begin })
+    let DurationRange { low, high } = fault.length()?;
+    let TimeBounds { mut earliest, mut latest, .. } = begin(fault);
+    if let FaultSchedule::Every { first, every, until } = fault.schedule {
+        // The last occurrence starts before `until`, and at most one interval before it.
+        let room = until.since(first).0.saturating_sub(1);
+        if every.low == every.high && !every.low.is_zero() {
+            earliest = first + SimDuration(room - room % every.low.0);
+            latest = earliest;
+        } else {
+            earliest = first + SimDuration(room.saturating_sub(every.high.0));
+        }
+    }
+    Some(TimeBounds { earliest: earliest + low, latest: latest + high, repeats: false })
 }

@@ -37,6 +37,11 @@ impl Interruptions {
         Interruptions { title, periods, is_clustered: false, charges: SortedMap::new() }
     }
 
+    /// Returns the indexes of the faults that are charged with any period.
+    pub fn charged_faults(&self) -> impl Iterator<Item = usize> {
+        self.charges.keys().copied()
+    }
+
     /// Returns the periods, or parts of them, that are charged to `fault`. `all` holds the faults
     /// of the run. A span that is not among them stands for a step, and gets the periods that begin
     /// with it.

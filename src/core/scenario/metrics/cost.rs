@@ -7,7 +7,7 @@ pub use super::attribution::{Interruptions, charge_interruptions};
 use super::definition::MetricDefinition;
 pub use super::distribution::Period;
 use super::fault_span::FaultSpan;
-use super::faults::{CONVERGENCE_TIME, STALE_ANSWERS};
+use super::faults::STALE_ANSWERS;
 use super::result::RunResult;
 use super::values::Metric;
 use std::cmp::Reverse;
@@ -21,12 +21,13 @@ pub struct FaultCost {
     interrupted: u128,
     /// The number of stale answers, including those for hosts that were down.
     stale_answers: u64,
-    convergence_ms: u64,
+    /// The total length of the [`Recoveries`](super::Recovery).
+    recovery: SimDuration,
 }
 
 impl RunResult {
-    /// Returns the metrics of each fault in [`RunResult::faults`]. Each occurrence of a repeating
-    /// fault is measured separately.
+    /// Returns the metrics of each fault in [`RunResult::faults`]. All occurrences of a fault have the
+    /// same.
     pub fn fault_metrics(&self) -> Vec<Vec<&Metric>> {
         let mut by_label: SortedMap<&str, Vec<&Metric>> = SortedMap::new();
         for metric in &self.metrics {
@@ -36,14 +37,18 @@ impl RunResult {
                 by_label.entry(label).or_default().push(metric);
             }
         }
-        let mut occurrences: SortedMap<String, usize> = SortedMap::new();
-        let of = |fault: &FaultSpan| {
-            let slug = fault.slug();
-            let nth = *occurrences.entry(slug.clone()).and_modify(|n| *n += 1).or_insert(1);
-            let numbered = by_label.remove(format!("{slug}.{nth}").as_str());
-            numbered.or_else(|| by_label.remove(slug.as_str())).unwrap_or_default()
-        };
+        let of = |fault: &FaultSpan| by_label.get(&*fault.slug()).cloned().unwrap_or_default();
         self.faults.iter().map(of).collect()
+    }
+
+    /// Returns the indexes in [`RunResult::faults`] of the occurrences of each fault, in order of the
+    /// first.
+    pub fn occurrences_by_fault(&self) -> Vec<Vec<usize>> {
+        let mut by_name: SortedMap<&str, Vec<usize>> = SortedMap::new();
+        for (index, fault) in self.faults.iter().enumerate() {
+            by_name.entry(&fault.name).or_default().push(index);
+        }
+        winstorm_base::sorted_by_key(by_name.into_values(), |occurrences| occurrences[0])
     }
 
     /// Returns the length of `period`, counting an unfinished period up to the end of the run.
@@ -87,8 +92,11 @@ impl RunResult {
                 harmed_lookups: fault.harmed_lookups,
                 interrupted: 0,
                 stale_answers: value_of(&STALE_ANSWERS, &metrics) as u64,
-                convergence_ms: (value_of(&CONVERGENCE_TIME, &metrics) * 1e3) as u64,
+                recovery: SimDuration::ZERO,
             });
+        }
+        for recovery in &self.recoveries {
+            costs[recovery.fault].recovery += self.length_of(&recovery.period);
         }
         for service in &self.interruptions {
             for (&fault, periods) in service.charges.iter() {

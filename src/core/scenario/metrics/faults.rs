@@ -1,14 +1,10 @@
 //! Metrics for the effect of each fault on lookups.
 //!
-//! `LABEL` is the fault's label, in lowercase with dashes. For a recurring fault, the number of the
-//! occurrence is appended. Each fault is charged with the damage that it may have caused. Damage
-//! that has several possible causes counts toward each of them, and is marked as shared.
+//! `LABEL` is the fault's label, in lowercase with dashes. A fault that repeats is one fault, and its
+//! metrics cover all its occurrences. Each fault is charged with the damage that it may have caused.
+//! Damage that has several possible causes counts toward each of them, and is marked as shared.
 
 use super::definition::metrics;
-
-/// The maximum number of fault occurrences that get their own metrics. A fault that recurs every
-/// second would produce too many to read.
-pub const MEASURED_MAX: usize = 200;
 
 /// The caveat of the harm to lookups that is charged to an [inferred](super::FaultSpan::is_inferred) cause.
 /// It replaces any other caveat of those metrics.
@@ -33,7 +29,7 @@ metrics! {
         "The recovery time: the time from the start of the fault until every client whose lookups \
          of a name failed or took more than 1 s because of the fault had got a correct answer, or \
          until the run ended. A client's recovery is seen only when it next looks up the name, or \
-         else any name.";
+         else any name. For a fault that repeats, the longest such time.";
     NOT_RECOVERED = latest "fault.LABEL.not_recovered", "Client-name pairs not recovered",
         "pairs", Less, has_lookups, Cost,
         "The number of pairs of a client and a name whose lookups failed because of the fault \
@@ -52,10 +48,12 @@ metrics! {
          attributed in the same way as `fault.LABEL.failed_lookups`.";
     CONVERGENCE_TIME = latest "fault.LABEL.convergence_time", "Convergence time",
         "s", Less, disturbs_replication, Cost,
-        "The time from the end of the fault until all WINS servers gave equal answers, and kept \
-         doing so for at least a minute or until the run ended. A name that is merely released does \
-         not count. For a fault that never ends, the time for which it has prevented that \
-         agreement. Absent if most of the time was spent waiting for another fault to end.";
+        "The time from the last end of the fault until every WINS server ran and had each change that \
+         was made before that end, or a later version of it. A name that two servers claim counts \
+         until they agree on it. A change stops counting when it is released, destroyed or loses a \
+         conflict. Later changes count in `replication.lag`. Every fault that stops a server or lies \
+         between two has this figure; after a harmless one, it is the ordinary lag. For a fault that \
+         holds up replication until the run ends, the time for which it has done so.";
     PACKETS_SENT = "fault.LABEL.packets_sent", "Packets sent", "packets", Neither, always,
         "The number of packets that subnets and links carried while the fault lasted.";
     UNFIRED = "trigger.unfired", "Faults and steps whose trigger never fired", "1", Less, has_triggers, Cost,

@@ -1,9 +1,10 @@
 //! The headline figures: the few metrics that answer the question which a scenario asks.
 
 use super::cost::FaultCost;
+use super::definition::MetricDefinition;
 use super::distribution::Period;
 use super::faults::{CONVERGENCE_TIME, FAILED_LOOKUPS, FAILOVER, RECOVERY_TIME};
-use super::{FaultSpan, Metric, RunResult};
+use super::{Metric, Recovery, RunResult};
 use std::cmp::Reverse;
 use winstorm_base::{SimDuration, SimTime};
 
@@ -17,8 +18,10 @@ pub enum Subject {
     Availability,
     /// How long did clients wait for another server?
     Failover,
-    /// How long did replicas take to agree?
+    /// How long did replicas take to catch up after a fault?
     Convergence,
+    /// How long did a change take to reach the other servers, although nothing failed?
+    Lag,
     /// How long did many hosts that started together take to become known?
     Storm,
     /// How long did browse lists take to gain a new server, or to drop a dead one?
@@ -88,29 +91,30 @@ impl RunResult {
             return;
         }
         let main_fault = self.main_fault();
-        if self.metric(FAILOVER.name).is_none_or(|metric| metric.n == 0)
-            && let Some(recovery) = self.recovery_after_outage()
-        {
-            headlines.push(Headline::new(Subject::Failover, recovery.name.clone()));
+        // A failover that leaves clients without answers is no good news, however short it is.
+        if let Some(recovery) = self.recovery_after_outage() {
+            headlines.insert(0, Headline::new(Subject::Failover, recovery.name.clone()));
         }
-        let times = self.convergence_times();
-        let slowest = times.iter().max_by(|(_, a), (_, b)| a.max.total_cmp(&b.max));
+        let news = self.recoveries.iter().filter(|recovery| !recovery.is_mostly_boot);
+        let (of_wins, others): (Vec<_>, Vec<_>) =
+            news.partition(|recovery| CONVERGENCE_TIME.parts(&recovery.metric.name).is_some());
         // The slower recovery from an outage must not hide that from a partition.
-        let partitions = times.iter().filter(|(fault, _)| fault.separates_servers);
-        let partition = partitions.max_by(|(_, a), (_, b)| a.max.total_cmp(&b.max));
-        let names = partition.into_iter().chain(slowest).map(|(_, metric)| &metric.name);
-        for name in winstorm_base::unique_in_order(names) {
+        let partitions = of_wins.iter().filter(|own| self.faults[own.fault].separates_servers);
+        let partition = self.slowest(partitions);
+        let other = self.slowest(others.iter()).filter(|recovery| recovery.metric.max > 0.0);
+        let slowest = [partition, self.slowest(of_wins.iter()), other].into_iter().flatten();
+        for name in winstorm_base::unique_in_order(slowest.map(|recovery| &recovery.metric.name)) {
             headlines.push(Headline::new(Subject::Convergence, name.clone()));
         }
         let failure = self.first_failure().and_then(|failure| failure.violation.as_ref());
-        let fails_while_converging =
-            partition.zip(failure).is_some_and(|((fault, time), failure)| {
-                (fault.until..=fault.until + time.max).contains(&failure.at.as_secs_f64())
-            });
+        let fails_while_converging = partition.zip(failure).is_some_and(|(recovery, failure)| {
+            let (from, until) = recovery.period;
+            from <= failure.at && until.is_none_or(|until| failure.at <= until)
+        });
         headlines
             .retain(|headline| self.metric(&headline.metric).is_some_and(|metric| metric.n > 0));
 
-        // After an outage of a server, the convergence time is little more than its boot time.
+        // During an outage of a server, what its clients experience matters more.
         let is_about_replication = fails_while_converging
             || self.faults.get(main_fault).is_some_and(|fault| fault.separates_servers);
         self.headlines = self.by_relevance(headlines, is_about_replication);
@@ -127,50 +131,49 @@ impl RunResult {
         // Hosts that merely boot before a fault are no storm.
         let has_storm = is_about_storm || !self.storms.is_empty();
         headlines.retain(|headline| headline.subject != Subject::Storm || has_storm);
+        let is_zero = |headline: &Headline| {
+            self.metric(&headline.metric).is_some_and(|metric| metric.max == 0.0)
+        };
+        // The lag after a fault says less than the convergence time, and a step can stop a server too.
+        let is_undisturbed = self.faults.iter().all(|fault| fault.had_no_effect)
+            && headlines.iter().all(|other| other.subject != Subject::Failover || is_zero(other));
+        headlines.retain(|headline| headline.subject != Subject::Lag || is_undisturbed);
         winstorm_base::sort_by_key(&mut headlines, |headline| {
-            let is_zero = self.metric(&headline.metric).is_some_and(|metric| metric.max == 0.0);
             let leads = match headline.subject {
-                Subject::Availability => true,
+                Subject::Availability | Subject::Lag => true,
                 Subject::Storm => is_about_storm,
                 Subject::Convergence => is_about_replication,
                 Subject::Failover | Subject::Browsing => false,
             };
-            (is_zero, !leads, headline.subject)
+            (is_zero(headline), !leads, headline.subject)
         });
         headlines
     }
 
-    /// Returns the convergence times of the faults that hit a server or the path between two. After a fault
-    /// that only cuts off clients, that time is merely the usual replication lag.
-    fn convergence_times(&self) -> Vec<(&FaultSpan, &Metric)> {
-        let mut times = Vec::new();
-        // Grouping the metrics by fault is costly if there are many faults.
-        if self.metrics.iter().all(|metric| CONVERGENCE_TIME.parts(&metric.name).is_none()) {
-            return times;
-        }
-        for (fault, metrics) in self.faults.iter().zip(self.fault_metrics()) {
-            if fault.separates_servers || !fault.acts_on_network {
-                times.extend(
-                    metrics
-                        .into_iter()
-                        .filter(|metric| CONVERGENCE_TIME.parts(&metric.name).is_some())
-                        .map(|metric| (fault, metric)),
-                );
-            }
-        }
-        times
+    fn slowest<'a>(&self, all: impl Iterator<Item = &'a &'a Recovery>) -> Option<&'a Recovery> {
+        all.copied().max_by_key(|recovery| self.length_of(&recovery.period))
     }
 
-    /// Returns the time until lookups were normal after the costliest fault that made lookups fail other than
-    /// by separating the servers. It stands in for the failover time where no server could take over.
+    /// Returns the time until lookups were normal after the costliest fault that made lookups fail for
+    /// longer than any failover took. Without a failover, the fault must be a known cause, and not a
+    /// partition, whose figure is the convergence time.
     fn recovery_after_outage(&self) -> Option<&Metric> {
-        let has_failures =
-            |metric: &&Metric| FAILED_LOOKUPS.parts(&metric.name).is_some() && metric.max > 0.0;
-        let outages = self.faults.iter().zip(self.fault_metrics()).filter(|(fault, metrics)| {
-            !fault.separates_servers && !fault.is_inferred && metrics.iter().any(has_failures)
-        });
-        let (_, metrics) = outages.min_by_key(|(fault, _)| Reverse(fault.harmed_lookups))?;
-        metrics.into_iter().find(|metric| RECOVERY_TIME.parts(&metric.name).is_some())
+        let failover = self.metric(FAILOVER.name).filter(|metric| metric.n > 0);
+        let mut outages = Vec::new();
+        for (fault, metrics) in self.faults.iter().zip(self.fault_metrics()) {
+            let find = |definition: &MetricDefinition| {
+                metrics.iter().copied().find(|metric| definition.parts(&metric.name).is_some())
+            };
+            let Some(recovery) = find(&RECOVERY_TIME) else { continue };
+            let is_news = match failover {
+                Some(failover) => recovery.max > failover.max,
+                None => !fault.separates_servers && !fault.is_inferred,
+            };
+            if is_news && find(&FAILED_LOOKUPS).is_some_and(|failed| failed.max > 0.0) {
+                outages.push((fault.harmed_lookups, recovery));
+            }
+        }
+        outages.into_iter().min_by_key(|&(harmed, _)| Reverse(harmed)).map(|(_, recovery)| recovery)
     }
 
     /// Returns whether `headline` is that of a storm that matters more than the costliest fault:

@@ -24,6 +24,7 @@ pub mod network;
 mod packet_fields;
 mod picture;
 mod readings;
+mod recovery;
 pub mod requirements;
 mod result;
 pub mod signature;
@@ -56,6 +57,7 @@ pub use picture::{
 pub use readings::{
     Caption, FailedAttempt, Failover, Heading, LongestFailover, Rank, Readings, ValueAxis,
 };
+pub use recovery::{Disturbance, Recovery};
 pub use result::{ProgramIdentity, RunResult};
 pub use state::{
     NameChange, NameChangeKind, NameEntries, NameEntry, PlaceUpdate, StateTable, StateTableHeader,

@@ -134,6 +134,8 @@ pub struct Readings {
     pub zeros: SortedMap<String, Metric>,
     /// The metrics with which a report could open. See [`super::RunResult::rank_headlines`].
     pub headlines: Vec<super::Headline>,
+    /// See [`super::RunResult::recoveries`].
+    pub recoveries: Vec<super::Recovery>,
     /// See [`super::RunResult::list_updates`].
     pub list_updates: Vec<super::ListUpdate>,
     /// See [`super::RunResult::metric_caveats`].

@@ -65,10 +65,6 @@ pub(super) fn disturbs_replication(plan: &Plan, faults: &[&FaultPlan]) -> Unmet 
     if let Some(reason) = has_two_servers(plan, faults) {
         return Some(reason);
     }
-    let lasts = faults.iter().any(|fault| fault.length().is_some() || !fault.what.is_instantaneous);
-    if !lasts {
-        return Some("the fault is instantaneous; add `lasts` to it");
-    }
     let hits_only_hosts = faults.iter().all(|fault| fault.what.hosts.is_some());
     if hits_only_hosts { hits_server(plan, faults) } else { None }
 }

@@ -62,6 +62,8 @@ pub struct RunResult {
     pub headlines: Vec<super::Headline>,
     /// The failover behind the worst value of each failover time, by the name of the metric.
     pub longest_failovers: SortedMap<String, super::LongestFailover>,
+    /// The recoveries of replicated data from the faults.
+    pub recoveries: Vec<super::Recovery>,
     /// The slowest update of the browse lists after a server started, and after one stopped.
     pub list_updates: Vec<super::ListUpdate>,
     /// The boot storms that began during the run.

@@ -99,7 +99,7 @@ pub enum Moment {
     At(SimTime),
     /// The start of a fault, or of each occurrence if the fault repeats.
     FaultBegins(FaultRef),
-    /// The end of a fault, or of each occurrence if the fault repeats.
+    /// The end of a fault, or of its last occurrence if the fault repeats.
     FaultHeals(FaultRef),
     /// The time at which the last fault of the run ends.
     LastHeal,

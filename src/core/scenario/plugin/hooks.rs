@@ -6,10 +6,9 @@ use super::resilience::Resilience;
 use super::setup::Setup;
 use crate::investigation::inquiry::Inquiry;
 use crate::metrics::definition::MetricDefinition;
-use crate::metrics::distribution::Period;
 use crate::metrics::{
-    Caption, Heading, LaneMarker, Metric, PacketDescription, PacketFields, ProgramIdentity, Rank,
-    Readings, StateTables, Topology,
+    Caption, Disturbance, Heading, LaneMarker, PacketDescription, PacketFields, ProgramIdentity,
+    Rank, Readings, Recovery, StateTables, Topology,
 };
 use crate::observation::condition::View;
 use crate::observation::history::{Detail, History};
@@ -75,9 +74,9 @@ pub struct Instrumentation {
     /// Adds the metrics and chart data of a run that ended at the given time. A period that is still
     /// open counts until then, and makes its metric a lower bound.
     pub measure: fn(SimTime, &View<'_>, &mut Readings),
-    /// Returns a metric of the recovery from a fault on the name servers or on the network, if the
-    /// protocol has one. The arguments are the fault's label and period, and the end of the run.
-    pub after_fault: fn(&str, Period, SimTime, &View<'_>) -> Option<Metric>,
+    /// Returns the recoveries from those of the run's faults that concern the protocol. The other
+    /// arguments are the end of the run, and whether it draws charts.
+    pub after_faults: fn(&[Disturbance<'_>], SimTime, bool, &View<'_>) -> Vec<Recovery>,
     /// The plugin's invariants.
     pub invariant_sets: &'static [InvariantSet],
 }
@@ -88,7 +87,7 @@ impl Instrumentation {
         history: |_, _| None,
         metrics: &[],
         measure: |_, _, _| (),
-        after_fault: |_, _, _, _| None,
+        after_faults: |_, _, _, _| Vec::new(),
         invariant_sets: &[],
     };
 }

@@ -55,7 +55,7 @@ pub struct Occurrence {
     /// The hosts that became unreachable or isolated when the occurrence began.
     pub cut_off: Vec<HostId>,
     /// Whether the occurrence lay between two name servers when it began.
-    lay_between_servers: bool,
+    pub lay_between_servers: bool,
     /// The reason why the occurrence had no effect on its hosts, if it had none. The text is a
     /// phrase to print after the host names, such as "already off".
     pub no_effect_reason: Option<&'static str>,

@@ -21,6 +21,12 @@ metrics! {
          listed it, and kept doing so for 15 minutes or until the run ended. For a workgroup, only \
          the browsers of the same subnet count. A server that starts within 15 minutes of the first \
          one of its domain has no value, nor has one that was still in every list.";
+    LIST_RECOVERY_TIME = latest "fault.LABEL.list_recovery_time",
+        "Time until the browse lists were complete", "s", Less, has_lists, Cost,
+        "The time from the last end of an outage or a fault of the network until every browse list had \
+         each server that ran at that end, and each host that the fault had stopped. A server stops \
+         counting when it goes down, and those that start later count in `browser.listing_time`. For a \
+         fault that never ends, the time for which a server has been missing.";
     STALE_TIME = each "browser.stale_time", "Time a dead server stayed in a browse list",
         "s", Less, has_lists, Cost,
         "The time from when a server went down until the last master or backup browser dropped it \

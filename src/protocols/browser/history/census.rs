@@ -1,5 +1,6 @@
 //! Tracks the location and role of every browser, and the resulting state of each electorate.
 
+use super::absences::Absence;
 use super::lists::ListAudit;
 use super::masters::Mastership;
 use super::propagation::{ChangeKind, Delays, Propagation};
@@ -7,7 +8,8 @@ use crate::host::events::{BrowserId, BrowserStatus, Electorate};
 use crate::keys::plan::{BrowserPlanExt, BrowsingHosts, ExternalBrowser};
 use crate::machines::io::BrowserRole;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
-use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::{Disturbance, Recovery};
+use winstorm_scenario::{Plan, View};
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 use winstorm_wire::{NetbiosName, Suffix};
@@ -366,6 +368,30 @@ impl BrowserCensus {
     /// Those that are still under way count until `end`.
     pub(crate) fn delays(&self, end: SimTime) -> [Delays; 2] {
         self.propagation.clone().finish(end, &self.electorates)
+    }
+
+    /// Begins to record the absences of servers from the lists, unless that is being done.
+    pub(super) fn watch_absences(&mut self) {
+        self.propagation.watch_absences(&self.electorates);
+    }
+
+    /// Returns the recovery of the lists from each of `faults` that has one, with the absence that ended last.
+    pub(crate) fn recoveries(
+        &self,
+        faults: &[Disturbance<'_>],
+        end: SimTime,
+        draws_charts: bool,
+        view: &View<'_>,
+    ) -> Vec<(Recovery, Option<Absence>)> {
+        let absences = self.propagation.clone().absences(&self.electorates);
+        let after = |fault| absences.after(fault, self, (end, draws_charts), view);
+        faults.iter().filter_map(after).collect()
+    }
+
+    /// Returns the server that `host` announces itself as, or `None` if it has never run a browser.
+    pub(super) fn server_of(&self, host: HostId) -> Option<usize> {
+        let browsers = &self.hosts[host.index()];
+        (!browsers.statuses.is_empty()).then_some(browsers.server)
     }
 
     /// Returns the servers that a browser with this status announces: its host, and the network

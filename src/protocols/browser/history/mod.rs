@@ -2,6 +2,7 @@
 //! and [`invariants`] that judge it. The datagrams that steps send have a history of their own
 //! ([`mailslots`]).
 
+pub(crate) mod absences;
 pub(crate) mod catalogue;
 pub(crate) mod census;
 pub(crate) mod conditions;

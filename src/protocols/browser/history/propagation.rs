@@ -3,6 +3,7 @@
 //! Lists are examined only when an instant is over, because a browser may open an empty list and
 //! fill it in two events, between which no client can ask.
 
+use super::absences::Absences;
 use super::census::ElectorateState;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::ListUpdate;
@@ -69,6 +70,10 @@ pub(super) struct Propagation {
     now: SimTime,
     /// The pairs of electorate and server that must be examined when the instant is over.
     touched: Vec<(usize, usize)>,
+    /// The time at which each server last started.
+    starts: Vec<SimTime>,
+    /// `None` until a fault has begun, because only the recovery from one needs them.
+    absences: Option<Absences>,
 }
 
 impl ServerChange {
@@ -108,11 +113,11 @@ impl Propagation {
 
     /// Notes that the lists of `electorate` may have gained or lost `servers`.
     pub(super) fn touch(&mut self, electorate: usize, servers: impl Iterator<Item = usize>) {
-        if self.latest.is_empty() {
+        if self.latest.is_empty() && self.absences.is_none() {
             return;
         }
         for server in servers {
-            if self.latest.get(server).is_some_and(Option::is_some) {
+            if self.absences.is_some() || self.latest.get(server).is_some_and(Option::is_some) {
                 self.touched.push((electorate, server));
             }
         }
@@ -123,6 +128,13 @@ impl Propagation {
     pub(super) fn replace(&mut self, server: usize, kind: Option<ChangeKind>, tracked_by: &[u32]) {
         if let Some(old) = self.latest.get_mut(server).and_then(Option::take) {
             self.record(&old, Some(self.now));
+        }
+        if kind != Some(ChangeKind::Stop) {
+            self.starts.resize(self.starts.len().max(server + 1), SimTime::ZERO);
+            self.starts[server] = self.now;
+        }
+        if kind.is_some() || self.absences.is_some() {
+            self.touched.extend(tracked_by.iter().map(|&electorate| (electorate as usize, server)));
         }
         let Some(kind) = kind else { return };
         if self.latest.len() <= server {
@@ -137,7 +149,24 @@ impl Propagation {
             relapsed: None,
         };
         self.latest[server] = Some(change);
-        self.touched.extend(tracked_by.iter().map(|&electorate| (electorate as usize, server)));
+    }
+
+    /// Begins to record the absences of servers, unless that is being done.
+    #[inline]
+    pub(super) fn watch_absences(&mut self, electorates: &[ElectorateState]) {
+        if self.absences.is_none() {
+            self.absences = Some(Absences::default());
+            for (index, electorate) in electorates.iter().enumerate() {
+                self.touch(index, electorate.lists.tracked());
+            }
+        }
+    }
+
+    /// Returns the absences up to now, including those of the current instant.
+    pub(super) fn absences(mut self, electorates: &[ElectorateState]) -> Absences {
+        self.watch_absences(electorates);
+        self.examine(electorates);
+        self.absences.expect("the absences are being watched")
     }
 
     /// Returns the delays of a run that ends at `end`, by [`ChangeKind`].
@@ -157,7 +186,12 @@ impl Propagation {
 
     fn examine(&mut self, electorates: &[ElectorateState]) {
         for (index, server) in self.touched.drain(..) {
-            let Some(change) = &mut self.latest[server] else { continue };
+            if let Some(absences) = &mut self.absences {
+                let is_missing = electorates[index].is_behind(server, ChangeKind::Start);
+                let started = self.starts.get(server).copied().unwrap_or_default();
+                absences.set((index, server), is_missing, started, self.now);
+            }
+            let Some(Some(change)) = self.latest.get_mut(server) else { continue };
             if change.is_final(self.now) {
                 continue;
             }
@@ -207,16 +241,20 @@ impl Propagation {
 /// A bit set that stores only the words that it has used. A server of a domain concerns hundreds of
 /// electorates, and one of a workgroup a single electorate among thousands.
 #[derive(Clone, Debug, Default)]
-struct IndexSet {
+pub(super) struct IndexSet {
     /// Words of 64 bits, each with the index of its lowest bit, in order.
     words: Vec<(usize, u64)>,
     len: usize,
 }
 
 impl IndexSet {
+    pub(super) fn len(&self) -> usize {
+        self.len
+    }
+
     /// Adds or removes `index`, and returns whether the set has changed.
     #[inline]
-    fn set(&mut self, index: usize, is_member: bool) -> bool {
+    pub(super) fn set(&mut self, index: usize, is_member: bool) -> bool {
         let (first, bit) = (index - index % 64, 1 << (index % 64));
         let found = self.words.binary_search_by_key(&first, |&(first, _)| first);
         let (Ok(place) | Err(place)) = found;

@@ -71,6 +71,9 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
 
 impl History for BrowserHistory {
     fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, run: &mut Recording<'_>) {
+        if run.hosts.has_had_fault {
+            self.census.watch_absences();
+        }
         if let Some(AdapterEvent(adapter, event)) = kind.protocol_event() {
             self.record_browser_event((host, *adapter), event, run);
             self.checks.record((host, *adapter), event, &self.census, run);

@@ -43,8 +43,8 @@ const BROWSERS: Plugin = Plugin {
             (Heading::NAMES, catalogue::METRICS),
         ],
         measure: metrics::measure,
+        after_faults: metrics::after_faults,
         invariant_sets: &[invariants::SET],
-        ..Instrumentation::EMPTY
     },
     tracing: Tracing {
         events: events::events,

@@ -36,7 +36,7 @@ const WINS: Plugin = Plugin {
             (Heading::SERVERS, catalogue::METRICS),
         ],
         measure: metrics::measure,
-        after_fault: metrics::after_fault,
+        after_faults: metrics::after_faults,
         invariant_sets: invariants::INVARIANT_SETS,
     },
     tracing: Tracing {

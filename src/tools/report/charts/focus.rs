@@ -4,12 +4,11 @@ use crate::format::pluralize;
 use crate::sections::headline;
 use std::cmp::Reverse;
 use winstorm_base::{SimTime, sorted_by_key};
-use winstorm_results::statistics::without_occurrence;
 use winstorm_scenario::metrics::catalogue::HOSTS_FOUND;
 use winstorm_scenario::metrics::cost::{FaultCost, Period};
-use winstorm_scenario::metrics::faults::{CONVERGENCE_TIME, FAILOVER_TIME};
+use winstorm_scenario::metrics::faults::FAILOVER_TIME;
 use winstorm_scenario::metrics::{
-    EventOrigin, FaultSpan, Headline, Metric, RunResult, Subject, ValueLoss,
+    EventOrigin, FaultSpan, Headline, Metric, Recovery, RunResult, Subject, ValueLoss,
 };
 
 /// The number of incidents above which only a headline figure or a lost change adds another.
@@ -29,8 +28,8 @@ pub(crate) struct Focus {
     pub fault: Option<usize>,
     pub from: f64,
     pub until: f64,
-    /// The convergence time after the fault, if it was measured and is not 0.
-    pub convergence_time: Option<f64>,
+    /// The recoveries from the fault, as indices into [`RunResult::recoveries`].
+    pub recoveries: Vec<usize>,
     /// The question for which the period was chosen.
     pub subject: Option<Subject>,
     /// The figures that arose in the period, as indices into [`RunResult::headlines`].
@@ -79,16 +78,12 @@ impl Focus {
         all
     }
 
-    /// Returns the focus on what gave a headline figure, or a metric of a fault, its largest value. `name`
-    /// lacks the number of the fault's occurrence. Returns `None` for other metrics.
+    /// Returns the focus on what gave a headline figure, or a metric of a fault, its largest value.
+    /// Returns `None` for other metrics.
     pub(crate) fn on_metric(result: &RunResult, name: &str) -> Option<Focus> {
-        let is_named = |other: &str| without_occurrence(other) == name;
-        match result.headlines.iter().find(|headline| is_named(&headline.metric)) {
+        match result.headlines.iter().find(|headline| headline.metric == name) {
             Some(headline) => Focus::on_headline(result, headline),
-            None => Some(Focus::on_fault(
-                result,
-                worst_fault(result, &|metric| is_named(&metric.name))?,
-            )),
+            None => Some(Focus::on_fault(result, fault_behind(result, name)?)),
         }
     }
 
@@ -97,24 +92,29 @@ impl Focus {
         let on_fault = |index| Focus::on_fault_for(result, index, Some(headline.subject));
         match (headline.subject, headline.period) {
             // These figures have a chart of their own.
-            (Subject::Browsing, _) => None,
+            (Subject::Browsing | Subject::Lag, _) => None,
             (Subject::Storm, _) => Focus::on_storm(result),
             (Subject::Availability, period) => Some(Focus::on_outage(result, period?)),
             (Subject::Failover, Some(period)) => {
                 let longest = result.metric(&headline.metric)?.max;
-                let fault = worst_fault(result, &|metric| {
+                let metrics = result.fault_metrics();
+                let is_longest = |metric: &&Metric| {
                     FAILOVER_TIME.parts(&metric.name).is_some() && metric.max == longest
+                };
+                let (began, ended) = seconds(result, period);
+                // Of a fault that repeats, the occurrence that overlaps the wait.
+                let fault = result.faults.iter().zip(&metrics).position(|(fault, metrics)| {
+                    fault.from <= ended && began <= fault.until && metrics.iter().any(is_longest)
                 });
                 let wait = Focus::on_period(result, period, Subject::Failover);
                 let whole_fault = fault.or(wait.fault).map(on_fault);
-                let (began, _) = period;
-                Some(whole_fault.filter(|focus| focus.shows(began.as_secs_f64())).unwrap_or(wait))
+                Some(whole_fault.filter(|focus| focus.shows(began)).unwrap_or(wait))
             }
             (Subject::Convergence, Some(period)) => {
                 Some(Focus::on_period(result, period, Subject::Convergence))
             }
             (Subject::Failover | Subject::Convergence, None) => {
-                worst_fault(result, &|metric| metric.name == headline.metric).map(on_fault)
+                fault_behind(result, &headline.metric).map(on_fault)
             }
         }
     }
@@ -179,15 +179,24 @@ impl Focus {
     fn on_fault_for(result: &RunResult, index: usize, subject: Option<Subject>) -> Focus {
         let fault = &result.faults[index];
         let end = result.sim_time.as_secs_f64();
-        let metrics = result.fault_metrics().swap_remove(index);
-        let converged =
-            metrics.iter().find(|metric| CONVERGENCE_TIME.parts(&metric.name).is_some());
-        let stays_diverged = converged.is_some_and(|metric| metric.is_lower_bound);
-        let convergence_time =
-            converged.map(|metric| metric.max).filter(|&time| time > 0.0 && !stays_diverged);
+        let own = |&place: &usize| result.recoveries[place].fault == index;
+        let recoveries = Vec::from_iter((0..result.recoveries.len()).filter(own));
 
-        let settled =
-            if stays_diverged { end } else { fault.until + convergence_time.unwrap_or(0.0) };
+        let (mut began, mut settled) = (fault.from, fault.until);
+        for Recovery { period, missing_since, .. } in
+            recoveries.iter().map(|&at| &result.recoveries[at])
+        {
+            let (_, until) = seconds(result, *period);
+            settled = settled.max(until);
+            // An earlier occurrence may have held up what the recovery waits for.
+            let is_cause = |other: &&FaultSpan| {
+                other.name == fault.name && missing_since.as_secs_f64() < other.until
+            };
+            if subject == Some(Subject::Convergence) {
+                began =
+                    result.faults.iter().find(is_cause).map_or(began, |own| own.from.min(began));
+            }
+        }
         // Without clients to show, the failover itself is of more interest than the end of the fault.
         let shows_end = match subject {
             Some(Subject::Availability) => false,
@@ -202,16 +211,11 @@ impl Focus {
 
         // A fault that is over at once has no length to go by.
         let length_min = if fault.until > fault.from { LENGTH_MIN } else { end / 20.0 };
-        let length = (recovered - fault.from).max(length_min);
+        let length = (recovered - began).max(length_min);
         let lengths_shown = if subject == Some(Subject::Convergence) { 1.3 } else { 2.0 };
-        let from = (fault.from - length / 3.0).max(0.0);
-        let until = (fault.from + length * lengths_shown).min(end);
-        Focus {
-            fault: Some(index),
-            convergence_time,
-            subject,
-            ..Focus::new(fault.clone(), from, until)
-        }
+        let from = (began - length / 3.0).max(0.0);
+        let until = (began + length * lengths_shown).min(end);
+        Focus { fault: Some(index), recoveries, subject, ..Focus::new(fault.clone(), from, until) }
     }
 
     /// Returns the focus on all that follows the step `what`.
@@ -262,7 +266,7 @@ impl Focus {
             fault: None,
             from,
             until,
-            convergence_time: None,
+            recoveries: Vec::new(),
             subject: None,
             headlines: Vec::new(),
         }
@@ -357,17 +361,15 @@ fn add_other_harm(all: &mut Vec<Focus>, result: &RunResult) {
     }
 }
 
-/// Returns the index of the first fault that has the largest value of a metric that `is_wanted`.
-fn worst_fault(result: &RunResult, is_wanted: &dyn Fn(&Metric) -> bool) -> Option<usize> {
-    let (mut worst, mut largest) = (None, f64::NEG_INFINITY);
-    for (index, metrics) in result.fault_metrics().into_iter().enumerate() {
-        for metric in metrics {
-            if metric.max > largest && is_wanted(metric) {
-                (worst, largest) = (Some(index), metric.max);
-            }
-        }
+/// Returns the index of the occurrence that stands for the metric `name` of a fault: the one from whose end
+/// a recovery counts, or else the costliest.
+fn fault_behind(result: &RunResult, name: &str) -> Option<usize> {
+    if let Some(recovery) = result.recoveries.iter().find(|own| own.metric.name == name) {
+        return Some(recovery.fault);
     }
-    worst
+    let metrics = result.fault_metrics();
+    let mut by_cost = result.faults_by_cost().into_iter().map(|(index, _)| index);
+    by_cost.find(|&index| metrics[index].iter().any(|metric| metric.name == name))
 }
 
 /// Returns the time by which each service is back from its longest interruption by `fault`, or

@@ -1,7 +1,7 @@
 //! Draws an overview chart for each incident of a run: a fault, storm or step, and the recovery from it.
 //!
 //! The chart stacks panels over one time axis: the states of servers and resources, the server that
-//! answered the clients, the outcome of lookups, and the records on which databases disagree. Panels
+//! answered the clients, the outcome of lookups, and the changes that each server lacks. Panels
 //! without data are left out, and other time charts that change during the fault take their place.
 //!
 //! [`Focus`] chooses the fault and the period. [`Overview`] selects the lanes and panels,
@@ -11,7 +11,7 @@
 //! Times are simulated seconds, and positions are pixels from the top left corner.
 
 use super::canvas::{Anchor, Colour, Shape, text_width};
-use super::chart::{Chart, ChartKind, Placement, WIDTH, run_subtitle};
+use super::chart::{Chart, ChartKind, ChartLine, Placement, WIDTH, run_subtitle};
 use super::draw::{
     self, AXIS, FAULT, GRID, INK, MARGIN, PALETTE, Plot, SOFT, TEXT, rect, shorten, stroke, text,
 };
@@ -30,7 +30,7 @@ use winstorm_scenario::metrics::catalogue::{
     DIFFERING_RECORDS, FIRST_CHARTS, HOSTS_FOUND, STORM_CHARTS,
 };
 use winstorm_scenario::metrics::{
-    FaultSpan, LaneText, LaneTone, RunResult, Subject, Tally, TimeLane, TrackedValue,
+    FaultSpan, LaneText, LaneTone, Recovery, RunResult, Subject, Tally, TimeLane, TrackedValue,
 };
 
 /// The maximum number of lanes that show the state of a host or resource.
@@ -56,9 +56,13 @@ const LOOKUPS_PER_BAR: f64 = 8.0;
 /// The range of the number of bars, before their width is rounded up to one of [`BAR_SECONDS`].
 const BARS_MIN: f64 = 30.0;
 const BARS_MAX: f64 = 90.0;
-/// The top edge of the first lane, below the titles and the label of the fault.
+/// The maximum number of rows with the bars of faults.
+const FAULT_ROWS_MAX: usize = 6;
+/// The height of such a row, with its label.
+const FAULT_ROW_HEIGHT: f64 = 28.0;
+/// The top edge of the first lane, below the titles and one row of faults.
 const LANES_TOP: f64 = 108.0;
-/// The distance from the time axis to the row with its name and the other faults.
+/// The distance from the time axis to the row with its name.
 const AXIS_NOTE_OFFSET: f64 = 42.0;
 /// The font size of labels that have little room.
 const SMALL_TEXT: f64 = 12.0;
@@ -120,6 +124,8 @@ enum Panel<'a> {
         layers: Vec<Layer>,
     },
     DifferingRecords(&'a Chart),
+    /// What each copy lacked after the fault.
+    Backlogs(&'a Recovery),
     Lines(&'a Chart),
     /// The title of a chart that the run lacks because its value was always zero.
     Empty(&'static str),
@@ -143,6 +149,8 @@ struct Overview<'a> {
 /// The areas of the chart, from top to bottom: the lanes of states, the lanes with the copies of
 /// the tracked value, and the panels. Lanes of both kinds are numbered together.
 struct Layout {
+    /// The top edge of the first lane.
+    top: f64,
     /// The left edge of all areas, which leaves room for the names of the lanes.
     left: f64,
     /// The times at the left and right edge.
@@ -157,7 +165,7 @@ impl Layout {
     fn lane_top(&self, row: usize) -> f64 {
         // The copies of the tracked value have a heading.
         let heading = if self.copy_lanes > 0 && row >= self.state_lanes { HEADING } else { 0.0 };
-        LANES_TOP + row as f64 * self.lane_height + heading
+        self.top + row as f64 * self.lane_height + heading
     }
 
     /// Returns the bottom edge of all lanes and the first `panels` panels.
@@ -166,7 +174,7 @@ impl Layout {
     }
 
     fn whole(&self) -> Plot {
-        self.area(LANES_TOP, self.bottom_after(self.panels))
+        self.area(self.top, self.bottom_after(self.panels))
     }
 
     fn lane(&self, row: usize) -> Plot {
@@ -253,7 +261,9 @@ impl<'r> Overview<'r> {
 
         let names = Vec::from_iter(lanes.iter().map(|lane| shorten(&lane.name, TEXT, 300.0)));
         let names_width = names.iter().map(|name| text_width(name, TEXT)).fold(56.0, f64::max);
+        let fault_rows = self.fault_rows();
         let layout = Layout {
+            top: LANES_TOP + fault_rows.len().saturating_sub(1) as f64 * FAULT_ROW_HEIGHT,
             left: MARGIN + 10.0 + names_width,
             period: (self.from, self.until),
             lane_height: if panels.is_empty() { LANE_HEIGHT * 1.8 } else { LANE_HEIGHT },
@@ -265,7 +275,7 @@ impl<'r> Overview<'r> {
 
         let mut out = Vec::new();
         self.time_axis(&mut out, &whole);
-        self.faults(&mut out, &whole);
+        self.faults(&mut out, &whole, &fault_rows);
         let mut unlabelled = Vec::new();
         for (row, (lane, name)) in lanes.iter().zip(&names).enumerate() {
             let middle = layout.lane_top(row) + layout.lane_height / 2.0;
@@ -532,7 +542,10 @@ impl<'r> Overview<'r> {
     }
 
     /// Selects the panels, from top to bottom. `others` has the other charts of the run.
-    fn panels<'a>(&self, others: &'a [Chart]) -> Vec<Panel<'a>> {
+    fn panels<'a>(&self, others: &'a [Chart]) -> Vec<Panel<'a>>
+    where
+        'r: 'a,
+    {
         let find = |id: &str| others.iter().find(|chart| chart.key == id);
         if self.focus.subject == Some(Subject::Storm) {
             return STORM_CHARTS
@@ -543,15 +556,18 @@ impl<'r> Overview<'r> {
 
         let mut panels = Vec::from_iter(self.answers());
         panels.extend(self.lookups());
-        let mut figures = self.focus.headlines.iter().map(|&index| &self.result.headlines[index]);
-        let has_convergence_figure = figures.any(|figure| figure.subject == Subject::Convergence);
-        if let Some(chart) = find(DIFFERING_RECORDS.id) {
-            if self.focus.subject == Some(Subject::Convergence) {
-                panels.insert(0, Panel::DifferingRecords(chart));
-            } else if has_convergence_figure || chart.changes_within(self.from, self.until) {
-                panels.push(Panel::DifferingRecords(chart));
-            }
+        let recoveries = self.focus.recoveries.iter().map(|&index| &self.result.recoveries[index]);
+        let mut lagging = Vec::from_iter(
+            recoveries.filter(|recovery| !self.backlogs(recovery).is_empty()).map(Panel::Backlogs),
+        );
+        if let Some(chart) = find(DIFFERING_RECORDS.id)
+            && lagging.is_empty()
+            && chart.values_within(self.from, self.until).any(|count| count > 0.0)
+        {
+            lagging.push(Panel::DifferingRecords(chart));
         }
+        let place = if self.focus.subject == Some(Subject::Convergence) { 0 } else { panels.len() };
+        panels.splice(place..place, lagging);
 
         for chart in others {
             if can_fill_spare_panel(chart) && chart.changes_within(self.from, self.until) {
@@ -560,6 +576,15 @@ impl<'r> Overview<'r> {
         }
         panels.truncate(PANELS_MAX);
         panels
+    }
+
+    /// Returns the backlogs of `recovery` that are not zero throughout the period.
+    fn backlogs(&self, recovery: &Recovery) -> Vec<ChartLine> {
+        let line =
+            |(name, points): &(String, Vec<_>)| ChartLine::new(name.clone(), true, points.clone());
+        let mut lines = Vec::from_iter(recovery.backlogs.iter().map(line));
+        lines.retain(|line| line.values_within(self.from, self.until).any(|count| count > 0.0));
+        lines
     }
 
     /// Draws the time axis under `plot`.
@@ -574,35 +599,58 @@ impl<'r> Overview<'r> {
         text(out, (plot.right, y), "simulated time", TEXT, Anchor::End, SOFT);
     }
 
-    /// Shades and labels the fault or storm, and lists the other faults under the time axis.
-    fn faults(&self, out: &mut Vec<Shape>, plot: &Plot) {
-        let is_storm = self.focus.subject == Some(Subject::Storm) && !self.fault.name.is_empty();
-        let is_shaded = (is_storm || self.focus.fault.is_some()) && self.from <= self.fault.until;
-        if is_shaded {
-            let (from, until) = (plot.x(self.fault.from), plot.x(self.fault.until));
-            let until = until.max(from + 3.0);
-            rect(out, (from, plot.top - 10.0), (until, plot.bottom), FAULT, 0.1);
-            rect(out, (from, plot.top - 10.0), (until, plot.top - 4.0), FAULT, 0.8);
-
-            let length = self.fault.until - self.fault.from;
-            let mut label = self.fault.title();
-            if length > 0.0 {
-                label += &format!(", {}", duration(length));
+    /// Shades the faults of the period, or the storm, and draws a bar and a label for each in `rows`.
+    fn faults(&self, out: &mut Vec<Shape>, plot: &Plot, rows: &[Vec<&FaultSpan>]) {
+        for (row, occurrences) in rows.iter().enumerate() {
+            let top = plot.top - 10.0 - row as f64 * FAULT_ROW_HEIGHT;
+            // Occurrences that are less than a pixel apart share a bar.
+            let mut bars: Vec<(f64, f64)> = Vec::new();
+            for fault in occurrences {
+                let from = plot.x(fault.from);
+                let until = plot.x(fault.until).max(from + 3.0);
+                match bars.last_mut() {
+                    Some((_, end)) if from < *end + 1.0 => *end = until.max(*end),
+                    _ => bars.push((from, until)),
+                }
             }
-            let label = shorten(&label, TEXT, 800.0);
-            let x = from.min(plot.right - text_width(&label, TEXT));
-            text(out, (x, plot.top - 22.0), &label, TEXT, Anchor::Start, FAULT);
+            for &(from, until) in &bars {
+                rect(
+                    out,
+                    (from, top),
+                    (until, plot.bottom),
+                    FAULT,
+                    if row == 0 { 0.1 } else { 0.05 },
+                );
+                rect(out, (from, top), (until, top + 6.0), FAULT, 0.8);
+            }
+            let label = shorten(&fault_label(occurrences), TEXT, 800.0);
+            let x = bars[0].0.min(plot.right - text_width(&label, TEXT));
+            text(out, (x, top - 12.0), &label, TEXT, Anchor::Start, FAULT);
         }
+    }
 
-        let others = self.result.faults.iter().filter(|fault| {
-            fault.until >= self.from && fault.from <= self.until && !fault.is_like(self.fault)
-        });
-        let others = unique_in_order(others.map(FaultSpan::title));
-        if !others.is_empty() {
-            let note = format!("Other faults in this period: {}", others.join(", "));
-            let note = shorten(&note, TEXT, 950.0);
-            text(out, (MARGIN, plot.bottom + AXIS_NOTE_OFFSET), &note, TEXT, Anchor::Start, SOFT);
+    /// Returns the occurrences in the period, with a row for each fault and that of the incident first. If
+    /// there are too many faults, the last ones share a row.
+    fn fault_rows(&self) -> Vec<Vec<&'r FaultSpan>> {
+        let is_shown = |fault: &&FaultSpan| fault.until >= self.from && fault.from <= self.until;
+        let mut rows = Vec::new();
+        let is_storm = self.focus.subject == Some(Subject::Storm) && !self.fault.name.is_empty();
+        if is_storm && self.focus.fault.is_none() && is_shown(&self.fault) {
+            rows.push(vec![self.fault]);
         }
+        for occurrences in self.result.occurrences_by_fault() {
+            let all = occurrences.into_iter().map(|index| &self.result.faults[index]);
+            let row = Vec::from_iter(all.filter(is_shown));
+            let Some(first) = row.first() else { continue };
+            let place = if first.name == self.fault.name { 0 } else { rows.len() };
+            rows.insert(place, row);
+        }
+        if rows.len() > FAULT_ROWS_MAX {
+            let mut rest = rows.split_off(FAULT_ROWS_MAX - 1).concat();
+            rest.sort_by(|a, b| a.from.total_cmp(&b.from));
+            rows.push(rest);
+        }
+        rows
     }
 
     /// Draws `lane`, and returns the labels and colors of the bars of trouble that are too short for a label.
@@ -658,6 +706,7 @@ impl<'r> Overview<'r> {
                 self.stacked_bars(out, &plot, layers);
             }
             Panel::DifferingRecords(chart) => self.differing_records(out, plot, chart),
+            Panel::Backlogs(recovery) => self.recovery(out, plot, recovery),
             Panel::Empty(title) => {
                 heading_and_scale(out, &mut plot, &format!("{title}: none"), &[], 0.0, "1")
             }
@@ -680,15 +729,43 @@ impl<'r> Overview<'r> {
         }
     }
 
-    fn lines(&self, out: &mut Vec<Shape>, mut plot: Plot, chart: &Chart) {
-        let values = chart.lines.iter().flat_map(|line| line.values_within(self.from, self.until));
+    /// Draws `lines` with their title and legend, and scales `plot` to them.
+    fn draw_lines(
+        &self,
+        out: &mut Vec<Shape>,
+        plot: &mut Plot,
+        title: &str,
+        lines: &[ChartLine],
+        unit: &str,
+    ) {
+        let values = lines.iter().flat_map(|line| line.values_within(self.from, self.until));
         let max = values.fold(0.0, f64::max);
-        let named = chart.lines.iter().take(SERVERS_MAX).enumerate();
+        let named = lines.iter().take(SERVERS_MAX).enumerate();
         let legend = Vec::from_iter(named.map(|(index, line)| (&*line.name, draw::colour(index))));
-        heading_and_scale(out, &mut plot, &capitalize(&chart.title), &legend, max, &chart.unit);
+        heading_and_scale(out, plot, title, &legend, max, unit);
+        draw::lines(out, plot, ChartKind::Time { from: self.from, until: self.until }, lines);
+    }
 
-        let kind = ChartKind::Time { from: self.from, until: self.until };
-        draw::lines(out, &plot, kind, &chart.lines);
+    /// Draws the backlogs of `recovery`, and marks its end.
+    fn recovery(&self, out: &mut Vec<Shape>, mut plot: Plot, recovery: &Recovery) {
+        self.draw_lines(out, &mut plot, recovery.backlog_title, &self.backlogs(recovery), "1");
+        if let (from, Some(until)) = recovery.period
+            && from < until
+            && self.focus.shows(until.as_secs_f64())
+        {
+            // The heading has the legend, so the label goes into the plot, which is empty after the end.
+            let x = plot.x(until.as_secs_f64());
+            stroke(out, (x, plot.top), (x, plot.bottom), 2.0, INK);
+            let label = format!("{} after the end", duration(recovery.metric.max));
+            let fits_right = x + 8.0 + text_width(&label, TEXT) < plot.right;
+            let (x, anchor) =
+                if fits_right { (x + 8.0, Anchor::Start) } else { (x - 8.0, Anchor::End) };
+            text(out, (x, plot.top + 12.0), &label, TEXT, anchor, INK);
+        }
+    }
+
+    fn lines(&self, out: &mut Vec<Shape>, mut plot: Plot, chart: &Chart) {
+        self.draw_lines(out, &mut plot, &capitalize(&chart.title), &chart.lines, &chart.unit);
         if let Some((_, found_at)) = longest_wait(self.result)
             && chart.key == HOSTS_FOUND.id
             && found_at < self.until
@@ -710,8 +787,7 @@ impl<'r> Overview<'r> {
         let steps = points.iter().zip(ends);
         let steps = steps.filter(|((start, _), end)| *end > self.from && *start < self.until);
         let max = steps.clone().map(|(&(_, count), _)| count).fold(0.0, f64::max);
-        let title = format!("{}{}", chart.title, if max == 0.0 { ": none" } else { "" });
-        heading_and_scale(out, &mut plot, &title, &[], max, "1");
+        heading_and_scale(out, &mut plot, &chart.title, &[], max, "1");
 
         // Draw one rectangle per pixel column at most, with the column's highest value.
         let mut peak = 0.0_f64;
@@ -727,13 +803,26 @@ impl<'r> Overview<'r> {
                 peak = 0.0;
             }
         }
-        if let Some(time) = self.focus.convergence_time
-            && self.focus.shows(self.fault.until + time)
-        {
-            let label = format!("convergence time: {}", duration(time));
-            mark(out, &plot, self.fault.until + time, &label, INK, title_end(&plot, &title));
-        }
     }
+}
+
+/// Returns the label of a row of fault `occurrences`, such as `flap, 4 min, 18 times`.
+fn fault_label(occurrences: &[&FaultSpan]) -> String {
+    let names = unique_in_order(occurrences.iter().map(|fault| fault.name.as_str()));
+    let titles = unique_in_order(occurrences.iter().map(|fault| fault.title()));
+    let mut label = if let [title] = &titles[..] { title.clone() } else { names.join(", ") };
+    if names.len() > 1 {
+        return label;
+    }
+    let lasting = occurrences.iter().filter(|fault| fault.until > fault.from);
+    let lengths = unique_in_order(lasting.map(|fault| duration(fault.until - fault.from)));
+    if let [length] = &lengths[..] {
+        label += &format!(", {length}");
+    }
+    if occurrences.len() > 1 {
+        label += &format!(", {}", pluralize(occurrences.len() as u64, "time"));
+    }
+    label
 }
 
 /// Returns a lane for each kind of client whose longest outage begins within `focus`, the worst first.

@@ -307,11 +307,12 @@ fn disagreement(result: &RunResult, focus: &Focus) -> Option<String> {
         [one, other] => format!("Servers {} and {}", one.name, other.name),
         many => pluralize(many.len() as u64, "server"),
     };
-    Some(match focus.convergence_time {
-        Some(time) => {
-            format!("{servers} had different records until {}", clock((healed + time).floor()))
+    let recovery = focus.recoveries.first().map(|&index| &result.recoveries[index]);
+    Some(match recovery.map(|recovery| recovery.period) {
+        Some((from, Some(until))) if from < until => {
+            format!("{servers} had different records until {}", clock(until.as_secs_f64().floor()))
         }
-        None => format!("{servers} had different records"),
+        _ => format!("{servers} had different records"),
     })
 }
 

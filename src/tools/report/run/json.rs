@@ -13,7 +13,6 @@ use crate::style::stated_verdict_name;
 use serde::Serialize;
 use serde_json::Value;
 use winstorm_results::json::{OrderedObject, compact, indented};
-use winstorm_scenario::metrics::faults::MEASURED_MAX;
 use winstorm_scenario::metrics::{
     Caveat, ClientDowntime, ExpectationResult, FaultSpan, Findings, Metric, Note, PacketsHit,
     ProgramIdentity, RunResult, SwarmResult,
@@ -47,9 +46,6 @@ struct RunSummary<'a> {
     downtime_by_client: Option<OrderedObject<&'a [ClientDowntime]>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     faults: Vec<FaultJson<'a>>,
-    /// The number of the last `faults` that have no metrics of their own. Present only if there are any.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    faults_without_metrics: Option<usize>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     timeline: Vec<TimelineEntry>,
     /// The number of events of hosts that exceed the limit of `timeline`. Present only if there are any.
@@ -142,11 +138,6 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
             .then(|| OrderedObject(result.metric_caveats.clone().into_iter().collect())),
         downtime_by_client: downtime_by_client(result),
         faults: result.faults.iter().map(fault).collect(),
-        faults_without_metrics: result
-            .faults
-            .len()
-            .checked_sub(MEASURED_MAX)
-            .filter(|&count| count > 0),
         timeline: entries(result),
         timeline_omitted: Some(result.notable_left_out).filter(|&count| count > 0),
         impact_summary: impact::summaries(&result.impacts()),

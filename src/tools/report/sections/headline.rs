@@ -87,6 +87,7 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
         }
         Subject::Availability if who.is_some() => (longest, who),
         Subject::Storm => (longest, None),
+        Subject::Lag => (longest, Some(spread("replicated record"))),
         Subject::Browsing => (longest, slowest_list(result, metric)),
         Subject::Convergence if metric.is_lower_bound => {
             ("not reached".into(), Some(format!("by the end of the run ({longest})")))

@@ -6,6 +6,7 @@
 use crate::format::seconds_per;
 use crate::limits::{Limits, lines_shown, select};
 use std::cmp::Reverse;
+use winstorm_base::SortedSet;
 use winstorm_scenario::metrics::cost::FaultCost;
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
 use winstorm_scenario::metrics::faults::{
@@ -17,8 +18,10 @@ use winstorm_scenario::metrics::{
 
 /// The faults that a report lists.
 pub(super) struct ShownFaults {
-    /// Ascending indexes into [`RunResult::faults`].
-    pub shown: Vec<usize>,
+    /// The occurrences of each listed fault, as indexes into [`RunResult::faults`].
+    pub shown: Vec<Vec<usize>>,
+    /// The occurrences of the other faults.
+    pub omitted: Vec<Vec<usize>>,
     /// Whether other faults were left out by their cost.
     pub are_costliest: bool,
 }
@@ -84,9 +87,22 @@ pub(super) fn misses_expectations(result: &RunResult, limits: Limits) -> bool {
 /// Selects the faults, given the `metrics` of each. If there are too many, the short summary keeps the
 /// costliest, and the full summary the first.
 pub(super) fn faults(result: &RunResult, metrics: &[Vec<&Metric>], limits: Limits) -> ShownFaults {
-    let total = result.faults.len();
-    assert_eq!(metrics.len(), total, "each fault has a list of metrics");
-    let ranking = result.faults_by_cost();
+    assert_eq!(metrics.len(), result.faults.len(), "each fault has a list of metrics");
+    let all = result.occurrences_by_fault();
+    let total = all.len();
+    let mut fault_of = vec![0; result.faults.len()];
+    for (fault, occurrences) in all.iter().enumerate() {
+        for &index in occurrences {
+            fault_of[index] = fault;
+        }
+    }
+    // A fault ranks as its costliest occurrence does.
+    let mut seen = SortedSet::new();
+    let mut ranking = result.faults_by_cost();
+    ranking.retain_mut(|(index, _)| {
+        *index = fault_of[*index];
+        seen.insert(*index)
+    });
     let mut shown = if limits.verbose {
         Vec::from_iter(0..total.min(limits.faults))
     } else {
@@ -99,16 +115,21 @@ pub(super) fn faults(result: &RunResult, metrics: &[Vec<&Metric>], limits: Limit
         shown.push(second);
     }
     // The reader must be able to find the fault that a headline figure names, whatever the limit.
-    for (index, own) in metrics.iter().enumerate() {
-        if own.iter().any(|metric| is_headline(result, metric)) {
-            shown.push(index);
+    for (fault, occurrences) in all.iter().enumerate() {
+        if metrics[occurrences[0]].iter().any(|metric| is_headline(result, metric)) {
+            shown.push(fault);
         }
     }
-    shown.sort_unstable();
-    shown.dedup();
 
     let has_cost = ranking.first().is_some_and(|(_, cost)| *cost > FaultCost::default());
-    ShownFaults { are_costliest: !limits.verbose && has_cost && shown.len() < total, shown }
+    let listed = SortedSet::from_iter(shown.into_iter().map(|fault| all[fault][0]));
+    let (shown, omitted): (Vec<_>, Vec<_>) =
+        all.into_iter().partition(|occurrences| listed.contains(&occurrences[0]));
+    ShownFaults {
+        are_costliest: !limits.verbose && has_cost && !omitted.is_empty(),
+        shown,
+        omitted,
+    }
 }
 
 /// Returns whether the report lists metrics. The answer of an impact analysis is its table, which
@@ -133,7 +154,7 @@ pub(super) fn all_metrics(result: &RunResult, limits: Limits) -> ShownMetrics<'_
     assert!(limits.verbose, "only the full summary lists the first faults with all their metrics");
     let of_faults = result.fault_metrics();
     let listed = faults(result, &of_faults, limits).shown;
-    let with_faults = Vec::from_iter(listed.iter().flat_map(|&index| &of_faults[index]));
+    let with_faults = Vec::from_iter(listed.iter().flat_map(|fault| &of_faults[fault[0]]));
     let mut shown = Vec::from_iter(&result.metrics);
     shown.retain(|metric| with_faults.iter().all(|other| other.name != metric.name));
     let total = shown.len();
@@ -233,7 +254,7 @@ mod tests {
             ..RunResult::default()
         };
         let limits = Limits { faults: 1, ..crate::limits::PAGE };
-        assert_eq!(faults(&result, &result.fault_metrics(), limits).shown, [0, 1]);
+        assert_eq!(faults(&result, &result.fault_metrics(), limits).shown, [[0], [1]]);
         assert_eq!(all_metrics(&result, limits).total, 0);
     }
 

@@ -232,39 +232,57 @@ fn storms(out: &mut Document, result: &RunResult, limits: Limits) {
 }
 
 fn faults(out: &mut Document, result: &RunResult, limits: Limits) {
-    let total = result.faults.len();
     let metrics = result.fault_metrics();
-    let ShownFaults { shown, are_costliest } = selection::faults(result, &metrics, limits);
+    let ShownFaults { shown, omitted, are_costliest } = selection::faults(result, &metrics, limits);
     out.section(if are_costliest { "costliest faults" } else { "faults" });
-    let rows = shown
-        .iter()
-        .map(|&index| fault_row(result, &result.faults[index], &metrics[index], limits));
+    let rows = shown.iter().map(|occurrences| {
+        let spans = Vec::from_iter(occurrences.iter().map(|&index| &result.faults[index]));
+        fault_row(result, &spans, &metrics[occurrences[0]], limits)
+    });
     out.list(rows.collect());
 
     let ineffective =
-        (0..total).filter(|index| result.faults[*index].had_no_effect && !shown.contains(index));
+        omitted.iter().filter(|own| own.iter().all(|&index| result.faults[index].had_no_effect));
     let rest = match ineffective.count() {
         0 => String::new(),
         count => format!(", of which {count} had no effect"),
     };
-    out.more(total, shown.len(), &rest);
+    out.more(shown.len() + omitted.len(), shown.len(), &rest);
 }
 
-fn fault_row(result: &RunResult, fault: &FaultSpan, metrics: &[&Metric], limits: Limits) -> Row {
+/// Returns the row of a fault with these `occurrences`.
+fn fault_row(
+    result: &RunResult,
+    occurrences: &[&FaultSpan],
+    metrics: &[&Metric],
+    limits: Limits,
+) -> Row {
     let figures = if limits.verbose {
-        fault_figures(result, fault, metrics)
+        fault_figures(result, occurrences, metrics)
     } else {
-        describe_cost(result, fault, metrics, |metric| {
+        describe_cost(result, occurrences, metrics, |metric| {
             selection::is_key_fault_metric(result, metric, metrics)
         })
     };
+    let mut fault = occurrences[0].clone();
+    for other in &occurrences[1..] {
+        fault.until = fault.until.max(other.until);
+        fault.had_no_effect &= other.had_no_effect;
+        if other.hit != fault.hit {
+            fault.hit.clear();
+        }
+    }
+    let mut title = fault.title();
+    if occurrences.len() > 1 {
+        title += &format!(", {}", pluralize(occurrences.len() as u64, "time"));
+    }
     // The link needs only one dropped message, and a storm can hit a million hosts.
     const LINKED_HOSTS_MAX: usize = 64;
     let hosts = fault.hosts.iter().take(LINKED_HOSTS_MAX).map(|host| host.0).collect();
     // A fault without effect has dropped nothing, so its period for the link is empty.
     let until = if fault.had_no_effect { fault.from } else { fault.until };
     let period = TextKind::Fault { from: fault.from, until, hosts };
-    row![Text::of_kind(period, fault_time(fault, result)), fault.title()].with_notes(figures)
+    row![Text::of_kind(period, fault_time(&fault, result)), title].with_notes(figures)
 }
 
 /// Appends the steps of the run and their outcomes.

@@ -9,9 +9,7 @@ use winstorm_base::keyword_of;
 use winstorm_base::text::one_line;
 use winstorm_scenario::metrics::cost::Interruptions;
 use winstorm_scenario::metrics::distribution::Period;
-use winstorm_scenario::metrics::faults::{
-    CONVERGENCE_TIME, NOT_RECOVERED, RECOVERY_TIME, UNCONFIRMED,
-};
+use winstorm_scenario::metrics::faults::{NOT_RECOVERED, RECOVERY_TIME, UNCONFIRMED};
 use winstorm_scenario::metrics::{EventOrigin, FaultSpan, Metric, PacketsHit, RunResult};
 
 /// The maximum number of interrupted services that are named for one fault.
@@ -33,37 +31,41 @@ pub(crate) struct TimelineEntry {
     pub(crate) step: bool,
 }
 
-/// Formats the cost of `fault`, with all its `metrics`.
+/// Formats the cost of a fault with these `occurrences`, with all its `metrics`.
 pub(crate) fn fault_figures(
     result: &RunResult,
-    fault: &FaultSpan,
+    occurrences: &[&FaultSpan],
     metrics: &[&Metric],
 ) -> Vec<String> {
     let is_shown =
         |metric: &Metric| metric.max > 0.0 || NOT_RECOVERED.parts(&metric.name).is_none();
-    describe_cost(result, fault, metrics, is_shown)
+    describe_cost(result, occurrences, metrics, is_shown)
 }
 
-/// Formats the cost of `fault`: the interruptions that it caused, those of its `metrics` that
-/// `is_shown` accepts, and its packet count.
+/// Formats the cost of a fault with these `occurrences`: the interruptions that it caused, those of its
+/// `metrics` that `is_shown` accepts, and its packet count.
 pub(crate) fn describe_cost(
     result: &RunResult,
-    fault: &FaultSpan,
+    occurrences: &[&FaultSpan],
     metrics: &[&Metric],
     is_shown: impl Fn(&Metric) -> bool,
 ) -> Vec<String> {
     let unfinished = |time| format!("not reached by the end (at least {})", duration(time));
-    let mut figures = interruptions(result, fault);
+    let mut figures = describe_interruptions(result, &|all| {
+        occurrences.iter().flat_map(|fault| all.caused_by(fault, &result.faults)).collect()
+    });
+    let end = if occurrences.len() > 1 { "last end" } else { "end" };
     for metric in metrics.iter().filter(|metric| is_shown(metric)) {
         let definition = result.catalogue.find(&metric.name);
+        let recovery = result.recoveries.iter().find(|own| own.metric.name == metric.name);
         let figure = match definition {
             Some(known) if metric.is_lower_bound && !known.each => unfinished(metric.max),
             _ if metric.max == 0.0 || metric.n == 0 => brief(metric),
             Some(known) if *known == RECOVERY_TIME => brief(metric) + " from the fault's start",
-            Some(known) if *known == CONVERGENCE_TIME && !fault.acts_on_network => {
-                brief(metric) + " from the fault's end, including any time in which a server boots"
+            _ if recovery.is_some_and(|recovery| recovery.is_mostly_boot) => {
+                format!("{} from the fault's {end}, mostly while a server boots", brief(metric))
             }
-            Some(known) if *known == CONVERGENCE_TIME => brief(metric) + " from the fault's end",
+            _ if recovery.is_some() => format!("{} from the fault's {end}", brief(metric)),
             _ => brief(metric),
         };
         let title = definition.map_or(&*metric.name, |known| known.title);
@@ -79,11 +81,12 @@ pub(crate) fn describe_cost(
     }
     let affected =
         |hit: PacketsHit| format!("Packets {}: {}", keyword_of(hit.how), grouped(hit.count));
-    figures.extend(fault.packets.map(affected));
-    if fault.is_shared {
+    let hits = occurrences.iter().filter_map(|fault| fault.packets);
+    figures.extend(hits.reduce(|a, b| PacketsHit { count: a.count + b.count, ..a }).map(affected));
+    if occurrences.iter().any(|fault| fault.is_shared) {
         figures.push("Shared with other faults".into());
     }
-    if fault.is_inferred {
+    if occurrences.iter().any(|fault| fault.is_inferred) {
         figures.push("Cause inferred from timing".into());
     }
     figures

@@ -13,7 +13,7 @@ use crate::labels::metric_label;
 use std::cell::OnceCell;
 use std::rc::Rc;
 use winstorm_base::figures::{grouped, metric_value as value, pluralize};
-use winstorm_base::{SortedMap, sort_by_key, sorted_by_key};
+use winstorm_base::sorted_by_key;
 use winstorm_explore::studies::results::sweep::{MetricValues, Sweep};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::faults::UNCONFIRMED;
@@ -27,10 +27,9 @@ pub(crate) const MEDIAN_SUFFIX: &str = ", median per run";
 /// A per-run statistic by which the settings of a sweep are compared.
 #[derive(Clone, Debug)]
 pub struct ComparedMetric {
-    /// The indexes of the sweep's metrics from which this statistic is computed. A metric of a
-    /// repeating fault has a separate index for each occurrence.
-    pub metrics: Vec<u32>,
-    /// The metric name, without the occurrence number of a repeating fault.
+    /// The index in [`Sweep::metrics`] of the metric from which this statistic is computed.
+    id: u32,
+    /// The name of the metric.
     pub key: String,
     /// The statistic that is taken from the metric in each run.
     pub statistic: Statistic,
@@ -72,8 +71,7 @@ struct SettingValues {
 pub enum Statistic {
     /// The metric's only value.
     Value,
-    /// The median of the values measured within one run, such as one value for each occurrence of a
-    /// fault.
+    /// The median of the values measured within one run.
     Median,
     /// The worst value within a run.
     Worst,
@@ -125,87 +123,57 @@ enum RunQuantile {
 /// The index of a row and the values of a metric in that row, as [`Sweep::columns`] returns them.
 type RowFigure<'a> = (usize, &'a MetricValues);
 
-/// A metric of the sweep, or the same metric of all occurrences of a repeating fault.
-struct MetricGroup<'a> {
-    key: String,
-    /// The indexes in [`Sweep::metrics`]. There is at least one.
-    ids: Vec<u32>,
-    unit: &'a str,
-    better: Better,
-}
-
 /// Returns every statistic by which settings can be compared, most important first.
 pub fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
     let columns = sweep.columns();
     let mut compared = Vec::new();
-    for group in metric_groups(sweep) {
-        let figures = group.figures(&columns);
-        let caveats = first_caveats(sweep, &figures);
+    for id in by_importance(sweep) {
+        let ((key, unit), figures) = (&sweep.metrics[id as usize], &columns[id as usize]);
+        let caveats = first_caveats(sweep, figures);
         let caveat = caveats.iter().flatten().next();
         let mark = caveat.map(|caveat| format!(" ({caveat})")).unwrap_or_default();
-        let title = metric_label(&sweep.catalogue, &group.key);
-        let better = group.better;
-        let of_incidents = sweep.catalogue.find(&group.key).is_some_and(|own| own.of_incidents);
+        let title = metric_label(&sweep.catalogue, key);
+        let better = preferred_direction(&sweep.catalogue, key);
+        let of_incidents = sweep.catalogue.find(key).is_some_and(|own| own.of_incidents);
         let is_unconfirmed =
             figures.iter().any(|(_, values)| values.caveat.as_deref() == Some(UNCONFIRMED));
-        for &statistic in group.statistics(&figures) {
+        for &statistic in statistics(figures, better) {
             compared.push(ComparedMetric {
-                metrics: group.ids.clone(),
-                key: group.key.clone(),
+                id,
+                key: key.clone(),
                 statistic,
                 name: format!("{title}{}{mark}", statistic.suffix(better)),
                 mark: mark.clone(),
-                unit: group.unit.to_string(),
+                unit: unit.to_string(),
                 better,
                 of_incidents,
                 is_unconfirmed,
-                settings: values_by_setting(sweep, &figures, statistic.quantile(better), &caveats),
+                settings: values_by_setting(sweep, figures, statistic.quantile(better), &caveats),
             });
         }
     }
     compared
 }
 
-/// Groups the metrics of `sweep`, and returns the most important group first.
-fn metric_groups(sweep: &Sweep) -> Vec<MetricGroup<'_>> {
+/// Returns the indexes of the metrics of `sweep`, the most important first.
+fn by_importance(sweep: &Sweep) -> Vec<u32> {
     let catalogue = &sweep.catalogue;
-    let mut ids_by_key: SortedMap<String, Vec<u32>> = SortedMap::new();
-    for (id, (name, _)) in (0..).zip(&sweep.metrics) {
-        ids_by_key.entry(without_occurrence(name)).or_default().push(id);
-    }
-    let groups = ids_by_key.into_iter().map(|(key, ids)| {
-        let (name, unit) = &sweep.metrics[ids[0] as usize];
-        MetricGroup { key, ids, unit, better: preferred_direction(catalogue, name) }
-    });
     // Metrics with a preferred direction are more informative, so they come first.
-    sorted_by_key(groups, |group| {
-        let is_neutral = group.better == Better::Neither;
-        (is_detail(catalogue, &group.key), is_neutral, catalogue.rank(&group.key))
+    sorted_by_key(0..sweep.metrics.len() as u32, |&id| {
+        let (name, _) = &sweep.metrics[id as usize];
+        let is_neutral = preferred_direction(catalogue, name) == Better::Neither;
+        (is_detail(catalogue, name), is_neutral, catalogue.rank(name), name.as_str())
     })
 }
 
-impl MetricGroup<'_> {
-    /// Merges the group's `columns` in the order of the rows.
-    fn figures<'a>(&self, columns: &[Vec<RowFigure<'a>>]) -> Vec<RowFigure<'a>> {
-        let mut figures = Vec::new();
-        for &id in &self.ids {
-            figures.extend_from_slice(&columns[id as usize]);
-        }
-        if self.ids.len() > 1 {
-            sort_by_key(&mut figures, |(row, _)| *row);
-        }
-        figures
-    }
-
-    /// Returns the statistics that describe the group's `figures`. If the median equals the worst
-    /// value in every run, one statistic is enough.
-    fn statistics(&self, figures: &[RowFigure<'_>]) -> &'static [Statistic] {
-        let worst = Statistic::Worst.quantile(self.better);
-        if self.ids.len() == 1 && figures.iter().all(|(_, values)| values.p50 == worst.of(values)) {
-            &[Statistic::Value]
-        } else {
-            &[Statistic::Median, Statistic::Worst]
-        }
+/// Returns the statistics that describe the `figures` of a metric. If the median equals the worst value
+/// in every run, one statistic is enough.
+fn statistics(figures: &[RowFigure<'_>], better: Better) -> &'static [Statistic] {
+    let worst = Statistic::Worst.quantile(better);
+    if figures.iter().all(|(_, values)| values.p50 == worst.of(values)) {
+        &[Statistic::Value]
+    } else {
+        &[Statistic::Median, Statistic::Worst]
     }
 }
 
@@ -246,15 +214,8 @@ fn values_by_setting(
 
         let mut seeds = Vec::new();
         let mut values = Vec::new();
-        for run in of_combination.chunk_by(|(row, _), (next_row, _)| row == next_row) {
-            // A run has one figure for each occurrence of a repeating fault.
-            let value = match run {
-                [only] => bounds(only),
-                _ => Sample::new(run.iter().filter_map(bounds))
-                    .map(|sample| sample.quantile(quantile.per_mille())),
-            };
-            if let Some(value) = value {
-                let (row, _) = run[0];
+        for figure @ &(row, _) in of_combination {
+            if let Some(value) = bounds(figure) {
                 seeds.push(sweep.rows[row].seed);
                 values.push(value);
             }
@@ -281,21 +242,6 @@ pub fn informative_metrics(sweep: &Sweep, metrics: &[ComparedMetric]) -> Vec<Com
         .filter(|metric| !is_detail(&sweep.catalogue, &metric.key) && !metric.is_constant())
         .cloned()
         .collect()
-}
-
-/// Removes the occurrence number from a fault's metric name: `fault.outage.2.recovery_time` becomes
-/// `fault.outage.recovery_time`.
-///
-/// A comparison of settings is about a fault's overall effect, not that of one occurrence.
-pub fn without_occurrence(name: &str) -> String {
-    if let Some(rest) = name.strip_prefix("fault.")
-        && let Some((label, rest)) = rest.split_once('.')
-        && let Some((number, what)) = rest.split_once('.')
-        && number.parse::<u32>().is_ok()
-    {
-        return format!("fault.{label}.{what}");
-    }
-    name.to_string()
 }
 
 /// Returns whether the metric is useful only for inspecting the internals of a host.
@@ -394,7 +340,7 @@ impl ComparedMetric {
         let rows = sweep.rows_of(combination);
         let (mut count, mut total) = (0.0, 0.0);
         for (id, values) in rows.iter().flat_map(|row| &row.figures) {
-            if self.of_incidents && values.max > 0.0 && self.metrics.contains(id) {
+            if self.of_incidents && values.max > 0.0 && self.id == *id {
                 let mean = values.dispersion.as_ref().map_or(values.max, |own| own.mean);
                 count += values.n as f64;
                 total += values.n as f64 * mean;
@@ -625,16 +571,8 @@ mod tests {
     }
 
     #[test]
-    fn occurrences_of_a_fault_are_one_metric() {
-        assert_eq!(
-            without_occurrence("fault.outage.12.recovery_time"),
-            "fault.outage.recovery_time"
-        );
-        assert_eq!(without_occurrence("fault.outage.recovery_time"), "fault.outage.recovery_time");
-        assert_eq!(without_occurrence("cluster.2.x.downtime"), "cluster.2.x.downtime");
-        let of =
-            |time: &str, value| faults::CONVERGENCE_TIME.count(&[&format!("outage.{time}")], value);
-        let metrics = vec![of("1", 3.0), of("2", 9.0), of("3", 5.0)];
+    fn a_metric_says_how_many_runs_have_it() {
+        let metrics = vec![faults::CONVERGENCE_TIME.count(&["outage"], 5.0)];
         let run = RunResult { metrics, ..RunResult::default() };
         // In the second run, the fault did not occur.
         let only = vec![crate::statistics::combine::plain_combination(SimDuration::ZERO)];
@@ -645,11 +583,7 @@ mod tests {
         let all = compared_metrics(&sweep);
         let seen: Vec<(&str, f64)> =
             all.iter().map(|s| (s.name.as_str(), s.values(0)[0].low)).collect();
-        let (median, worst) = (
-            "Convergence time (outage), median per run",
-            "Convergence time (outage), worst per run",
-        );
-        assert_eq!(seen, [(median, 5.0), (worst, 9.0)]);
+        assert_eq!(seen, [("Convergence time (outage)", 5.0)]);
         assert_eq!(all[0].partial_coverage(&sweep, 0).as_deref(), Some("1 of 2 runs"));
     }
 

@@ -19,7 +19,7 @@ pub use intervals::{
 pub use metrics::{
     ComparedMetric, Difference, EVERY_SETTING, Spread, Statistic, VerdictCounts, compared_metrics,
     failure_rate, failure_rate_difference, has_identical_runs, informative_metrics, is_detail,
-    label, rate, tally, without_occurrence,
+    label, rate, tally,
 };
 pub use regressions::{ChangedExpectation, changed_expectations, judge_frequency, judge_tables};
 pub use search::{OutcomeKind, PointCounts, ReproductionFile, SearchReport};

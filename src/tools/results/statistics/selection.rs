@@ -2,9 +2,7 @@
 //! else the most important ones.
 
 use super::intervals::Bounds;
-use super::metrics::{
-    ComparedMetric, MEDIAN_SUFFIX, Statistic, compared_metrics, without_occurrence,
-};
+use super::metrics::{ComparedMetric, MEDIAN_SUFFIX, Statistic, compared_metrics};
 use crate::labels::metric_label;
 use winstorm_base::{sorted_by_key, unique_in_order};
 use winstorm_explore::studies::results::sweep::Sweep;
@@ -21,7 +19,6 @@ pub fn is_measured(sweep: &Sweep, wanted: &str) -> bool {
 
 /// Returns whether the `--metric` argument `wanted` selects `metric`.
 pub fn is_selected(sweep: &Sweep, metric: &ComparedMetric, wanted: &str) -> bool {
-    let names = metric.metrics.iter().map(|&id| &sweep.metrics[id as usize]).map(|(name, _)| name);
     // A name that is copied from a table may end with a caveat.
     let wanted = wanted.strip_suffix(&metric.mark).unwrap_or(wanted);
     let definition = sweep.catalogue.find(&metric.key);
@@ -30,7 +27,7 @@ pub fn is_selected(sweep: &Sweep, metric: &ComparedMetric, wanted: &str) -> bool
         return true;
     }
     let is_named = |name: &String| is_wanted(&sweep.catalogue, name, wanted);
-    if names.chain([&metric.key]).any(is_named) {
+    if is_named(&metric.key) {
         return true;
     }
     // The title of a definition, such as `Convergence time`, selects it for every fault or group,
@@ -92,7 +89,7 @@ pub fn key_metrics(
 /// Returns the keys of the runs' headline figures, the most relevant first.
 pub fn headline_keys(sweep: &Sweep) -> Vec<String> {
     let names = unique_in_order(sweep.rows.iter().flat_map(|row| &row.headlines));
-    names.into_iter().map(|name| without_occurrence(name)).collect()
+    names.into_iter().map(String::clone).collect()
 }
 
 /// Returns the `metrics` that the `--metric` arguments select, in the order of the arguments.
@@ -163,7 +160,7 @@ fn rank(sweep: &Sweep, metric: &ComparedMetric, headlines: &[String]) -> Rank {
 
 /// Returns whether an expectation of the scenario tests `metric`.
 fn is_expected(sweep: &Sweep, metric: &ComparedMetric) -> bool {
-    sweep.expected_metrics.iter().any(|name| without_occurrence(name) == metric.key)
+    sweep.expected_metrics.contains(&metric.key)
 }
 
 fn is_nonzero(sweep: &Sweep, metric: &ComparedMetric) -> bool {

@@ -163,7 +163,8 @@ impl RunObservers {
         let mut spans =
             self.timeline.spans(end, occurrences, |fault| fault.packets_hit(actions, world));
         let faults = FaultView { occurrences, actions, world, steps: &driver.steps };
-        let run = EndedRun { end, view, faults, lookups, name_servers: &driver.name_servers };
+        let (name_servers, draws_charts) = (&driver.name_servers[..], self.recorded.charts);
+        let run = EndedRun { end, view, faults, lookups, name_servers, draws_charts };
         run.charge_faults(&mut spans, &mut readings);
         readings.warnings.extend(failures_without_fault(&readings.failed_attempts, &run));
         (readings, spans)

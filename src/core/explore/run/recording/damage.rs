@@ -4,9 +4,12 @@
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::lookups::Harm;
 
-/// The harm to lookups that is charged to one fault occurrence.
+/// The harm to lookups that is charged to one fault occurrence. Harm that several occurrences of one fault
+/// share is in `harmed` for each of them, and in the other counts for the first only.
 #[derive(Copy, Clone, Default, Debug)]
 pub(crate) struct Damage {
+    /// The index of the occurrence's fault in the plan.
+    pub(super) fault: usize,
     /// The number of lookups that were slow or failed.
     pub(crate) harmed: u64,
     /// The number of lookups without an answer.
@@ -34,15 +37,27 @@ pub(super) struct Charges {
 impl Charges {
     /// Counts one lookup in full for each of its `causes`.
     pub(super) fn count(&mut self, causes: &[usize], harm: Harm) {
+        let is_shared =
+            causes.iter().any(|&other| self.damage[other].fault != self.damage[causes[0]].fault);
         for &index in causes {
             let damage = &mut self.damage[index];
-            damage.is_shared |= causes.len() > 1;
+            damage.is_shared |= is_shared;
             damage.harmed += u64::from(harm.is_failure() || harm == Harm::Slow);
-            match harm {
-                Harm::Failed => damage.failed += 1,
-                Harm::WrongAddress | Harm::OwnerDown => damage.stale += 1,
-                Harm::ClientDown => damage.missed += 1,
-                Harm::Slow => {}
+        }
+        self.for_each_fault(causes, |damage| match harm {
+            Harm::Failed => damage.failed += 1,
+            Harm::WrongAddress | Harm::OwnerDown => damage.stale += 1,
+            Harm::ClientDown => damage.missed += 1,
+            Harm::Slow => {}
+        });
+    }
+
+    /// Calls `count` with the damage of the first occurrence of each fault among `causes`.
+    pub(super) fn for_each_fault(&mut self, causes: &[usize], count: impl Fn(&mut Damage)) {
+        for (place, &index) in causes.iter().enumerate() {
+            let fault = self.damage[index].fault;
+            if causes[..place].iter().all(|&earlier| self.damage[earlier].fault != fault) {
+                count(&mut self.damage[index]);
             }
         }
     }
@@ -67,8 +82,10 @@ impl Charges {
     pub(super) fn hand_over(&mut self, old: &[usize], new: &[usize], harm: Harm, at: SimTime) {
         for &replaced in old.iter().filter(|index| !new.contains(index)) {
             // The client never recovered in between, so it is unknown when each cause ceased.
+            let fault = self.damage[replaced].fault;
+            let is_shared = new.iter().any(|&other| self.damage[other].fault != fault);
             for &index in new.iter().chain([&replaced]) {
-                self.damage[index].is_shared = true;
+                self.damage[index].is_shared |= is_shared;
             }
             self.release(replaced, harm, at);
         }

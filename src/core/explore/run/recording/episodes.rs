@@ -166,6 +166,9 @@ impl Episodes {
     /// Adapts to a change among the `occurrences` that have not begun.
     pub(crate) fn reschedule(&mut self, plan: &Arc<Plan>, occurrences: &[Occurrence]) {
         self.charges.damage.resize(occurrences.len(), Damage::default());
+        for (damage, occurrence) in self.charges.damage.iter_mut().zip(occurrences) {
+            damage.fault = occurrence.fault.index();
+        }
         self.suspects.reschedule(plan, occurrences);
     }
 
@@ -243,9 +246,9 @@ impl Episodes {
                 let recovery = episode.other_name_resolved.filter(|_| !episode.fails_independently);
                 let open_until = if hosts.is_up(client) { end } else { episode.last };
                 self.charges.extend(&episode.causes, recovery.unwrap_or(open_until));
-                for &index in &episode.causes {
-                    self.charges.damage[index].not_recovered += u64::from(recovery.is_none());
-                }
+                self.charges.for_each_fault(&episode.causes, |damage| {
+                    damage.not_recovered += u64::from(recovery.is_none());
+                });
             }
         }
     }

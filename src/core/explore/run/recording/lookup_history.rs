@@ -98,7 +98,7 @@ impl LookupHistory {
         let cause = latest_first
             .find(|fault| fault.took_effect() && fault.hosts.iter().copied().any(is_server));
         if let Some(fault) = cause {
-            let times = self.detection_times.entry(fault.index).or_default();
+            let times = self.detection_times.entry(fault.fault.index()).or_default();
             times.record_duration(now.since(fault.from));
         }
     }

@@ -2,7 +2,7 @@
 
 pub(crate) mod active_intervals;
 pub(crate) mod activity;
-mod damage;
+pub(crate) mod damage;
 pub(crate) mod episodes;
 pub(crate) mod formatting;
 pub(crate) mod histories;

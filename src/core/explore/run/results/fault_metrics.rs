@@ -1,19 +1,21 @@
 //! Computes what each fault of a run has cost, from the histories.
 
+use crate::run::recording::damage::Damage;
 use crate::run::recording::lookup_history::LookupHistory;
 use crate::run::recording::suspects::{FaultView, end_of};
 use crate::run::verdicts::caveats::mark_lookup_metrics;
-use winstorm_base::figures::{abbreviate_list, grouped};
-use winstorm_base::{SimDuration, SimTime, SortedMap};
-use winstorm_scenario::amounts::clock;
+use std::ops::Add;
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::cost::{Interruptions, charge_interruptions};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::{Distribution, Period};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{
-    Failover, FaultSpan, Heading, Headline, LongestFailover, Metric, Readings, Subject, faults,
+    Disturbance, Failover, FaultSpan, Heading, Headline, LongestFailover, Metric, Readings,
+    Subject, faults,
 };
-use winstorm_scenario::observation::serving::{endpoint, is_server, is_serving};
+use winstorm_scenario::observation::serving::{is_server, is_serving};
 use winstorm_scenario::{ActionState, Occurrence, PerformsLookups, Plan, Step, View};
 use winstorm_sim::{HostId, World};
 
@@ -24,6 +26,7 @@ pub(crate) struct EndedRun<'a> {
     pub(crate) faults: FaultView<'a>,
     pub(crate) lookups: &'a LookupHistory,
     pub(crate) name_servers: &'a [HostId],
+    pub(crate) draws_charts: bool,
 }
 
 /// Returns a warning about the faults that occurred, but touched nothing, such as a filter for a port that
@@ -72,17 +75,6 @@ pub(crate) fn is_harm_to_lookups(name: &str) -> bool {
     all.iter().any(|metric| metric.parts(name).is_some())
 }
 
-/// The effect of a fault occurrence on the name servers.
-#[derive(Copy, Clone, Default)]
-struct ServerEffect {
-    /// The fault may have disturbed replication.
-    disturbs: bool,
-    /// The fault hit a server, or the path between two servers.
-    obstructs: bool,
-    /// A server that the fault hit is still not serving at the end of the run.
-    keeps_server_down: bool,
-}
-
 impl EndedRun<'_> {
     /// Adds the metrics of the faults to `out`, which must already have the interruptions and
     /// failovers. Also records the costs in `spans`, which are the occurrences that began, in order.
@@ -98,40 +90,46 @@ impl EndedRun<'_> {
             out.examined(&faults::FAILOVER, &[]);
         }
 
-        let measured = &self.faults.occurrences[..spans.len().min(faults::MEASURED_MAX)];
-        if let Some(first) = self.faults.occurrences[..spans.len()].get(measured.len()) {
-            out.warnings.push(format!(
-                "faults occurred {} times, and only the first {} have metrics of their own, such as a \
-                 recovery time; those from {} on have none",
-                grouped(spans.len() as u64),
-                faults::MEASURED_MAX,
-                clock(first.from)
-            ));
+        let plan = self.view.plan;
+        let began = &self.faults.occurrences[..spans.len()];
+        let disturbances = Disturbance::all(began, plan, self.end);
+        let mut recoveries: SortedMap<usize, Vec<Metric>> = SortedMap::new();
+        for plugin in plan.plugins.iter().filter(|_| !disturbances.is_empty()) {
+            let after_faults = plugin.instrumentation.after_faults;
+            for recovery in after_faults(&disturbances, self.end, self.draws_charts, &self.view) {
+                let fault = began[recovery.fault].fault.index();
+                recoveries.entry(fault).or_default().push(recovery.metric.clone());
+                out.recoveries.push(recovery);
+            }
         }
-        let effects = self.effects_on_servers(measured);
-        let labels = labels(self.view.plan, self.faults.occurrences);
-        for (fault, label) in measured.iter().zip(&labels) {
-            let span = &spans[fault.index];
-            let is_spared = |service: &Interruptions| service.caused_by(span, spans).is_empty();
-            let spares_services = out.interruptions.iter().all(is_spared);
+
+        let interrupting =
+            SortedSet::from_iter(out.interruptions.iter().flat_map(Interruptions::charged_faults));
+        for occurrences in by_fault(began) {
+            let fault = occurrences[0].fault.index();
+            let label = &*slug(&plan.faults[fault].label);
+            let own_spans = || occurrences.iter().map(|occurrence| &spans[occurrence.index]);
+            let is_inferred = own_spans().any(|span| span.is_inferred);
+            let spares_lookups = own_spans().all(|span| span.harmed_lookups == 0);
+            let spares_services = !occurrences.iter().any(|own| interrupting.contains(&own.index));
             // If no client waited longer because of the fault, something else made the clients fail over.
             let is_cleared = self.lookups.episodes.confirmed.is_some()
-                && span.harmed_lookups == 0
+                && spares_lookups
                 && spares_services
-                && span.acts_on_network;
-            let caused =
-                if is_cleared { Vec::new() } else { failovers.charged.caused_by(span, spans) };
+                && own_spans().any(|span| span.acts_on_network);
+            let charged = own_spans().flat_map(|span| failovers.charged.caused_by(span, spans));
+            let caused = Vec::from_iter(charged.filter(|_| !is_cleared));
             let lengths = Distribution::of_periods(&caused, self.end);
             let mut metrics = Vec::from_iter(faults::FAILOVER_TIME.summarize(&[label], &lengths));
             if let Some(metric) = metrics.first()
                 && let Some(longest) = failovers.longest_of(&caused, self.end)
             {
                 out.longest_failovers.insert(metric.name.clone(), longest);
-                if !span.is_inferred {
+                if !is_inferred {
                     out.headlines.extend(failovers.take_headline(metric, longest, self.end));
                 }
             }
-            if fault.took_effect() && span.harmed_lookups == 0 {
+            if spares_lookups && occurrences.iter().any(|own| own.took_effect()) {
                 if could_fail_over && (is_unharmed || spares_services) {
                     out.examined(&faults::FAILOVER_TIME, &[label]);
                 }
@@ -139,18 +137,16 @@ impl EndedRun<'_> {
                     out.examined(&faults::RECOVERY_TIME, &[label]);
                 }
             }
-            let of_lookups = self.lookup_metrics(fault, label, effects[fault.index]);
-            mark_lookup_metrics(&mut out.metric_caveats, &of_lookups, self.view.plan);
+            let of_lookups = self.lookup_metrics(&occurrences, label);
+            mark_lookup_metrics(&mut out.metric_caveats, &of_lookups, plan);
             metrics.extend(of_lookups);
-            if span.is_inferred {
+            if is_inferred {
                 mark_unconfirmed(&metrics, out);
             }
-            if effects[fault.index].disturbs {
-                metrics.extend(self.recovery_metrics(fault, label, &effects, spans));
-            }
-            if let Some(sent) = fault.packets_sent(self.view.world.net.totals().sent)
-                && !self.is_over_at_once(fault)
-            {
+            metrics.extend(recoveries.remove(&fault).unwrap_or_default());
+            let total = self.view.world.net.totals().sent;
+            let lasting = occurrences.iter().filter(|own| !self.is_over_at_once(own));
+            if let Some(sent) = lasting.filter_map(|own| own.packets_sent(total)).reduce(Add::add) {
                 metrics.push(faults::PACKETS_SENT.count(&[label], sent as f64));
             }
             out.under(Heading::FAULTS).extend(metrics);
@@ -244,102 +240,50 @@ impl EndedRun<'_> {
         });
     }
 
-    fn lookup_metrics(&self, fault: &Occurrence, label: &str, effect: ServerEffect) -> Vec<Metric> {
+    /// Returns the metrics of the lookups that the `occurrences` of one fault are charged with.
+    fn lookup_metrics(&self, occurrences: &[&Occurrence], label: &str) -> Vec<Metric> {
         let mut metrics = Vec::new();
-        match self.lookups.detection_times.get(&fault.index) {
-            Some(times) => metrics.extend(faults::DETECTION_TIME.summarize(&[label], times)),
-            None if effect.keeps_server_down => {
-                let open = Distribution::of_periods(&[(fault.from, None)], self.end);
-                metrics.extend(faults::DETECTION_TIME.summarize(&[label], &open));
-            }
-            None => {}
+        if let Some(times) = self.lookups.detection_times.get(&occurrences[0].fault.index()) {
+            metrics.extend(faults::DETECTION_TIME.summarize(&[label], times));
+        } else if let Some(fault) = occurrences.iter().find(|own| self.keeps_server_down(own)) {
+            let open = Distribution::of_periods(&[(fault.from, None)], self.end);
+            metrics.extend(faults::DETECTION_TIME.summarize(&[label], &open));
         }
-        let damage = self.lookups.episodes.damage(fault.index);
-        if let Some(recovered) = damage.recovered {
+
+        let mut total = Damage::default();
+        let mut longest = None;
+        for fault in occurrences {
+            let damage = self.lookups.episodes.damage(fault.index);
             // A lookup that began before the fault can be the last that it has harmed.
-            let time = recovered.max(fault.from).since(fault.from);
-            metrics.push(faults::RECOVERY_TIME.time(&[label], time, damage.not_recovered > 0));
+            longest = longest.max(damage.recovered.map(|at| at.max(fault.from).since(fault.from)));
+            total.not_recovered += damage.not_recovered;
+            total.failed += damage.failed;
+            total.stale += damage.stale;
+            total.missed += damage.missed;
+        }
+        if let Some(time) = longest {
+            metrics.push(faults::RECOVERY_TIME.time(&[label], time, total.not_recovered > 0));
         }
         let has_lookups = self.lookups.counts.count() > 0;
         if has_lookups {
-            metrics.push(faults::NOT_RECOVERED.count(&[label], damage.not_recovered as f64));
-            metrics.push(faults::FAILED_LOOKUPS.count(&[label], damage.failed as f64));
-            metrics.push(faults::STALE_ANSWERS.count(&[label], damage.stale as f64));
+            metrics.push(faults::NOT_RECOVERED.count(&[label], total.not_recovered as f64));
+            metrics.push(faults::FAILED_LOOKUPS.count(&[label], total.failed as f64));
+            metrics.push(faults::STALE_ANSWERS.count(&[label], total.stale as f64));
         }
-        if has_lookups || damage.missed > 0 {
-            metrics.push(faults::MISSED_LOOKUPS.count(&[label], damage.missed as f64));
+        if has_lookups || total.missed > 0 {
+            metrics.push(faults::MISSED_LOOKUPS.count(&[label], total.missed as f64));
         }
         metrics
     }
 
-    /// Returns the times that the protocols took to recover from `fault`, except those that were
-    /// mostly spent waiting for another fault to end. Marks the fault as shared if another one
-    /// overlaps with it or with the recovery.
-    fn recovery_metrics(
-        &self,
-        fault: &Occurrence,
-        label: &str,
-        effects: &[ServerEffect],
-        spans: &mut [FaultSpan],
-    ) -> Vec<Metric> {
-        let period = (fault.from, fault.until.filter(|&until| until <= self.end));
-        let mut metrics = Vec::new();
-        for plugin in self.view.plan.plugins.iter() {
-            metrics
-                .extend((plugin.instrumentation.after_fault)(label, period, self.end, &self.view));
-        }
-        let ends_at = |fault| end_of(fault, self.view.plan).min(self.end).as_secs_f64();
-        let from = fault.from.as_secs_f64();
-        let until = ends_at(fault);
-        metrics.retain(|metric| {
-            let recovered = until + metric.max;
-            let mut is_shared = false;
-            for (other, effect) in self.faults.occurrences.iter().zip(effects) {
-                let other_from = other.from.as_secs_f64();
-                let other_until = ends_at(other);
-                let overlaps = metric.max > 0.0 && other_from < recovered && from < other_until;
-                if other.index == fault.index || !effect.obstructs || !overlaps {
-                    continue;
-                }
-                // A fault that outlasts the recovery did not prevent it. A millisecond absorbs
-                // rounding.
-                let waited = other_until - other_from.max(until);
-                if other_until <= recovered + 1e-3 && waited > metric.max / 2.0 {
-                    return false;
-                }
-                is_shared = true;
-            }
-            spans[fault.index].is_shared |= is_shared;
-            true
-        });
-        metrics
-    }
-
-    fn effects_on_servers(&self, faults: &[Occurrence]) -> Vec<ServerEffect> {
-        let (View { plan, world, .. }, end) = (self.view, self.end);
-        let servers = self.name_servers;
-        let endpoints = Vec::from_iter(servers.iter().map(|&server| endpoint(server, world)));
-        let effect_of = |fault: &Occurrence| {
-            if !fault.took_effect() {
-                return ServerEffect::default();
-            }
-            let hit = Vec::from_iter(servers.iter().filter(|server| fault.hosts.contains(server)));
-            let keeps_server_down =
-                end_of(fault, plan) > end && hit.iter().any(|&&server| !is_serving(server, world));
-            let (disturbs, obstructs) = if self.is_over_at_once(fault) {
-                (false, false)
-            } else if plan.faults[fault.fault.index()].what.hosts.is_some() {
-                (!hit.is_empty(), !hit.is_empty())
-            } else if let Some(packets) = fault.packets_hit(self.faults.actions, world) {
-                let has_hit = packets.count > 0;
-                let is_between = fault.lies_between_any(&endpoints, end, world);
-                (has_hit || is_between, has_hit && (is_between || fault.impairs_link(world)))
-            } else {
-                (true, true)
-            };
-            ServerEffect { disturbs, obstructs, keeps_server_down }
+    /// Returns whether `fault` is still active, and a name server that it has hit is not serving.
+    fn keeps_server_down(&self, fault: &Occurrence) -> bool {
+        let is_down = |&server: &HostId| {
+            fault.hosts.contains(&server) && !is_serving(server, self.view.world)
         };
-        faults.iter().map(effect_of).collect()
+        fault.took_effect()
+            && end_of(fault, self.view.plan) > self.end
+            && self.name_servers.iter().any(is_down)
     }
 
     fn is_over_at_once(&self, fault: &Occurrence) -> bool {
@@ -397,20 +341,11 @@ fn mark_unconfirmed(metrics: &[Metric], out: &mut Readings) {
     }
 }
 
-/// Returns the label of each occurrence: the fault's label, numbered if the fault occurs more than
-/// once.
-fn labels(plan: &Plan, occurrences: &[Occurrence]) -> Vec<String> {
-    let mut totals = vec![0usize; plan.faults.len()];
+/// Groups `occurrences` by their faults, in order of the first of each.
+fn by_fault(occurrences: &[Occurrence]) -> Vec<Vec<&Occurrence>> {
+    let mut groups: SortedMap<usize, Vec<&Occurrence>> = SortedMap::new();
     for occurrence in occurrences {
-        totals[occurrence.fault.index()] += 1;
+        groups.entry(occurrence.fault.index()).or_default().push(occurrence);
     }
-    let mut numbers = vec![0usize; plan.faults.len()];
-    let mut labels = Vec::new();
-    for occurrence in occurrences {
-        let fault = occurrence.fault.index();
-        let label = slug(&plan.faults[fault].label);
-        numbers[fault] += 1;
-        labels.push(if totals[fault] == 1 { label } else { format!("{label}.{}", numbers[fault]) });
-    }
-    labels
+    winstorm_base::sorted_by_key(groups.into_values(), |group| group[0].index)
 }

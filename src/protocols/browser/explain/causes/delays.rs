@@ -9,6 +9,7 @@ use super::lists::copy_lifetime;
 use crate::history::details::{ListChange, Means};
 use crate::history::propagation::ChangeKind;
 use crate::keys::plan::BrowserPlanExt;
+use crate::keys::plan::ElectorateFilter;
 use crate::machines::io::ListKind;
 use crate::machines::profile::{BrowserProfile, PERIODS_KEPT};
 use std::ops::Range;
@@ -64,6 +65,22 @@ impl<'i> Case<'_, 'i> {
         match kind {
             ChangeKind::Start => self.missing(browser, entry),
             ChangeKind::Stop => self.stale(browser, entry),
+        }
+    }
+
+    /// Explains the server that returned last to the lists after the fault with the metric label `label`.
+    pub(super) fn slow_recovery(&mut self, label: &str) -> Option<Reported> {
+        let census = &self.history.census;
+        let fault = self.inquiry.fault_labeled(label)?;
+        let (recovery, slowest) =
+            census.recoveries(&[fault], self.now, false, &self.inquiry.view).pop()?;
+        let name = census.names[slowest?.server];
+        self.inquiry.concerns_object(name.text());
+        match recovery.period {
+            (at, Some(until)) => {
+                self.ended_delay(ServerChange { name, kind: ChangeKind::Start, at }, until)
+            }
+            (_, None) => self.incomplete(ElectorateFilter::ALL),
         }
     }
 

@@ -175,6 +175,8 @@ impl Case<'_, '_> {
             self.masters(filter, 1)
         } else if all(&catalogue::LISTING_TIME).is_some() {
             self.longest_delay(ChangeKind::Start)
+        } else if let Some(parts) = catalogue::LIST_RECOVERY_TIME.parts(name) {
+            self.slow_recovery(parts[0])
         } else if all(&catalogue::STALE_TIME).is_some() {
             self.longest_delay(ChangeKind::Stop)
         } else if all(&catalogue::STALENESS).is_some() {

@@ -21,8 +21,8 @@ use winstorm_scenario::metrics::catalogue::{YES_OR_NO, role_series_name};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{
-    Caption, Heading, Headline, LaneTone, ListUpdate, Metric, Readings, Subject, TimeLane,
-    ValueAxis,
+    Caption, Disturbance, Heading, Headline, LaneTone, ListUpdate, Metric, Readings, Recovery,
+    Subject, TimeLane, ValueAxis,
 };
 use winstorm_scenario::{Plan, View};
 
@@ -82,6 +82,18 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
         let metrics = [&COMPLETENESS_ON, &STALENESS_ON, &VACANT_ON];
         electorate_metrics(metrics, &[name], on_subnet, end, out.under(Heading::NETWORK));
     }
+}
+
+/// Returns the recovery of the browse lists from each of `faults` that has one.
+pub(crate) fn after_faults(
+    faults: &[Disturbance<'_>],
+    end: SimTime,
+    draws_charts: bool,
+    view: &View<'_>,
+) -> Vec<Recovery> {
+    let Some(history) = view.history::<BrowserHistory>() else { return Vec::new() };
+    let all = history.census.recoveries(faults, end, draws_charts, view);
+    all.into_iter().map(|(recovery, _)| recovery).collect()
 }
 
 /// Adds the times that starts and stops of servers took to reach every list.

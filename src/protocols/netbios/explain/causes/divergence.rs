@@ -19,7 +19,7 @@ use winstorm_language::tables::HostKeys;
 use winstorm_registry::services::wins::SERVICE;
 use winstorm_scenario::metrics::CauseKind::{Event, Timer};
 use winstorm_scenario::metrics::distribution::Period;
-use winstorm_scenario::metrics::{CauseRole, WaitReason};
+use winstorm_scenario::metrics::{CauseRole, Recovery, WaitReason};
 use winstorm_scenario::{
     CrashedService, HostOutage, HostStopped, Occurrence, Unreachable, amounts,
 };
@@ -48,21 +48,33 @@ enum Delay {
     BriefAgreement,
 }
 
+/// The state that ends a period.
+#[derive(Copy, Clone, PartialEq)]
+enum Goal {
+    /// The servers give equal answers, and keep doing so.
+    Agreement,
+    /// The servers have received certain changes, whatever else they differ on.
+    Delivery,
+}
+
 type Delays = Phases<Option<Delay>>;
 
 impl Case<'_, '_> {
     /// Reports why the servers took so long to agree after the fault with the metric label `label`.
     pub(super) fn slow_convergence(&mut self, label: &str) -> bool {
         let Some(history) = self.wins_history else { return false };
-        let mut recoveries = Vec::new();
-        for fault in self.inquiry.occurrences_of(label) {
-            let until = fault.until.filter(|&until| until <= self.at);
-            let recovery = history.convergence.recovery_from((fault.from, until));
-            recoveries.extend(recovery.map(|period| (period, fault)));
-        }
-        let longest = recoveries.into_iter().max_by_key(|&(period, _)| self.length_of(period));
-        let Some((period, fault)) = longest else { return false };
-        self.divergence("the convergence time", &[period], Some(fault))
+        let Some(fault) = self.inquiry.fault_labeled(label) else { return false };
+        let gauge = history.convergence.gauge(&history.servers, self.plan, self.at);
+        let Some(Recovery { period, .. }) = gauge.and_then(|gauge| gauge.after(&fault, false))
+        else {
+            return false;
+        };
+        let (_, until) = period;
+        let is_disputed = history.convergence.has_dispute_until(until);
+        let goal = if is_disputed { Goal::Agreement } else { Goal::Delivery };
+        let mut latest_first = fault.occurrences.iter().copied().rev();
+        let trigger = latest_first.find(|own| self.has_disturbed_servers(own));
+        self.divergence("the convergence time", &[period], goal, trigger.or(Some(fault.last())))
     }
 
     /// Reports why the servers disagreed for so long in all.
@@ -73,13 +85,14 @@ impl Case<'_, '_> {
         };
         let mut starting = self.inquiry.faults().filter(|fault| fault.from == start);
         let trigger = starting.next().filter(|_| starting.next().is_none());
-        self.divergence("the time in which the servers disagreed", &all, trigger)
+        self.divergence("the time in which the servers disagreed", &all, Goal::Agreement, trigger)
     }
 
     /// Records the waits since the servers last agreed, if they do not agree now.
     pub(super) fn current_divergence(&mut self) {
         if let Some(&period @ (_, None)) = self.divergences().last() {
-            self.divergence_path("the time since the servers last agreed", &[period], false);
+            let subject = "the time since the servers last agreed";
+            self.divergence_path(subject, &[period], Goal::Agreement, false);
         }
     }
 
@@ -155,9 +168,10 @@ impl Case<'_, '_> {
         &mut self,
         subject: &str,
         periods: &[Period],
+        goal: Goal,
         fault: Option<&Occurrence>,
     ) -> bool {
-        let (main, delays) = self.divergence_path(subject, periods, true);
+        let (main, delays) = self.divergence_path(subject, periods, goal, true);
         if main.is_empty() {
             // The fault alone is no mechanism.
             let servers = Vec::from_iter(self.plan.wins_servers());
@@ -284,12 +298,18 @@ impl Case<'_, '_> {
         &mut self,
         subject: &str,
         periods: &[Period],
+        goal: Goal,
         has_roles: bool,
     ) -> (Vec<MainWait<Delay>>, Delays) {
         let mut delays = Delays::default();
         for &(from, until) in periods {
             let mut end = until.unwrap_or(self.at);
             let mut hops = self.deliveries_within(from..end);
+            if goal == Goal::Delivery && hops.last().is_none_or(|hop| hop.until != until) {
+                // The last change has stopped counting on its way.
+                let later = self.deliveries_within(end..self.at).into_iter();
+                hops.extend(later.chain(self.pending_hops()).filter(|hop| hop.since < end));
+            }
             if until.is_none() {
                 hops.extend(self.pending_hops());
                 if let Some((since, barrier)) = self.barrier(from, has_roles) {
@@ -297,7 +317,7 @@ impl Case<'_, '_> {
                     end = since;
                 }
             }
-            self.follow_back(from..end, &hops, &mut delays);
+            self.follow_back(from..end, goal, &hops, &mut delays);
         }
         (self.record_path(subject.into(), periods, &delays, Self::divergence_wait), delays)
     }
@@ -350,13 +370,16 @@ impl Case<'_, '_> {
     }
 
     /// Sets the `delays` of `period`, from its end backward. `hops` are those that may be on the path.
-    fn follow_back(&self, period: Range<SimTime>, hops: &[Wait], delays: &mut Delays) {
+    fn follow_back(&self, period: Range<SimTime>, goal: Goal, hops: &[Wait], delays: &mut Delays) {
         let Some(details) = self.wins_details() else { return };
         let mut end = period.end;
         // The hop that begins at `end`.
         let mut next: Option<Wait> = None;
         while end > period.start {
-            let (phase, &agree) = details.agreement.before(end);
+            let (phase, &agree) = match goal {
+                Goal::Agreement => details.agreement.before(end),
+                Goal::Delivery => (period.clone(), &false),
+            };
             let earliest = phase.start.max(period.start);
             let pending =
                 hops.iter().filter(|hop| hop.since < end && hop.until.is_none_or(|at| end <= at));

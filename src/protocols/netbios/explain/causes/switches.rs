@@ -8,13 +8,17 @@ use crate::machines::nbt::NbtProfile;
 use winstorm_base::SimDuration;
 use winstorm_scenario::Occurrence;
 use winstorm_scenario::metrics::CauseKind::Timer;
+use winstorm_scenario::metrics::Disturbance;
 use winstorm_sim::HostId;
 
 impl Case<'_, '_> {
     /// Reports why the slowest client noticed the fault with the metric label `label` so late.
     pub(super) fn late_detection(&mut self, label: &str) -> bool {
         let mut slowest: Option<(SimDuration, &Occurrence, Switch)> = None;
-        let faults = self.inquiry.occurrences_of(label);
+        let Some(Disturbance { occurrences: faults, .. }) = self.inquiry.fault_labeled(label)
+        else {
+            return false;
+        };
         for &fault in &faults {
             let servers = self.servers_hit_by(fault);
             for &switch in &self.clients.switches {

@@ -1,9 +1,8 @@
 //! The periods in which all WINS servers gave equal answers.
 //!
 //! An agreement counts only if it *lasts*: for [`LASTING`], or until the run ends. Two servers that
-//! swap their records of a name agree for an instant, and have not converged. The convergence time,
-//! the total divergence time, the condition `databases_agree` and the timeline all use this
-//! definition.
+//! swap their records of a name agree for an instant, and have not converged. The total divergence time,
+//! the condition `databases_agree` and the timeline all use this definition.
 
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::distribution::Period;
@@ -59,25 +58,6 @@ impl Agreements {
         matches!(self.latest, Some((_, None)))
     }
 
-    /// Returns the earliest time, at or after `from`, from which the servers agreed lastingly.
-    pub(super) fn first_from(&self, from: SimTime) -> Option<SimTime> {
-        let skipped = self.earlier.partition_point(|&(_, until)| until <= from);
-        for (start, until) in self.lasting().skip(skipped) {
-            let start = start.max(from);
-            if until.is_none_or(|until| start + LASTING <= until) {
-                return Some(start);
-            }
-        }
-        None
-    }
-
-    /// Returns the time at which the last lasting agreement ended, or `None` if there was none or
-    /// it continues.
-    pub(super) fn last_end(&self) -> Option<SimTime> {
-        let (_, until) = self.lasting().next_back()?;
-        until
-    }
-
     /// Returns the periods between the lasting agreements. `start` precedes all agreements.
     pub(super) fn gaps(&self, start: SimTime) -> Vec<Period> {
         let mut gaps = Vec::new();
@@ -91,7 +71,7 @@ impl Agreements {
         gaps
     }
 
-    fn lasting(&self) -> impl DoubleEndedIterator<Item = Period> {
+    fn lasting(&self) -> impl Iterator<Item = Period> {
         let has_lasted =
             |&(from, until): &Period| until.is_none_or(|until| from + LASTING <= until);
         let earlier = self.earlier.iter().map(|&(from, until)| (from, Some(until)));
@@ -119,16 +99,12 @@ mod tests {
     #[test]
     fn only_an_agreement_that_lasts_counts() {
         let agreements = changing_at(&[10, 69, 100, 200, 300, 300, 990]);
-        assert_eq!(agreements.first_from(at(0)), Some(at(100)));
-        assert_eq!(agreements.first_from(at(140)), Some(at(140)));
-        assert_eq!(agreements.first_from(at(141)), Some(at(990)), "the run ends in agreement");
         assert_eq!(agreements.gaps(at(5)), [(at(5), Some(at(100))), (at(200), Some(at(990)))]);
     }
 
     #[test]
     fn a_difference_within_one_instant_ends_no_agreement() {
         let agreements = changing_at(&[10, 40, 40, 70, 500, 510]);
-        assert_eq!(agreements.first_from(at(0)), Some(at(10)));
-        assert_eq!((agreements.first_from(at(11)), agreements.last_end()), (None, Some(at(70))));
+        assert_eq!(agreements.gaps(at(5)), [(at(5), Some(at(10))), (at(70), None)]);
     }
 }

@@ -1,15 +1,15 @@
 //! Replication lag: the time that each version of a record took to reach each other server.
 
+use super::changes::Changes;
 use super::recorder::ServerHistory;
 use crate::keys::wins::current::{running_wins_at, wins_at};
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::wins::{Owner, RecordState, VersionId};
 use std::net::Ipv4Addr;
-use std::ops::RangeInclusive;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::metrics::{Heading, Readings};
+use winstorm_scenario::metrics::{Heading, Headline, Readings, Subject};
 use winstorm_scenario::{Plan, Recording};
 use winstorm_sim::HostId;
 
@@ -21,45 +21,25 @@ metrics! {
          the meantime are excluded, unless their owner was down at the end.";
 }
 
-/// The number of consecutive version IDs whose times of assignment share one allocation.
-const VERSIONS_PER_ROW: u64 = 128;
-
-/// The address of a server, as a number, and the number of a row of its versions.
-type RowKey = (u32, u64);
-
-/// The times at which versions were assigned, and the lags of their replicas. Servers are
-/// identified by their indexes.
+/// The lags of the replicas. Servers are identified by their indexes.
 #[derive(Clone, Default, Debug)]
 pub(super) struct ReplicationLag {
-    /// The time at which each WINS server assigned each version ID, in rows of `VERSIONS_PER_ROW`
-    /// consecutive versions.
-    #[expect(clippy::vec_box, reason = "growing the list must not copy or double the rows")]
-    assigned: Vec<Box<[SimTime; VERSIONS_PER_ROW as usize]>>,
-    /// The index in `assigned` of each row, by the server's address and the row number.
-    rows: SortedMap<RowKey, usize>,
-    /// The entry of `rows` that each server used last. A server assigns and pulls versions in
-    /// order, so it is likely to use the entry again.
-    latest_rows: Vec<Option<(RowKey, usize)>>,
     /// The distribution of replication lag for each pair of servers.
     of_pairs: Vec<Distribution>,
     /// The index in `of_pairs` of each pair, by the address of the record's owner and the index of the
     /// receiving server.
     pairs: SortedMap<(u32, usize), usize>,
-    /// The entry of `pairs` that was used last. Entries of `rows` and `pairs` are never removed or
-    /// changed.
+    /// The entry of `pairs` that was used last. Entries are never removed or changed.
     latest_pair: Option<((u32, usize), usize)>,
     all: Distribution,
 }
 
 impl ReplicationLag {
-    pub(crate) fn new(server_count: usize) -> ReplicationLag {
-        ReplicationLag { latest_rows: vec![None; server_count], ..ReplicationLag::default() }
-    }
-
     /// Adds the metric, and a histogram for each pair of `servers`.
     pub(crate) fn metrics(&self, servers: &[ServerHistory], out: &mut Readings) {
-        if servers.len() > 1 {
-            out.under(Heading::NAMES).extend(LAG.summarize(&[], &self.all));
+        if let Some(metric) = LAG.summarize(&[], &self.all) {
+            out.headlines.push(Headline::new(Subject::Lag, metric.name.clone()));
+            out.under(Heading::NAMES).push(metric);
         }
         let names =
             SortedMap::from_iter(servers.iter().map(|server| (server.address, &server.name)));
@@ -71,47 +51,10 @@ impl ReplicationLag {
         }
     }
 
-    /// Records that `server`, whose address is `owner`, has assigned a new version ID to a record.
-    pub(super) fn version_assigned(
-        &mut self,
-        server: usize,
-        owner: Ipv4Addr,
-        version: u64,
-        now: SimTime,
-    ) {
-        let row = self.find_row(server, owner, version).unwrap_or_else(|| {
-            self.rows.insert((owner.to_bits(), version / VERSIONS_PER_ROW), self.assigned.len());
-            self.assigned.push(Box::new([SimTime::MAX; _]));
-            self.assigned.len() - 1
-        });
-        self.assigned[row][(version % VERSIONS_PER_ROW) as usize] = now;
-    }
-
-    /// Records the replication lag of a record version, which is the time from its assignment by
-    /// `owner` until `now`.
-    pub(super) fn replica_applied(
-        &mut self,
-        server: usize,
-        owner: Ipv4Addr,
-        version: u64,
-        now: SimTime,
-    ) {
-        let row = self.find_row(server, owner, version);
-        let at = row.map(|row| self.assigned[row][(version % VERSIONS_PER_ROW) as usize]);
-        // A version that was not assigned in this run, such as an imported one, has no lag.
-        let Some(at) = at.filter(|&at| at != SimTime::MAX) else { return };
-        self.lag_between(owner, server).record_duration(now.since(at));
-        self.all.record_duration(now.since(at));
-    }
-
-    /// Returns the index in `assigned` of the row with `version`, which `server` has reported.
-    fn find_row(&mut self, server: usize, owner: Ipv4Addr, version: u64) -> Option<usize> {
-        let key = (owner.to_bits(), version / VERSIONS_PER_ROW);
-        let latest = &mut self.latest_rows[server];
-        if latest.is_none_or(|(known, _)| known != key) {
-            *latest = self.rows.get(&key).map(|&row| (key, row));
-        }
-        latest.map(|(_, row)| row)
+    /// Records that `server` has stored a version `lag` after its assignment by `owner`.
+    pub(super) fn replica_applied(&mut self, server: usize, owner: Ipv4Addr, lag: SimDuration) {
+        self.lag_between(owner, server).record_duration(lag);
+        self.all.record_duration(lag);
     }
 
     fn lag_between(&mut self, owner: Ipv4Addr, server: usize) -> &mut Distribution {
@@ -127,29 +70,19 @@ impl ReplicationLag {
         &mut self.of_pairs[index]
     }
 
-    /// Records the lag so far of the `versions` of `owner` that `server` lacks at the `end` of the
-    /// run. `is_stalled` is `true` if one of the two servers is not running.
-    fn replicas_missing(
+    /// Records the `lag` so far of a version of `owner` that `server` lacks at the end of the run.
+    /// `is_stalled` is `true` if one of the two servers is not running.
+    fn replica_missing(
         &mut self,
         server: usize,
-        (owner, versions): (Ipv4Addr, RangeInclusive<u64>),
+        owner: Ipv4Addr,
+        lag: SimDuration,
         is_stalled: bool,
-        end: SimTime,
     ) {
-        let key = |version: &u64| (owner.to_bits(), version / VERSIONS_PER_ROW);
         let record =
             if is_stalled { Distribution::record_open } else { Distribution::record_pending };
-        let mut times = Vec::new();
-        for (&(_, row), &index) in self.rows.range(key(versions.start())..=key(versions.end())) {
-            let first = row * VERSIONS_PER_ROW;
-            let last = (versions.end() - first).min(VERSIONS_PER_ROW - 1);
-            let places = versions.start().saturating_sub(first)..=last;
-            times.extend(places.map(|place| self.assigned[index][place as usize]));
-        }
-        for at in times.into_iter().filter(|&at| at != SimTime::MAX) {
-            record(self.lag_between(owner, server), end.since(at));
-            record(&mut self.all, end.since(at));
-        }
+        record(self.lag_between(owner, server), lag);
+        record(&mut self.all, lag);
     }
 }
 
@@ -158,11 +91,13 @@ impl ReplicationLag {
 pub(super) fn record_missing_replicas(
     lag: &mut ReplicationLag,
     servers: &[ServerHistory],
+    changes: &Changes,
     run: &Recording<'_>,
 ) {
     let running = |server| running_wins_at(server, run.plan, run.world);
     let latest = |server| running(server).or_else(|| wins_at(server, run.plan, run.world));
     let senders = senders(servers, run.plan);
+    let mut assignments = SortedMap::new();
     for (index, server) in servers.iter().enumerate() {
         for source in sources_of(index, &senders).map(|source| &servers[source]) {
             let owner = Owner(source.address);
@@ -171,15 +106,22 @@ pub(super) fn record_missing_replicas(
                 None => server.known.get(&owner).copied().unwrap_or_default(),
             };
             let is_stalled = running(server.id).is_none() || running(source.id).is_none();
-            let mut lacks =
-                |versions| lag.replicas_missing(index, (owner.0, versions), is_stalled, run.now);
+            let mut lacks = |since: SimTime| {
+                lag.replica_missing(index, owner.0, run.now.since(since), is_stalled)
+            };
             let Some(wins) = latest(source.id) else {
-                lacks(known.next().0..=u64::MAX);
+                let all = assignments.entry(owner).or_insert_with(|| changes.assignments_by(owner));
+                for &(_, at) in all.iter().filter(|&&(version, _)| version > known) {
+                    lacks(at);
+                }
                 continue;
             };
             for record in wins.core().names.of_owner(owner, known.next()..=VersionId(u64::MAX)) {
-                if record.state != RecordState::Released && !record.is_empty_group() {
-                    lacks(record.version.0..=record.version.0);
+                if record.state != RecordState::Released
+                    && !record.is_empty_group()
+                    && let Some(at) = changes.assignment(record.name, owner, record.version)
+                {
+                    lacks(at);
                 }
             }
         }
@@ -218,34 +160,4 @@ fn sources_of(server: usize, senders: &[Vec<usize>]) -> impl Iterator<Item = usi
         }
     }
     (0..senders.len()).filter(move |&from| is_found[from] && from != server)
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use winstorm_base::SimDuration;
-
-    fn at(secs: u64) -> SimTime {
-        SimTime::ZERO + SimDuration::from_secs(secs)
-    }
-
-    #[test]
-    fn lag_is_recorded_for_the_right_version_and_pair() {
-        let mut lags = ReplicationLag::new(2);
-        let [a, b] = [1, 2].map(|n| Ipv4Addr::new(10, 0, 0, n));
-        lags.replica_applied(1, a, 1, at(0));
-        for version in 1..300 {
-            lags.version_assigned(0, a, version, at(version));
-            lags.version_assigned(1, b, version, at(2 * version));
-        }
-        lags.replica_applied(1, a, 1, at(1000));
-        lags.replica_applied(1, a, 200, at(1000));
-        lags.replica_applied(0, b, 200, at(1000));
-        lags.replicas_missing(0, (b, 250..=u64::MAX), false, at(1000));
-        let summary = |lag: &Distribution| {
-            LAG.summarize(&[], lag).map(|all| (all.n, all.min.round(), all.max.round()))
-        };
-        let all = Vec::from_iter(lags.of_pairs.iter().filter_map(summary));
-        assert_eq!(all, [(2, 800.0, 999.0), (51, 402.0, 600.0)]);
-    }
 }

@@ -6,8 +6,7 @@ use crate::keys::nbt::plan::NbtPlanExt;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::catalogue::{DROPPED_REQUESTS, QUEUE};
-use winstorm_scenario::metrics::distribution::Period;
-use winstorm_scenario::metrics::{Heading, Metric, Readings};
+use winstorm_scenario::metrics::{Disturbance, Heading, Readings, Recovery};
 use winstorm_scenario::{Plan, View, amounts};
 
 pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
@@ -25,14 +24,18 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
     history.pull_failures.report(&history.servers, view.plan, out);
 }
 
-pub(crate) fn after_fault(
-    label: &str,
-    fault: Period,
+/// Returns the convergence of the servers after each of `faults` that has one.
+pub(crate) fn after_faults(
+    faults: &[Disturbance<'_>],
     end: SimTime,
+    draws_charts: bool,
     view: &View<'_>,
-) -> Option<Metric> {
-    let history = view.history::<WinsHistory>()?;
-    history.convergence.after_fault(label, fault, end)
+) -> Vec<Recovery> {
+    let Some(history) = view.history::<WinsHistory>() else { return Vec::new() };
+    let Some(gauge) = history.convergence.gauge(&history.servers, view.plan, end) else {
+        return Vec::new();
+    };
+    faults.iter().filter_map(|fault| gauge.after(fault, draws_charts)).collect()
 }
 
 /// Adds the counts of the servers, the charts of their queues, and warnings that explain why running

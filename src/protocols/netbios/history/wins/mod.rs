@@ -4,6 +4,7 @@
 mod agreement;
 pub(crate) mod backlogs;
 pub(crate) mod catalogue;
+mod changes;
 pub(crate) mod conditions;
 pub(crate) mod convergence;
 mod databases;

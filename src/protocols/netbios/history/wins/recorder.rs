@@ -88,7 +88,7 @@ pub(crate) struct ServerHistory {
     pub(crate) id: HostId,
     pub(crate) name: String,
     pub(crate) address: Ipv4Addr,
-    is_clustered: bool,
+    pub(super) is_clustered: bool,
     /// The time of the latest start.
     pub(super) started: SimTime,
     pub(crate) counts: Counts,
@@ -139,7 +139,7 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
         convergence: Convergence::new(servers.len(), grain),
         differences: None,
         burst_answers: StepSeries::default(),
-        lag: ReplicationLag::new(servers.len()),
+        lag: ReplicationLag::default(),
         rule_effects: RuleEffects::default(),
         servers,
         hosts,
@@ -190,6 +190,10 @@ impl History for WinsHistory {
         }
     }
 
+    fn on_deadline(&mut self, run: &mut Recording<'_>) {
+        self.convergence.changes.retire_disputes(run.now);
+    }
+
     fn end(&mut self, run: &mut Recording<'_>) {
         for server in &mut self.servers {
             let hosts = run.plan.server_hosts(&server.id).iter();
@@ -197,7 +201,7 @@ impl History for WinsHistory {
             let longest = hardware.map(|hardware| hardware.cpu().peak_lengths[NAME_CHANGES]).max();
             server.counts.add(&QUEUE_PEAK, longest.unwrap_or(0) as u64);
         }
-        lag::record_missing_replicas(&mut self.lag, &self.servers, run);
+        lag::record_missing_replicas(&mut self.lag, &self.servers, &self.convergence.changes, run);
         if self.convergence.all_agree() {
             self.timeline.on_lasting_agreement_end(|address| name_at(&self.servers, address), run);
         }
@@ -272,6 +276,7 @@ impl WinsHistory {
                     self.servers[index].known = wins.core().names.owners().collect();
                 }
                 self.find_running_instance(index, host, run);
+                self.convergence.on_start(index, run);
             }
             WinsProtocolEvent::Down => {
                 self.find_running_instance(index, host, run);
@@ -285,6 +290,7 @@ impl WinsHistory {
                 self.note_change(index, Change::Name(*name), run);
                 let core = || Some(world.host(host).wins()?.core());
                 self.rule_effects.on_record(index, name, core);
+                self.convergence.on_record(index, *name, run);
                 if self.convergence.databases.on_record(index, name, world) {
                     self.on_database_change(index, host, run);
                 }
@@ -310,10 +316,16 @@ impl WinsHistory {
     ) {
         let core = || Some(run.world.host(host).wins()?.core());
         self.rule_effects.record(index, seen, core);
-        if self.servers.len() > 1
-            && self.convergence.databases.on_observation(index, seen, run.world)
-        {
-            self.on_database_change(index, host, run);
+        if self.servers.len() > 1 {
+            if self.convergence.databases.on_observation(index, seen, run.world) {
+                self.on_database_change(index, host, run);
+            }
+            let own = Owner(self.servers[index].address);
+            if let Some(assigned) = self.convergence.on_observation((index, own), seen, run)
+                && let Observation::ReplicaApplied { owner, .. } = *seen
+            {
+                self.lag.replica_applied(index, owner.0, run.now.since(assigned));
+            }
         }
         let server = &mut self.servers[index];
         let totals = &mut self.counts;
@@ -364,13 +376,7 @@ impl WinsHistory {
             }
             Observation::PullBlocked { .. } => self.on_pull(index, host, seen, run),
             Observation::CaughtUp { owner, version, .. } => _ = server.known.insert(owner, version),
-            Observation::VersionAssigned { owner, version, .. } => {
-                server.counts.add(&VERSIONS, 1);
-                self.lag.version_assigned(index, owner.0, version.0, run.now);
-            }
-            Observation::ReplicaApplied { owner, version, .. } => {
-                self.lag.replica_applied(index, owner.0, version.0, run.now);
-            }
+            Observation::VersionAssigned { .. } => server.counts.add(&VERSIONS, 1),
             _ => {}
         }
     }
@@ -388,7 +394,7 @@ impl WinsHistory {
     /// Determines which host runs the server `index` after an event on `host`.
     fn find_running_instance(&mut self, index: usize, host: HostId, run: &mut Recording<'_>) {
         let running = self.running_host(index, run);
-        self.convergence.databases.set_host(index, running, run.world);
+        self.convergence.set_host(index, running, run);
         let is_cut_off = running.is_some_and(|node| is_unreachable(node, run.world));
         self.convergence.set_unreachable(index, is_cut_off);
         if let Some(details) = &mut self.details {

@@ -1,0 +1,127 @@
+//! How long replicated data took to reach all its copies after a fault.
+
+use super::definition::MetricDefinition;
+use super::distribution::Period;
+use super::values::{Metric, StepSeries, slug};
+use crate::plan::scenario_plan::Plan;
+use crate::runtime::occurrence::Occurrence;
+use std::ops::Range;
+use winstorm_base::{SimDuration, SimTime, SortedMap};
+
+/// The number of steps into which the chart of a backlog divides its period.
+const BACKLOG_STEPS: u64 = 1000;
+
+/// A fault of a run that has ended, with all its occurrences that had an effect.
+pub struct Disturbance<'a> {
+    /// The fault's label, as it appears in the names of metrics.
+    pub label: String,
+    /// The occurrences, in order of their start. There is at least one.
+    pub occurrences: Vec<&'a Occurrence>,
+    /// The last end of the fault, or `None` if the fault is still active when the run ends.
+    pub end: Option<SimTime>,
+}
+
+/// The time after a fault until every copy of some replicated data had caught up.
+#[derive(Clone, PartialEq, Debug)]
+pub struct Recovery {
+    /// The index of the fault's last occurrence in [`RunResult::faults`](super::RunResult::faults).
+    pub fault: usize,
+    /// The length of `period`.
+    pub metric: Metric,
+    /// The measured period, which begins with the fault's last end if the fault has one.
+    pub period: Period,
+    /// The earliest time since which something that counts had been missing.
+    pub missing_since: SimTime,
+    /// Whether most of the period passed before a stopped server ran again.
+    pub is_mostly_boot: bool,
+    /// The title of the chart of `backlogs`.
+    pub backlog_title: &'static str,
+    /// The name of each copy with the number of items that it lacked, the slowest copy first. Empty
+    /// unless the run draws charts.
+    pub backlogs: Vec<(String, Vec<(f64, f64)>)>,
+}
+
+impl<'a> Disturbance<'a> {
+    /// Groups the `occurrences` of a run that ended at `end` by fault, in order of their first start.
+    pub fn all(occurrences: &'a [Occurrence], plan: &Plan, end: SimTime) -> Vec<Disturbance<'a>> {
+        let mut all: Vec<Disturbance<'a>> = Vec::new();
+        let mut places = SortedMap::new();
+        for occurrence in occurrences.iter().filter(|occurrence| occurrence.took_effect()) {
+            let fault = &plan.faults[occurrence.fault.index()];
+            let place = *places.entry(occurrence.fault.index()).or_insert_with(|| {
+                let label = slug(&fault.label);
+                all.push(Disturbance { label, occurrences: Vec::new(), end: Some(SimTime::ZERO) });
+                all.len() - 1
+            });
+            let until = occurrence.repaired_at.or(occurrence.until);
+            let until = Some(fault.end_of(occurrence.from, until)).filter(|&until| until <= end);
+            let own = &mut all[place];
+            own.end = own.end.zip(until).map(|(earlier, until)| earlier.max(until));
+            own.occurrences.push(occurrence);
+        }
+        all
+    }
+
+    /// Returns the occurrence that began last.
+    pub fn last(&self) -> &'a Occurrence {
+        self.occurrences.last().expect("a disturbance has an occurrence")
+    }
+}
+
+impl Recovery {
+    /// Creates the recovery from `fault`, without backlogs, in a run that ended at `end`. `booted` is
+    /// the time at which the last stopped server ran again, and precedes `period` if there was none.
+    pub fn new(
+        definition: &MetricDefinition,
+        fault: &Disturbance<'_>,
+        period: Period,
+        booted: SimTime,
+        end: SimTime,
+    ) -> Recovery {
+        let (from, until) = period;
+        let length = until.unwrap_or(end).since(from);
+        Recovery {
+            fault: fault.last().index,
+            metric: definition.time(&[&fault.label], length, until.is_none()),
+            period,
+            missing_since: from,
+            is_mostly_boot: until.is_some() && booted.since(from) * 2 > length,
+            backlog_title: "",
+            backlogs: Vec::new(),
+        }
+    }
+
+    /// Adds the backlog of the copy `name`, which lacked one item in each of the periods `lacks`. A period
+    /// that ends at [`SimTime::MAX`] is still open. Periods long before the fault are not drawn.
+    pub fn add_backlog(
+        &mut self,
+        name: &str,
+        lacks: impl Iterator<Item = Range<SimTime>>,
+        fault: &Disturbance<'_>,
+        end: SimTime,
+    ) {
+        let start = fault.occurrences[0].from.min(self.missing_since);
+        let (_, until) = self.period;
+        let length = until.unwrap_or(end).since(start);
+        let earliest = SimTime(start.0.saturating_sub(length.0));
+        let grain = (length.0 / BACKLOG_STEPS).max(1);
+
+        let mut changes: SortedMap<SimTime, i64> = SortedMap::new();
+        for lack in lacks.filter(|lack| earliest < lack.end && lack.start < lack.end) {
+            // Only the starts are rounded. They are many, and the figure depends on the ends.
+            let since = lack.start.max(earliest);
+            *changes.entry(SimTime(since.0 - since.0 % grain)).or_default() += 1;
+            *changes.entry(lack.end).or_default() -= 1;
+        }
+        if changes.is_empty() {
+            return;
+        }
+        let mut steps = StepSeries::default();
+        let mut count = 0;
+        for (&at, &change) in changes.range(..SimTime::MAX) {
+            count += change;
+            steps.set(at, count.try_into().expect("a period starts first"), SimDuration::ZERO);
+        }
+        self.backlogs.push((name.into(), steps.starting_at_zero()));
+    }
+}

@@ -1,0 +1,104 @@
+//! The periods in which running servers were missing from a browse list, and the recovery of the lists from
+//! a fault.
+
+use super::catalogue::LIST_RECOVERY_TIME;
+use super::census::BrowserCensus;
+use super::propagation::IndexSet;
+use std::ops::Range;
+use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_scenario::View;
+use winstorm_scenario::metrics::{Disturbance, Recovery};
+
+/// The time that a host needs after its boot to announce itself, or to offer an empty list as a browser.
+const START_DELAY_MAX: SimDuration = SimDuration::from_mins(1);
+
+/// A period in which some list lacked `server`. One that is still open ends at [`SimTime::MAX`].
+#[derive(Clone, Debug)]
+pub(crate) struct Absence {
+    pub server: usize,
+    pub period: Range<SimTime>,
+    /// The time since which the server had been announcing itself.
+    started: SimTime,
+}
+
+/// The absences of all servers. Servers and electorates are indices into the census.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Absences {
+    all: Vec<Absence>,
+    /// The electorates whose lists lack each server, and the index in `all` of its latest absence.
+    lacking: Vec<(IndexSet, usize)>,
+}
+
+impl Absences {
+    /// Records whether the lists of `electorate` lack `server`, which has run since `started`.
+    pub(super) fn set(
+        &mut self,
+        (electorate, server): (usize, usize),
+        is_missing: bool,
+        started: SimTime,
+        now: SimTime,
+    ) {
+        if self.lacking.len() <= server {
+            self.lacking.resize(server + 1, Default::default());
+        }
+        let (electorates, latest) = &mut self.lacking[server];
+        if !electorates.set(electorate, is_missing) {
+            return;
+        }
+        if electorates.len() == 0 {
+            self.all[*latest].period.end = now;
+        } else if is_missing && electorates.len() == 1 {
+            *latest = self.all.len();
+            self.all.push(Absence { server, period: now..SimTime::MAX, started });
+        }
+    }
+
+    /// Returns the recovery of the lists from `fault` in a run that ended at `end`, and the absence that
+    /// ended last. Returns `None` unless the fault is an outage or acts on the network. A fault without an
+    /// end must have taken a server from a list.
+    pub(super) fn after(
+        &self,
+        fault: &Disturbance<'_>,
+        census: &BrowserCensus,
+        (end, draws_charts): (SimTime, bool),
+        view: &View<'_>,
+    ) -> Option<(Recovery, Option<Absence>)> {
+        let last = fault.last();
+        if !last.stops_hosts && !last.acts_on_network() {
+            return None;
+        }
+        let last_end = fault.end.unwrap_or(end);
+        // The return of a host belongs to the fault, and so do the gaps in the list that it then offers.
+        let mut returning = SortedSet::new();
+        let mut booted = last_end;
+        for &host in last.hosts.iter().filter(|_| last.stops_hosts) {
+            let outage = view.hosts.outage_within(host, (last.from, last_end));
+            if let Some((server, up)) = census.server_of(host).zip(outage.and_then(|own| own.until))
+            {
+                returning.insert(server);
+                booted = booted.max(up);
+            }
+        }
+        let latest = if returning.is_empty() { last_end } else { booted + START_DELAY_MAX };
+        let known_since = if fault.end.is_some() { last_end } else { last.from };
+        let counted = self.all.iter().filter(|absence| {
+            absence.period.start <= latest
+                && (absence.started <= known_since || returning.contains(&absence.server))
+        });
+
+        let late = counted.clone().filter(|absence| absence.period.end > last_end);
+        let missing_since = late.clone().map(|absence| absence.period.start).min();
+        let slowest = late.max_by_key(|absence| absence.period.end);
+        let until = slowest.map_or(last_end, |absence| absence.period.end);
+        let from = fault.end.or(missing_since.map(|since| since.max(last.from)))?;
+        let period = (from, (until < SimTime::MAX).then_some(until));
+
+        let mut recovery = Recovery::new(&LIST_RECOVERY_TIME, fault, period, booted, end);
+        recovery.missing_since = missing_since.unwrap_or(from).max(fault.occurrences[0].from);
+        recovery.backlog_title = "Running servers that a browse list lacks";
+        if draws_charts {
+            recovery.add_backlog("", counted.map(|absence| absence.period.clone()), fault, end);
+        }
+        Some((recovery, slowest.cloned()))
+    }
+}
