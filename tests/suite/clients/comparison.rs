@@ -1,8 +1,8 @@
 //! Compares winstorm's headline figures for one scenario with those of the probes.
 
-use super::estimate::{Bounds, Estimate};
+use super::estimate::Estimate;
 use super::faults::Fault;
-use super::generator::{BOOT_TIME, DURATION_S, GROUPS, Host, STORM_GOAL, STORM_GOAL_S, Scenario};
+use super::generator::{DURATION_S, GROUPS, Host, STORM_GOAL, STORM_GOAL_S, Scenario};
 use super::observations::{TICK, TIMEOUT};
 use super::probes::{Run, run_with_probes, run_without_probes};
 use super::{group_figures, name_figures};
@@ -17,7 +17,6 @@ pub(crate) enum Figure {
     DowntimeOfSubnet,
     /// The downtime of the same scenario without probes, for the clients that are then assumed.
     DowntimeWithoutProbes,
-    ConvergenceTime,
     TimeUntilFound,
     LostChanges,
     /// The verdict on the goal that all hosts of a storm are registered.
@@ -55,13 +54,6 @@ pub(crate) fn compare(scenario: &Scenario) -> Vec<Comparison> {
     add(Figure::TimeUntilFound, judge(&found, &run.result, "client.time_until_found", reason));
     if let Some(storm_at) = scenario.storm_at {
         add(Figure::StormVerdict, storm_verdict(scenario, &run, storm_at));
-    }
-    if scenario.servers.len() > 1 {
-        for index in 0..scenario.faults.len() {
-            if has_convergence_time(scenario, &scenario.faults[index], &run.result) {
-                add(Figure::ConvergenceTime, convergence_time(scenario, &run, index));
-            }
-        }
     }
     if scenario.shape.quorum.is_some() {
         // The probes are clients, so they could hide a bug that needs a scenario without any.
@@ -149,7 +141,7 @@ fn failover_time(scenario: &Scenario, run: &Run) -> Outcome {
     // A request for which there is no route never appears on the wire.
     let has_remote_server = |host: &Host| {
         let mut servers = host.servers.iter().map(|&server| scenario.servers[server]);
-        host.servers.len() > 1 && servers.any(|server| server.subnet != host.subnet)
+        host.servers.len() > 1 && servers.any(|server| host.roams || server.subnet != host.subnet)
     };
     // Nor do the registrations of a node that starts without its cable.
     let starts_unplugged = run.seen.starts.iter().any(|start| {
@@ -175,50 +167,6 @@ fn failover_time(scenario: &Scenario, run: &Run) -> Outcome {
     }
     let reason = "partial loss or delay, a lost route, or a client that stopped asking";
     judge(&estimate, &run.result, "failover.time", reason)
-}
-
-/// Returns `true` if the fault ends during the run, and winstorm gives or owes it a convergence time.
-/// It owes none to a momentary fault, or to one that hits neither a running WINS server nor the path
-/// between two.
-fn has_convergence_time(scenario: &Scenario, fault: &Fault, result: &RunResult) -> bool {
-    let needs_routes = scenario.servers.iter().any(|own| own.subnet != scenario.servers[0].subnet);
-    let hits_wins = fault.action.contains("wins-") || fault.cuts_routes() && needs_routes;
-    let is_already_down = scenario.faults.iter().any(|other| {
-        let is_earlier = other.label != fault.label && other.at <= fault.at;
-        let is_down = fault.at as f64 <= other.until as f64 + BOOT_TIME;
-        is_earlier
-            && is_down
-            && other.stopped_host().is_some_and(|host| fault.action.contains(host))
-    });
-    let is_owed =
-        hits_wins && !is_already_down && !fault.singles_out_pc_1() && fault.until > fault.at;
-    let is_given = metric(result, &format!("fault.{}.convergence_time", fault.label)).is_some();
-    fault.until < DURATION_S && (is_owed || is_given)
-}
-
-fn convergence_time(scenario: &Scenario, run: &Run, index: usize) -> Outcome {
-    let fault = &scenario.faults[index];
-    let name = format!("fault.{}.convergence_time", fault.label);
-    let estimate = name_figures::convergence(scenario, &run.seen, fault);
-    if metric(&run.result, &name).is_none() {
-        // A fault has no figure if the servers spent most of the time waiting for another one to end.
-        let mostly_waited = |time: f64| {
-            scenario.faults.iter().any(|other| {
-                let waited = other.until.min(DURATION_S).saturating_sub(other.at.max(fault.until));
-                (other.at as f64) < fault.until as f64 + time && 2.0 * waited as f64 > time
-            })
-        };
-        let Bounds { low, high, reading, .. } = estimate.values[0];
-        if mostly_waited(reading) {
-            return Outcome::MatchesReading;
-        } else if (low as u64..=high as u64).any(|time| mostly_waited(time as f64)) {
-            return Outcome::LeftOut(
-                "no figure, and the servers may have waited for another fault",
-            );
-        }
-    }
-    let reason = "noise, or answers that changed between two rounds";
-    judge(&estimate, &run.result, &name, reason)
 }
 
 /// Checks that the goal has passed only if the probes could find every host of the storm in time.

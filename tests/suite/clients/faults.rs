@@ -59,6 +59,7 @@ pub(crate) struct Noise {
     pub is_heavy: bool,
 }
 
+/// One occurrence of a fault. Those of a repeated fault have the same label, and follow each other.
 #[derive(Clone, Debug)]
 pub(crate) struct Fault {
     pub label: String,
@@ -76,13 +77,6 @@ impl Fault {
         self.action.starts_with("restore") || self.action.starts_with("wipe")
     }
 
-    /// Returns the name of the host that this fault stops or pauses, if it does.
-    pub(crate) fn stopped_host(&self) -> Option<&str> {
-        let (kind, value) = self.action.split_once(" = ")?;
-        let stops = ["crash", "power_cut", "pause", "reboot", "wipe", "restore"].contains(&kind);
-        value.split('\'').nth(1).filter(|_| stops)
-    }
-
     /// Returns `true` if this fault separates a server from `pc-1` alone.
     pub(crate) fn singles_out_pc_1(&self) -> bool {
         self.action.contains("to = 'pc-1'")
@@ -98,14 +92,24 @@ impl Fault {
     pub(crate) fn cuts_routes(&self) -> bool {
         self.action.starts_with("link_down") || self.action.starts_with("router_down")
     }
+}
 
-    pub(crate) fn text(&self) -> String {
-        let mut text = format!("[[fault]]\nlabel = '{}'\nat = '{}s'\n", self.label, self.at);
-        if self.until > self.at {
-            text += &format!("lasts = '{}s'\n", self.until - self.at);
+/// Returns the entries of a scenario that make `faults` occur.
+pub(crate) fn text(faults: &[Fault]) -> String {
+    let mut text = String::new();
+    for occurrences in faults.chunk_by(|a, b| a.label == b.label) {
+        let Fault { label, action, at, until, .. } = &occurrences[0];
+        text += &format!("[[fault]]\nlabel = '{label}'\nat = '{at}s'\n{action}\n");
+        if until > at {
+            text += &format!("lasts = '{}s'\n", until - at);
         }
-        text + &self.action + "\n"
+        if let [_, second, ..] = occurrences {
+            let every = second.at - at;
+            let last_start = occurrences[occurrences.len() - 1].at;
+            text += &format!("every = '{every}s'\nuntil = '{}s'\n", last_start + 1);
+        }
     }
+    text
 }
 
 /// Returns `true` if a network of this shape has something for a fault of this kind to hit.
@@ -125,7 +129,7 @@ pub(crate) fn applies(kind: &str, shape: &Shape) -> bool {
     }
 }
 
-/// Draws a fault of `first_kind` and up to three others. They may overlap and outlast the run.
+/// Draws a fault of `first_kind` and up to three others. They may overlap, repeat and outlast the run.
 pub(crate) fn draw(first_kind: &str, scenario: &Scenario, random: &mut Random) -> Vec<Fault> {
     let mut kinds = vec![first_kind];
     for _ in 0..random.between(0, 3) {
@@ -147,7 +151,13 @@ pub(crate) fn draw(first_kind: &str, scenario: &Scenario, random: &mut Random) -
         };
         let (value, noise) = Draw { scenario, random }.value_of(kind);
         let (label, action) = (format!("f{index}"), format!("{kind} = {value}"));
-        faults.push(Fault { label, action, at, until: at + lasts, noise });
+        let count = if random.one_in(4) { random.between(2, 4) } else { 1 };
+        // A host has time to boot between two occurrences.
+        let every = lasts + random.between(45, 150);
+        for at in (at..DURATION_S).step_by(every as usize).take(count as usize) {
+            let (label, action) = (label.clone(), action.clone());
+            faults.push(Fault { label, action, at, until: at + lasts, noise });
+        }
     }
     faults
 }

@@ -26,6 +26,8 @@ pub(crate) const KEY: &str = r"Software\Sql";
 pub(crate) const STORM_GOAL: &str = "the storm is registered";
 /// The time that this expectation allows from the start of the storm, in seconds.
 pub(crate) const STORM_GOAL_S: u64 = 90;
+/// The bandwidths of links, from the slowest.
+pub(crate) const LINE_RATES: &[&str] = &["64kbit/s", "256kbit/s", "2Mbit/s", "100Mbit/s"];
 
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Group {
@@ -126,8 +128,10 @@ impl Shape {
 #[derive(Clone, Debug)]
 pub(crate) struct Host {
     pub name: String,
-    /// The number of the host's subnet, from 1.
+    /// The number of the subnet on which the host starts, from 1.
     pub subnet: u64,
+    /// Whether the host moves between the routed subnets.
+    pub roams: bool,
     /// The WINS servers that the host uses, as indices into [`Scenario::servers`].
     pub servers: Vec<usize>,
 }
@@ -188,6 +192,7 @@ impl Scenario {
         }
         if shape.has_clients {
             scenario.add_clients(random);
+            scenario.add_working_day(&mut Random::new(number, "working day"));
         }
         if shape.has_storm {
             scenario.add_storm(random);
@@ -198,9 +203,7 @@ impl Scenario {
     /// Returns the text of the scenario, with `extra_hosts` after its own hosts.
     pub(crate) fn text(&self, extra_hosts: &str) -> String {
         let mut text = format!("title = 'scenario {}'\n{}{extra_hosts}", self.number, self.network);
-        for fault in &self.faults {
-            text += &fault.text();
-        }
+        text += &faults::text(&self.faults);
         if !extra_hosts.contains("probe-") {
             text = text.replace(faults::AND_PROBES, "");
         }
@@ -237,8 +240,12 @@ impl Scenario {
         }
         for n in 2..=count {
             let (previous, delay) = (n - 1, random.between(1, 40));
+            // A storm would fill a slower line, and the probes would take their late answers for an outage.
+            let rates = if self.shape.has_storm { &LINE_RATES[2..] } else { LINE_RATES };
+            let rate = random.pick(rates);
             self.line(&format!(
-                "link.wan{n} = {{ joins = ['r{previous}', 'r{n}'], delay = '{delay}ms' }}"
+                "link.wan{n} = {{ joins = ['r{previous}', 'r{n}'], delay = '{delay}ms', \
+                 bandwidth = '{rate}' }}"
             ));
         }
     }
@@ -256,7 +263,7 @@ impl Scenario {
                  switch = '{name}-switch', {} }}",
                 self.server_settings(n, random)
             ));
-            self.hosts.push(Host { name, subnet, servers: vec![self.servers.len()] });
+            self.hosts.push(Host { name, subnet, roams: false, servers: vec![self.servers.len()] });
             self.servers.push(Server { subnet, address });
         }
     }
@@ -287,7 +294,12 @@ impl Scenario {
         servers.truncate(random.pick(&[1, 2, 2]));
         let server_names: Vec<String> = servers.iter().map(|n| format!("wins-{}", n + 1)).collect();
         for name in names {
-            self.hosts.push(Host { name: name.clone(), subnet, servers: servers.clone() });
+            self.hosts.push(Host {
+                name: name.clone(),
+                subnet,
+                roams: false,
+                servers: servers.clone(),
+            });
         }
         format!("nbt.servers = {server_names:?}")
     }
@@ -361,7 +373,12 @@ impl Scenario {
             let node_type = random.pick(&["B", "P", "M", "H", "H", "H"]);
             let mut nbt = format!("nbt.node_type = '{node_type}'");
             if node_type == "B" {
-                self.hosts.push(Host { name: name.into(), subnet, servers: Vec::new() });
+                self.hosts.push(Host {
+                    name: name.into(),
+                    subnet,
+                    roams: false,
+                    servers: Vec::new(),
+                });
             } else {
                 nbt = format!("{nbt}, {}", self.assign_servers(&[name.into()], subnet, random));
             }
@@ -377,6 +394,37 @@ impl Scenario {
         ));
     }
 
+    /// Adds two domain controllers, desktops that start and shut down until the run ends, and a laptop.
+    fn add_working_day(&mut self, random: &mut Random) {
+        for (name, role) in [
+            ("dc-1", "pdc"),
+            ("dc-2", "bdc"),
+            ("desk-1", "workstation"),
+            ("desk-2", "workstation"),
+            ("laptop", "workstation"),
+        ] {
+            let subnet = random.between(1, self.shape.subnets);
+            let servers = self.assign_servers(&[name.into()], subnet, random);
+            self.line(&format!(
+                "host.{name} = {{ on = 's{subnet}', boot = '10s..60s', {servers}, \
+                 nbt.domain = 'CORP', nbt.role = '{role}' }}"
+            ));
+        }
+        self.line(&format!(
+            "workload.day.churn = {{ hosts = 'desk-*', every = '4min', off_for = '20s..3min', \
+             clean = {}, from = '{SETTLED_S}s' }}",
+            !random.one_in(4)
+        ));
+        if self.shape.subnets > 1 {
+            self.hosts.last_mut().expect("the laptop was added last").roams = true;
+            self.line(&format!(
+                "workload.travel.roaming = {{ hosts = 'laptop', to = {:?}, every = '4min', \
+                 from = '{SETTLED_S}s' }}",
+                &self.subnets()[..self.shape.subnets as usize]
+            ));
+        }
+    }
+
     fn add_storm(&mut self, random: &mut Random) {
         let subnet = random.between(1, self.shape.subnets);
         let at = random.between(SETTLED_S, DURATION_S - 400);
@@ -386,7 +434,12 @@ impl Scenario {
              workload.storm.boot_storm = {{ hosts = 'storm-*', at = '{at}s', within = '1s' }}"
         ));
         for n in 1..=40 {
-            self.hosts.push(Host { name: format!("storm-{n}"), subnet, servers: vec![0] });
+            self.hosts.push(Host {
+                name: format!("storm-{n}"),
+                subnet,
+                roams: false,
+                servers: vec![0],
+            });
         }
         self.storm_at = Some(at);
     }

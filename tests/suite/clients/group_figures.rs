@@ -36,7 +36,8 @@ pub(crate) fn downtime(scenario: &Scenario, probes: &[&Vec<Contact>]) -> Estimat
 pub(crate) fn subnets_of_assumed_clients(scenario: &Scenario) -> Option<Vec<u64>> {
     let count = scenario.shape.subnets;
     let subnets = Vec::from_iter(count.min(2)..=count);
-    let has_host = |subnet: &u64| scenario.hosts.iter().any(|host| host.subnet == *subnet);
+    let has_host =
+        |subnet: &u64| scenario.hosts.iter().any(|host| !host.roams && host.subnet == *subnet);
     for fault in &scenario.faults {
         let names_all_hosts = fault.action.contains("'probe-*'");
         let differs = if !fault.action.starts_with("partition") {

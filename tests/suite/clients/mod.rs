@@ -3,6 +3,7 @@
 //! Probes are added to generated scenarios, and use only packets. The figures that follow from
 //! what they saw must agree with winstorm's. The check reads no history, event or state of
 //! winstorm's services; it takes only metrics and verdicts from the result of a run.
+//! Convergence times are confirmed from captures instead, in `properties::convergence`.
 //!
 //! [`campaign`] says how to select the scenarios.
 //! With `--nocapture`, the test prints what it compared and what it left out.
@@ -15,7 +16,7 @@ pub(crate) mod generator;
 mod group_figures;
 mod name_figures;
 mod observations;
-mod packets;
+pub(crate) mod packets;
 mod probes;
 
 use crate::support::campaign;
@@ -97,7 +98,6 @@ fn the_probes_confirm_the_headline_figures() {
         (Figure::Downtime, 20),
         (Figure::DowntimeOfSubnet, 20),
         (Figure::DowntimeWithoutProbes, 20),
-        (Figure::ConvergenceTime, 20),
         (Figure::TimeUntilFound, 20),
         (Figure::LostChanges, 3),
         (Figure::StormVerdict, 3),

@@ -1,18 +1,11 @@
 //! Computes the figures of the name service from what the probes saw.
 
 use super::estimate::{Bounds, Estimate};
-use super::faults::Fault;
 use super::generator::{BOOT_TIME, DURATION_S, Scenario};
-use super::observations::{
-    Acknowledgment, Exchange, Observations, Query, Round, Start, TICK, TICKS_PER_ROUND, TIMEOUT,
-};
+use super::observations::{Exchange, Observations, Query, Start, TICK, TIMEOUT};
 use super::packets::{Name, Operation};
-use std::collections::{BTreeMap, BTreeSet};
-use std::net::Ipv4Addr;
 
 const END: f64 = DURATION_S as f64;
-/// The time for which an agreement must last to be convergence, in seconds.
-const LASTING: f64 = 60.0;
 /// The time after a fault in which delayed packets and queues may still be there, in seconds.
 const AFTEREFFECT: f64 = 10.0;
 /// The longest time for which a client waits after the last try of a query, in seconds.
@@ -217,109 +210,4 @@ impl Client {
 
 fn is_same_question(a: &Exchange, b: &Exchange) -> bool {
     a.header.name == b.header.name && a.header.operation == b.header.operation
-}
-
-/// The state of the servers that a round shows.
-#[derive(PartialEq, Debug)]
-enum Finding<'a> {
-    /// All servers gave these answers.
-    Equal(Vec<&'a [Ipv4Addr]>),
-    /// The servers gave different answers, or a server gave none.
-    Different,
-    /// The answers that arrived are equal, and noise may have taken the others.
-    Unknown,
-}
-
-/// Returns the time from the end of `fault` until the servers gave lastingly equal answers.
-pub(crate) fn convergence(scenario: &Scenario, seen: &Observations, fault: &Fault) -> Estimate {
-    let fault_end = fault.until as f64;
-    let findings: Vec<_> = seen.rounds.iter().map(|round| judge(scenario, seen, round)).collect();
-
-    // At best, the servers differed only at the moments at which the probes saw it.
-    let mut earliest = fault_end;
-    for (round, finding) in seen.rounds.iter().zip(&findings) {
-        if *finding == Finding::Different && (earliest..earliest + LASTING).contains(&round.at) {
-            earliest = round.at;
-        }
-    }
-
-    // At worst, they agreed only between rounds that had the same equal answers.
-    let mut latest = END;
-    let mut first = 0;
-    for same in findings.chunk_by(|a, b| a == b) {
-        let from = (seen.rounds[first].at + TIMEOUT).max(fault_end);
-        first += same.len();
-        let lasts = first == findings.len() || seen.rounds[first - 1].at - from >= LASTING;
-        if matches!(same[0], Finding::Equal(_)) && lasts {
-            latest = from;
-            break;
-        }
-    }
-
-    let bounds = Bounds::new(fault_end, earliest - fault_end, latest - fault_end);
-    Estimate {
-        values: vec![Bounds { reading: bounds.low, is_open: earliest > END - TICK, ..bounds }],
-        missed_up_to: None,
-        resolution: TICKS_PER_ROUND as f64 * TICK + TIMEOUT,
-    }
-}
-
-fn judge<'a>(scenario: &Scenario, seen: &'a Observations, round: &Round) -> Finding<'a> {
-    let released = released_names(seen, round.at);
-    let mut common = Vec::new();
-    let mut is_complete = true;
-    for position in 0..round.queries[0].len() {
-        let name = seen.queries[round.queries[0].start + position].name;
-        let mut answers = Vec::new();
-        for range in &round.queries {
-            let query = &seen.queries[range.start + position];
-            // A busy server answers late, whereas a stopped one never does.
-            let is_silent = query.delay().is_none_or(|delay| delay > AFTEREFFECT);
-            if is_silent && !is_noisy(scenario, round.at, round.at) {
-                return Finding::Different;
-            }
-            answers.extend(query.prompt_answer());
-        }
-        if answers.len() < round.queries.len() {
-            is_complete = false;
-        } else if released.contains(&name) {
-            common.push(&[][..]);
-        } else if answers.iter().all(|answer| *answer == answers[0]) {
-            common.push(answers[0]);
-        } else if is_denied_by_own_host(name, &answers) {
-            is_complete = false;
-        } else {
-            return Finding::Different;
-        }
-    }
-    if is_complete { Finding::Equal(common) } else { Finding::Unknown }
-}
-
-/// Returns `true` if `name` belongs to a WINS server whose own answer is negative. That server may
-/// have released the name, which it does without a packet on the wire.
-fn is_denied_by_own_host(name: Name, answers: &[&[Ipv4Addr]]) -> bool {
-    (1..).zip(answers).any(|(number, answer)| {
-        let own = [0x00, 0x03, 0x20].map(|suffix| Name::new(&format!("wins-{number}"), suffix));
-        answer.is_empty() && own.contains(&name)
-    })
-}
-
-/// Returns the names that their holders had released at the time `at`, and not registered again.
-///
-/// Only a release at the server that registered the name counts. Any other server makes a tombstone,
-/// which replicates like a registration.
-fn released_names(seen: &Observations, at: f64) -> BTreeSet<Name> {
-    let mut registrars = BTreeMap::new();
-    let mut released = BTreeSet::new();
-    for &Acknowledgment { header, server, .. } in
-        seen.acknowledgments.iter().take_while(|packet| packet.at <= at)
-    {
-        if header.operation == Operation::Registration {
-            registrars.insert(header.name, server);
-            released.remove(&header.name);
-        } else if registrars.get(&header.name) == Some(&server) {
-            released.insert(header.name);
-        }
-    }
-    released
 }

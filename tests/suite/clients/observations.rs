@@ -7,8 +7,6 @@ use std::net::Ipv4Addr;
 
 /// The interval at which the probes contact the group and look for hosts that have started.
 pub(crate) const TICK: f64 = 1.0;
-/// The number of ticks from one round of questions about all names to the next.
-pub(crate) const TICKS_PER_ROUND: u64 = 10;
 /// The time after which a probe takes a request as unanswered.
 pub(crate) const TIMEOUT: f64 = 0.4;
 
@@ -17,7 +15,6 @@ pub(crate) struct Observations {
     /// For each group, the contacts of the probe on each subnet, with one entry for each tick.
     pub contacts: [BTreeMap<u64, Vec<Contact>>; GROUPS.len()],
     pub queries: Vec<Query>,
-    pub rounds: Vec<Round>,
     pub starts: Vec<Start>,
     pub writes: Vec<Write>,
     /// The name service packets between the ordinary hosts and the WINS servers.
@@ -63,14 +60,6 @@ pub(crate) struct Answer {
     pub addresses: Vec<Ipv4Addr>,
 }
 
-/// One question about every name to every WINS server.
-#[derive(Clone, Debug)]
-pub(crate) struct Round {
-    pub at: f64,
-    /// For each server, its questions as indices into [`Observations::queries`].
-    pub queries: Vec<std::ops::Range<usize>>,
-}
-
 /// A start of a host's services, and the search for that host.
 #[derive(Clone, Debug)]
 pub(crate) struct Start {
@@ -110,7 +99,5 @@ pub(crate) struct Exchange {
 #[derive(Copy, Clone, Debug)]
 pub(crate) struct Acknowledgment {
     pub at: f64,
-    /// An index into the servers of the scenario.
-    pub server: usize,
     pub header: Header,
 }

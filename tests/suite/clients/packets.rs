@@ -2,6 +2,7 @@
 //!
 //! The check does not use winstorm's codec, so that it shares no bug with winstorm.
 
+use std::fmt;
 use std::net::Ipv4Addr;
 
 pub(crate) const NAME_PORT: u16 = 137;
@@ -18,12 +19,34 @@ pub(crate) struct Name([u8; 32]);
 impl Name {
     pub(crate) fn new(base: &str, suffix: u8) -> Name {
         let padded = format!("{:15}", base.to_uppercase());
+        let mut bytes = [suffix; 16];
+        bytes[..15].copy_from_slice(padded.as_bytes());
+        Name::from_bytes(bytes)
+    }
+
+    /// Encodes the 15 characters and the suffix of a name.
+    pub(crate) fn from_bytes(bytes: [u8; 16]) -> Name {
         let mut encoded = [0; 32];
-        for (index, byte) in padded.bytes().chain([suffix]).enumerate() {
+        for (index, byte) in bytes.into_iter().enumerate() {
             encoded[2 * index] = b'A' + (byte >> 4);
             encoded[2 * index + 1] = b'A' + (byte & 0xF);
         }
         Name(encoded)
+    }
+
+    pub(crate) fn suffix(self) -> u8 {
+        self.byte(15)
+    }
+
+    fn byte(self, index: usize) -> u8 {
+        (self.0[2 * index] - b'A') << 4 | (self.0[2 * index + 1] - b'A')
+    }
+}
+
+impl fmt::Display for Name {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let base: String = (0..15).map(|index| char::from(self.byte(index))).collect();
+        write!(f, "{}<{:02X}>", base.trim_end(), self.suffix())
     }
 }
 
@@ -74,7 +97,13 @@ pub(crate) fn query(id: u16, name: Name) -> Vec<u8> {
     packet
 }
 
-/// Returns the sorted addresses of a query response. A negative response has none.
+/// Returns `true` if the first entry of a positive response is that of a group name.
+pub(crate) fn is_group(response: &[u8]) -> bool {
+    response[ENTRIES] & 0x80 != 0
+}
+
+/// Returns the sorted addresses of a response. A negative query response has none, and nor has a request
+/// to wait.
 pub(crate) fn addresses(response: &[u8]) -> Vec<Ipv4Addr> {
     let mut addresses = Vec::new();
     for entry in response.get(ENTRIES..).unwrap_or_default().chunks_exact(6) {

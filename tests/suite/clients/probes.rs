@@ -8,8 +8,7 @@
 
 use super::generator::{APP, GROUPS, Group, KEY, Scenario};
 use super::observations::{
-    Acknowledgment, Answer, Contact, Exchange, Observations, Query, Round, Start, TICK,
-    TICKS_PER_ROUND, TIMEOUT, Write,
+    Acknowledgment, Answer, Contact, Exchange, Observations, Query, Start, TICK, TIMEOUT, Write,
 };
 use super::packets::{self, Header, NAME_PORT, Name, Operation};
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -126,24 +125,12 @@ fn install_from(
 #[derive(Clone, Debug)]
 struct Notebook {
     scenario: Arc<Scenario>,
-    /// Every name that a host of the scenario may register.
-    names: Arc<[Name]>,
     seen: Arc<Mutex<Observations>>,
 }
 
 impl Notebook {
     fn new(scenario: &Scenario) -> Notebook {
-        let mut names = vec![Name::new("WORKGROUP", 0x00), Name::new("WORKGROUP", 0x1E)];
-        if scenario.shape.quorum.is_some() {
-            names.extend([Name::new("APP", 0x00), Name::new("APP", 0x20)]);
-        }
-        for host in &scenario.hosts {
-            names.extend([Name::new(&host.name, 0x00), Name::new(&host.name, 0x20)]);
-            if !host.name.starts_with("storm") {
-                names.push(Name::new(&host.name, 0x03));
-            }
-        }
-        Notebook { scenario: Arc::new(scenario.clone()), names: names.into(), seen: Arc::default() }
+        Notebook { scenario: Arc::new(scenario.clone()), seen: Arc::default() }
     }
 
     fn open(&self) -> MutexGuard<'_, Observations> {
@@ -160,7 +147,7 @@ fn group_at(socket: SocketAddrV4) -> usize {
     GROUPS.iter().position(|group| group.address == *socket.ip()).expect("the address of a group")
 }
 
-/// A client that contacts the groups, and asks about the hosts and WINS servers of its own subnet.
+/// A client that contacts the groups, and asks the WINS servers of its own subnet about hosts.
 #[derive(Clone, Debug)]
 struct Probe {
     notebook: Notebook,
@@ -218,29 +205,6 @@ impl Probe {
         }
     }
 
-    /// Asks the WINS servers about every name, if a convergence time may depend on the answers.
-    fn ask_servers(&self, seen: &mut Observations, cx: &mut HostContext<'_>) {
-        let (scenario, at) = (&self.notebook.scenario, now(cx));
-        let next_round = at + TICKS_PER_ROUND as f64 * TICK;
-        let has_fault_ended = scenario.faults.iter().any(|fault| fault.until as f64 <= next_round);
-        if scenario.servers.len() < 2 || !has_fault_ended {
-            return;
-        }
-        if seen.rounds.last().is_none_or(|round| round.at < at) {
-            seen.rounds.push(Round { at, queries: vec![0..0; scenario.servers.len()] });
-        }
-        for (index, server) in scenario.servers.iter().enumerate() {
-            if server.subnet != self.subnet {
-                continue;
-            }
-            let first = seen.queries.len();
-            for &name in self.notebook.names.iter() {
-                Probe::ask(name, server.address, seen, cx);
-            }
-            seen.rounds.last_mut().expect("a round").queries[index] = first..seen.queries.len();
-        }
-    }
-
     fn on_name_response(packet: &[u8], at: f64, seen: &mut Observations) {
         let header = Header::parse(packet).expect("a name service packet");
         // The ID is the low 16 bits of the index, so take the latest query with these bits.
@@ -295,10 +259,6 @@ impl Service for Probe {
         }
         self.search_hosts(&mut seen, cx);
         self.ticks += 1;
-        // This puts the last round into the last second of the run.
-        if self.ticks.is_multiple_of(TICKS_PER_ROUND) {
-            self.ask_servers(&mut seen, cx);
-        }
         self.next_tick = Some(cx.time() + SimDuration::from_secs(TICK as u64));
     }
 
@@ -462,10 +422,10 @@ impl Capture for Sniffer {
         if header.is_response
             && !header.is_error
             && header.operation != Operation::Query
-            && let Some(server) = self.server_at(source)
+            && self.server_at(source).is_some()
         {
             let at = frame.time.as_secs_f64();
-            seen.acknowledgments.push(Acknowledgment { at, server, header });
+            seen.acknowledgments.push(Acknowledgment { at, header });
         }
     }
 }
