@@ -1,8 +1,10 @@
 //! Generates small networks of one to three sites, and knows what it has put into each site.
 //!
 //! The servers are on the subnets `room1` and so on, or on `hub`. The only client is `pc`, on `office`.
+//! The host `laptop` comes and goes, and moves between `office` and `hub`, but uses no service.
 //! Neither `hub` nor `office` is in a site, so that the client outlasts every failure.
 
+use crate::clients::generator::LINE_RATES;
 use winstorm_base::{RngFactory, RngStream};
 use winstorm_scenario::Plan;
 
@@ -89,6 +91,7 @@ impl Network {
         let names_sites = version.is_none() || random.below(2) == 0;
         network.add_subnets(topology, names_sites, network.draw_site(random));
         network.add_name_server(network.draw_site(random));
+        network.add_working_day();
 
         let Some(version) = version else {
             network.add_lookups(turn == versions.len(), network.draw_site(random));
@@ -137,7 +140,7 @@ impl Network {
     /// Returns the parts of `plan`, which was loaded from this network, possibly with overrides.
     pub(super) fn parts(&self, plan: &Plan) -> Vec<Part> {
         let mut all = Vec::new();
-        for host in plan.hosts.iter().filter(|host| host.name != "pc") {
+        for host in plan.hosts.iter().filter(|host| !["pc", "laptop"].contains(&&*host.name)) {
             all.push(Part::new(host.name.clone(), "power_cut", &host.name));
         }
         for router in &plan.routers {
@@ -226,10 +229,12 @@ impl Network {
         if topology == Topology::Ring {
             subnets.push("office".into());
         }
+        let random = &mut RngFactory::new(self.seed).stream("lines");
         for pair in subnets.windows(2) {
             let from = &pair[0];
             let to = if topology == Topology::Star { "hub" } else { &pair[1] };
             self.add(format!("link.{from}-{to}.joins = ['{from}', '{to}']"));
+            self.add(format!("link.{from}-{to}.bandwidth = '{}'", pick(LINE_RATES, random)));
         }
     }
 
@@ -243,6 +248,16 @@ impl Network {
     fn add_name_server(&mut self, site: Option<u64>) {
         let keys = ["wins = {}", "dns_server.zones = [{ name = 'corp.example' }]"];
         self.add_server("dc", "w2k3", site, &keys);
+    }
+
+    /// Makes `dc` a domain controller, and adds a laptop that keeps its name services busy.
+    fn add_working_day(&mut self) {
+        self.add("host.dc.nbt = { domain = 'CORP', role = 'pdc' }");
+        self.add(format!(
+            "host.laptop = {{ on = 'office', profile = 'w11', {USES_DNS}, {USES_WINS} }}\n\
+             workload.day.churn = {{ hosts = 'laptop', every = '10min', off_for = '1min..5min' }}\n\
+             workload.travel.roaming = {{ hosts = 'laptop', to = ['office', 'hub'], every = '10min' }}"
+        ));
     }
 
     fn add_lookups(&mut self, uses_wins: bool, site: Option<u64>) {
