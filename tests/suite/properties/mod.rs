@@ -1,6 +1,7 @@
 //! Properties that hold for every generated scenario. [`campaign`](crate::support::campaign) says how to
 //! select the scenarios.
 
+mod convergence;
 mod critical_paths;
 mod downtime;
 mod renaming;

@@ -14,7 +14,7 @@ mod isolation;
 mod network_names;
 mod own_names;
 mod packet_costs;
-mod random_scenarios;
+pub(crate) mod random_scenarios;
 mod registries;
 mod restore;
 mod scale;

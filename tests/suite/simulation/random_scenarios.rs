@@ -4,7 +4,7 @@
 //! `WINSTORM_RANDOM_SCENARIOS=500` sets the number of scenarios for each test. A failure prints the
 //! scenario, which `winstorm run --seed 1` repeats.
 
-mod generator;
+pub(crate) mod generator;
 
 use crate::lab::run;
 use generator::{DURATION_S, Generator, SETTLED_S, fault};
@@ -73,18 +73,11 @@ fn an_outage_that_never_ends_is_no_better_than_one_that_ends_in_the_last_minute(
         let (at, action) = (random.between(SETTLED_S, 600), random.outage());
         let text = |lasts| random.network.clone() + &fault("out", at, lasts, &action);
         let (endless, ending) = (run(&text(None)), run(&text(Some(DURATION_S - at - 60))));
-        // Servers can converge during a network fault, and then it has no convergence time.
-        let converges_anyway = (action.starts_with("partition") || action.contains("_down"))
-            && find(&endless, "databases.total_divergence_time")
-                .is_some_and(|metric| !metric.is_lower_bound);
         // Lookups in the last minute can fail while the server starts, and differ in number.
         let few_lookups = 400.0 / harm(&ending, "lookup.count");
         for (name, slack) in
             [(DOWNTIME, 0.0), (LAG, 1.0), (CONVERGENCE, 1.0), (SUCCESS, few_lookups)]
         {
-            if name == CONVERGENCE && converges_anyway {
-                continue;
-            }
             let (bad, reference) = (harm(&endless, name), harm(&ending, name));
             assert!(bad >= reference - slack, "{name}: {bad} < {reference} in\n{}", text(None));
             let is_open = find(&endless, name).is_some_and(|metric| metric.is_lower_bound);

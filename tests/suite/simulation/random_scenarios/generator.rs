@@ -2,23 +2,65 @@
 //!
 //! A scenario is a pure function of its number. Its network, steps and faults are separate texts,
 //! so that a test can combine one network with faults of its own.
+//!
+//! Every network has a working day: hosts start, shut down and move until the run ends.
 
+use crate::clients::generator::LINE_RATES;
+use std::net::Ipv4Addr;
 use winstorm_base::{RngFactory, RngStream};
 
 /// The length of every scenario, in seconds.
-pub(super) const DURATION_S: u64 = 1500;
+pub(crate) const DURATION_S: u64 = 1500;
 /// The time by which every host has booted and the cluster has formed, in seconds.
 pub(super) const SETTLED_S: u64 = 300;
 
+/// The time in which a server of a [`Generator::pulling`] network stores a replica, in microseconds.
+pub(crate) const STORE_TIME_US: u64 = 2000;
+/// The hosts of the working day, other than those that boot late.
+const DAY_HOSTS: [&str; 3] = ["dc-*", "desk-*", "laptop-*"];
+
+/// The purpose for which a network is made.
+#[derive(Copy, Clone, PartialEq, Eq)]
+enum Kind {
+    /// See [`Generator::new`].
+    Mixed,
+    /// See [`Generator::pulling`].
+    Pulling,
+}
+
+/// A WINS server. Its partners are the servers before and after it.
+#[derive(Copy, Clone, Debug)]
+pub(crate) struct Server {
+    pub address: Ipv4Addr,
+    pub pull_interval_s: u64,
+}
+
+/// A fault that stops a WINS server or separates two, once or repeatedly. Times are in seconds.
+#[derive(Clone, Debug)]
+pub(crate) struct Outage {
+    pub label: String,
+    /// The entry of the scenario.
+    pub text: String,
+    /// The end of the last occurrence.
+    pub end: u64,
+    /// Whether a server boots at the end.
+    pub ends_with_boot: bool,
+}
+
 /// A random network, and the source of further random choices.
-pub(super) struct Generator {
+pub(crate) struct Generator {
     rng: RngStream,
+    kind: Kind,
     /// The scenario without steps and faults.
     pub network: String,
     subnets: Vec<String>,
     /// The fault that separates two of the subnets, if there are several.
     backbone_fault: Option<String>,
     wins_servers: Vec<String>,
+    /// The settings of `wins_servers`, in the same order.
+    pub servers: Vec<Server>,
+    /// The times at which the hosts `late-1`, `late-2` and so on are powered on, in seconds.
+    late_boots: Vec<u64>,
     /// The hosts that look up names.
     clients: Vec<String>,
     /// The DHCP and DNS servers.
@@ -32,25 +74,14 @@ impl Generator {
     /// Generates network `number`. It always has the subnet `s1`, the file server `files`, and the
     /// hosts `idle` and `spare`, which no other host needs. `spare` is never powered on.
     pub(super) fn new(number: u64) -> Generator {
-        let mut generator = Generator {
-            rng: RngFactory::new(number).stream("scenario"),
-            network: format!(
-                "title = 'random scenario {number}'\nseed = {number}\nduration = '{DURATION_S}s'\n"
-            ),
-            subnets: Vec::new(),
-            backbone_fault: None,
-            wins_servers: Vec::new(),
-            clients: Vec::new(),
-            other_servers: Vec::new(),
-            has_browsers: false,
-            has_cluster: false,
-        };
+        let mut generator = Generator::empty(number, Kind::Mixed);
         // Cycling through the protocols covers each of them in even the shortest series.
         let (has_dhcp, has_dns) = (number % 4 < 2, number % 5 < 2);
         (generator.has_browsers, generator.has_cluster) =
             (number % 2 == 1, number.is_multiple_of(3));
         generator.add_topology(has_dhcp);
-        generator.add_wins_servers();
+        let count = generator.pick(&[1, 2, 2, 3]).parse().expect("a number");
+        generator.add_wins_servers(count);
         if has_dhcp {
             generator.add_dhcp_server();
         }
@@ -62,7 +93,94 @@ impl Generator {
             generator.add_cluster();
         }
         generator.add_lookups();
+        generator.add_working_day();
         generator
+    }
+
+    /// Generates a network that has only two to four WINS servers and a working day.
+    ///
+    /// The servers are fast and send no notifications. They register no names of their own, so that every
+    /// change shows on the wire. Only the names of the domain can have two owners, and seldom do.
+    pub(crate) fn pulling(number: u64) -> Generator {
+        let mut generator = Generator::empty(number, Kind::Pulling);
+        generator.add_topology(false);
+        let count = generator.between(generator.subnets.len().max(2) as u64, 4);
+        generator.add_wins_servers(count);
+        generator.add_working_day();
+        generator
+    }
+
+    fn empty(number: u64, kind: Kind) -> Generator {
+        Generator {
+            rng: RngFactory::new(number).stream("scenario"),
+            kind,
+            network: format!(
+                "title = 'random scenario {number}'\nseed = {number}\nduration = '{DURATION_S}s'\n"
+            ),
+            subnets: Vec::new(),
+            backbone_fault: None,
+            wins_servers: Vec::new(),
+            servers: Vec::new(),
+            late_boots: Vec::new(),
+            clients: Vec::new(),
+            other_servers: Vec::new(),
+            has_browsers: false,
+            has_cluster: false,
+        }
+    }
+
+    /// Returns the overrides with which no host is powered on, shut down or moved from `at` seconds on,
+    /// except to finish what began earlier.
+    pub(crate) fn quiet_from(&self, at: u64) -> Vec<String> {
+        let mut overrides = vec![format!("workload.day.churn.until={at}s")];
+        if self.subnets.len() > 1 {
+            overrides.push(format!("workload.travel.roaming.until={at}s"));
+        }
+        for (n, &boot) in (1..).zip(&self.late_boots) {
+            if boot >= at {
+                overrides.push(format!("host.late-{n}.boot=off"));
+            }
+        }
+        overrides
+    }
+
+    /// Returns one to three outages of a [`Generator::pulling`] network. They may overlap and repeat, and
+    /// all end before the run does.
+    pub(crate) fn replication_outages(&mut self) -> Vec<Outage> {
+        assert!(self.kind == Kind::Pulling, "only there does the backbone separate two servers");
+        // A fault that finds its server off has no effect, so each takes another server.
+        let mut servers = self.wins_servers.clone();
+        self.rng.shuffle(&mut servers);
+        servers.truncate(self.between(1, 3) as usize);
+        let mut outages = Vec::new();
+        for (index, server) in servers.iter().enumerate() {
+            let ends_with_boot = self.between(0, 2) == 0;
+            let action = if ends_with_boot {
+                format!("{} = '{server}'", self.pick(&["crash", "power_cut", "reboot"]))
+            } else {
+                let n = self.between(2, self.servers.len() as u64);
+                let mut all = vec![
+                    format!("pause = '{server}'"),
+                    format!("block = {{ to = '{server}', ports = [42] }}"),
+                    format!("partition = ['wins-{}', 'wins-{n}']", n - 1),
+                ];
+                all.extend(self.backbone_fault.clone());
+                self.pick(&all)
+            };
+            let (label, at) = (format!("f{index}"), self.between(SETTLED_S, 600));
+            let lasts =
+                if self.between(0, 3) == 0 { self.between(1, 10) } else { self.between(11, 300) };
+            let mut text = fault(&label, at, Some(lasts), &action);
+            let mut end = at + lasts;
+            if lasts < 150 && self.between(0, 1) == 0 {
+                // A server has time to boot between two occurrences.
+                let (every, repeats) = (lasts + self.between(45, 90), self.between(1, 2));
+                text += &format!("every = '{every}s'\nuntil = '{}s'\n", at + repeats * every + 1);
+                end += repeats * every;
+            }
+            outages.push(Outage { label, text, end, ends_with_boot });
+        }
+        outages
     }
 
     /// Returns a number from `low` to `high`, inclusive.
@@ -89,9 +207,13 @@ impl Generator {
         let fault = |n| {
             let at = self.between(0, DURATION_S - 400);
             let lasts = (self.between(0, 3) > 0).then(|| self.between(1, 300));
-            let repeats = lasts.is_some() && self.between(0, 4) == 0;
             let text = fault(&format!("f{n}"), at, lasts, &self.fault_action());
-            text + if repeats { "every = '330s..390s'\n" } else { "" }
+            match lasts {
+                Some(lasts) if self.between(0, 2) == 0 => {
+                    text + &format!("every = '{}s..{}s'\n", lasts + 10, lasts + 200)
+                }
+                _ => text,
+            }
         };
         (0..count).map(fault).collect()
     }
@@ -135,7 +257,7 @@ impl Generator {
     /// Returns the hosts that boot at the start.
     fn hosts(&self) -> Vec<String> {
         let nodes = ["node-1", "node-2"].into_iter().filter(|_| self.has_cluster);
-        let fixed = nodes.chain(["files", "idle"]).map(String::from);
+        let fixed = nodes.chain(["files", "idle"]).chain(DAY_HOSTS).map(String::from);
         let all = [&self.wins_servers[..], &self.other_servers, &self.clients].concat();
         all.into_iter().chain(fixed).collect()
     }
@@ -199,11 +321,11 @@ impl Generator {
         self.pick(&self.subnets.clone())
     }
 
-    /// Returns one or two of the WINS servers, as a TOML array.
+    /// Returns one or two of the WINS servers, as a TOML array. A client of two can give a name two owners.
     fn some_wins_servers(&mut self) -> String {
         let mut all = self.wins_servers.clone();
         self.rng.shuffle(&mut all);
-        all.truncate(self.between(1, 2) as usize);
+        all.truncate(if self.kind == Kind::Pulling { 1 } else { self.between(1, 2) as usize });
         format!("{all:?}")
     }
 
@@ -226,30 +348,42 @@ impl Generator {
         }
         for n in 2..=count {
             let (joins, delay) = (format!("['r{}', 'r{n}']", n - 1), self.between(1, 80));
-            self.line(&format!("link.wan{n} = {{ joins = {joins}, delay = '{delay}ms' }}"));
+            let rate = self.pick(LINE_RATES);
+            self.line(&format!(
+                "link.wan{n} = {{ joins = {joins}, delay = '{delay}ms', bandwidth = '{rate}' }}"
+            ));
             self.backbone_fault = Some(format!("link_down = 'wan{n}'"));
         }
     }
 
-    /// Adds up to three WINS servers that replicate in a chain.
-    fn add_wins_servers(&mut self) {
-        let count = self.pick(&[1, 2, 2, 3]).parse().expect("a number");
-        self.wins_servers = (1..=count).map(|n: u32| format!("wins-{n}")).collect();
+    /// Adds `count` WINS servers that replicate in a chain.
+    fn add_wins_servers(&mut self, count: u64) {
+        self.wins_servers = (1..=count).map(|n| format!("wins-{n}")).collect();
         for n in 1..=count {
             let neighbors =
                 [n - 1, n + 1].into_iter().filter(|neighbor| (1..=count).contains(neighbor));
             let partners = Vec::from_iter(neighbors.map(|neighbor| format!("wins-{neighbor}")));
-            let (on, profile) = (self.subnet(), self.pick(&["nt40", "w2k", "w2k3"]));
-            let wins = match count {
-                1 => "true".into(),
-                _ => format!(
-                    "{{ partners = {partners:?}, pull_interval = '{}min' }}",
-                    self.between(2, 6)
+            let subnets = self.subnets.len() as u64;
+            let (subnet, pull_interval_s) = match self.kind {
+                Kind::Mixed => (self.between(1, subnets), 60 * self.between(2, 6)),
+                Kind::Pulling => (n.min(subnets), self.between(60, 200)),
+            };
+            let interval = format!("pull_interval = '{pull_interval_s}s'");
+            let settings = match self.kind {
+                Kind::Mixed if count == 1 => "wins = true".into(),
+                Kind::Mixed => format!("wins = {{ partners = {partners:?}, {interval} }}"),
+                Kind::Pulling => format!(
+                    "wins = {{ pull_from = {partners:?}, {interval} }}, nbt.servers = [], cpu = \
+                     {{ registration = '1ms', query = '300us', replication = '{STORE_TIME_US}us' }}"
                 ),
             };
+            let address = Ipv4Addr::new(10, subnet as u8, 0, 200 + n as u8);
+            let profile = self.pick(&["nt40", "w2k", "w2k3"]);
             self.line(&format!(
-                "host.wins-{n} = {{ on = '{on}', profile = '{profile}', wins = {wins} }}"
+                "host.wins-{n} = {{ on = 's{subnet}', address = '{address}', profile = '{profile}', \
+                 {settings} }}"
             ));
+            self.servers.push(Server { address, pull_interval_s });
         }
     }
 
@@ -298,14 +432,56 @@ impl Generator {
             ));
             self.clients.push(format!("pc-{n}"));
         }
-        // A host that boots late gives the servers something to replicate during a fault.
-        for n in 1..=2 {
-            let (at, servers) =
-                (self.between(SETTLED_S, DURATION_S - 300), self.some_wins_servers());
+    }
+
+    /// Adds the [`DAY_HOSTS`], and hosts that boot at any time of the run.
+    fn add_working_day(&mut self) {
+        let mut servers = self.some_wins_servers();
+        for (n, role) in [(1, "pdc"), (2, "bdc")] {
+            let on = self.subnet();
             self.line(&format!(
-                "host.late-{n} = {{ on = 's1', boot = '{at}s', nbt.servers = {servers} }}"
+                "host.dc-{n} = {{ on = '{on}', boot = '10s..{}s', \
+                 nbt = {{ servers = {servers}, domain = 'CORP', role = '{role}' }} }}",
+                // The backup controller may join its group during a fault.
+                if n == 1 { 60 } else { 2 * SETTLED_S }
+            ));
+            if self.kind == Kind::Mixed || self.between(0, 5) == 0 {
+                servers = self.some_wins_servers();
+            }
+        }
+        for name in ["desk-1", "desk-2", "desk-3", "desk-4", "laptop-1", "laptop-2"] {
+            let on = self.subnet();
+            self.add_workstation(name, &on, "10s..60s");
+        }
+        for n in 1..=4 {
+            let at = self.between(SETTLED_S, DURATION_S - 60);
+            self.add_workstation(&format!("late-{n}"), "s1", &format!("{at}s"));
+            self.late_boots.push(at);
+        }
+        let is_clean = self.between(0, 3) > 0;
+        self.line(&format!(
+            "workload.day.churn = {{ hosts = 'desk-*', every = '4min', off_for = '20s..3min', \
+             clean = {is_clean}, from = '2min' }}"
+        ));
+        if self.subnets.len() > 1 {
+            self.line(&format!(
+                "workload.travel.roaming = {{ hosts = 'laptop-*', to = {:?}, every = '4min', \
+                 from = '2min' }}",
+                self.subnets
             ));
         }
+    }
+
+    fn add_workstation(&mut self, name: &str, on: &str, boot: &str) {
+        let servers = self.some_wins_servers();
+        let names = match self.kind {
+            Kind::Mixed => "domain = 'CORP'",
+            // Every server with a member would own the name of the workgroup.
+            Kind::Pulling => "suffixes = ['00', '20']",
+        };
+        self.line(&format!(
+            "host.{name} = {{ on = '{on}', boot = '{boot}', nbt = {{ servers = {servers}, {names} }} }}"
+        ));
     }
 
     fn add_cluster(&mut self) {
