@@ -178,7 +178,12 @@ impl Client {
         });
         self.server = Some(response.server);
         self.unanswered.clear();
-        first.filter(|request| request.server != response.server)
+        let request = first.filter(|request| request.server != response.server)?;
+        // An overloaded server may have answered another request between two tries of this one.
+        self.requests.iter().copied().find(|earlier| {
+            is_same_question(earlier, &request)
+                && (earlier.header.id, earlier.server) == (request.header.id, request.server)
+        })
     }
 
     /// Returns `true` if `response` answers a request that the client has not given up.

@@ -58,8 +58,8 @@ fn the_convergence_time_is_what_the_capture_shows() {
         let figure = run.figure();
         let seen = run.reader.convergence(case.end);
         let earliest = seen.earliest.max(case.all_running);
-        // A contested name can only add to the time.
-        let is_exact = !run.reader.has_contested_names();
+        // A name that the reader leaves out can only add to the time.
+        let is_exact = run.reader.is_complete();
         let latest = if is_exact { seen.latest.max(case.all_running) } else { f64::INFINITY };
 
         let (low, high) = (earliest.min(RUN_END) - case.end, latest.min(RUN_END) - case.end);

@@ -35,6 +35,10 @@ pub(super) struct Reader {
     pulls: Vec<Pull>,
     /// The names that have had two owners.
     contested: BTreeSet<Name>,
+    /// The names of the requests that were told to wait and have had no response, by client and ID.
+    waiting: BTreeMap<(Ipv4Addr, u16), Name>,
+    /// The names that got a version for which no response was seen.
+    unexplained: BTreeSet<Name>,
 }
 
 /// A registration that gave a record a new version.
@@ -112,12 +116,17 @@ impl Reader {
         !self.contested.is_empty()
     }
 
+    /// Returns `true` if [`Reader::convergence`] leaves out no name.
+    pub(super) fn is_complete(&self) -> bool {
+        self.contested.is_empty() && self.waiting.is_empty() && self.unexplained.is_empty()
+    }
+
     /// Returns the first moment from `end` on at which no server lacked a change that was made by `end`.
-    /// Contested names are left out.
+    /// Names that the reader cannot follow are left out.
     pub(super) fn convergence(&self, end: f64) -> Convergence {
         let mut all = Convergence { earliest: end, latest: end, last_lack: "nothing".into() };
         for (index, change) in self.changes.iter().enumerate() {
-            if change.at > end + PROCESSING || self.contested.contains(&change.name) {
+            if change.at > end + PROCESSING || !self.can_follow(change.name) {
                 continue;
             }
             let released_at = change.released_at.unwrap_or(f64::INFINITY);
@@ -171,6 +180,14 @@ impl Reader {
         })
     }
 
+    /// Returns `true` if the capture shows every change of `name`. A server gives a contested name new
+    /// versions by itself, and a response for which there is no route never appears on the wire.
+    fn can_follow(&self, name: Name) -> bool {
+        !self.contested.contains(&name)
+            && !self.unexplained.contains(&name)
+            && !self.waiting.values().any(|&waiting| waiting == name)
+    }
+
     /// Returns the first arrival at `server` of the change `index`, or of a later one to the same record.
     fn first_receipt(&self, server: Ipv4Addr, index: usize) -> Option<&Receipt> {
         let wanted = &self.changes[index];
@@ -185,15 +202,23 @@ impl Reader {
     /// Reads a name service packet, of which only a server's consent to a change matters.
     fn read_response(&mut self, frame: &Frame<'_>) {
         let (owner, client) = (*frame.header.source.ip(), *frame.header.destination.ip());
-        let Some(Header { is_response: true, is_error: false, operation, name, .. }) =
+        let Some(Header { is_response: true, id, is_error, operation, name }) =
             Header::parse(frame.payload)
         else {
             return;
         };
-        let [address] = packets::addresses(frame.payload)[..] else { return };
         if operation == Operation::Query || !self.servers.contains(&owner) {
             return;
         }
+        self.waiting.remove(&(client, id));
+        if is_error {
+            return;
+        }
+        // Only a request to wait for a challenge has no address.
+        let [address] = packets::addresses(frame.payload)[..] else {
+            self.waiting.insert((client, id), name);
+            return;
+        };
         let at = frame.time.as_secs_f64();
         let is_normal_group = packets::is_group(frame.payload) && name.suffix() != CONTROLLERS;
         let addresses = self.active.entry((owner, name)).or_default();
@@ -272,10 +297,11 @@ impl Reader {
                 let stored_by =
                     at + PROCESSING + (records.len() as u64 * STORE_TIME_US) as f64 / 1e6;
                 for (name, version) in records {
-                    // A server gives a contested name new versions by itself, when it merges replicas.
-                    if !self.contested.contains(&name) {
-                        let change = self.change_with(owner, name, version, message.sent_at);
-                        self.receipts.push(Receipt { server: *to.ip(), change, at, stored_by });
+                    match self.change_with(owner, name, version, message.sent_at) {
+                        Some(change) => {
+                            self.receipts.push(Receipt { server: *to.ip(), change, at, stored_by })
+                        }
+                        None => _ = self.unexplained.insert(name),
                     }
                 }
             }
@@ -284,22 +310,26 @@ impl Reader {
     }
 
     /// Returns the index of the change that has `version`, which was seen in a response from `sent_at`.
-    fn change_with(&mut self, owner: Ipv4Addr, name: Name, version: u64, sent_at: f64) -> usize {
+    fn change_with(
+        &mut self,
+        owner: Ipv4Addr,
+        name: Name,
+        version: u64,
+        sent_at: f64,
+    ) -> Option<usize> {
         if let Some(&index) = self.versions.get(&(owner, version)) {
             assert_eq!(self.changes[index].name, name, "{owner} has used version {version} twice");
-            return index;
+            return Some(index);
         }
         // The first to send a version is its owner, which sends the record as it then is.
         let is_earlier =
             |change: &Change| (change.owner, change.name) == (owner, name) && change.at <= sent_at;
-        let latest = self.changes.iter().rposition(is_earlier);
-        let Some(index) = latest.filter(|&index| self.changes[index].version.is_none()) else {
-            panic!(
-                "no registration explains version {version} of {name} at {owner}, at {sent_at} s"
-            );
-        };
+        let index = self.changes.iter().rposition(is_earlier)?;
+        if self.changes[index].version.is_some() {
+            return None;
+        }
         self.changes[index].version = Some(version);
         self.versions.insert((owner, version), index);
-        index
+        Some(index)
     }
 }
