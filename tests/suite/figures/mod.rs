@@ -4,6 +4,7 @@ mod can_fail;
 mod client_downtime;
 mod closed_form;
 mod cluster_losses;
+mod convergence;
 mod expectations;
 mod headline_figures;
 mod impact;

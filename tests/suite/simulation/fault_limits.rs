@@ -29,10 +29,11 @@ fn more_occurrences_than_a_run_can_number_are_an_error() {
 }
 
 #[test]
-fn a_run_warns_of_the_occurrences_that_have_no_metrics() {
-    let warnings = |every| lab::run(&with_blips(every)).warnings.join("\n");
-    assert_contains(&warnings("5s"), &["faults occurred 204 times", "from 00:19:40"]);
-    assert!(!warnings("6s").contains("faults occurred"));
+fn the_metrics_of_a_fault_cover_all_its_occurrences() {
+    let text = with_blips("2s").replace("'1ms'", "'1s'")
+        + "[workload.work.lookups]\nhosts = 'pc'\nnames = 'second'\nevery = '1s'\nfrom = '15min'\n\
+           cache = false\n";
+    assert!(lab::figure(&lab::run(&text), "fault.pause-other.packets_sent") > 100.0);
 }
 
 #[test]

@@ -478,8 +478,9 @@ impl<'r> Overview<'r> {
     }
 
     /// Returns the panel of the requests that each server answered. It shows one service: the
-    /// busiest among those of the hosts that the fault hit, or else the busiest of all.
-    fn answers(&self) -> Option<Panel<'static>> {
+    /// busiest among those of the hosts that the fault hit, or else the busiest of all. The servers
+    /// in `colored` keep the colors that their places give them in another panel.
+    fn answers(&self, colored: &[String]) -> Option<Panel<'static>> {
         let mut servers = Vec::new();
         for (service, host, tally) in &self.result.activity.answers {
             servers.push(ServerAnswers { service, host, bars: self.bars(tally) });
@@ -496,6 +497,7 @@ impl<'r> Overview<'r> {
             servers.iter().max_by_key(|server| (self.hits(server.host), server.total()))?;
         let service = busiest.service;
         let mut layers: Vec<Layer> = Vec::new();
+        let mut colored = Vec::from_iter(colored.iter().take(SERVERS_MAX).map(String::as_str));
         for server in servers {
             if server.service != service || server.total() == 0 {
                 continue;
@@ -507,7 +509,9 @@ impl<'r> Overview<'r> {
                     *sum += count;
                 }
             } else {
-                let colour = draw::colour(layers.len());
+                let place = colored.iter().position(|&name| name == server.host);
+                let colour = draw::colour(place.unwrap_or(colored.len()));
+                colored.extend(place.is_none().then_some(server.host));
                 layers.push(Layer { name: server.host.into(), colour, values: server.bars });
             }
         }
@@ -554,12 +558,20 @@ impl<'r> Overview<'r> {
                 .collect();
         }
 
-        let mut panels = Vec::from_iter(self.answers());
+        let mut lagging = Vec::new();
+        let mut colored = Vec::new();
+        for recovery in self.focus.recoveries.iter().map(|&index| &self.result.recoveries[index]) {
+            let lines = self.backlogs(recovery);
+            if !lines.is_empty() {
+                // A single line without a name stands for no server.
+                colored.extend(
+                    lines.into_iter().map(|line| line.name).filter(|name| !name.is_empty()),
+                );
+                lagging.push(Panel::Backlogs(recovery));
+            }
+        }
+        let mut panels = Vec::from_iter(self.answers(&colored));
         panels.extend(self.lookups());
-        let recoveries = self.focus.recoveries.iter().map(|&index| &self.result.recoveries[index]);
-        let mut lagging = Vec::from_iter(
-            recoveries.filter(|recovery| !self.backlogs(recovery).is_empty()).map(Panel::Backlogs),
-        );
         if let Some(chart) = find(DIFFERING_RECORDS.id)
             && lagging.is_empty()
             && chart.values_within(self.from, self.until).any(|count| count > 0.0)
@@ -756,7 +768,7 @@ impl<'r> Overview<'r> {
             // The heading has the legend, so the label goes into the plot, which is empty after the end.
             let x = plot.x(until.as_secs_f64());
             stroke(out, (x, plot.top), (x, plot.bottom), 2.0, INK);
-            let label = format!("{} after the end", duration(recovery.metric.max));
+            let label = duration(recovery.metric.max);
             let fits_right = x + 8.0 + text_width(&label, TEXT) < plot.right;
             let (x, anchor) =
                 if fits_right { (x + 8.0, Anchor::Start) } else { (x - 8.0, Anchor::End) };

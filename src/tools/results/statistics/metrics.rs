@@ -285,14 +285,6 @@ impl RunQuantile {
             RunQuantile::Max => values.max,
         }
     }
-
-    fn per_mille(self) -> usize {
-        match self {
-            RunQuantile::Min => 0,
-            RunQuantile::Median => 500,
-            RunQuantile::Max => 1000,
-        }
-    }
 }
 
 impl ComparedMetric {

@@ -331,7 +331,7 @@ impl ConvergenceGauge<'_> {
                 let lacks = lacks.filter(|lack| lack.start <= last_end);
                 recovery.add_backlog(&self.servers[server].name, lacks, fault, self.end);
             }
-            recovery.add_backlog("in dispute", self.disputes(last_end), fault, self.end);
+            recovery.add_backlog("disputed names", self.disputes(last_end), fault, self.end);
         }
         Some(recovery)
     }

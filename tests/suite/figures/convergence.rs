@@ -1,0 +1,279 @@
+//! Tests the convergence time and the headline on networks that have a working day and faults that repeat.
+
+use crate::lab::{self, figure};
+use winstorm_explore::RunOptions;
+use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_test_support::assert_contains;
+
+const CONVERGENCE: &str = "fault.cut.convergence_time";
+
+/// A hub and two branches that pull every 30 minutes.
+const SITES: &str = r#"
+title = "three sites"
+duration = "8h"
+subnet = { hq = "10.0.0.0/24", east = "10.1.0.0/24", west = "10.2.0.0/24" }
+link.to-east.joins = ["hq", "east"]
+link.to-west.joins = ["hq", "west"]
+host.wins-hq = { on = "hq", wins.partners = ["wins-east", "wins-west"] }
+host.wins-east = { on = "east", wins.partners = ["wins-hq"] }
+host.wins-west = { on = "west", wins.partners = ["wins-hq"] }
+"#;
+
+/// Computers that start all morning in both branches.
+const MORNING: &str = r#"
+host."east-{1..20}" = { on = "east", boot = "02:00..05:00", nbt.servers = ["wins-east"] }
+host."west-{1..20}" = { on = "west", boot = "02:00..05:00", nbt.servers = ["wins-west"] }
+"#;
+
+/// One computer that starts behind a line which fails 18 times, and is back for good at 04:54.
+const FLAP: &str = r#"
+title = "a flapping line"
+duration = "8h"
+subnet = { hq = "10.0.0.0/24", branch = "10.1.0.0/24" }
+link.wan.joins = ["hq", "branch"]
+host.wins-hq = { on = "hq", boot = "00:01", wins.partners = ["wins-branch"] }
+host.wins-branch = { on = "branch", wins.partners = ["wins-hq"] }
+host.early = { on = "branch", nbt.servers = ["wins-branch"] }
+host.pc = { on = "branch", boot = "02:01", nbt.servers = ["wins-branch"] }
+fault = [{ label = "cut", at = "02:00", every = "10min", until = "05:00", lasts = "4min", link_down = "wan" }]
+"#;
+
+/// Returns a fault `cut` of the line to the east, with further `keys`.
+fn cut(keys: &str) -> String {
+    format!("[[fault]]\nlabel = 'cut'\nlink_down = 'to-east'\n{keys}\n")
+}
+
+fn run_with_charts(text: &str) -> RunResult {
+    lab::run_plan(&lab::plan(text), RunOptions { lanes: true, ..RunOptions::default() })
+}
+
+fn overview(result: &RunResult) -> String {
+    let charts = winstorm_report::charts(result);
+    charts.iter().find(|chart| chart.name() == "overview").expect("there is an overview").svg()
+}
+
+fn headlines(result: &RunResult) -> Vec<&str> {
+    result.headlines.iter().map(|headline| headline.metric.as_str()).collect()
+}
+
+fn is_lower_bound(result: &RunResult) -> bool {
+    result.metric(CONVERGENCE).expect("the fault has a convergence time").is_lower_bound
+}
+
+#[test]
+fn a_blip_in_the_morning_gets_the_ordinary_lag_and_a_longer_outage_ends_no_sooner() {
+    let mut previous = 0.0;
+    for seconds in [1, 600, 1800, 3600] {
+        let fault = cut(&format!("at = '02:30'\nlasts = '{seconds}s'"));
+        let time = figure(&lab::run(&format!("{SITES}{MORNING}{fault}")), CONVERGENCE);
+        assert!(0.0 < time && time <= 3600.0, "{time} s after {seconds} s");
+        assert!(f64::from(seconds) + time >= previous);
+        previous = f64::from(seconds) + time;
+    }
+}
+
+#[test]
+fn laptops_that_travel_after_the_repair_do_not_lengthen_the_convergence_time() {
+    let time = |seed, until: &str| {
+        let text = format!(
+            "{SITES}host.'laptop-{{1..30}}' = {{ on = 'hq', nbt.servers = ['wins-hq'] }}
+             workload.travel.roaming = {{ hosts = 'laptop-*', to = ['hq', 'east', 'west'], \
+             every = '2h', until = '{until}' }}\n{}",
+            cut("at = '03:00'\nlasts = '1h'")
+        );
+        figure(&lab::run_seed(&text, seed), CONVERGENCE)
+    };
+    for seed in 1..=8 {
+        assert!(time(seed, "08:00") <= time(seed, "04:00") + 1.0, "seed {seed}");
+    }
+}
+
+#[test]
+fn the_chart_shows_what_each_server_lacks_until_the_slowest_has_caught_up() {
+    let fault = cut("at = '02:30'\nlasts = '40min'");
+    let result = run_with_charts(&format!("{SITES}{MORNING}{fault}"));
+    let [recovery] = &result.recoveries[..] else { panic!("{:?}", result.recoveries) };
+    let zero_at = |name: &str| {
+        let (_, points) = recovery.backlogs.iter().find(|(own, _)| own == name).expect(name);
+        let &(at, count) = points.last().expect("a line has points");
+        assert_eq!(count, 0.0);
+        at
+    };
+    // The names of the east reach the west only through the hub.
+    assert!(zero_at("wins-hq") < zero_at("wins-west"));
+    let converged = zero_at("wins-west").max(zero_at("wins-east"));
+    assert!((converged - 11_400.0 - figure(&result, CONVERGENCE)).abs() < 1e-6);
+    assert_contains(&overview(&result), &["Earlier changes that each server lacks"]);
+}
+
+#[test]
+fn a_repeated_fault_has_one_figure_from_its_last_end_and_a_bar_for_each_occurrence() {
+    let goal =
+        "[[expect]]\ngoal = 'agree'\ndatabases_agree = true\nafter = 'heal of cut'\nwithin = '1h'";
+    let result = run_with_charts(&format!("{FLAP}{goal}"));
+    let names = result.metrics.iter().map(|metric| metric.name.as_str());
+    let of_fault = Vec::from_iter(names.filter(|name| name.starts_with("fault.")));
+    assert_eq!(of_fault, [CONVERGENCE, "fault.cut.packets_sent"]);
+    assert_eq!(figure(&result, CONVERGENCE).round(), 37.5 * 60.0);
+    assert_eq!(result.verdict(), Verdict::Pass);
+    assert_contains(&overview(&result), &["cut, 4 min, 18 times"]);
+}
+
+#[test]
+fn the_lookups_that_a_repeated_fault_fails_are_counted_once() {
+    let text = format!(
+        "{FLAP}workload.w.lookups = {{ hosts = 'desk', names = 'wins-hq', every = '10s', from = '1h', \
+         cache = false }}
+         host.desk = {{ on = 'branch', nbt = {{ servers = ['wins-hq'], node_type = 'P' }} }}"
+    );
+    let result = lab::run(&text);
+    assert!(figure(&result, "lookup.failed") > 18.0);
+    assert_eq!(figure(&result, "fault.cut.failed_lookups"), figure(&result, "lookup.failed"));
+}
+
+#[test]
+fn the_overview_draws_the_other_faults_of_its_period() {
+    let slow = "[[fault]]\nlabel = 'stall'\nat = '02:35'\nlasts = '2min'\n\
+                slow_disk = { on = 'wins-hq', factor = 10 }";
+    let fault = cut("at = '02:30'\nlasts = '40min'");
+    let chart = overview(&run_with_charts(&format!("{SITES}{MORNING}{fault}{slow}")));
+    assert_contains(&chart, &["cut, 40 min", "stall (wins-hq), 2 min"]);
+}
+
+#[test]
+fn a_fault_that_is_active_at_the_end_has_a_lower_bound_if_it_holds_up_replication() {
+    for keys in ["at = '02:30'", "at = '02:30'\nevery = '3h'\nlasts = '179min'"] {
+        assert!(is_lower_bound(&lab::run(&format!("{SITES}{MORNING}{}", cut(keys)))), "{keys}");
+    }
+    // Nothing changes any more, or the fault lets every pull pass.
+    let delay = "[[fault]]\nlabel = 'cut'\nat = '02:30'\ndelay = { on = 'to-east', by = '5ms' }";
+    let evening = MORNING.replace("05:00", "08:00");
+    for text in [format!("{SITES}{}", cut("at = '02:30'")), format!("{SITES}{evening}{delay}")] {
+        assert_eq!(lab::run(&text).metric(CONVERGENCE), None, "{text}");
+    }
+}
+
+#[test]
+fn a_fault_during_which_nothing_changed_converges_at_once() {
+    let result = lab::run(&format!("{SITES}{}", cut("at = '02:30'\nlasts = '1h'")));
+    assert_eq!((figure(&result, CONVERGENCE), is_lower_bound(&result)), (0.0, false));
+}
+
+#[test]
+fn a_server_that_replicates_with_nobody_never_converges_unless_it_is_installed_later() {
+    let run = |boot: &str| {
+        let lone = format!("host.lone = {{ on = 'hq', wins = true, boot = '{boot}' }}\n");
+        lab::run(&format!("{SITES}{lone}{}", cut("at = '02:30'\nlasts = '1h'")))
+    };
+    assert!(is_lower_bound(&run("00:00")));
+    assert!(!is_lower_bound(&run("04:00")));
+}
+
+#[test]
+fn a_name_that_two_sites_claim_counts_until_all_servers_agree_on_it() {
+    let text = format!(
+        "{SITES}host.one = {{ on = 'east', boot = '02:40', name = 'TWIN', nbt.servers = ['wins-east'] }}
+         host.two = {{ on = 'west', boot = '02:41', name = 'TWIN', nbt.servers = ['wins-west'] }}\n{}",
+        cut("at = '02:30'\nlasts = '30min'")
+    );
+    for seed in 1..=6 {
+        let result = lab::run_seed(&text, seed);
+        // The twins are the only changes, so the servers disagree for exactly as long.
+        let quiet = lab::run_seed(&text.replace("02:40", "off").replace("02:41", "off"), seed);
+        let [disagreed, at_start] =
+            [&result, &quiet].map(|run| figure(run, "databases.total_divergence_time"));
+        let agreed = 160.0 * 60.0 + 30.0 + disagreed - at_start;
+        let converged = 180.0 * 60.0 + figure(&result, CONVERGENCE);
+        assert!((agreed - converged).abs() < 1.0, "seed {seed}: {agreed} and {converged}");
+    }
+}
+
+#[test]
+fn a_change_that_is_destroyed_before_any_pull_does_not_count() {
+    // The computer is gone too, and so cannot register again.
+    let text = format!(
+        "{SITES}host.pc = {{ on = 'east', boot = '02:31', nbt.servers = ['wins-east'] }}
+         fault = [
+             {{ label = 'cut', at = '02:30', lasts = '10min', link_down = 'to-east' }},
+             {{ at = '02:33', power_cut = 'pc' }},
+             {{ at = '02:34', lasts = '1min', restore = {{ on = 'wins-east', image = '02:00' }} }},
+         ]"
+    );
+    assert_eq!(figure(&lab::run(&text), CONVERGENCE), 0.0);
+}
+
+#[test]
+fn a_wiped_server_converges_when_it_has_the_records_of_the_others_again() {
+    let text = format!(
+        "{SITES}fault = [
+             {{ label = 'cut', at = '02:30', lasts = '1min', wipe = 'wins-east' }},
+             {{ at = '02:30', lasts = '20min', link_down = 'to-east' }},
+         ]"
+    );
+    let result = lab::run(&text);
+    assert!(figure(&result, CONVERGENCE) > 19.0 * 60.0 && !is_lower_bound(&result));
+}
+
+#[test]
+fn a_convergence_time_that_is_only_a_boot_is_no_headline() {
+    for fault in ["lasts = '10min', power_cut = 'wins-east'", "reboot = 'wins-east'"] {
+        let result =
+            lab::run(&format!("{SITES}fault = [{{ label = 'cut', at = '02:30', {fault} }}]"));
+        assert!((30.0..60.0).contains(&figure(&result, CONVERGENCE)), "{fault}");
+        assert_eq!(headlines(&result), [""; 0]);
+    }
+}
+
+#[test]
+fn without_a_fault_the_replication_lag_leads() {
+    let crowd = MORNING.replace("1..20", "1..100");
+    assert_eq!(headlines(&lab::run(&format!("{SITES}{crowd}")))[0], "replication.lag");
+}
+
+#[test]
+fn a_failover_time_does_not_lead_while_lookups_fail_at_the_secondary() {
+    let leader = |partners: &str| {
+        let text = format!(
+            "title = 'a failover'\nduration = '3h'\nsubnet.lan = '10.1.0.0/24'
+             host.a = {{ on = 'lan', wins.partners = [{}] }}
+             host.b = {{ on = 'lan', wins.partners = [{}] }}
+             host.files = {{ on = 'lan', nbt.servers = ['a'] }}
+             host.pc = {{ on = 'lan', nbt = {{ servers = ['a', 'b'], node_type = 'P' }} }}
+             workload.w.lookups = {{ hosts = 'pc', names = 'files', every = '1min', from = '1h', cache = false }}
+             fault = [{{ label = 'cut', at = '2h', lasts = '30min', power_cut = 'a' }}]",
+            partners.replace('_', "b"),
+            partners.replace('_', "a"),
+        );
+        headlines(&lab::run(&text))[0].to_string()
+    };
+    assert_eq!(leader("'_'"), "fault.cut.failover_time");
+    assert_eq!(leader(""), "fault.cut.recovery_time");
+}
+
+#[test]
+fn browse_lists_have_a_figure_for_a_partition_that_later_servers_do_not_lengthen() {
+    let run = |late: &str| {
+        run_with_charts(&format!(
+            "title = 'a router fails'\nduration = '8h'\ndomain.corp = 'CORP'
+             subnet = {{ head = '10.1.0.0/24', shop = '10.2.0.0/24' }}
+             router.gate.on = ['head', 'shop']
+             host.pdc = {{ on = 'head', wins = true, browser = true, nbt = {{ servers = ['pdc'], domain = 'corp', role = 'pdc' }} }}
+             host.'pc-{{1..5}}' = {{ on = 'shop', boot = '00:01..00:12', browser = true, nbt = {{ servers = ['pdc'], domain = 'corp' }} }}
+             host.'late-{{1..9}}' = {{ on = 'head', boot = '{late}', browser.maintain_server_list = 'no', nbt = {{ servers = ['pdc'], domain = 'corp' }} }}
+             fault = [{{ label = 'cut', at = '04:00', lasts = '2h', router_down = 'gate' }}]"
+        ))
+    };
+    let name = "fault.cut.list_recovery_time";
+    let (quiet, lively) = (run("off"), run("06:00..07:00"));
+    assert_eq!(headlines(&lively)[0], name);
+    assert!((figure(&lively, name) - figure(&quiet, name)).abs() < 1.0);
+
+    // The chart of completeness counts entries, and knows nothing of faults.
+    let lines = quiet.series.iter().filter(|series| series.chart == "list-completeness");
+    let gaps = lines.filter_map(|line| {
+        let last_gap = line.points.iter().rposition(|&(_, share)| share < 100.0)?;
+        Some(line.points[last_gap + 1].0)
+    });
+    let complete = gaps.fold(0.0, f64::max);
+    assert!((complete - 6.0 * 3600.0 - figure(&quiet, name)).abs() < 30.0, "{complete}");
+}
