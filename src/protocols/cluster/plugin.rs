@@ -122,6 +122,7 @@ const CLUSTER: Plugin = Plugin {
             "cluster.adapter-down",
             "cluster.application-failed",
             "cluster.disk-failed",
+            "cluster.failed-back",
             "cluster.forced-failure",
             "cluster.health-check-timeout",
             "cluster.heartbeats-lost",

@@ -131,7 +131,8 @@ pub struct Investigator {
     /// failures with such a cause apart from bugs, if their other causes are documented too or are
     /// [`fault_effects`](Self::fault_effects).
     pub documented_causes: &'static [&'static str],
-    /// The codes of the causes that only state what a fault or step has done, such as that a disk failed.
+    /// The codes of the causes that only state what a fault, a step or a failback has done, such as that a
+    /// disk failed.
     pub fault_effects: &'static [&'static str],
 }
 
