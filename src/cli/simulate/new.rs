@@ -34,7 +34,7 @@ const TEMPLATES: [Template; 11] = [
     },
     Template {
         name: "convergence",
-        description: "How long do WINS servers disagree after a partition has healed?",
+        description: "How long do WINS servers take to catch up after a partition has healed?",
         text: include_str!("../templates/convergence.toml"),
         vary: Some("host.wins-*.wins.pull_interval=5min..60min step 5min"),
     },

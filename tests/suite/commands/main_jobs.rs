@@ -124,7 +124,7 @@ fn a_host_pattern_in_a_path_stands_for_each_host_that_it_matches() {
     };
     for (pattern, each) in [
         ("host.wins-*.boot=1s", "host.wins-north.boot=1s --set host.wins-south.boot=1s"),
-        ("host.wins-*.boot=", "host.wins-north.boot= --set host.wins-south.boot="),
+        ("host.late-*.boot=", "host.late-north-{1..10}.boot= --set host.late-south-{1..10}.boot="),
         ("host.north-1*.boot=70min", "host.north-1.boot=70min --set host.north-10.boot=70min"),
         ("host.north-*.boot=70min", "host.north-1.boot=70min --set host.north-{1..10}.boot=70min"),
     ] {
@@ -398,14 +398,14 @@ fn a_count_of_failures_that_is_not_all_of_them_says_so() {
     let folder = Workspace::with(&["convergence"]);
     let text =
         folder.run(1, "sweep convergence.toml --seeds 1..10 --set fault.partition.lasts=2h").stdout;
-    assert_contains(&text, &["10 failed", "for the reason below"]);
+    assert_contains(&text, &["6 failed", "5 of 10 runs (50 %) for the reason below"]);
 }
 
 #[test]
-fn why_takes_the_name_that_a_sweep_gives_the_metric_of_a_repeating_fault() {
+fn why_explains_a_repeating_fault_from_its_last_end() {
     let folder = Workspace::with(&["convergence"]);
     let options =
         "--set expect=[] --set fault.partition.every=2h --metric fault.partition.convergence_time";
     let text = folder.run(0, &format!("why convergence.toml {options}")).stdout;
-    assert_contains(&text, &["Convergence time (partition #1)"]);
+    assert_contains(&text, &["Convergence time (partition)", "04:10:00.000"]);
 }

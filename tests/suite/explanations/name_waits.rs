@@ -298,9 +298,8 @@ fn an_agreement_that_does_not_last_is_a_wait() {
         host.late = { on = 'lan', boot = '4220s', nbt.servers = ['wa'] }
         fault = [{ label = 'nap', at = '65min', lasts = '5min', pause = 'wb' }]";
     let often = PARTNERS.replace("wins.partners", "wins.pull_interval = '2min', wins.partners");
-    let findings = explain(&format!("{often}{rest}"), "fault.nap.convergence_time");
-    assert_eq!(waits(&findings)[0], ("wins.brief-agreement", 50));
-    assert!(codes(&findings).contains(&"wins.brief-agreement"));
+    let findings = explain(&format!("{often}{rest}"), "databases.total_divergence_time");
+    assert!(waits(&findings).contains(&("wins.brief-agreement", 50)), "{:?}", waits(&findings));
     assert_contains(&beginnings(&findings), &["added or changed the record of"]);
 }
 

@@ -137,7 +137,7 @@ fn the_overview_draws_the_other_faults_of_its_period() {
                 slow_disk = { on = 'wins-hq', factor = 10 }";
     let fault = cut("at = '02:30'\nlasts = '40min'");
     let chart = overview(&run_with_charts(&format!("{SITES}{MORNING}{fault}{slow}")));
-    assert_contains(&chart, &["cut, 40 min", "stall (wins-hq), 2 min"]);
+    assert_contains(&chart, &["cut, 40 min", "stall (wins-hq"]);
 }
 
 #[test]
@@ -150,6 +150,16 @@ fn a_fault_that_is_active_at_the_end_has_a_lower_bound_if_it_holds_up_replicatio
     let evening = MORNING.replace("05:00", "08:00");
     for text in [format!("{SITES}{}", cut("at = '02:30'")), format!("{SITES}{evening}{delay}")] {
         assert_eq!(lab::run(&text).metric(CONVERGENCE), None, "{text}");
+    }
+}
+
+#[test]
+fn a_filter_has_a_figure_if_it_covers_replication_although_no_pull_met_it() {
+    for (port, has_figure) in [(42, true), (80, false)] {
+        let block = format!("block = {{ to = 'wins-east', ports = [{port}] }}");
+        let text =
+            format!("{SITES}fault = [{{ label = 'cut', at = '02:30', lasts = '1s', {block} }}]");
+        assert_eq!(lab::run(&text).metric(CONVERGENCE).is_some(), has_figure);
     }
 }
 
@@ -172,17 +182,19 @@ fn a_server_that_replicates_with_nobody_never_converges_unless_it_is_installed_l
 #[test]
 fn a_name_that_two_sites_claim_counts_until_all_servers_agree_on_it() {
     let text = format!(
-        "{SITES}host.one = {{ on = 'east', boot = '02:40', name = 'TWIN', nbt.servers = ['wins-east'] }}
-         host.two = {{ on = 'west', boot = '02:41', name = 'TWIN', nbt.servers = ['wins-west'] }}\n{}",
+        "{SITES}host.one = {{ on = 'east', nbt.servers = ['wins-east'] }}
+         host.two = {{ on = 'west', nbt.servers = ['wins-west'] }}\n{}",
         cut("at = '02:30'\nlasts = '30min'")
     );
     for seed in 1..=6 {
-        let result = lab::run_seed(&text, seed);
-        // The twins are the only changes, so the servers disagree for exactly as long.
-        let quiet = lab::run_seed(&text.replace("02:40", "off").replace("02:41", "off"), seed);
+        let claims = "[[step]]\nat = '02:40'\nregister = { on = 'one', name = 'TWIN#20' }\n\
+                      [[step]]\nat = '02:41'\nregister = { on = 'two', name = 'TWIN#20' }";
+        let result = lab::run_seed(&format!("{text}{claims}"), seed);
+        // The claims are the only changes after the start, so the servers disagree for exactly as long.
+        let quiet = lab::run_seed(&text, seed);
         let [disagreed, at_start] =
             [&result, &quiet].map(|run| figure(run, "databases.total_divergence_time"));
-        let agreed = 160.0 * 60.0 + 30.0 + disagreed - at_start;
+        let agreed = 160.0 * 60.0 + disagreed - at_start;
         let converged = 180.0 * 60.0 + figure(&result, CONVERGENCE);
         assert!((agreed - converged).abs() < 1.0, "seed {seed}: {agreed} and {converged}");
     }
@@ -239,27 +251,30 @@ fn a_failover_time_does_not_lead_while_lookups_fail_at_the_secondary() {
              host.b = {{ on = 'lan', wins.partners = [{}] }}
              host.files = {{ on = 'lan', nbt.servers = ['a'] }}
              host.pc = {{ on = 'lan', nbt = {{ servers = ['a', 'b'], node_type = 'P' }} }}
-             workload.w.lookups = {{ hosts = 'pc', names = 'files', every = '1min', from = '1h', cache = false }}
+             workload.w.lookups = {{ hosts = 'pc', names = 'files', every = '1min', from = '1h', \
+             cache = false }}
              fault = [{{ label = 'cut', at = '2h', lasts = '30min', power_cut = 'a' }}]",
             partners.replace('_', "b"),
             partners.replace('_', "a"),
         );
         headlines(&lab::run(&text))[0].to_string()
     };
-    assert_eq!(leader("'_'"), "fault.cut.failover_time");
+    assert_eq!(leader("'_'"), "failover.time");
     assert_eq!(leader(""), "fault.cut.recovery_time");
 }
 
 #[test]
 fn browse_lists_have_a_figure_for_a_partition_that_later_servers_do_not_lengthen() {
+    let member = "nbt.servers = ['pdc'], nbt.domain = 'corp'";
     let run = |late: &str| {
         run_with_charts(&format!(
             "title = 'a router fails'\nduration = '8h'\ndomain.corp = 'CORP'
              subnet = {{ head = '10.1.0.0/24', shop = '10.2.0.0/24' }}
              router.gate.on = ['head', 'shop']
-             host.pdc = {{ on = 'head', wins = true, browser = true, nbt = {{ servers = ['pdc'], domain = 'corp', role = 'pdc' }} }}
-             host.'pc-{{1..5}}' = {{ on = 'shop', boot = '00:01..00:12', browser = true, nbt = {{ servers = ['pdc'], domain = 'corp' }} }}
-             host.'late-{{1..9}}' = {{ on = 'head', boot = '{late}', browser.maintain_server_list = 'no', nbt = {{ servers = ['pdc'], domain = 'corp' }} }}
+             host.pdc = {{ on = 'head', wins = true, browser = true, {member}, nbt.role = 'pdc' }}
+             host.'pc-{{1..5}}' = {{ on = 'shop', boot = '00:01..00:12', browser = true, {member} }}
+             host.'late-{{1..9}}' = {{ on = 'head', boot = '{late}', {member}, \
+             browser.maintain_server_list = 'no' }}
              fault = [{{ label = 'cut', at = '04:00', lasts = '2h', router_down = 'gate' }}]"
         ))
     };

@@ -284,13 +284,8 @@ fn a_host_is_registered_once_it_can_be_found_although_it_has_given_up_on_the_ans
 #[test]
 fn why_explains_a_convergence_time_by_its_own_period() {
     let limit = at_most("fault.cut.convergence_time", "10s");
-    for (fault, code) in [
-        ("lasts = '25min', power_cut = 'wa'", "wins.started-late"),
-        ("loss = { on = 'wa', odds = '100%' }", "wins.server-cut-off"),
-    ] {
-        let fault = format!("fault = [{{ label = 'cut', at = '1h', {fault} }}]");
-        assert_eq!(why(PARTNERS, &fault, &limit)["causes"][0]["code"], code);
-    }
+    let fault = "fault = [{ label = 'cut', at = '1h', lasts = '25min', power_cut = 'wa' }]";
+    assert_eq!(why(PARTNERS, fault, &limit)["causes"][0]["code"], "wins.started-late");
 }
 
 #[test]

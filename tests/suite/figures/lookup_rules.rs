@@ -148,25 +148,15 @@ fn a_slow_lookup_is_not_called_a_failure() {
 }
 
 #[test]
-fn a_short_fault_is_not_charged_with_the_wait_for_a_long_one() {
+fn the_convergence_time_of_a_short_fault_includes_the_wait_for_a_long_one() {
     let result = sites(
         "{ label = 'x', at = '20min', lasts = '1min', crash = 'wb' },
          { label = 'y', at = '21min 10s', lasts = '60min', power_cut = 'wb' }",
         "",
     );
-    assert_eq!(find(&result, "fault.x.convergence_time"), None);
-    assert!(figure(&result, "fault.y.convergence_time") > 0.0);
-}
-
-#[test]
-fn only_a_fault_that_obstructs_replication_shares_the_convergence_time() {
-    let is_shared = |other: &str| {
-        let cut = "{ at = '30min', lasts = '60min', link_down = 'wan' }";
-        sites(&format!("{cut}, {{ at = '50min', lasts = '5min', {other} }}"), "").faults[0]
-            .is_shared
-    };
-    assert!(!is_shared("crash = 'idle'") && !is_shared("delay = { on = 'pc', by = '1ms' }"));
-    assert!(is_shared("crash = 'wa'"));
+    let [short, long] =
+        ["x", "y"].map(|label| figure(&result, &format!("fault.{label}.convergence_time")));
+    assert_eq!(short - long, 3610.0);
 }
 
 #[test]

@@ -256,7 +256,7 @@ fn impossible_names_and_lookups_are_reported() {
 }
 
 #[test]
-fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
+fn a_trace_names_the_victim_each_time_and_the_summary_has_one_row() {
     let again = "[[fault]]\nlabel = 'again'\nat = '30min'\nevery = '20min'\nuntil = '80min'\n\
                  lasts = '5min'\npower_cut = 'one of files'\n";
     let text = format!("{OFFICE}{again}");
@@ -269,13 +269,8 @@ fn a_trace_names_the_victim_and_each_time_has_its_own_figures() {
         assert_eq!(said.iter().filter(|what| *what == moment).count(), 3, "{moment}: {said:#?}");
     }
     let shown = terminal(&result);
-    let lines: Vec<&str> = shown.lines().filter(|line| line.contains("wrong answers: ")).collect();
-    assert!(lines.len() >= 3, "{shown}");
-    for (nth, line) in (1..=3).zip(&lines) {
-        let stale = figure(&result, &format!("fault.again.{nth}.stale_answers"));
-        assert_contains(line, &[&format!("wrong answers: {stale}")]);
-        assert!(!line.contains(&format!("{nth} Stale or wrong")), "{line}");
-    }
+    let stale = figure(&result, "lookup.host_down");
+    assert_contains(&shown, &["again (files), 3 times", &format!("wrong answers: {stale} ·")]);
 }
 
 #[test]

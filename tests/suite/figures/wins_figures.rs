@@ -158,14 +158,15 @@ fn a_server_that_no_client_reaches_has_not_converged() {
 #[test]
 fn an_agreement_of_less_than_a_minute_meets_no_goal() {
     // The pull at 01:10:30 brings the names of pc, and then a new host registers its own.
-    for (boot, verdict, minutes) in [("70min 20s", Fail, 18.5), ("72min", Pass, 8.5)] {
+    for (boot, verdict) in [("70min 20s", Fail), ("72min", Pass)] {
         let result = run(&format!(
             "{PAIR}host.late = {{ on = 'lan', boot = '{boot}', nbt.servers = ['wa'] }}
             fault = [{{ label = 'cut', at = '61min', lasts = '1min', partition = ['wa', 'wb'] }}]
             expect = [{{ goal = 'agree', after = '62min', within = '10min', databases_agree = true }}]"
         ));
         assert_eq!(verdicts(&result), [verdict], "{boot}");
-        assert_near(figure(&result, "fault.cut.convergence_time") / 60.0, minutes, 0.2);
+        // The new host's names are no part of the convergence time.
+        assert_near(figure(&result, "fault.cut.convergence_time") / 60.0, 8.5, 0.2);
     }
 }
 

@@ -201,7 +201,10 @@ impl Case {
         let result =
             run_plan(&plan, RunOptions { capture: Some(capture), ..RunOptions::default() });
         let figure = result.metrics.into_iter().find(|metric| metric.name == self.metric);
-        let reader = std::mem::take(&mut *reader.lock().expect("the reader has not panicked"));
+        let mut reader = std::mem::take(&mut *reader.lock().expect("the reader has not panicked"));
+        for fault in result.faults.iter().filter(|fault| !fault.acts_on_network) {
+            reader.doubt_changes_before(fault.from);
+        }
         Run { figure, reader }
     }
 }

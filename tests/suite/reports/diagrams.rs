@@ -99,7 +99,7 @@ fn the_overview_leads_the_page_and_agrees_with_the_convergence_time() {
     assert_eq!(charts[0].name(), "overview");
     assert_contains(
         &charts[0].svg(),
-        &["WINS requests answered per ", "answered within 1 s", "convergence time: "],
+        &["WINS requests answered per ", "answered within 1 s", "changes that each server lacks"],
     );
 }
 

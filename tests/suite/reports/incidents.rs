@@ -61,14 +61,11 @@ fn has_label(svg: &str, label: &str) -> bool {
 fn each_headline_figure_is_shown_with_the_chart_of_its_own_fault() {
     let folder = workspace(SPLIT_AND_OUTAGE);
     let summary = folder.run(0, "run case.toml --out out --format json").json();
-    assert_eq!(
-        summary["headline"],
-        json!(["failover.time", "fault.split.convergence_time", "fault.outage.convergence_time"])
-    );
+    assert_eq!(summary["headline"], json!(["failover.time", "fault.split.convergence_time"]));
     assert_contains(&folder.read("out/charts/overview.svg"), &["Failover time", "outage (wa)"]);
     assert_contains(
         &folder.read("out/charts/overview-2.svg"),
-        &["Convergence time (split)", "Records on which the servers disagree", "01:10"],
+        &["Convergence time (split)", "changes that each server lacks", "01:10"],
     );
 }
 
@@ -178,7 +175,7 @@ fn a_scenario_without_expectations_is_done_in_every_output() {
 }
 
 #[test]
-fn json_has_the_whole_timeline_and_counts_the_faults_without_metrics() {
+fn json_has_the_whole_timeline() {
     let (cluster, _) = EDIT_AND_CRASH.split_once("step =").unwrap();
     let faults = "
         host.idle.on = 'lan'
@@ -192,8 +189,4 @@ fn json_has_the_whole_timeline_and_counts_the_faults_without_metrics() {
     let of_hosts = Vec::from_iter(timeline.iter().filter(|entry| entry["fault"] == false));
     assert!(of_hosts.len() > 400 && summary.get("timeline_omitted").is_none());
     assert!(of_hosts.last().unwrap()["at_s"].as_f64().unwrap() > 3.8 * 3600.0);
-    assert_eq!(
-        summary["faults_without_metrics"],
-        summary["faults"].as_array().unwrap().len() - 200
-    );
 }

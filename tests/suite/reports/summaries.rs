@@ -120,8 +120,8 @@ fn cluster_browser_and_dhcp_faults_show_what_they_interrupted() {
 
 #[test]
 fn faults_without_a_cost_are_not_called_costliest() {
-    let fault = "fault = [{ at = '10min', every = '5min', lasts = '5s', crash = 'spare' }]\n";
-    let text = short(&run(&(OFFICE.to_string() + fault)));
+    let fault = |minute| format!("[[fault]]\nat = '{minute}min'\nlasts = '5s'\ncrash = 'spare'\n");
+    let text = short(&run(&(OFFICE.to_string() + &String::from_iter((10..30).map(fault)))));
     assert!(text.contains("\nfaults\n") && text.contains(" more\n"), "{text}");
 }
 

@@ -60,7 +60,8 @@ fn reports_name_no_protocol_metric_or_chart() {
     for instrumentation in winstorm::plugins().iter().map(|plugin| &plugin.instrumentation) {
         let metrics = instrumentation.metrics.iter().flat_map(|(_, list)| *list);
         let stems = metrics.filter_map(|metric| metric.name.split_inclusive('.').next());
-        literals.extend(stems.map(|stem| format!("\"{stem}")));
+        // The metrics of a fault have a common stem, whichever plugin measures them.
+        literals.extend(stems.filter(|&stem| stem != "fault.").map(|stem| format!("\"{stem}")));
     }
     literals.extend(
         winstorm::plugins().catalogue().captions().iter().map(|chart| format!("\"{}\"", chart.id)),

@@ -65,7 +65,7 @@ fn a_point_of_a_sweep_opens_on_the_fault_behind_its_metric() {
     {
         let run = page.ask("run", json!({ "source": source(SPLIT_AND_OUTAGE), "metric": metric }));
         assert_eq!(run["picture"]["opening"]["cause"]["fault"], fault);
-        assert_eq!(list(&run["outcome"]["figures"]).len(), 3);
+        assert_eq!(list(&run["outcome"]["figures"]).len(), 2);
         assert_eq!(run["outcome"]["verdict"], Value::Null);
     }
 }

@@ -231,6 +231,16 @@ impl Occurrence {
         self.lay_between_servers = self.lies_on_path(servers, now, world);
     }
 
+    /// Returns `true` if the occurrence is a filter that lets unicasts to `port` pass.
+    pub fn spares_port(&self, port: u16, world: &World) -> bool {
+        self.effects(world).any(|effect| match effect {
+            RuleEffect::Block(filter) => {
+                filter.only_broadcasts || !filter.ports.is_empty() && !filter.ports.contains(&port)
+            }
+            _ => false,
+        })
+    }
+
     /// Returns `true` if the occurrence has obstructed the path between two name servers.
     pub fn separates_servers(&self, state: &ActionState, world: &World) -> bool {
         // A filter that has dropped nothing is probably for the ports of another protocol.

@@ -375,7 +375,7 @@ impl BrowserCensus {
         self.propagation.watch_absences(&self.electorates);
     }
 
-    /// Returns the recovery of the lists from each of `faults` that has one, with the absence that ended last.
+    /// Returns the recovery of the lists from each of `faults` that has one, with the slowest absence.
     pub(crate) fn recoveries(
         &self,
         faults: &[Disturbance<'_>],

@@ -15,6 +15,8 @@ use winstorm_sim::net::{Frame, Station, TcpSegment, Transport};
 /// The longest time from a change of a record until the response, or that a response waits behind
 /// registrations before it is stored.
 const PROCESSING: f64 = 0.05;
+/// The longest time for which a server keeps a change in memory only.
+const LAZY_COMMIT: f64 = 0.6;
 /// The suffix of the group of domain controllers, which is the only group that lists its members.
 const CONTROLLERS: u8 = 0x1C;
 
@@ -37,7 +39,7 @@ pub(super) struct Reader {
     contested: BTreeSet<Name>,
     /// The names of the requests that were told to wait and have had no response, by client and ID.
     waiting: BTreeMap<(Ipv4Addr, u16), Name>,
-    /// The names that got a version for which no response was seen.
+    /// The names that got a version for which no response was seen, or may have lost one.
     unexplained: BTreeSet<Name>,
 }
 
@@ -108,6 +110,16 @@ impl Reader {
                 }
             }
             _ => {}
+        }
+    }
+
+    /// Leaves out the names that changed just before a fault began at `at`, and that no pull carried. The
+    /// capture does not show whether such a change reached the disk.
+    pub(super) fn doubt_changes_before(&mut self, at: f64) {
+        for change in &self.changes {
+            if change.version.is_none() && (at - LAZY_COMMIT..=at).contains(&change.at) {
+                self.unexplained.insert(change.name);
+            }
         }
     }
 

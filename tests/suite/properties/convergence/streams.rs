@@ -51,9 +51,10 @@ impl Stream {
 
     pub(super) fn on_sent(&mut self, sequence: u32, payload: &[u8], at: f64) {
         let offset = sequence.wrapping_sub(self.first) as usize;
-        // A retransmission may also have some new bytes.
-        let known = self.bytes.len().checked_sub(offset).expect("a sender leaves no gap");
-        self.bytes.extend(payload.iter().skip(known));
+        // A segment without a route never appears, and leaves a gap until it is sent again.
+        let end = offset + payload.len();
+        self.bytes.resize(self.bytes.len().max(end), 0);
+        self.bytes[offset..end].copy_from_slice(payload);
         self.sent_at.resize(self.bytes.len(), at);
     }
 

@@ -83,6 +83,8 @@ pub(crate) struct KeyTracker {
     /// The checkpoints that a node was watching when its cluster service stopped, until the node is
     /// a member again. Their resources may still be running and writing there.
     abandoned: SortedSet<(NodeId, CheckpointId)>,
+    /// The checkpoints that a node has ceased to watch in this instant, after its registry had changed.
+    just_unwatched: SortedSet<(NodeId, CheckpointId)>,
     /// The time at which each node last read a key for a save, by key number.
     read_at: SortedMap<(NodeId, u64), SimTime>,
     /// The saves in progress, keyed by node and checkpoint.
@@ -249,8 +251,8 @@ impl KeyTracker {
                     self.watched.insert((node, id));
                     // The resource starts from this copy, even if there was no file to restore.
                     self.record_losses(node, id, Succession::Started, view);
-                } else {
-                    self.watched.remove(&(node, id));
+                } else if self.watched.remove(&(node, id)) && self.changed_nodes.contains(node) {
+                    self.just_unwatched.insert((node, id));
                 }
             }
             ClusterObservation::CheckpointSaving { resource, number, cause, digest } => {
@@ -383,6 +385,7 @@ impl KeyTracker {
                 }
                 let is_owned = |id: &CheckpointId| {
                     self.watched.contains(&(node, *id))
+                        || self.just_unwatched.contains(&(node, *id))
                         || self.abandoned.contains(&(node, *id))
                         || owner_of(id.0, view.site, view.world) == Some(node)
                 };
@@ -393,6 +396,7 @@ impl KeyTracker {
                 *copy = current.cloned();
             });
         }
+        self.just_unwatched.clear();
     }
 
     /// Marks the changes that a completed save contains as saved, and adds a timeline line unless

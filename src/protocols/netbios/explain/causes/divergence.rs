@@ -64,7 +64,7 @@ impl Case<'_, '_> {
     pub(super) fn slow_convergence(&mut self, label: &str) -> bool {
         let Some(history) = self.wins_history else { return false };
         let Some(fault) = self.inquiry.fault_labeled(label) else { return false };
-        let gauge = history.convergence.gauge(&history.servers, self.plan, self.at);
+        let gauge = history.convergence.gauge(&history.servers, self.inquiry.view, self.at);
         let Some(Recovery { period, .. }) = gauge.and_then(|gauge| gauge.after(&fault, false))
         else {
             return false;

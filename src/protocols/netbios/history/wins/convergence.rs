@@ -7,6 +7,7 @@ use super::databases::Databases;
 use super::recorder::ServerHistory;
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::wins::{Observation, Owner, RecordState};
+use crate::machines::wire::replication;
 use std::cmp::Reverse;
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
@@ -14,7 +15,7 @@ use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
 use winstorm_scenario::metrics::{Disturbance, Metric, Recovery};
-use winstorm_scenario::{Occurrence, Plan, Recording};
+use winstorm_scenario::{Occurrence, Recording, View};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
@@ -51,7 +52,7 @@ pub(crate) struct Convergence {
 pub(crate) struct ConvergenceGauge<'a> {
     convergence: &'a Convergence,
     servers: &'a [ServerHistory],
-    plan: &'a Plan,
+    view: View<'a>,
     end: SimTime,
     /// The time since which each server lacks a change at the end, if it lacks any.
     lacking_since: Vec<Option<SimTime>>,
@@ -153,7 +154,7 @@ impl Convergence {
     pub(crate) fn gauge<'a>(
         &'a self,
         servers: &'a [ServerHistory],
-        plan: &'a Plan,
+        view: View<'a>,
         end: SimTime,
     ) -> Option<ConvergenceGauge<'a>> {
         self.has_partners().then(|| {
@@ -161,7 +162,7 @@ impl Convergence {
             ConvergenceGauge {
                 convergence: self,
                 servers,
-                plan,
+                view,
                 end,
                 lacking_since: oldest.collect(),
             }
@@ -280,7 +281,10 @@ impl ConvergenceGauge<'_> {
         let has_stopped =
             |server| fault.occurrences.iter().any(|own| self.has_stopped(own, server));
         let stopped = SortedSet::from_iter((0..self.servers.len()).filter(|&own| has_stopped(own)));
-        if stopped.is_empty() && !fault.occurrences.iter().any(|own| own.lay_between_servers) {
+        let lies_between = |own: &&Occurrence| {
+            own.lay_between_servers && !own.spares_port(replication::PORT, self.view.world)
+        };
+        if stopped.is_empty() && !fault.occurrences.iter().any(lies_between) {
             return None;
         }
         let last_end = fault.end.unwrap_or(self.end);
@@ -353,9 +357,9 @@ impl ConvergenceGauge<'_> {
 
     /// Returns whether `fault` has hit a host or a shared disk of `server`, and the server was down then.
     fn has_stopped(&self, fault: &Occurrence, server: usize) -> bool {
-        let hosts = self.plan.server_hosts(&self.servers[server].id);
+        let hosts = self.view.plan.server_hosts(&self.servers[server].id);
         let hits_storage = self.servers[server].is_clustered && fault.hosts.is_empty();
-        let until = self.plan.faults[fault.fault.index()].end_of(fault.from, fault.until);
+        let until = self.view.plan.faults[fault.fault.index()].end_of(fault.from, fault.until);
         (hits_storage || hosts.iter().any(|host| fault.hosts.contains(host)))
             && self.next_downtime(server, fault.from).is_some_and(|down| down.start <= until)
     }

@@ -32,7 +32,7 @@ pub(crate) fn after_faults(
     view: &View<'_>,
 ) -> Vec<Recovery> {
     let Some(history) = view.history::<WinsHistory>() else { return Vec::new() };
-    let Some(gauge) = history.convergence.gauge(&history.servers, view.plan, end) else {
+    let Some(gauge) = history.convergence.gauge(&history.servers, *view, end) else {
         return Vec::new();
     };
     faults.iter().filter_map(|fault| gauge.after(fault, draws_charts)).collect()
