@@ -293,6 +293,7 @@ fn hardware() -> HardwareSpec {
         release: SERVICE_TIME,
         query: SERVICE_TIME,
         replication: SERVICE_TIME,
+        other: SERVICE_TIME,
         name_changes_max: 25_000,
         queries_max: 25_000,
     };

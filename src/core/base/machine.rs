@@ -158,4 +158,6 @@ pub enum CpuWork {
     Query,
     /// A replicated record.
     Replication,
+    /// A request for a service other than WINS, such as a relayed DHCP message.
+    Other,
 }

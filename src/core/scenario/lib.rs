@@ -142,8 +142,8 @@ pub use world::registry_file::{
 pub use world::service_description::{NameServer, ServiceDescription, ServiceRole};
 pub use world::site::{CloudService, SiteFailure, SitePlan, is_in_lost_site};
 pub use world::world_plan::{
-    Boot, ClockPlan, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart, RouterPlan,
-    RunsProgram, SubnetPlan, WorldPlan,
+    Boot, ClockPlan, GivenTimes, GroupPlan, HostPlan, HostProfile, LinkPlan, Parts, PlanPart,
+    RouterPlan, RunsProgram, SubnetPlan, WorldPlan,
 };
 
 pub use investigation::suspect::Suspect;

@@ -21,6 +21,8 @@ pub struct CpuConfig {
     pub query: SimDuration,
     /// Processor time of one replicated record.
     pub replication: SimDuration,
+    /// Processor time of a request for another service, which waits in the queue of the queries.
+    pub other: SimDuration,
     /// Maximum number of queued name changes; further ones are dropped.
     pub name_changes_max: usize,
     /// Maximum number of queued queries; further ones are dropped.
@@ -54,6 +56,7 @@ impl CpuConfig {
             CpuWork::Release => self.release,
             CpuWork::Query => self.query,
             CpuWork::Replication => self.replication,
+            CpuWork::Other => self.other,
         }
     }
 }
@@ -76,7 +79,7 @@ impl<T> Cpu<T> {
         let config = &self.config;
         let (queue, limit) = match work {
             CpuWork::Registration | CpuWork::Release => (NAME_CHANGES, config.name_changes_max),
-            CpuWork::Query => (QUERIES, config.queries_max),
+            CpuWork::Query | CpuWork::Other => (QUERIES, config.queries_max),
             // A server has one pull in progress at a time.
             CpuWork::Replication => (REPLICATION, usize::MAX),
         };
@@ -126,6 +129,11 @@ impl<T> Cpu<T> {
         self.queues[queue].len()
     }
 
+    /// Returns `true` if the queue of name changes would drop another item.
+    pub fn is_full_of_name_changes(&self) -> bool {
+        self.waiting(NAME_CHANGES) >= self.config.name_changes_max
+    }
+
     /// Estimates how long a new item would wait in `queue`, assuming that all waiting items cost as
     /// much as the first and that the other queues stay empty.
     ///
@@ -161,6 +169,7 @@ mod tests {
             release: SimDuration::from_millis(20),
             query: SimDuration::from_millis(2),
             replication: SimDuration::from_millis(1),
+            other: SimDuration::from_millis(1),
             name_changes_max: 2,
             queries_max: 2,
         })

@@ -338,6 +338,8 @@ impl Settings {
         }
         profile.commit = if self.strict { CommitMode::Strict } else { CommitMode::Lazy };
         profile.burst_queue_size = self.burst_queue;
+        // The backlog of a real server is its disk. Storing more names would let it grow without limit.
+        profile.burst_stores_later = false;
         profile.migrate_on = self.migrate_on;
         // A real server does not imitate the bugs that alter or delete static mappings.
         profile.group_overruns_static = false;

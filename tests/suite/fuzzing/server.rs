@@ -225,8 +225,9 @@ impl Rig {
         match op {
             Op::Datagram => self.input(WinsInput::Datagram { from, bytes: rest }, features),
             Op::Overflow => {
-                let queued = u32::from(byte(0)) * 200;
-                self.input(WinsInput::Overflow { from, bytes: rest, queued }, features);
+                let ttl = (byte(0) < 125).then_some(300);
+                self.input(WinsInput::Overflow { from, bytes: rest, ttl }, features);
+                self.input(WinsInput::Acknowledged { from, bytes: rest }, features);
             }
             Op::Request => {
                 let bytes = request(payload);
@@ -305,6 +306,7 @@ impl Rig {
         let fed = match &input {
             WinsInput::Datagram { bytes, .. }
             | WinsInput::Overflow { bytes, .. }
+            | WinsInput::Acknowledged { bytes, .. }
             | WinsInput::StreamData { bytes, .. }
             | WinsInput::Discovery { bytes, .. } => bytes.len(),
             WinsInput::Operator(OperatorAction::ImportLmhosts { text }) => text.len(),

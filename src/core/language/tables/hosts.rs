@@ -138,15 +138,16 @@ pub struct ClockKeys {
 #[derive(Keys)]
 #[keys(table = "a processor")]
 pub struct CpuKeys {
-    /// The time to process a name registration or refresh.
-    #[key(default = "1ms")]
-    pub registration: SimDuration,
+    /// The time to process a name registration or refresh. Default: `40ms` up to Windows 2000, whose
+    /// Resource Kit gives 1,500 a minute; for later versions and Samba `1ms`, which is a guess.
+    pub registration: Option<SimDuration>,
     /// The time to process a name release.
     #[key(default = "1ms")]
     pub release: SimDuration,
-    /// The time to process a name query.
-    #[key(default = "300us")]
-    pub query: SimDuration,
+    /// The time to process a name query, or a DHCP message that is not a broadcast. Default:
+    /// `13333us` for name queries up to Windows 2000, whose Resource Kit gives 4,500 a minute;
+    /// otherwise `300us`, which is a guess.
+    pub query: Option<SimDuration>,
     /// The time to store a replicated record, once the whole response has arrived.
     #[key(default = "500us")]
     pub replication: SimDuration,

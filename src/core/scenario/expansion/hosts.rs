@@ -1,5 +1,6 @@
 //! Describes hosts for `check --expand`, one row per file entry.
 
+use crate::GivenTimes;
 use crate::lower::{DEFAULT_CPU, DEFAULT_DISK};
 use crate::plan::scenario_plan::Plan;
 use crate::plugin::setup::Cells;
@@ -11,6 +12,7 @@ use winstorm_base::SortedMap;
 use winstorm_language::Keys;
 use winstorm_language::document::Table;
 use winstorm_language::tables::HostKeys;
+use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::{AdapterSpec, HostId};
 
 /// Returns the row that describes `host` in the output of `check --expand`. `text` holds the description
@@ -105,7 +107,9 @@ fn push_hardware_lines(group: &GroupPlan, lines: &mut Vec<String>) {
         lines.push(format!("clock drift {}", pair(group.clock.drift_ppb, ppm)));
     }
     let GroupPlan { cpu, disk, .. } = group;
-    if *cpu != *DEFAULT_CPU {
+    let CpuConfig { registration, query, .. } = *cpu;
+    let default_cpu = CpuConfig { registration, query, ..*DEFAULT_CPU };
+    if *cpu != default_cpu || group.given_times != GivenTimes::default() {
         let [registration, release, query, replication] =
             [cpu.registration, cpu.release, cpu.query, cpu.replication].map(time);
         lines.push(format!(

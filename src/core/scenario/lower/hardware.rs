@@ -1,7 +1,8 @@
 //! Lowers the clock, the processor and the disk of a host.
 
-use crate::world::world_plan::ClockPlan;
+use crate::world::world_plan::{ClockPlan, GivenTimes};
 use std::sync::LazyLock;
+use winstorm_base::SimDuration;
 use winstorm_language::Keys;
 use winstorm_language::document::Table;
 use winstorm_language::tables::{ClockKeys, CpuKeys, DiskKeys};
@@ -25,7 +26,15 @@ pub fn disk_params(keys: &DiskKeys) -> DiskParams {
 pub(super) fn cpu_config(keys: &CpuKeys) -> CpuConfig {
     let CpuKeys { registration, release, query, replication, name_changes_max, queries_max } =
         *keys;
-    CpuConfig { registration, release, query, replication, name_changes_max, queries_max }
+    // These are guesses. A protocol that knows better calls `WorldPlan::set_default_times`.
+    let registration = registration.unwrap_or(SimDuration::from_millis(1));
+    let query = query.unwrap_or(SimDuration::from_micros(300));
+    let other = query;
+    CpuConfig { registration, release, query, replication, other, name_changes_max, queries_max }
+}
+
+pub(super) fn given_times(keys: &CpuKeys) -> GivenTimes {
+    GivenTimes { registration: keys.registration, query: keys.query }
 }
 
 pub(super) fn clock_plan(keys: &ClockKeys) -> ClockPlan {

@@ -15,7 +15,9 @@
 //!   otherwise occupy them.
 //! - Overrides are applied last, outermost first, so that they renumber no other host.
 
-use super::hardware::{DEFAULT_CPU, DEFAULT_DISK, clock_plan, cpu_config, disk_params};
+use super::hardware::{
+    DEFAULT_CPU, DEFAULT_DISK, clock_plan, cpu_config, disk_params, given_times,
+};
 use super::interfaces::{Addressing, extra_adapters};
 use super::name_map::NameMap;
 use super::{AddressOwner, PlanBuilder};
@@ -591,6 +593,7 @@ pub(super) fn group(
         profile: profile(version),
         clock: keys.clock.as_ref().map(clock_plan).unwrap_or_default(),
         cpu: keys.cpu.value.as_ref().map_or(*DEFAULT_CPU, cpu_config),
+        given_times: keys.cpu.value.as_ref().map(given_times).unwrap_or_default(),
         disk: keys.disk.value.as_ref().map_or(*DEFAULT_DISK, disk_params),
         boot_takes: keys.boot_takes,
         timer_phase: keys.timer_phase.value.map(|elapsed| TimerPhase { elapsed }),

@@ -212,7 +212,7 @@ pub const QUEUE: Caption =
 /// The chart of the requests that overloaded servers have not processed in the normal way.
 pub const DROPPED_REQUESTS: Caption = Caption {
     id: "dropped-requests",
-    title: "Dropped requests so far",
+    title: "Requests dropped or answered early so far",
     axis: ValueAxis::Quantity("requests"),
 };
 /// The charts that show a storm, in display order.

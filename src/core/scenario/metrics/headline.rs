@@ -21,6 +21,9 @@ pub enum Subject {
     Convergence,
     /// How long did many hosts that started together take to become known?
     Storm,
+    /// How long did a server have more requests than it could process? Histories propose a headline
+    /// for each overload, of which [`RunResult::rank_headlines`] keeps one.
+    Overload,
     /// How long did browse lists take to gain a new server, or to drop a dead one?
     Browsing,
 }
@@ -122,6 +125,7 @@ impl RunResult {
         mut headlines: Vec<Headline>,
         is_about_replication: bool,
     ) -> Vec<Headline> {
+        let overload_leads = self.choose_overload(&mut headlines);
         let is_about_storm =
             headlines.iter().any(|headline| self.is_storm_the_main_event(headline));
         // Hosts that merely boot before a fault are no storm.
@@ -131,13 +135,50 @@ impl RunResult {
             let is_zero = self.metric(&headline.metric).is_some_and(|metric| metric.max == 0.0);
             let leads = match headline.subject {
                 Subject::Availability => true,
-                Subject::Storm => is_about_storm,
+                Subject::Storm => is_about_storm && !overload_leads,
+                Subject::Overload => is_about_storm,
                 Subject::Convergence => is_about_replication,
                 Subject::Failover | Subject::Browsing => false,
             };
             (is_zero, !leads, headline.subject)
         });
         headlines
+    }
+
+    /// Keeps one overload in `headlines`: the longest of those that follow a fault, or else the
+    /// longest. Returns whether it says more than the time until hosts could be found.
+    fn choose_overload(&self, headlines: &mut Vec<Headline>) -> bool {
+        let end_of = |(_, until): Period| until.unwrap_or(SimTime::MAX);
+        let follows_fault = |period| {
+            self.faults.first().is_some_and(|fault| fault.from <= end_of(period).as_secs_f64())
+        };
+        let periods_of = |subject| {
+            let own = headlines.iter().filter(move |headline| headline.subject == subject);
+            own.filter_map(|headline| headline.period)
+        };
+        let overloads = periods_of(Subject::Overload).enumerate();
+        let Some((chosen, overload)) =
+            overloads.max_by_key(|&(_, period)| (follows_fault(period), self.length_of(&period)))
+        else {
+            return false;
+        };
+        let wait = periods_of(Subject::Storm).next();
+        let is_earlier = wait.is_some_and(|wait| {
+            // Without a fault, a wait in an earlier overload is news too.
+            let is_quiet = periods_of(Subject::Overload).all(|(from, _)| end_of(wait) < from);
+            is_quiet || end_of(wait) < overload.0 && follows_fault(overload)
+        });
+        let is_unplanned = self.storms.is_empty();
+
+        let mut numbers = 0..;
+        headlines.retain(|headline| match headline.subject {
+            Subject::Overload => numbers.next() == Some(chosen),
+            // Hosts that merely booted earlier have no part in this storm.
+            Subject::Storm => !(is_earlier && is_unplanned),
+            _ => true,
+        });
+        // After a power cut, hosts are found at once, because their records are still there.
+        is_earlier || follows_fault(overload) && is_unplanned
     }
 
     /// Returns the convergence times of the faults that hit a server or the path between two. After a fault
@@ -176,7 +217,9 @@ impl RunResult {
     /// Returns whether `headline` is that of a storm that matters more than the costliest fault:
     /// that fault is harmless, restarts many hosts itself, or hits a host during a planned storm.
     fn is_storm_the_main_event(&self, headline: &Headline) -> bool {
-        let (Subject::Storm, Some((since, until))) = (headline.subject, headline.period) else {
+        let (Subject::Storm | Subject::Overload, Some((since, until))) =
+            (headline.subject, headline.period)
+        else {
             return false;
         };
         let Some(&(index, cost)) = self.faults_by_cost().first() else { return true };
@@ -184,6 +227,11 @@ impl RunResult {
         let overlaps = since.as_secs_f64() <= fault.until
             && until.is_none_or(|until| fault.from <= until.as_secs_f64());
         let restarts_many = !fault.acts_on_network && fault.hosts.len() >= STORM_HOSTS_MIN;
+        let is_earlier = until.is_some_and(|until| until.as_secs_f64() < fault.from);
+        if restarts_many && is_earlier && self.storms.is_empty() {
+            // The first boot says nothing about the restart.
+            return false;
+        }
         let is_planned = !self.storms.is_empty() && !fault.acts_on_network;
         cost == FaultCost::default() || restarts_many || overlaps && is_planned
     }

@@ -13,7 +13,7 @@ use super::types::{DurationRange, GroupRef, WorkloadRef};
 use std::any::{Any, TypeId};
 use std::fmt::Debug;
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, RngFactory, SimTime, SortedMap, TimerPhase};
+use winstorm_base::{Prefix, RngFactory, SimDuration, SimTime, SortedMap, TimerPhase};
 use winstorm_sim::cpu::CpuConfig;
 use winstorm_sim::disk::DiskParams;
 use winstorm_sim::net::{MediumConfig, RouterConfig, RouterId, SubnetId, TcpConfig};
@@ -208,6 +208,8 @@ pub struct GroupPlan {
     pub clock: ClockPlan,
     /// The processing times and queue limits of each host's processor.
     pub cpu: CpuConfig,
+    /// The times in `cpu` whose default depends on the server, as far as the scenario gives them.
+    pub given_times: GivenTimes,
     /// The latencies and capacity of each host's disk.
     pub disk: DiskParams,
     /// The time from power-on to the first packet.
@@ -229,6 +231,15 @@ pub struct GroupPlan {
     pub programs: Vec<ProgramSpec>,
     /// The built-in services that all these hosts have; see [`WorldPlan::services_of`].
     pub(crate) services: Vec<ServiceDescription>,
+}
+
+/// The processing times that a scenario gives for a host. `None` stands for the default.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+pub struct GivenTimes {
+    /// The time of a name registration or refresh.
+    pub registration: Option<SimDuration>,
+    /// The time of a name query.
+    pub query: Option<SimDuration>,
 }
 
 impl GroupPlan {
@@ -317,6 +328,18 @@ impl WorldPlan {
     /// Returns the name of `host` in the scenario.
     pub fn name_of(&self, host: HostId) -> &str {
         &self.hosts[host.index()].name
+    }
+
+    /// Sets the processing times of the group of `host`, except those that the scenario gives.
+    pub fn set_default_times(
+        &mut self,
+        host: HostId,
+        registration: SimDuration,
+        query: SimDuration,
+    ) {
+        let group = &mut self.groups[self.hosts[host.index()].group.index()];
+        group.cpu.registration = group.given_times.registration.unwrap_or(registration);
+        group.cpu.query = group.given_times.query.unwrap_or(query);
     }
 
     /// Returns the settings that `host` shares with the other hosts of its entry.

@@ -314,13 +314,12 @@ impl Service for ServerService {
         if cx.shared::<RelayHosts>().0.contains(&host) {
             return None;
         }
-        // Unicast messages, such as those from relay agents, queue for the processor like name
-        // queries.
+        // Unicast messages, such as those from relay agents, queue for the processor.
         let waits = !received.broadcast && self.server.is_some();
         if !waits {
             self.on_served(received, cx);
         }
-        waits.then_some(CpuWork::Query)
+        waits.then_some(CpuWork::Other)
     }
 
     fn on_served(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>) {

@@ -356,10 +356,15 @@ impl NetbiosNameService {
             return None;
         }
         part.note_asked_adapter(from, to, first_address);
-        let waiting = cx.hardware().map_or(0, |hardware| hardware.cpu().waiting(NAME_CHANGES));
+        let waiting = match cx.hardware().map(|hardware| hardware.cpu()) {
+            // Burst handling must not acknowledge a request that the processor would then drop.
+            Some(cpu) if cpu.is_full_of_name_changes() => u32::MAX,
+            Some(cpu) => cpu.waiting(NAME_CHANGES) as u32,
+            None => 0,
+        };
         let mut work = None;
         self.act(at, cx, |host, now, fx| {
-            work = host.on_datagram(from, bytes, waiting as u32, now, fx);
+            work = host.on_datagram(from, bytes, waiting, now, fx);
         });
         if work == Some(CpuWork::Registration)
             && let (Some(wins), Some(name)) = (self.wins(), peek_name(bytes))

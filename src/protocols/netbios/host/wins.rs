@@ -334,8 +334,7 @@ impl NetbiosNameService {
         }
         if self.part().commit_at <= now {
             self.part().commit_at = SimTime::MAX;
-            let host = self.wins_name_host_mut();
-            host.reset_burst_gate();
+            let host = self.wins_name_host();
             if host.is_dirty() && !host.is_committing() {
                 self.commit(cx);
             }

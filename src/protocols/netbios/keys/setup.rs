@@ -12,7 +12,7 @@ use super::nbt::warnings::warn_about_clients;
 use super::wins::describe::server_lines;
 use super::wins::keywords::ServerKeys;
 use super::wins::memory::wins_memory;
-use super::wins::plan::{WINS_SERVICE, WinsPlanExt, wins_install};
+use super::wins::plan::{WINS_SERVICE, WinsPlanExt, use_published_rates, wins_install};
 use super::wins::registry::check_server_edit;
 use super::wins::server_config::{add_wins_server, read_wins_server};
 use super::wins::warnings::warn_about_wins_servers;
@@ -263,6 +263,7 @@ fn describe_services(plan: &mut WorldPlan, host: HostId) {
     // A WINS server is configured individually, so `host` is the whole group.
     if plan.own_wins(host).is_some() {
         plan.add_service_to_group(host, WINS_SERVICE);
+        use_published_rates(plan, host);
         let server = NameServer {
             host,
             name: plan.server_name(host),

@@ -2,7 +2,7 @@
 
 use crate::explain::wins::{packets, resilience, state, trace};
 use crate::history::wins::{
-    catalogue, conditions, convergence, invariants, lag, metrics, recorder,
+    catalogue, conditions, convergence, invariants, lag, metrics, overload, recorder,
 };
 use crate::host::wins_events;
 use crate::keys::wins::{plan, probes, steps};
@@ -34,6 +34,7 @@ const WINS: Plugin = Plugin {
             (Heading::NAMES, lag::METRICS),
             (Heading::NAMES, convergence::METRICS),
             (Heading::SERVERS, catalogue::METRICS),
+            (Heading::SERVERS, overload::METRICS),
         ],
         measure: metrics::measure,
         after_fault: metrics::after_fault,

@@ -99,6 +99,7 @@ impl Focus {
             // These figures have a chart of their own.
             (Subject::Browsing, _) => None,
             (Subject::Storm, _) => Focus::on_storm(result),
+            (Subject::Overload, period) => Some(Focus::on_period(result, period?, Subject::Storm)),
             (Subject::Availability, period) => Some(Focus::on_outage(result, period?)),
             (Subject::Failover, Some(period)) => {
                 let longest = result.metric(&headline.metric)?.max;
@@ -282,10 +283,9 @@ impl Focus {
     fn can_share_chart(&self, other: &Focus) -> bool {
         // The chart of a storm has other panels.
         let has_storm = [self.subject, other.subject].contains(&Some(Subject::Storm));
-        !has_storm
-            && self.fault == other.fault
-            && self.has_room_for(other)
-            && other.has_room_for(self)
+        let is_alike =
+            if has_storm { self.subject == other.subject } else { self.fault == other.fault };
+        is_alike && self.has_room_for(other) && other.has_room_for(self)
     }
 
     fn include(&mut self, other: &Focus) {

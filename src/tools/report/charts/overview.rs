@@ -121,8 +121,6 @@ enum Panel<'a> {
     },
     DifferingRecords(&'a Chart),
     Lines(&'a Chart),
-    /// The title of a chart that the run lacks because its value was always zero.
-    Empty(&'static str),
 }
 
 /// The data and the time range of the overview chart.
@@ -535,10 +533,14 @@ impl<'r> Overview<'r> {
     fn panels<'a>(&self, others: &'a [Chart]) -> Vec<Panel<'a>> {
         let find = |id: &str| others.iter().find(|chart| chart.key == id);
         if self.focus.subject == Some(Subject::Storm) {
-            return STORM_CHARTS
-                .iter()
-                .map(|caption| find(caption.id).map_or(Panel::Empty(caption.title), Panel::Lines))
-                .collect();
+            let mut panels = Vec::new();
+            for chart in STORM_CHARTS.iter().filter_map(|caption| find(caption.id)) {
+                if chart.changes_within(self.from, self.until) {
+                    panels.push(Panel::Lines(chart));
+                }
+            }
+            panels.extend(self.lookups());
+            return panels;
         }
 
         let mut panels = Vec::from_iter(self.answers());
@@ -658,9 +660,6 @@ impl<'r> Overview<'r> {
                 self.stacked_bars(out, &plot, layers);
             }
             Panel::DifferingRecords(chart) => self.differing_records(out, plot, chart),
-            Panel::Empty(title) => {
-                heading_and_scale(out, &mut plot, &format!("{title}: none"), &[], 0.0, "1")
-            }
             Panel::Lines(chart) => self.lines(out, plot, chart),
         }
     }
@@ -691,7 +690,7 @@ impl<'r> Overview<'r> {
         draw::lines(out, &plot, kind, &chart.lines);
         if let Some((_, found_at)) = longest_wait(self.result)
             && chart.key == HOSTS_FOUND.id
-            && found_at < self.until
+            && (self.from..self.until).contains(&found_at)
         {
             mark(
                 out,

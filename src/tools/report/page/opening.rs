@@ -131,6 +131,7 @@ impl Chooser<'_> {
             Some(storm) if is_about_storm && !result.storms.is_empty() => {
                 return Some(storm);
             }
+            Some(overload) if result.subject() == Some(Subject::Overload) => return Some(overload),
             // Hosts that merely boot are no storm.
             _ if is_about_storm && !result.faults.is_empty() => {
                 Some(Focus::on_fault(result, result.main_fault()))

@@ -39,6 +39,9 @@ pub(crate) fn lines(result: &RunResult) -> Vec<String> {
 
 /// Returns what the figure of a storm counts, which its title leaves open.
 pub(crate) fn explanation(result: &RunResult) -> Option<String> {
+    if result.subject() == Some(Subject::Overload) {
+        return Some("The overload counts until its last wave of requests is worked off.".into());
+    }
     let storm = of_storm(result)?;
     let opening = if result.headlines.len() > 1 {
         "The time until a host can be found counts"
@@ -67,6 +70,20 @@ fn slowest_list(result: &RunResult, metric: &Metric) -> Option<String> {
     Some(format!("({}, {outcome})", update.server))
 }
 
+/// Returns the value and the remark of an overload, which is the longest unless it follows a fault.
+fn overload(result: &RunResult, headline: &Headline, metric: &Metric) -> (String, Option<String>) {
+    let period = headline.period.expect("an overload has a period");
+    let length = result.length_of(&period).as_secs_f64();
+    // A distribution keeps whole microseconds.
+    if length + 1e-6 < metric.max {
+        let bound = if period.1.is_none() { "at least " } else { "" };
+        let remark = format!("(an earlier overload lasted {})", duration(metric.max));
+        return (format!("{bound}{}", duration(length)), Some(remark));
+    }
+    let remark = format!("(longest of {})", pluralize(metric.n, "overload"));
+    (maximum(metric), (metric.n > 1).then_some(remark))
+}
+
 fn median(metric: &Metric) -> String {
     format!("{}{}", if metric.is_lower_bound { "at least " } else { "" }, duration(metric.p50))
 }
@@ -87,6 +104,7 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
         }
         Subject::Availability if who.is_some() => (longest, who),
         Subject::Storm => (longest, None),
+        Subject::Overload => overload(result, headline, metric),
         Subject::Browsing => (longest, slowest_list(result, metric)),
         Subject::Convergence if metric.is_lower_bound => {
             ("not reached".into(), Some(format!("by the end of the run ({longest})")))

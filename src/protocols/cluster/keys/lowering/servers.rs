@@ -5,7 +5,9 @@ use crate::keys::plan::{ClusterPlan, ClusterPlanExt, group_key};
 use crate::machines::config::ResourceKind;
 use crate::machines::resource_type::ResourceType;
 use winstorm_language::Keys;
-use winstorm_netbios::keys::wins::plan::{ClusteredWins, WINS_SERVICE, WinsPlanExt};
+use winstorm_netbios::keys::wins::plan::{
+    ClusteredWins, WINS_SERVICE, WinsPlanExt, use_published_rates,
+};
 use winstorm_netbios::keys::wins::server_config::read_wins_server;
 use winstorm_netbios::keys::wins::warnings::warn_unused_partner_settings;
 use winstorm_scenario::{NameServer, PlanBuilder, WorldPlan};
@@ -96,6 +98,7 @@ pub(super) fn describe_clustered_server(plan: &mut WorldPlan, cluster: &ClusterP
     for &node in &cluster.hosts {
         plan.add_service_to_host(node, WINS_SERVICE);
     }
+    use_published_rates(plan, host);
 
     let own = cluster.resource(id);
     let mut network_names = Vec::new();

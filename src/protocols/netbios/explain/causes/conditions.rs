@@ -16,6 +16,7 @@ use crate::history::nbt::questions::{NameCondition, RecordFilter};
 use crate::history::wins::catalogue::QUEUE_DROPPED;
 use crate::history::wins::convergence::DIVERGENCE_TIME;
 use crate::history::wins::lag::LAG;
+use crate::history::wins::overload::OVERLOAD_TIME;
 use crate::host::operations::NetbiosHostExt;
 use crate::keys::nbt::keywords::ClientKeys;
 use crate::keys::wins::plan::WinsPlanExt;
@@ -133,6 +134,8 @@ impl<'a> Case<'a, '_> {
             self.slow_failover(metric)
         } else if metric == TIME_UNTIL_FOUND.name {
             self.found_late()
+        } else if metric == OVERLOAD_TIME.name {
+            self.long_overload()
         } else if let Some(parts) = CONVERGENCE_TIME.parts(metric) {
             self.slow_convergence(parts[0])
         } else if metric == DIVERGENCE_TIME.name {

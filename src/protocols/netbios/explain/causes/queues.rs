@@ -27,10 +27,7 @@ impl Case<'_, '_> {
         if backlog.wait() <= timeout {
             return None;
         }
-        let (key, requests) = match queue {
-            Queue::NameChanges => ("cpu.registration", "registrations"),
-            Queue::Queries => ("cpu.query", "queries"),
-        };
+        let requests = queue.requests();
         let summary = format!(
             "The queue of {} held {} {requests} at {}. At {} each, that delays an answer by {}, \
              beyond the timeout of {} ({timeout}). {consequence}",
@@ -41,12 +38,49 @@ impl Case<'_, '_> {
             backlog.wait(),
             self.inquiry.name(client),
         );
-        let setting =
-            self.setting(self.host_path(self.node(server), key), Some(&backlog.each), None);
-        let faster = [backlog.each / 10, backlog.each / 100].map(SimDuration::to_exact_string);
-        Some(
-            reason(server, Setting, "wins.queue-delay", summary.trim_end().into())
-                .fix(setting, faster),
-        )
+        Some(self.slow_processor(server, queue, summary.trim_end().into()))
+    }
+
+    /// Reports what kept the queues of a server filled in the longest overload.
+    pub(super) fn long_overload(&mut self) -> bool {
+        let servers = self.wins_history.into_iter().flat_map(|wins| &wins.servers);
+        let mut overloads = Vec::new();
+        for server in servers {
+            for &(from, until) in &server.overloads.periods {
+                overloads.push((server.id, from, until.unwrap_or(self.at)));
+            }
+        }
+        let longest = overloads.into_iter().max_by_key(|&(_, from, until)| until.since(from));
+        let Some((server, from, until)) = longest else { return false };
+        let Some(past) = self.past(server) else { return false };
+        let backlogs = [Queue::NameChanges, Queue::Queries]
+            .map(|queue| Some((queue, past.backlogs.longest(queue, from..=until)?)));
+        let worst = backlogs.into_iter().flatten().max_by_key(|(_, backlog)| backlog.wait());
+        let Some((queue, backlog)) = worst else { return false };
+        let summary = format!(
+            "From {} to {}, {} had more requests than it could process. At {}, its queue held {} {}, \
+             which take {} each.",
+            clock(from),
+            clock(until),
+            self.plan.server_name(server),
+            clock(backlog.at),
+            grouped(backlog.length),
+            queue.requests(),
+            backlog.each,
+        );
+        self.report(self.slow_processor(server, queue, summary))
+    }
+
+    /// Returns the cause that `server` takes too long for each request in `queue`.
+    pub(super) fn slow_processor(&self, server: HostId, queue: Queue, summary: String) -> Reason {
+        let node = self.node(server);
+        let cpu = &self.plan.group_of(node).cpu;
+        let (key, each) = match queue {
+            Queue::NameChanges => ("cpu.registration", cpu.registration),
+            Queue::Queries => ("cpu.query", cpu.query),
+        };
+        let setting = self.setting(self.host_path(node, key), Some(&each), None);
+        let faster = [each / 10, each / 100].map(SimDuration::to_exact_string);
+        reason(server, Setting, "wins.queue-delay", summary).fix(setting, faster)
     }
 }

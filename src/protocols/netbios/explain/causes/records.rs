@@ -13,6 +13,7 @@
 //! wall clock, and may be compared only with that clock.
 
 use super::case::{Case, Holder, Reason, clock, reason};
+use crate::history::wins::backlogs::Queue;
 use crate::history::wins::details::Removal;
 use crate::keys::wins::keywords::ServerKeys;
 use crate::keys::wins::plan::WinsPlanExt;
@@ -376,6 +377,14 @@ impl Case<'_, '_> {
         }
 
         // Nothing has removed the record, so it was either never stored or never committed.
+        let is_queued = self.profile(server).queues_early_answers() && stopped.is_none();
+        if is_queued && past.burst_unprocessed.contains(&name) {
+            let summary = format!(
+                "{server_name} is overloaded. It has acknowledged {name} (burst handling), but the \
+                 request still waits in its queue."
+            );
+            return self.report(self.slow_processor(server, Queue::NameChanges, summary));
+        }
         if past.burst.contains(&name) {
             let summary = format!(
                 "{server_name} was overloaded and acknowledged {name} without storing it (burst \

@@ -8,13 +8,13 @@ use crate::host::{LeaseOptions, NetbiosNameService};
 use crate::keys::nbt::keywords::{ClientKeys, key_of};
 use crate::keys::nbt::plan::NbtPlanExt;
 use crate::keys::setup::NetbiosKeys;
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::wins::plan::{WinsPlanExt, host_path, wins_path};
 use crate::keys::wins::registry::registry_value_of;
 use crate::machines::nbt::{NbtClient, NbtProfile};
 use std::fmt::Display;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, keyword_of};
-use winstorm_language::document::{quoted, quoted_key, quoted_list, write_value};
+use winstorm_language::document::{quoted, quoted_list, write_value};
 use winstorm_registry::services::netbt::{NetBtParameters, PARAMETERS};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting};
 use winstorm_scenario::metrics::{BlamedSetting, Origin};
@@ -30,13 +30,9 @@ const OPTION_NODE_TYPE: u8 = 46;
 const OPTION_SCOPE: u8 = 47;
 
 impl Case<'_, '_> {
-    /// Returns the path of a host's key. Unless the host has a value of its own, the path names the
-    /// whole entry that defines the host, so that a fix applies to all hosts with the same fault.
+    /// See [`host_path`].
     pub(super) fn host_path(&self, host: HostId, key: &str) -> String {
-        match self.plan.source.entry_of_host(self.inquiry.name(host)) {
-            Some(entry) => format!("host.{}.{key}", quoted_key(&entry)),
-            None => self.inquiry.key_of(host, key),
-        }
+        host_path(self.plan, host, key)
     }
 
     /// Returns the path of a key in the `nbt` table of `host`.
@@ -44,12 +40,9 @@ impl Case<'_, '_> {
         self.host_path(host, &format!("{}.{key}", NetbiosKeys::NBT))
     }
 
-    /// Returns the path of a key of a standalone or clustered server.
+    /// See [`wins_path`].
     pub(super) fn wins_path(&self, server: HostId, key: &str) -> String {
-        match self.plan.wins_cluster(server) {
-            Some(cluster) => format!("{}.{key}", cluster.path),
-            None => self.host_path(server, &format!("{}.{key}", NetbiosKeys::WINS)),
-        }
+        wins_path(self.plan, server, key)
     }
 
     /// Describes the setting at `path`. `value` is the value in effect if the scenario gives none,

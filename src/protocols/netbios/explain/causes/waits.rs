@@ -38,6 +38,13 @@ impl Case<'_, '_> {
             && let Some(times) = self.past(server).and_then(|past| past.burst_answers.get(&name))
             && times.iter().any(|at| (since..=until).contains(at))
         {
+            if self.profile(server).queues_early_answers() && self.started(server) <= since {
+                let summary = format!(
+                    "{own} was overloaded. It acknowledged {name} at once (burst handling), but \
+                     stored the name only after the requests ahead of it. {consequence}"
+                );
+                return self.report(self.slow_processor(server, Queue::NameChanges, summary));
+            }
             let summary = format!(
                 "{own} was overloaded and acknowledged {name} without storing it (burst handling). \
                  {consequence}"

@@ -185,7 +185,11 @@ impl TracedServer {
             }
             Observation::BurstAnswered { name, ttl } => {
                 let text =
-                    format!("acknowledges {name} without storing it (burst mode, TTL {ttl} s)");
+                    format!("acknowledges {name} before processing it (burst mode, TTL {ttl} s)");
+                about(name, Decision, text)
+            }
+            Observation::BurstProcessed { name, accepted: false } => {
+                let text = format!("rejects {name}, which it has acknowledged in burst mode");
                 about(name, Decision, text)
             }
             Observation::ChallengeBegan { name } => {
@@ -267,6 +271,7 @@ impl TracedServer {
             | Observation::RecordChanged { .. } => return None,
             // The record, the response or the timeline already reports these observations.
             Observation::Answered { positive: true, .. }
+            | Observation::BurstProcessed { accepted: true, .. }
             | Observation::State { .. }
             | Observation::ChallengesFull
             | Observation::Releasing { .. }

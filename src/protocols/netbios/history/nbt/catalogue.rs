@@ -16,7 +16,7 @@ metrics! {
         "s", Less, has_nbt,
         "The time from the start of a host's services until it believed that all of its names were \
          registered, with a WINS server if it has one. A server in burst mode acknowledges names \
-         without storing them; see `client.time_until_found`. If they never were acknowledged, the \
+         before it stores them; see `client.time_until_found`. If they never were acknowledged, the \
          time until the host went down or the run ended.";
     NAMES_REGISTERED = "client.names_registered", "Name registrations", "1", Neither, has_nbt,
         "The number of times that a host registered a name.";

@@ -1,7 +1,7 @@
 //! Whether a host can be found by its name, and how long after its start it could be.
 //!
 //! What counts is the record that a WINS server has stored, not what the client believes. A server
-//! in burst mode acknowledges names that it does not store, and a slow server stores names after the
+//! in burst mode acknowledges names before it stores them, and a slow server stores names after the
 //! client has given up.
 
 use super::catalogue::TIME_UNTIL_FOUND;

@@ -19,6 +19,16 @@ pub(crate) enum Queue {
     Queries,
 }
 
+impl Queue {
+    /// Returns what mainly waits in the queue, as a plural noun.
+    pub(crate) fn requests(self) -> &'static str {
+        match self {
+            Queue::NameChanges => "registrations",
+            Queue::Queries => "queries",
+        }
+    }
+}
+
 /// The times at which requests had to wait in the queues of one server, in order.
 #[derive(Clone, Default)]
 pub(crate) struct Backlogs {

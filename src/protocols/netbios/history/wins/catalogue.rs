@@ -16,7 +16,7 @@ metrics! {
     BURST_ANSWERED = "wins.burst_answered", "Registrations answered in burst mode",
         "1", Neither, has_server,
         "The number of registrations that burst handling acknowledged immediately, with a short \
-         TTL so that the client soon registers again.";
+         TTL, before the server had processed them.";
     CHALLENGES = "wins.challenges", "WINS name challenges", "1", Neither, has_server,
         "The number of times that a server asked the owner of a name whether it still used the \
          name.";

@@ -91,6 +91,8 @@ pub(crate) struct ServerDetails {
     pub queries: SortedMap<NetbiosName, AnsweredQuery>,
     /// The names that burst handling acknowledged and that have not been stored since.
     pub burst: SortedSet<NetbiosName>,
+    /// The names that burst handling acknowledged and that have not been processed since.
+    pub burst_unprocessed: SortedSet<NetbiosName>,
     /// The times at which burst handling has acknowledged each name.
     pub burst_answers: SortedMap<NetbiosName, Vec<SimTime>>,
     /// The names whose owner did not answer a challenge.
@@ -292,7 +294,14 @@ impl ServerDetails {
             }
             Observation::BurstAnswered { name, .. } => {
                 self.burst.insert(name);
+                self.burst_unprocessed.insert(name);
                 self.burst_answers.entry(name).or_default().push(at);
+            }
+            Observation::BurstProcessed { name, accepted } => {
+                self.burst_unprocessed.remove(&name);
+                if accepted {
+                    self.burst.remove(&name);
+                }
             }
             Observation::MembersChanged { name } => {
                 self.member_changes.insert(name, at);
@@ -412,7 +421,9 @@ impl WinsDetails {
             Observation::Answered { request: RequestKind::Query, .. } => {
                 past.backlogs.sample(Queue::Queries, host, run);
             }
-            Observation::Answered { .. } => past.backlogs.sample(Queue::NameChanges, host, run),
+            Observation::Answered { .. } | Observation::BurstProcessed { .. } => {
+                past.backlogs.sample(Queue::NameChanges, host, run);
+            }
             Observation::VersionAssigned { name, owner, version } => {
                 past.stored.insert(owner, version);
                 past.versions.entry(owner).or_default().push(Advance {

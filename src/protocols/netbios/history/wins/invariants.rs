@@ -290,9 +290,9 @@ impl History for HolderChecker {
                 {
                     return;
                 }
-                Observation::Answered { name, .. } | Observation::ReplicaApplied { name, .. } => {
-                    (name, Some(HOLDER_KEEPS_NAME))
-                }
+                Observation::Answered { name, .. }
+                | Observation::BurstProcessed { name, .. }
+                | Observation::ReplicaApplied { name, .. } => (name, Some(HOLDER_KEEPS_NAME)),
                 _ => return,
             },
             WinsProtocolEvent::Down

@@ -1,14 +1,14 @@
 //! Takes the metrics, charts and warnings of WINS servers from the history.
 
 use super::catalogue::{BURST_ANSWERED, NO_VERSION, QUEUE_DROPPED};
+use super::overload;
 use super::recorder::{ServerHistory, WinsHistory};
-use crate::keys::nbt::plan::NbtPlanExt;
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::catalogue::{DROPPED_REQUESTS, QUEUE};
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::{Heading, Metric, Readings};
-use winstorm_scenario::{Plan, View, amounts};
+use winstorm_scenario::{View, amounts};
 
 pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
     let Some(history) = view.history::<WinsHistory>() else { return };
@@ -21,7 +21,8 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
         out.steps("names-known", &server.name, "names", history.convergence.chart(index, end));
     }
 
-    add_server_metrics(history, view.plan, out);
+    add_server_metrics(history, out);
+    overload::report(&history.servers, view.plan, end, out);
     history.pull_failures.report(&history.servers, view.plan, out);
 }
 
@@ -37,7 +38,7 @@ pub(crate) fn after_fault(
 
 /// Adds the counts of the servers, the charts of their queues, and warnings that explain why running
 /// servers kept clients waiting.
-pub(super) fn add_server_metrics(history: &WinsHistory, plan: &Plan, out: &mut Readings) {
+pub(super) fn add_server_metrics(history: &WinsHistory, out: &mut Readings) {
     out.under(Heading::SERVERS).extend(history.counts.metrics(&[]));
     for server in &history.servers {
         out.under(Heading::EACH_SERVER).extend(server.counts.metrics(&[&server.name]));
@@ -54,13 +55,13 @@ pub(super) fn add_server_metrics(history: &WinsHistory, plan: &Plan, out: &mut R
     if !history.burst_answers.points.is_empty() {
         out.steps(
             DROPPED_REQUESTS.id,
-            "not stored (burst mode)",
+            "answered early (burst mode)",
             "requests",
             history.burst_answers.starting_at_zero(),
         );
     }
     out.warnings.extend(overload_warning(history));
-    out.warnings.extend(delay_warning(history, plan));
+    out.warnings.extend(delay_warning(history));
     out.warnings.extend(version_warning(history));
     out.warnings.extend(challenge_warning(history));
 }
@@ -71,7 +72,7 @@ fn overload_warning(history: &WinsHistory) -> Option<String> {
     let mut signs = Vec::new();
     if early > 0 {
         let early = pluralize(early, "registration");
-        signs.push(format!("{early} acknowledged in burst mode, which clients must repeat soon"));
+        signs.push(format!("{early} acknowledged in burst mode, before being processed"));
     }
     if dropped > 0 {
         let dropped = pluralize(dropped, "request");
@@ -85,15 +86,13 @@ fn overload_warning(history: &WinsHistory) -> Option<String> {
 }
 
 /// Warns of servers whose answers came after their clients had stopped waiting.
-fn delay_warning(history: &WinsHistory, plan: &Plan) -> Option<String> {
-    let clients = plan.by_group().filter_map(|(first, _)| plan.nbt_of(first));
-    let timeouts =
-        clients.map(|nbt| nbt.profile.server_timeout * u64::from(nbt.profile.server_tries));
-    let timeout = timeouts.min()?;
+fn delay_warning(history: &WinsHistory) -> Option<String> {
+    let timeout = history.servers.first()?.patience;
     // In burst mode, a server answers requests before they wait in its queue.
-    let is_late = |server: &ServerHistory| !server.had_burst && server.longest_delay > timeout;
+    let is_late =
+        |server: &ServerHistory| !server.had_burst && server.overloads.longest_delay > timeout;
     let late = history.servers.iter().filter(|server| is_late(server));
-    let longest = late.map(|server| server.longest_delay).max()?;
+    let longest = late.map(|server| server.overloads.longest_delay).max()?;
     Some(format!(
         "{}: overloaded; the queue delayed answers by up to about {}, but clients give up after {}",
         names_of(history, is_late),

@@ -13,6 +13,7 @@ mod failed_pulls;
 pub(crate) mod invariants;
 pub(crate) mod lag;
 pub(crate) mod metrics;
+pub(crate) mod overload;
 mod queue;
 pub(crate) mod recorder;
 mod rule_effects;

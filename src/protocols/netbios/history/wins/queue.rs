@@ -29,11 +29,6 @@ impl QueueHistory {
         }
     }
 
-    /// Returns `true` if requests were waiting at the latest sample.
-    pub(crate) fn is_busy(&self) -> bool {
-        self.waiting > 0.0
-    }
-
     /// Records that `waiting` requests are in the queue, or NaN if the host is off.
     #[inline]
     pub(crate) fn sample(&mut self, waiting: f64, now: SimTime) {

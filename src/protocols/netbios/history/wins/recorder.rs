@@ -19,6 +19,7 @@ use super::differences::{Change, Differences};
 use super::failed_pulls::PullFailures;
 use super::lag;
 use super::lag::ReplicationLag;
+use super::overload::{Overloads, PublishedQueue, patience};
 use super::queue::QueueHistory;
 use super::rule_effects::RuleEffects;
 use super::timeline::ReplicationTimeline;
@@ -95,8 +96,11 @@ pub(crate) struct ServerHistory {
     pub(crate) queue: QueueHistory,
     /// The number of requests that were dropped because the queue was full, over time.
     pub(crate) dropped: StepSeries,
-    /// An estimate of the longest time that a request waited for the processor.
-    pub(super) longest_delay: SimDuration,
+    pub(crate) overloads: Overloads,
+    /// The wait for the processor after which a client gives up.
+    pub(super) patience: SimDuration,
+    /// `None` if the server has the published speed.
+    pub(super) published_queue: Option<PublishedQueue>,
     /// The highest version that the server has of each owner. It is recorded during the run,
     /// because the database of a stopped server cannot be inspected.
     pub(crate) known: SortedMap<Owner, VersionId>,
@@ -112,6 +116,7 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
     let grain = SimDuration(plan.duration.0 / CHART_STEPS);
     let mut servers = Vec::new();
     let mut hosts = Vec::new();
+    let patience = patience(plan).unwrap_or(SimDuration(u64::MAX));
     for (index, id) in plan.wins_servers().enumerate() {
         hosts.extend(plan.server_hosts(&id).iter().map(|&host| ServerHost { host, index }));
         servers.push(ServerHistory {
@@ -123,7 +128,9 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
             counts: Counts::of(METRICS, |metric| !metric.is_counter()),
             queue: QueueHistory::new(grain, Activity::grain(plan.duration)),
             dropped: StepSeries::default(),
-            longest_delay: SimDuration::ZERO,
+            overloads: Overloads::default(),
+            patience,
+            published_queue: PublishedQueue::of(id, plan),
             known: SortedMap::new(),
             pull_starts: SortedMap::new(),
             waited_for_versions: false,
@@ -184,7 +191,7 @@ impl History for WinsHistory {
             differences.settle(&self.servers, &self.convergence.databases, run);
         }
         if let Some(index) = worked.and_then(|host| self.index_of(host))
-            && self.servers[index].queue.is_busy()
+            && self.servers[index].overloads.is_busy()
         {
             self.servers[index].sample_queue(run);
         }
@@ -237,6 +244,7 @@ impl WinsHistory {
             HostEventKind::Logged(_) => server.counts.add(&SERVER_EVENTS, 1),
             HostEventKind::QueueFull => {
                 server.counts.add(&QUEUE_DROPPED, 1);
+                server.overloads.on_symptom(run.now);
                 server.dropped.set(
                     run.now,
                     server.counts.get(&QUEUE_DROPPED),
@@ -276,6 +284,9 @@ impl WinsHistory {
             WinsProtocolEvent::Down => {
                 self.find_running_instance(index, host, run);
                 self.timeline.on_stop();
+                if self.servers[index].overloads.is_busy() {
+                    self.servers[index].sample_queue(run);
+                }
             }
             WinsProtocolEvent::Changed(fingerprint) => {
                 self.convergence.databases.set_fingerprint(index, host, *fingerprint);
@@ -320,6 +331,9 @@ impl WinsHistory {
         match *seen {
             Observation::Answered { positive, request, .. } => {
                 totals.add(if positive { &ANSWERED_YES } else { &ANSWERED_NO }, 1);
+                if let Some(queue) = &mut server.published_queue {
+                    queue.add(request, run.now);
+                }
                 if request == RequestKind::Refresh {
                     server.counts.add(&REFRESHES, 1);
                 }
@@ -337,6 +351,7 @@ impl WinsHistory {
                     Activity::grain(run.plan.duration),
                 );
                 server.had_burst = true;
+                server.overloads.on_symptom(run.now);
             }
             Observation::ChallengesFull => server.reached_challenges_max = true,
             Observation::ChallengeBegan { .. } => totals.add(&CHALLENGES, 1),
@@ -455,9 +470,7 @@ impl ServerHistory {
             if self.is_clustered { current_host(self.id, run.plan, run.world) } else { self.id };
         let host = run.world.host(host);
         self.queue.sample(queue_length(host), run.now);
-        if let Some(hardware) = host.hardware() {
-            self.longest_delay = self.longest_delay.max(hardware.backlog(run.now));
-        }
+        self.overloads.sample(host, self.patience, run.now);
     }
 }
 

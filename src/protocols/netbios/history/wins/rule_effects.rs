@@ -54,7 +54,8 @@ impl RuleEffects {
                 request: RequestKind::Registration | RequestKind::Refresh,
                 name,
                 positive: true,
-            } => {
+            }
+            | Observation::BurstProcessed { name, accepted: true } => {
                 if let Some(Harm::RegistrationRefused) = self.current.get(&name) {
                     self.current.remove(&name);
                 }

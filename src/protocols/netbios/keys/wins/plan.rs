@@ -2,6 +2,7 @@
 
 use super::keywords::Software;
 use crate::keys::nbt::possible_holders::{Assignee, NameAssignment};
+use crate::keys::setup::NetbiosKeys;
 use crate::machines::nameserver::{SetupCache, WinsInstall};
 use crate::machines::wins::{
     OperatorAction, PULL_INTERVAL, Partner, PullPartner, PushPartner, StaticMapping, StaticType,
@@ -10,6 +11,7 @@ use crate::machines::wins::{
 use std::fmt;
 use std::net::Ipv4Addr;
 use winstorm_base::{EnumNames, SimDuration, keyword_of};
+use winstorm_language::document::quoted_key;
 use winstorm_scenario::{
     Approximation, HostProfile, ParameterOverride, Plan, ServiceDescription, ServiceRole, WorldPlan,
 };
@@ -252,6 +254,45 @@ pub const WINS_SERVICE: ServiceDescription = ServiceDescription {
     exports_registry: true,
     reads_date: true,
 };
+
+/// The processor time of a registration at the published rate of 1,500 a minute.
+///
+/// Source: Windows 2000 Resource Kit, "How Many Servers To Use" (TechNet cc959251).
+pub(crate) const PUBLISHED_REGISTRATION_TIME: SimDuration = SimDuration::from_millis(40);
+/// The processor time of a query at the rate of 4,500 a minute, from the same source.
+pub(crate) const PUBLISHED_QUERY_TIME: SimDuration = SimDuration::from_micros(13_333);
+
+/// Returns whether the published rates apply to `server`. Those of Samba and of later versions of
+/// Windows are not known.
+pub(crate) fn has_published_rates(plan: &WorldPlan, server: HostId) -> bool {
+    plan.wins_of(server).is_some_and(|wins| wins.profile.version <= WinsVersion::W2k)
+}
+
+/// Makes the published rates the defaults of the hosts that can run `server`, if they apply to it.
+pub fn use_published_rates(plan: &mut WorldPlan, server: HostId) {
+    if has_published_rates(plan, server) {
+        let hosts = plan.server_hosts(&server).to_vec();
+        for host in hosts {
+            plan.set_default_times(host, PUBLISHED_REGISTRATION_TIME, PUBLISHED_QUERY_TIME);
+        }
+    }
+}
+
+/// Returns the path of a host's key. Unless the host has a value of its own, the path names the
+/// whole entry that defines the host, so that a change applies to all hosts that are alike.
+pub(crate) fn host_path(plan: &Plan, host: HostId, key: &str) -> String {
+    let name = plan.name_of(host);
+    let entry = plan.source.entry_of_host(name);
+    format!("host.{}.{key}", quoted_key(entry.as_deref().unwrap_or(name)))
+}
+
+/// Returns the path of a key of a standalone or clustered server.
+pub(crate) fn wins_path(plan: &Plan, server: HostId, key: &str) -> String {
+    match plan.wins_cluster(server) {
+        Some(cluster) => format!("{}.{key}", cluster.path),
+        None => host_path(plan, server, &format!("{}.{key}", NetbiosKeys::WINS)),
+    }
+}
 
 /// Returns the default WINS configuration for a host profile.
 pub fn default_wins_plan(profile: HostProfile) -> WinsPlan {

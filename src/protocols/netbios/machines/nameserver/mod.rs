@@ -34,13 +34,14 @@ use super::wins::{
 };
 pub use install::{NbtInstall, WinsInstall};
 use own_names::{Addressee, refusal};
+use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 pub use wins_keys::SetupCache;
 use winstorm_base::{
     CpuWork, Digest, Machine, Now, Outbox, SimDuration, SimTime, SpareOutbox, earliest,
 };
 use winstorm_wire::Suffix;
-use winstorm_wire::name_service::{NamePacket, PORT};
+use winstorm_wire::name_service::{Flags, NamePacket, PORT, peek};
 
 /// How long database changes accumulate in memory before a lazy commit writes them.
 ///
@@ -173,9 +174,26 @@ struct HostedWins {
     /// Undelivered packets between the host and its own server.
     loopback: Vec<LoopbackPacket>,
     gate: BurstGate,
+    /// The queued requests that burst handling has answered, oldest first. There are at most
+    /// `registration_queue_max` of them.
+    acknowledged: VecDeque<RequestId>,
     /// Whether responses are currently held back until their database changes are committed.
     holds_answers: bool,
     digest: Option<Digest>,
+}
+
+/// What tells a request from all others, except from its retransmissions.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+struct RequestId {
+    from: SocketAddrV4,
+    /// The transaction ID and the flags.
+    header: Option<(u16, Flags)>,
+}
+
+impl RequestId {
+    fn of(from: SocketAddrV4, bytes: &[u8]) -> RequestId {
+        RequestId { from, header: peek(bytes) }
+    }
 }
 
 #[derive(Clone, Debug)]
@@ -204,6 +222,7 @@ impl NameHost {
             spare: HeldAnswers::default(),
             loopback: Vec::new(),
             gate: BurstGate::new(),
+            acknowledged: VecDeque::new(),
             holds_answers: true,
             digest: None,
         }));
@@ -284,7 +303,7 @@ impl NameHost {
 /// Datagram handling.
 impl NameHost {
     /// Handles a datagram sent to the server's address. `waiting` is the number of registrations
-    /// that are currently queued for the processor.
+    /// that are currently queued for the processor, or `u32::MAX` if it has no room for another.
     ///
     /// Returns `None` if the datagram needs no processor time and has been dealt with. Otherwise,
     /// returns the kind of work required, and the caller must call [`NameHost::serve`] once the
@@ -352,8 +371,8 @@ impl NameHost {
     }
 
     /// Applies the server's burst handling to a registration or refresh request. When many requests
-    /// are queued, the request is answered without being processed, or is dropped. Returns
-    /// whether the request enters the queue.
+    /// are queued, the request is answered before it is processed, or is dropped. Returns whether
+    /// the request enters the queue.
     fn admit(
         &mut self,
         from: SocketAddrV4,
@@ -363,34 +382,44 @@ impl NameHost {
         fx: &mut impl Effects,
     ) -> bool {
         let server = self.server_mut();
-        let profile = &server.wins.core().profile;
-        let queue_max = profile.registration_queue_max;
-        let queued = match server.gate.admit(profile, waiting) {
+        let ttl = match server.gate.admit(&server.wins.core().profile, waiting, now.time) {
             Admission::Queue => return true,
-            Admission::Early { queued } => queued,
+            Admission::Early { ttl } => Some(ttl),
             Admission::Drop => {
                 fx.queue_full();
-                queue_max
+                None
             }
         };
-        // Nothing is stored for an early response, so it need not wait for a commit.
+        let answers_before = server.wins.core().counters.burst_answers;
+        // Nothing has been stored for an early response, so it need not wait for a commit.
         server.holds_answers = false;
-        self.handle_wins(WinsInput::Overflow { from, bytes, queued }, now, fx);
-        self.server_mut().holds_answers = true;
-        false
+        self.handle_wins(WinsInput::Overflow { from, bytes, ttl }, now, fx);
+        let server = self.server_mut();
+        server.holds_answers = true;
+
+        // The server may have refused or ignored the request instead.
+        let core = server.wins.core();
+        let is_queued =
+            core.counters.burst_answers > answers_before && core.profile.queues_early_answers();
+        if is_queued {
+            server.acknowledged.push_back(RequestId::of(from, bytes));
+        }
+        is_queued
     }
 
     /// Processes a request that [`NameHost::on_datagram`] deferred, now that the processor has time
-    /// for it.
+    /// for it. Every deferred registration must be passed here, in the order of arrival.
     pub fn serve(&mut self, from: SocketAddrV4, bytes: &[u8], now: Now, fx: &mut impl Effects) {
-        self.handle_wins(WinsInput::Datagram { from, bytes }, now, fx);
-    }
-
-    /// Resets the state of the server's burst handling, after a burst of registrations has ended.
-    pub(crate) fn reset_burst_gate(&mut self) {
-        if let Some(server) = &mut self.server {
-            server.gate = BurstGate::new();
+        let mut input = WinsInput::Datagram { from, bytes };
+        if let Some(server) = &mut self.server
+            && server
+                .acknowledged
+                .pop_front_if(|next| *next == RequestId::of(from, bytes))
+                .is_some()
+        {
+            input = WinsInput::Acknowledged { from, bytes };
         }
+        self.handle_wins(input, now, fx);
     }
 }
 

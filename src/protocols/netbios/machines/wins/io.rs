@@ -46,17 +46,24 @@ pub enum WinsInput<'a> {
         /// The decoded packet.
         packet: &'a NamePacket<'a>,
     },
-    /// A registration or refresh arrived while the queue was at or above the burst threshold
-    /// ([`super::WinsProfile::burst_queue_size`]).
+    /// A registration or refresh arrived, and the [`super::BurstGate`] does not let its client wait.
     ///
-    /// The server may answer it early. The caller decides whether to queue it as well.
+    /// The server acknowledges the request without processing it, or else refuses or drops it.
     Overflow {
         /// The sender.
         from: SocketAddrV4,
         /// The payload.
         bytes: &'a [u8],
-        /// Number of registrations queued ahead of this one.
-        queued: u32,
+        /// The TTL to grant, in seconds, or `None` to drop the request.
+        ttl: Option<u32>,
+    },
+    /// A request that was acknowledged as an `Overflow` has reached the head of the queue. The server
+    /// processes it, but sends nothing more to its client.
+    Acknowledged {
+        /// The sender.
+        from: SocketAddrV4,
+        /// The payload.
+        bytes: &'a [u8],
     },
     /// A peer connected to port 42.
     StreamOpened {
@@ -359,6 +366,12 @@ pub enum Observation {
         name: NetbiosName,
         /// The granted TTL in seconds.
         ttl: u32,
+    },
+    /// A registration that had been answered early was processed in its turn.
+    BurstProcessed {
+        name: NetbiosName,
+        /// Whether the server accepted the registration. The client does not learn of a refusal.
+        accepted: bool,
     },
     /// The server started challenging the holder of a name.
     ChallengeBegan { name: NetbiosName },

@@ -64,6 +64,7 @@ pub use record::{
     Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId, is_host_address,
 };
 pub use record_bytes::RecordBytesError;
+pub(crate) use requests::burst::OVERLOAD_PAUSE_MAX;
 pub use requests::burst::{Admission, BurstGate};
 pub(crate) use security::hardening::LOOPBACK_PORT;
 pub use security::policy::{AccessList, ChangeSource, PeerAccess, Policy, Refusal};

@@ -352,6 +352,13 @@ profile! {
     #[key(advanced)]
     burst_answers_in_full: bool = !from(Nt40, 4);
 
+    /// Whether a request that burst handling has acknowledged with a short TTL stays in the queue and
+    /// is stored in its turn. Otherwise, the name is stored only when its client refreshes it.
+    ///
+    /// The default is the plainest reading of Q184693, and so a guess.
+    #[key(advanced)]
+    burst_stores_later: bool = true;
+
     /// Whether positive responses are sent before (`lazy`) or after (`strict`) the change is on
     /// disk.
     commit: CommitMode = CommitMode::Lazy;

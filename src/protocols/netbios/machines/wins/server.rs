@@ -18,7 +18,7 @@ use super::profile::WinsProfile;
 use super::record::{NameRecord, Owner, VersionId, is_host_address};
 use super::replication::Replication;
 use super::requests::exchanges::Challenges;
-use super::requests::reply::{NameRequest, too_many_addresses};
+use super::requests::reply::{Arrival, NameRequest, too_many_addresses};
 use super::security::policy::ChangeSource;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
@@ -265,24 +265,22 @@ impl WinsServer {
         &mut self,
         from: SocketAddrV4,
         bytes: &[u8],
-        queued: Option<u32>,
+        arrival: Arrival,
         now: Now,
         out: &mut Outbox<WinsOutput>,
     ) {
         match &NamePacket::decode(bytes) {
-            Ok(packet) => self.on_packet(from, packet, queued, now, out),
+            Ok(packet) => self.on_packet(from, packet, arrival, now, out),
             Err(_) => self.on_malformed_packet(from, out),
         }
     }
 
-    /// Handles a decoded packet. `queued` is the number of requests ahead of it if the packet
-    /// bypassed the queue for burst handling. A name server ignores broadcasts (NG40, "Microsoft
-    /// WINS Proxy").
+    /// Handles a decoded packet. A name server ignores broadcasts (NG40, "Microsoft WINS Proxy").
     fn on_packet(
         &mut self,
         from: SocketAddrV4,
         packet: &NamePacket<'_>,
-        queued: Option<u32>,
+        arrival: Arrival,
         now: Now,
         out: &mut Outbox<WinsOutput>,
     ) {
@@ -305,13 +303,13 @@ impl WinsServer {
             _ if too_many_addresses(packet) => {
                 ctx.log_about(WinsEvent::TooManyAddresses, EventSubject::packet(packet, from));
             }
-            _ => match NameRequest::from_packet(packet, from) {
+            _ => match NameRequest::from_packet(packet, from, arrival) {
                 None => self.on_malformed_packet(from, out),
-                Some(request) => match (ctx.core.access_refusal(&request), queued) {
+                Some(request) => match (ctx.core.access_refusal(&request), arrival) {
                     (Some(reason), _) => ctx.refuse_request(&request, reason),
                     _ if ctx.core.has_postponed_release => ctx.postpone_request(&request),
-                    (_, Some(queued)) if opcode != Opcode::Release => {
-                        ctx.handle_burst_request(request, queued);
+                    (_, Arrival::Overflow { ttl }) if opcode != Opcode::Release => {
+                        ctx.handle_burst_request(request, ttl);
                     }
                     _ => self.on_request(request, now, out),
                 },
@@ -463,6 +461,7 @@ impl Machine for WinsServer {
             WinsInput::Datagram { .. }
                 | WinsInput::Decoded { .. }
                 | WinsInput::Overflow { .. }
+                | WinsInput::Acknowledged { .. }
                 | WinsInput::Durable { .. }
         );
         let replication = &mut self.replication;
@@ -472,10 +471,17 @@ impl Machine for WinsServer {
             WinsInput::Start => self.start(now, out),
             WinsInput::Stop => return self.stop(true, now, out),
             WinsInput::ShutDown => return self.stop(false, now, out),
-            WinsInput::Datagram { from, bytes } => self.on_datagram(from, bytes, None, now, out),
-            WinsInput::Decoded { from, packet } => self.on_packet(from, packet, None, now, out),
-            WinsInput::Overflow { from, bytes, queued } => {
-                self.on_datagram(from, bytes, Some(queued), now, out);
+            WinsInput::Datagram { from, bytes } => {
+                self.on_datagram(from, bytes, Arrival::InTurn, now, out)
+            }
+            WinsInput::Decoded { from, packet } => {
+                self.on_packet(from, packet, Arrival::InTurn, now, out)
+            }
+            WinsInput::Overflow { from, bytes, ttl } => {
+                self.on_datagram(from, bytes, Arrival::Overflow { ttl }, now, out);
+            }
+            WinsInput::Acknowledged { from, bytes } => {
+                self.on_datagram(from, bytes, Arrival::Acknowledged, now, out);
             }
             WinsInput::StreamOpened { stream, peer } => {
                 replication.stream_opened(stream, peer, ctx)

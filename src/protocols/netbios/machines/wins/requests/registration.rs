@@ -12,7 +12,6 @@
 //! 2. Store the record.
 //! 3. Respond. A response waits only for the commit of the operations that precede it.
 
-use super::burst::early_ttl;
 use super::reply::NameRequest;
 use crate::machines::wins::core::{ChallengeOutcome, Core, Ctx};
 use crate::machines::wins::events::WinsEvent;
@@ -434,18 +433,18 @@ impl Ctx<'_> {
         self.answer(request, Rcode::Ok);
     }
 
-    /// Handles a registration that arrived with `queued` requests ahead of it (burst handling).
+    /// Handles a registration ahead of its turn (burst handling). Drops it if `ttl` is `None`.
     ///
-    /// The request is acknowledged with a short TTL without consulting the database, so duplicate
+    /// The request is acknowledged with `ttl` without consulting the database, so duplicate
     /// names succeed too (Q184693).
-    pub(crate) fn handle_burst_request(&mut self, request: NameRequest, queued: u32) {
+    pub(crate) fn handle_burst_request(&mut self, request: NameRequest, ttl: Option<u32>) {
         if self.core.blocks(request.name, *request.from.ip(), self.out) {
             return self.answer(&request, Rcode::Refused);
         }
         if let Some(reason) = self.core.limit_refusal(&request) {
             return self.refuse_request(&request, reason);
         }
-        let Some(ttl) = early_ttl(&self.core.profile, queued) else {
+        let Some(ttl) = ttl else {
             return self.drop_request(&request);
         };
         assert!(request.request_kind != RequestKind::Release);

@@ -26,6 +26,17 @@ const POSTPONED_LIMIT: Limit = Limit {
     source: None,
 };
 
+/// The way in which a request has reached the server.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub(crate) enum Arrival {
+    /// Through the queue, with a client that waits for the response.
+    InTurn,
+    /// Past the queue, to be acknowledged with `ttl`, or dropped if there is none.
+    Overflow { ttl: Option<u32> },
+    /// Through the queue, after burst handling has acknowledged the request.
+    Acknowledged,
+}
+
 /// A parsed registration, refresh or release request.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub(crate) struct NameRequest {
@@ -41,6 +52,8 @@ pub(crate) struct NameRequest {
     pub(crate) ttl: u32,
     /// Whether a challenge for this request has already ended.
     pub(crate) was_challenged: bool,
+    /// Whether burst handling has responded already, so that the client must get nothing more.
+    pub(crate) is_acknowledged: bool,
 }
 
 /// Returns `true` if a registration carries more addresses than a name can hold.
@@ -51,7 +64,11 @@ pub(crate) fn too_many_addresses(packet: &NamePacket<'_>) -> bool {
 impl NameRequest {
     /// Extracts the request from `packet`. Returns `None` if parts required by RFC 1002 section
     /// 4.2.2 are missing. Addresses after the first are ignored.
-    pub(crate) fn from_packet(packet: &NamePacket<'_>, from: SocketAddrV4) -> Option<NameRequest> {
+    pub(crate) fn from_packet(
+        packet: &NamePacket<'_>,
+        from: SocketAddrV4,
+        arrival: Arrival,
+    ) -> Option<NameRequest> {
         let request_kind = match packet.flags.opcode() {
             Opcode::Registration | Opcode::MultihomedRegistration => RequestKind::Registration,
             Opcode::Refresh | Opcode::RefreshAlternate => RequestKind::Refresh,
@@ -72,6 +89,7 @@ impl NameRequest {
         let entry = record.entries().next()?;
         Some(NameRequest {
             was_challenged: false,
+            is_acknowledged: arrival == Arrival::Acknowledged,
             from,
             id: packet.id,
             flags: packet.flags,
@@ -122,6 +140,10 @@ impl Ctx<'_> {
 
     /// Responds to a registration, refresh or release with the given TTL, in seconds.
     pub(crate) fn answer_with_ttl(&mut self, request: &NameRequest, code: Rcode, ttl: u32) {
+        if request.is_acknowledged {
+            let accepted = code == Rcode::Ok;
+            return self.observe(Observation::BurstProcessed { name: request.name, accepted });
+        }
         let NameRequest { id, name, scope, .. } = request;
         let bytes = self.out.write(|buf| match request.request_kind {
             RequestKind::Release => {
@@ -146,6 +168,9 @@ impl Ctx<'_> {
     /// holder (RFC 1002 4.2.16). `addresses` is the number of addresses to challenge, which
     /// determines the waiting time.
     pub(crate) fn answer_wack(&mut self, request: &NameRequest, addresses: usize) {
+        if request.is_acknowledged {
+            return;
+        }
         let profile = &self.core.profile;
         let per_address = profile.wack_ttl_per_address.saturating_mul(addresses as u32);
         let seconds = profile.wack_ttl.saturating_add(per_address);
@@ -166,6 +191,11 @@ impl Ctx<'_> {
 
     /// Drops a request without responding. The client will retransmit it.
     pub(crate) fn drop_request(&mut self, request: &NameRequest) {
+        if request.is_acknowledged {
+            // The client believes itself registered, and returns only to refresh the name.
+            return self
+                .observe(Observation::BurstProcessed { name: request.name, accepted: false });
+        }
         self.core.counters.dropped += 1;
         let name = request.name;
         let request = request.request_kind;

@@ -122,7 +122,7 @@ fn no_spelling_of_a_static_only_name_can_be_registered() {
     assert_eq!((blocked(&bench), bench.server.core.names.len()), (8 * 8, 4 * 4));
     let (bytes, before) = (bench.claim(66, &name("WPAD"), Unique, false), bench.sent.len());
     let from = SocketAddrV4::new(host(66), PORT);
-    bench.give(WinsInput::Overflow { from, bytes: &bytes, queued: 500 });
+    bench.give(WinsInput::Overflow { from, bytes: &bytes, ttl: Some(300) });
     assert_eq!(bench.reply_since(before, host(66)), Reply::Negative(Rcode::Refused));
 }
 

@@ -228,10 +228,10 @@ fn a_stop_is_logged_under_its_number() {
 
 /// Delivers a request to the server as if `queued` other requests were waiting ahead of it, and
 /// returns the reply.
-fn overflow(bench: &mut Bench, from: u8, bytes: &[u8], queued: u32) -> Reply {
+fn overflow(bench: &mut Bench, from: u8, bytes: &[u8]) -> Reply {
     let before = bench.sent.len();
     let source = SocketAddrV4::new(host(from), PORT);
-    bench.give(WinsInput::Overflow { from: source, bytes, queued });
+    bench.give(WinsInput::Overflow { from: source, bytes, ttl: Some(300) });
     bench.reply_since(before, host(from))
 }
 
@@ -241,10 +241,10 @@ fn an_early_answer_stores_nothing_and_sends_no_challenge() {
     let mut bench = Bench::new(nt40());
     bench.register(1, "A", Unique);
     let duplicate = bench.claim(2, &name("A"), Unique, false);
-    assert_eq!(overflow(&mut bench, 2, &duplicate, 500), Reply::Positive, "a duplicate succeeds");
+    assert_eq!(overflow(&mut bench, 2, &duplicate), Reply::Positive, "a duplicate succeeds");
     assert_eq!(bench.query("A"), Some((false, vec![host(1)])));
     let fresh = bench.claim(3, &name("B"), Unique, false);
-    assert_eq!(overflow(&mut bench, 3, &fresh, 600), Reply::Positive);
+    assert_eq!(overflow(&mut bench, 3, &fresh), Reply::Positive);
     assert_eq!(bench.query("B"), None, "not stored yet");
     assert_eq!(bench.server.counters().burst_answers, 2);
     // When the clients retry, the new name is stored and the duplicate is detected.
@@ -254,15 +254,34 @@ fn an_early_answer_stores_nothing_and_sends_no_challenge() {
     assert_eq!(bench.refresh(2, "A", Unique), Reply::Wack);
 }
 
+// rule: burst/stored-later
+#[test]
+fn an_acknowledged_request_is_processed_without_another_response() {
+    let mut bench = Bench::new(nt40());
+    bench.register(1, "A", Unique);
+    let from = SocketAddrV4::new(host(2), PORT);
+    let before = bench.sent.len();
+    for text in ["A", "B"] {
+        let bytes = bench.claim(2, &name(text), Unique, false);
+        bench.give(WinsInput::Acknowledged { from, bytes: &bytes });
+    }
+    assert_eq!(bench.get("B").unwrap().members[0].address, host(2));
+    // The holder of A is challenged, and stays silent.
+    assert_eq!(bench.get("A").unwrap().members[0].address, host(1));
+    bench.wait(SimDuration::from_secs(10));
+    assert_eq!(bench.get("A").unwrap().members[0].address, host(2));
+    assert!(bench.sent[before..].iter().all(|sent| sent.to != from), "no response and no WACK");
+}
+
 // rule: burst/releases
 #[test]
 fn releases_and_queries_are_never_answered_early() {
     let mut bench = Bench::new(nt40());
     bench.register(1, "A", Unique);
     let (name, scope) = (name("A"), ScopeId::none());
-    assert_eq!(overflow(&mut bench, 1, &query_packet(&name, &scope), 24_999), Reply::Positive);
+    assert_eq!(overflow(&mut bench, 1, &query_packet(&name, &scope)), Reply::Positive);
     let bytes = encoded(|buf| compose::release(&claim(1, &name, &scope), buf));
-    assert_eq!(overflow(&mut bench, 1, &bytes, 24_999), Reply::Positive);
+    assert_eq!(overflow(&mut bench, 1, &bytes), Reply::Positive);
     assert_eq!(bench.get("A").unwrap().state, Released);
 }
 

@@ -20,7 +20,7 @@ fn hosts(first: u8, last: u8) -> AccessList {
 fn register_in_burst(bench: &mut Bench, from: u8, text: &str) -> Reply {
     let (bytes, before) = (bench.claim(from, &name(text), Unique, false), bench.sent.len());
     let from = SocketAddrV4::new(host(from), PORT);
-    bench.give(WinsInput::Overflow { from, bytes: &bytes, queued: 500 });
+    bench.give(WinsInput::Overflow { from, bytes: &bytes, ttl: Some(300) });
     bench.reply_since(before, *from.ip())
 }
 

@@ -406,21 +406,21 @@ fn a_member_that_does_not_renew_drops_out() {
     assert_eq!(bench.describe("D#1C", before), "InternetGroup Active own new renewed [3]");
 }
 
-// rule: burst/ladder/*, ttl/burst, burst/begins, burst/above-limit-dropped
+// rule: ttl/burst, burst/begins, burst/above-limit-dropped
 #[test]
-fn burst_answers_climb_the_ladder_and_wrap() {
+fn a_burst_answer_has_the_ttl_that_the_gate_chose() {
     let mut bench = Bench::new(nt40());
-    let mut ttl_at = |queued| {
+    let mut ttl_at = |ttl| {
         let bytes = bench.claim(1, &name("A"), Unique, false);
         let from = SocketAddrV4::new(host(1), PORT);
         let before = bench.sent.len();
-        bench.give(WinsInput::Overflow { from, bytes: &bytes, queued });
+        bench.give(WinsInput::Overflow { from, bytes: &bytes, ttl });
         let sent = bench.sent.get(before)?;
         Some(NamePacket::decode(&sent.bytes).unwrap().answer.unwrap().ttl)
     };
-    let ladder: Vec<_> = [500, 599, 600, 1499, 1500, 24_999, 25_000].map(&mut ttl_at).into();
-    let expected = [Some(300), Some(300), Some(600), Some(3000), Some(300), Some(1500), None];
-    assert_eq!(ladder, expected);
+    for ttl in [Some(300), Some(3000), None] {
+        assert_eq!(ttl_at(ttl), ttl);
+    }
     assert!(bench.get("A").is_none(), "an early answer stores nothing");
 }
 

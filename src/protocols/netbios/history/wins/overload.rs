@@ -1,0 +1,199 @@
+//! When a WINS server was overloaded, and which guesses have had a say in that.
+
+use super::recorder::ServerHistory;
+use crate::keys::nbt::plan::NbtPlanExt;
+use crate::keys::wins::plan::{
+    PUBLISHED_QUERY_TIME, PUBLISHED_REGISTRATION_TIME, WinsPlanExt, has_published_rates, host_path,
+    wins_path,
+};
+use crate::machines::wins::{OVERLOAD_PAUSE_MAX, RequestKind, WinsProfile};
+use winstorm_base::figures::abbreviate_list;
+use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::definition::metrics;
+use winstorm_scenario::metrics::distribution::{Distribution, Period};
+use winstorm_scenario::metrics::{Heading, Headline, Readings, Subject};
+use winstorm_scenario::{Assumption, AssumptionKind, Edit, Plan, Variation};
+use winstorm_sim::cpu::{NAME_CHANGES, QUERIES};
+use winstorm_sim::{Host, HostId};
+
+metrics! {
+    OVERLOAD_TIME = each incident "wins.overload_time", "Time that a WINS server was overloaded",
+        "s", Less, has_server,
+        "The length of each overload of a WINS server. A server is overloaded while it works off a \
+         queue that made it answer in burst mode, drop a request, or answer later than clients \
+         wait. A pause of up to 5 min does not end an overload, because clients return in waves; \
+         a run that ends sooner gives a lower bound. This is the main figure after a power cut.";
+}
+
+/// The wait at the published rates from which they are tried. A shorter wait makes no client repeat
+/// its request, and is too short for a caveat.
+const NOTABLE_WAIT: SimDuration = SimDuration::from_secs(1);
+
+/// The overloads of one server; see [`OVERLOAD_TIME`].
+#[derive(Clone, Default)]
+pub(crate) struct Overloads {
+    /// The overloads so far, in order. Only the last one can be open.
+    pub(crate) periods: Vec<Period>,
+    /// Since when requests have been waiting without a break.
+    busy_since: Option<SimTime>,
+    /// An estimate of the longest time that a request waited for the processor.
+    pub(super) longest_delay: SimDuration,
+}
+
+impl Overloads {
+    /// Returns `true` if requests were waiting at the latest sample.
+    pub(super) fn is_busy(&self) -> bool {
+        self.busy_since.is_some()
+    }
+
+    /// Examines the queues of `host`, which runs the server. Clients give up after `patience`.
+    #[inline]
+    pub(super) fn sample(&mut self, host: &Host, patience: SimDuration, now: SimTime) {
+        let Some(hardware) = host.hardware() else { return };
+        let delay = hardware.backlog(now);
+        self.longest_delay = self.longest_delay.max(delay);
+        if hardware.cpu().waiting(NAME_CHANGES) + hardware.cpu().waiting(QUERIES) > 0 {
+            self.busy_since.get_or_insert(now);
+            if delay > patience {
+                self.on_symptom(now);
+            }
+        } else if self.busy_since.take().is_some()
+            && let Some((_, until)) = self.periods.last_mut()
+        {
+            until.get_or_insert(now);
+        }
+    }
+
+    /// Records that the current period of waiting is part of an overload.
+    pub(super) fn on_symptom(&mut self, now: SimTime) {
+        let since = *self.busy_since.get_or_insert(now);
+        match self.periods.last_mut() {
+            Some((_, until)) if until.is_none_or(|until| since <= until + OVERLOAD_PAUSE_MAX) => {
+                *until = None;
+            }
+            _ => self.periods.push((since, None)),
+        }
+    }
+}
+
+/// The queue that a server whose speed is a guess would have had at the published rates. It saves
+/// the rerun with those rates where they would make no difference.
+#[derive(Clone)]
+pub(super) struct PublishedQueue {
+    /// The time of a registration and of a query. It is zero if the scenario gives the value.
+    registration: SimDuration,
+    query: SimDuration,
+    idle_at: SimTime,
+    longest_wait: SimDuration,
+}
+
+impl PublishedQueue {
+    /// Returns `None` if the speed of `server` is published.
+    pub(super) fn of(server: HostId, plan: &Plan) -> Option<PublishedQueue> {
+        let mut queue = PublishedQueue {
+            registration: SimDuration::ZERO,
+            query: SimDuration::ZERO,
+            idle_at: SimTime::ZERO,
+            longest_wait: SimDuration::ZERO,
+        };
+        for &host in plan.server_hosts(&server) {
+            let given = plan.group_of(host).given_times;
+            if given.registration.is_none() {
+                queue.registration = PUBLISHED_REGISTRATION_TIME;
+            }
+            if given.query.is_none() {
+                queue.query = PUBLISHED_QUERY_TIME;
+            }
+        }
+        (!has_published_rates(plan, server)).then_some(queue)
+    }
+
+    /// Adds a request that the server has answered.
+    pub(super) fn add(&mut self, request: RequestKind, now: SimTime) {
+        let time = match request {
+            RequestKind::Registration | RequestKind::Refresh => self.registration,
+            RequestKind::Query => self.query,
+            RequestKind::Release => return,
+        };
+        let start = self.idle_at.max(now);
+        self.longest_wait = self.longest_wait.max(start.since(now));
+        self.idle_at = start + time;
+    }
+}
+
+/// Returns the shortest time after which a client of `plan` gives up on a server.
+pub(super) fn patience(plan: &Plan) -> Option<SimDuration> {
+    let clients = plan.by_group().filter_map(|(first, _)| plan.nbt_of(first));
+    clients.map(|nbt| nbt.profile.server_timeout * u64::from(nbt.profile.server_tries)).min()
+}
+
+/// Adds the metric, a headline for each overload, and the assumptions that the queues have consulted.
+pub(super) fn report(servers: &[ServerHistory], plan: &Plan, end: SimTime, out: &mut Readings) {
+    let mut lengths = Distribution::default();
+    for &period in servers.iter().flat_map(|server| &server.overloads.periods) {
+        match period {
+            // Another wave might have followed.
+            (from, Some(until)) if end < until + OVERLOAD_PAUSE_MAX => {
+                lengths.record_open(until.since(from));
+            }
+            _ => lengths.record_period(period, end),
+        }
+        let metric = OVERLOAD_TIME.name.into();
+        out.headlines.push(Headline { subject: Subject::Overload, metric, period: Some(period) });
+    }
+    out.examined(&OVERLOAD_TIME, &[]);
+    out.under(Heading::SERVERS).extend(OVERLOAD_TIME.summarize(&[], &lengths));
+    out.assumptions.extend(burst_assumption(servers, plan));
+    out.assumptions.extend(speed_assumption(servers, plan));
+}
+
+/// Returns the other reading of Q184693, if a server has queued a request that it had answered.
+fn burst_assumption(servers: &[ServerHistory], plan: &Plan) -> Option<Assumption> {
+    let key = WinsProfile::BURST_STORES_LATER;
+    let mut edits = Vec::new();
+    for server in servers.iter().filter(|server| server.had_burst) {
+        let path = wins_path(plan, server.id, key);
+        let queues =
+            plan.wins_of(server.id).is_some_and(|wins| wins.profile.queues_early_answers());
+        if queues && plan.source.get(&path).is_none() {
+            edits.push(Edit::set(path, false));
+        }
+    }
+    guess(format!("`{key}`"), "burst handling discards the requests that it answers".into(), edits)
+}
+
+/// Returns the published rates for the servers whose speed is a guess, if requests waited for them.
+fn speed_assumption(servers: &[ServerHistory], plan: &Plan) -> Option<Assumption> {
+    let (mut names, mut edits) = (Vec::new(), Vec::new());
+    for server in servers {
+        let Some(published) = &server.published_queue else { continue };
+        if server.overloads.longest_delay.is_zero() || published.longest_wait < NOTABLE_WAIT {
+            continue;
+        }
+        names.push(&server.name);
+        for &host in plan.server_hosts(&server.id) {
+            let given = plan.group_of(host).given_times;
+            for (key, given, time) in [
+                ("cpu.registration", given.registration, PUBLISHED_REGISTRATION_TIME),
+                ("cpu.query", given.query, PUBLISHED_QUERY_TIME),
+            ] {
+                if given.is_none() {
+                    edits.push(Edit::set(host_path(plan, host, key), time.to_exact_string()));
+                }
+            }
+        }
+    }
+    let verb = if names.len() == 1 { "has" } else { "have" };
+    let condition = format!("{} {verb} the speed of Windows 2000", abbreviate_list(names));
+    guess("the default of `cpu`".into(), condition, edits)
+}
+
+/// Returns a guess with one alternative, or `None` if that would change nothing.
+fn guess(subject: String, condition: String, edits: Vec<Edit>) -> Option<Assumption> {
+    (!edits.is_empty()).then(|| Assumption {
+        kind: AssumptionKind::Parameter,
+        subject,
+        settled_by: None,
+        alternatives: vec![Variation::new(condition, edits).into()],
+    })
+}
