@@ -383,7 +383,7 @@ fn a_server_answers_more_than_a_thousand_programs() {
 title = "many programs"
 duration = "90s"
 subnet.lan = "10.1.0.0/16"
-host.wins = { on = "lan", wins = true }
+host.wins = { on = "lan", wins = true, cpu = { registration = "1ms", query = "300us" } }  # Fast, so that no queue builds up.
 host.server = { on = "lan", nbt.servers = ["wins"] }
 host."pc-{1..1100}" = { on = "lan", nbt = { servers = ["wins"], node_type = "P" } }
 [workload.app.connections]

@@ -13,7 +13,7 @@ router.r.on = ["a", "b"]
 step = [{ at = "10min", roam = { on = "files", to = "b" } }]
 
 [host]
-wins = { on = "a", wins = true }
+wins = { on = "a", wins = true, cpu = { registration = "1ms", query = "300us" } }  # Fast, so that no queue builds up.
 dns = { on = "a", profile = "w2k3", dns_server.zones = [ZONES] }
 "pc-{1..920}" = { on = "a", boot = "1min..2min", nbt.servers = ["wins"] }
 user = { on = "a", profile = "w10", nbt = false, dns = { servers = ["dns"], domain = "z0.example" } }
@@ -33,7 +33,7 @@ subnet = { a = "10.1.0.0/16", b = "10.2.0.0/24" }
 link.line = { joins = ["a", "b"], bandwidth = "100Mbit/s", delay = "400ms" }
 
 [host]
-wins = { on = "a", wins = true }
+wins = { on = "a", wins = true, cpu = { registration = "1ms", query = "300us" } }  # Fast, so that no queue builds up.
 "{east,west}-{1..700}" = { on = "a", boot = "1min..2min", nbt.servers = ["wins"] }
 dns = { on = "b", profile = "w2k3", dns_server.zones = [{ name = "corp.example", wins = ["wins"] }] }
 "scanner-{1..2}" = { on = "b", profile = "w10", nbt = false, dns = { servers = ["dns"], domain = "corp.example" } }

@@ -9,7 +9,7 @@ title = "many lookups at once"
 duration = "5min"
 subnet = { a = "10.1.0.0/16", b = "10.2.0.0/24" }
 link.line = { joins = ["a", "b"], bandwidth = "100Mbit/s", delay = "400ms" }
-host.wins = { on = "a", wins = true }
+host.wins = { on = "a", wins = true, cpu = { registration = "1ms", query = "300us" } }  # Fast, so that no queue builds up.
 host."pc-{1..300}" = { on = "a", boot = "1min..2min", nbt.servers = ["wins"] }
 host.scanner = { on = "b", boot = "1min", nbt.servers = ["wins"] }
 workload.scan.lookups = { hosts = "scanner", names = "pc-*", in_turn = true, every = "1ms", distribution = "fixed", from = "180s", until = "180300ms" }

@@ -29,7 +29,12 @@ impl Branch {
              subnet.head = '10.1.0.0/16'
              subnet.branch = '10.2.0.0/24'
              link.line = {{ joins = ['head', 'branch'], {line} }}
-             host.near = {{ on = 'head', boot = '0s', profile = '{profile}', wins.pull_from = ['far'] }}
+             host.near.on = 'head'
+             host.near.boot = '0s'
+             host.near.profile = '{profile}'
+             host.near.wins.pull_from = ['far']
+             # The server must have all names before the first pull.
+             host.near.cpu.registration = '1ms'
              host.far.on = 'branch'
              host.far.boot = '0s'
              host.far.profile = '{profile}'

@@ -275,8 +275,15 @@ impl Scenario {
         }
         if self.shape.has_storm && n == 1 {
             settings.push("wins.burst_handling = true".into());
-            settings.push(format!("cpu.registration = '{}ms'", random.between(60, 150)));
+            let time = random.between(60, 150);
+            settings.push(format!("cpu.registration = '{time}ms'"));
+            // Half of the storms follow each reading of Q184693.
+            settings.push(format!("wins.burst_stores_later = {}", time % 2 == 0));
+        } else {
+            settings.push("cpu.registration = '1ms'".into());
         }
+        // The probes ask far more often than clients do, and must not wait for each other.
+        settings.push("cpu.query = '300us'".into());
         settings.join(", ")
     }
 

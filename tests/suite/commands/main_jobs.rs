@@ -19,18 +19,18 @@ fn the_readmes_scenario_opens_with_its_failover_time() {
     let folder = Workspace::with(&[]);
     folder.write("main.toml", &read_file("scenarios/wins/primary-failover.toml"));
     let text = folder.run(0, "run main.toml").stdout;
-    assert!(text.lines().nth(1).unwrap().trim().starts_with("Failover time: 4.56 s"), "{text}");
+    assert!(text.lines().nth(1).unwrap().trim().starts_with("Failover time: 4.6 s"), "{text}");
 }
 
 #[test]
 #[ignore = "slow"]
 fn each_job_opens_with_its_figure_and_its_chart() {
-    let storm = ["Hosts that can be found", "Queue length", "Dropped requests", "monday"];
+    let storm = ["Hosts that can be found", "Queue length", "answered early", "monday"];
     let checkpoint =
         ["node-1: registry", "node-2: registry", "quorum disk: checkpoint", "1 change lost"];
     let healthy = " --set host.wins.cpu.registration=1ms --set expect.1.after=monday";
     for (name, options, code, figure, chart) in [
-        ("failover", "", 0, "Failover time: 4.5 s", &["Client lookups"][..]),
+        ("failover", "", 0, "Failover time: 4.51 s", &["Client lookups"][..]),
         (
             "convergence",
             "",
@@ -38,10 +38,16 @@ fn each_job_opens_with_its_figure_and_its_chart() {
             "Convergence time (partition): ",
             &["servers disagree", "convergence time"],
         ),
-        ("storm", "", 0, "Time until every host can be found: 7 min", &storm),
+        ("storm", "", 0, "Time until every host can be found: 1 min", &storm),
         ("checkpoint", "", 0, "Downtime of group ", &checkpoint),
         ("own-three-sites", "", 1, "Failover time: 4.5", &["Client lookups"]),
-        ("own-storm", healthy, 0, "Time until every host can be found: 2", &storm),
+        (
+            "own-storm",
+            healthy,
+            0,
+            "Time until every host can be found: 2",
+            &["Hosts that can be found", "monday"],
+        ),
         ("own-offline-edit", "", 1, "Downtime of group ", &checkpoint),
     ] {
         let folder = Workspace::with(&[name]);
@@ -110,7 +116,7 @@ fn a_second_axis_gives_several_curves_and_a_metric_selects() {
         )
         .stdout;
     assert!(
-        text.contains("2 s with every setting") && !folder.path("out/charts").exists(),
+        text.contains("2.04 s with every setting") && !folder.path("out/charts").exists(),
         "{text}"
     );
 }
@@ -148,7 +154,7 @@ fn why_explains_a_figure_of_a_run_that_passes() {
         ("failover", "Time~until~a~host~can~be~found~at~its~server", "client.time_until_found"),
         ("failover", "lookup.within_1s", "wins-a"),
         ("convergence", "convergence", "pull_interval"),
-        ("storm", "client.time_until_found", "burst_handling"),
+        ("storm", "client.time_until_found", "cpu.registration"),
         ("checkpoint", "downtime", "arbitrates for the quorum"),
         ("checkpoint", "cluster.lost_changes", "Q174070"),
     ] {
@@ -183,12 +189,12 @@ fn why_measures_its_improvement_and_names_the_name_that_was_missing() {
     // Three tries of 500 ms instead of 1.5 s, so that no client waits for the 4 s of the `reach`.
     assert_contains(
         &folder.run(0, "why failover.toml --metric failover.time").stdout,
-        &["from 4.5 s to 1.5 s", "no longer reaches", "can use a WINS server falls"],
+        &["from 4.51 s to 1.51 s", "no longer reaches", "can use a WINS server falls"],
     );
     for metric in ["client.time_until_found", "loss.lost_registrations"] {
         assert_contains(
             &folder.run(0, &format!("why storm.toml --metric {metric}")).stdout,
-            &["<20> without storing"],
+            &["<20>", "(burst handling)", "cpu.registration"],
         );
     }
 }
@@ -348,7 +354,7 @@ fn the_job_and_the_headline_of_a_storm_select_its_metric() {
     for name in ["storm", "Time~until~every~host~can~be~found"] {
         assert_contains(
             &folder.run(0, &format!("why storm.toml --metric {name}")).stdout,
-            &["burst_handling"],
+            &["cpu.registration"],
         );
     }
 }

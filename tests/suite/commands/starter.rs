@@ -22,7 +22,7 @@ const TEMPLATES: [(&str, &[&[&str]]); 11] = [
         ],
     ),
     ("convergence", &[&["host.wins-*.wins.pull_interval=10h"]]),
-    ("storm", &[&["expect.1.within=1s"]]),
+    ("storm", &[&["expect.1.within=1s"], &["expect.2.from=00:10"]]),
     (
         "checkpoint",
         &[&["fault.outage.power_cut=node-*"], &["cluster.mars.checkpoint_save_delay=1min"]],

@@ -18,7 +18,7 @@ fn a_broken_file_does_not_keep_the_others_from_running() {
         let text = folder.run(2, "run . --junit junit.xml --out out --format markdown").stdout;
         assert_contains(
             &text,
-            &["## FAIL: 4 scenarios", "2 failed, 1 passed", "**ERROR**", "Failover time: 4.5 s"],
+            &["## FAIL: 4 scenarios", "2 failed, 1 passed", "**ERROR**", "Failover time: 4.51 s"],
         );
     }
     let xml = folder.read("junit.xml");
@@ -124,7 +124,7 @@ fn a_denied_warning_repeats_and_no_file_of_the_user_is_replaced() {
     let folder = Workspace::with(&["storm"]);
     folder.run(1, "run storm.toml --deny-warnings --out out");
     folder.run(1, "run out");
-    folder.edit("out/inputs/storm.toml", "20ms", "10ms");
+    folder.edit("out/inputs/storm.toml", "= 500", "= 400");
     folder.run(2, "run storm.toml --out out");
     folder.write("pom.xml", "<?xml version='1.0'?><project/>");
     folder.run(2, "run storm.toml --junit pom.xml");

@@ -89,7 +89,7 @@ fn a_late_message_is_shown_with_its_delay() {
     assert_contains_all(
         &lines(&why["brief"]),
         &[
-            "a name query for FILES<20>, which waits 800",
+            "a name query for FILES<20>, which waits 813",
             "without this fault, the failure does not occur",
         ],
     );

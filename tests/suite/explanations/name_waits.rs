@@ -38,8 +38,8 @@ const STORM: &str = "
 title = 'storm'
 duration = '1h'
 subnet.lan = '10.1.0.0/24'
-host.ns1 = { on = 'lan', cpu.registration = '400ms', wins.partners = ['ns2'] }
-host.ns2 = { on = 'lan', cpu.registration = '400ms', wins.partners = ['ns1'] }
+host.ns1 = { on = 'lan', cpu.registration = '400ms', wins = { partners = ['ns2'], burst_stores_later = false } }
+host.ns2 = { on = 'lan', cpu.registration = '400ms', wins = { partners = ['ns1'], burst_stores_later = false } }
 host.'pc-{1..60}' = { on = 'lan', nbt.servers = ['ns1', 'ns2'] }
 workload.power.boot_storm = { hosts = 'pc-*', at = '10min', within = '40s' }
 ";

@@ -143,7 +143,7 @@ fn a_slow_lookup_is_not_called_a_failure() {
     let result = sites("{ at = '1h', lasts = '5min', delay = { on = 'b', by = '600ms' } }", expect);
     insta::assert_snapshot!(
         result.expectations[0].detail,
-        @"5 of 105 lookups violated the condition, first at 01:00:49.361"
+        @"5 of 105 lookups violated the condition, first at 01:00:49.375"
     );
 }
 

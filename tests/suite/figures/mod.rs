@@ -12,6 +12,7 @@ mod invariants;
 mod lookup_rules;
 mod metric_rules;
 mod metrics;
+mod storms;
 mod unfinished_intervals;
 mod verdicts;
 mod wins_figures;

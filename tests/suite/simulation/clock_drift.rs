@@ -60,7 +60,9 @@ fn disk_writes_take_the_same_time_on_a_drifting_server() {
     let late = strict.replace("\"1min\"", "'2h'");
     // The two samples are those of the client and of the server, whose own timers drift.
     let registration_times = |drift: &str| {
-        let text = late.replace("\"00:00\",", &format!("'00:00', clock.drift = '{drift}',"));
+        // With a fast processor, the time is that of the disk.
+        let keys = format!("'00:00', cpu.registration = '1ms', clock.drift = '{drift}',");
+        let text = late.replace("\"00:00\",", &keys);
         let mut metrics = lab::run(&text).metrics.into_iter();
         let metric =
             metrics.find(|metric| metric.name == "client.register_time").expect("it is measured");

@@ -85,7 +85,7 @@ fn move_of_the_quorum(fault: &str) -> [f64; 2] {
 #[test]
 fn a_shared_disk_that_is_slow_dirty_or_reset_holds_up_a_move() {
     for fault in [
-        "at = '19min'\nslow_disk = { disk = 'quorum', factor = 500 }",
+        "at = '19min'\nslow_disk = { disk = 'quorum', factor = 12 }",
         "at = '19min'\ndirty_volume = 'quorum'",
         "at = '00:20:00.9'\nbus_reset = 'mars'",
     ] {
@@ -285,7 +285,7 @@ fn slow_host_multiplies_processing_times_while_it_lasts() {
         assert!(holds(&calm, "fast"));
         holds(&hit, "fast")
     };
-    assert!(!is_fast("from = '1h 3min'\nuntil = '1h 9min'"), "a query takes 150 ms");
+    assert!(!is_fast("from = '1h 3min'\nuntil = '1h 9min'"), "a query takes 160 ms");
     assert!(is_fast("from = '1h 11min'"));
     let fault = "[[fault]]\nat = '1h'\nslow_host = { on = ['wins-a', 'files'], factor = 2 }";
     insta::assert_snapshot!(warnings_of(&format!("{SITES}{fault}")), @r"

@@ -29,7 +29,7 @@ fn the_summary_says_that_servers_are_overloaded() {
         ))
     };
     assert!(!warnings("vary.servers=of-today").contains("warnings"));
-    // At full size, burst handling keeps the queues short.
+    // At full size, burst handling answers most requests.
     let burst = result("scenarios/storms/power-return.toml", &[SMALL]).warnings.concat();
     assert!(
         burst.starts_with("wins-e, wins-w: overloaded;") && burst.contains("burst mode"),

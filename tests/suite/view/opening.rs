@@ -96,7 +96,7 @@ fn the_four_main_jobs_name_their_victims() {
     for (job, expected) in [
         ("failover", r#""harm":"slow""#),
         ("convergence", "Servers wins-north and wins-south had different records until 02:38:4"),
-        ("storm", "could not be found for up to 7 min 39 s"),
+        ("storm", "could not be found for up to 1 min 12 s"),
         ("checkpoint", r"1 change to Software\\Shop on node-1 lost"),
     ] {
         let template = std::fs::read_to_string(format!("src/cli/templates/{job}.toml")).unwrap();

@@ -1,0 +1,165 @@
+//! Checks registration storms against Q184693 and the published speed of a WINS server.
+
+use crate::lab::{figure, run_default, try_load};
+use crate::support::files::{arg, read_bytes, read_file, temp_file};
+use crate::support::program::output_of;
+use crate::support::{assert_contains, summary_of};
+use winstorm_scenario::metrics::{RunResult, Subject};
+
+const BLACKOUT: &str = include_str!("../data/wins_figures/blackout.toml");
+const OVERLOAD: &str = "wins.overload_time";
+const FOUND: &str = "client.time_until_found";
+const LATER_WINDOWS: &str = "host.wins.profile=w2k3";
+
+/// 400 computers register five names each, which is 80 s of work at the published speed.
+const STORM: &str = "title = 'a storm'
+duration = '14min'
+subnet.lan = '10.1.0.0/16'
+host.wins = { on = 'lan', wins = {} }
+host.'pc-{1..400}' = { on = 'lan', nbt.servers = ['wins'] }
+workload.monday.boot_storm = { hosts = 'pc-*', at = '10min', within = '5s' }
+";
+
+fn run_with(text: &str, overrides: &[&str]) -> RunResult {
+    run_default(&try_load(text, overrides).expect("the scenario is valid"))
+}
+
+fn assumptions(text: &str, overrides: &[&str]) -> Vec<String> {
+    run_with(text, overrides).assumptions.into_iter().map(|own| own.subject).collect()
+}
+
+/// Returns the TTLs of the positive registration responses in a run's capture (RFC 1002 4.2.5).
+fn granted_ttls(options: &[&str]) -> Vec<u32> {
+    const HEADER: [u8; 11] = [0xAD, 0x80, 0, 0, 0, 1, 0, 0, 0, 0, 0x20];
+    let (folder, file) = temp_file("storm.toml", STORM);
+    let out = folder.path().join("out");
+    output_of(0, &[&["run", arg(&file), "--pcap", "--out", arg(&out)], options].concat());
+    let capture = read_bytes(out.join("packets.pcapng"));
+    let responses = capture.windows(52).filter(|bytes| bytes.starts_with(&HEADER));
+    responses.map(|bytes| u32::from_be_bytes(bytes[48..].try_into().unwrap())).collect()
+}
+
+#[test]
+fn the_lifetimes_of_burst_answers_climb_for_as_long_as_the_overload_lasts() {
+    for stores in [true, false] {
+        let mut ttls =
+            granted_ttls(&[&format!("--set=host.wins.wins.burst_stores_later={stores}")]);
+        ttls.retain(|&ttl| ttl <= 3000);
+        assert!(ttls.len() > 1100, "{}", ttls.len());
+        for (number, &ttl) in ttls[..1100].iter().enumerate() {
+            assert_eq!(ttl as usize, 300 * (number / 100 % 10 + 1), "answer {number}");
+        }
+    }
+}
+
+#[test]
+fn a_request_that_was_answered_early_is_stored_without_a_second_answer() {
+    let result = run_with(STORM, &[]);
+    assert!(figure(&result, "server.wins.queue_peak") > 1000.0);
+    let found = figure(&result, FOUND);
+    assert!((50.0..120.0).contains(&found), "{found}");
+
+    // With a threshold of 50, no client has to repeat a request. The run ends before the first refresh.
+    let options = ["--set=host.wins.wins.burst_queue_size=50", "--set=duration=179s"];
+    let early = ["--set=workload.monday.boot_storm.at=0s", "--set=host.wins.boot_takes=1s"];
+    let fast =
+        granted_ttls(&[&options[..], &early, &["--set=host.wins.cpu.registration=1us"]].concat());
+    let slow =
+        granted_ttls(&[&options[..], &early, &["--set=host.wins.cpu.registration=20ms"]].concat());
+    assert_eq!(slow.len(), fast.len());
+}
+
+#[test]
+fn a_full_queue_drops_requests_instead_of_acknowledging_them() {
+    for limit in ["wins.registration_queue_max", "cpu.name_changes_max"] {
+        let result = run_with(STORM, &[&format!("host.wins.{limit}=600")]);
+        assert_eq!(figure(&result, "server.wins.queue_peak"), 600.0);
+        assert!(figure(&result, "server.wins.queue_dropped") > 0.0);
+        assert!(figure(&result, "wins.burst_answered") < 1000.0);
+    }
+}
+
+#[test]
+fn the_other_reading_of_the_article_is_an_assumption() {
+    assert_eq!(assumptions(STORM, &[]), ["`burst_stores_later`"]);
+    for setting in ["burst_stores_later=true", "burst_handling=false"] {
+        assert_eq!(assumptions(STORM, &[&format!("host.wins.wins.{setting}")]), [""; 0]);
+    }
+    let other = run_with(STORM, &["host.wins.wins.burst_stores_later=false"]);
+    assert_eq!(figure(&other, "server.wins.queue_peak"), 500.0);
+    assert!(figure(&other, FOUND) > 150.0);
+}
+
+#[test]
+fn only_wins_up_to_windows_2000_has_the_published_speed() {
+    let times = |overrides: &[&str]| {
+        let plan = try_load(STORM, overrides).expect("the scenario is valid");
+        let cpu = plan.groups.iter().find(|group| group.name == "wins").unwrap().cpu;
+        [cpu.registration, cpu.query, cpu.other].map(|time| time.0 / 1000)
+    };
+    for profile in ["nt351", "nt40", "w2k"] {
+        assert_eq!(times(&[&format!("host.wins.profile={profile}")]), [40_000, 13_333, 300]);
+    }
+    for other in [LATER_WINDOWS, "host.wins.profile=samba", "host.wins.wins.software=nmbd"] {
+        assert_eq!(times(&[other]), [1000, 300, 300]);
+    }
+    assert_eq!(times(&["host.wins.cpu.query=2ms"]), [40_000, 2000, 2000]);
+}
+
+#[test]
+fn a_guessed_speed_is_an_assumption_only_if_requests_wait() {
+    assert_eq!(assumptions(STORM, &[LATER_WINDOWS]), ["the default of `cpu`"]);
+    let given = "host.wins.cpu={ registration = '1ms', query = '300us' }";
+    for other in [given, "host.pc-{1..400}.count=1"] {
+        assert_eq!(assumptions(STORM, &[LATER_WINDOWS, other]), [""; 0]);
+    }
+    let (_folder, file) = temp_file("storm.toml", STORM);
+    let text = output_of(0, &["run", arg(&file), "--set", LATER_WINDOWS]);
+    let text = Vec::from_iter(text.split_whitespace()).join(" ");
+    assert_contains(&text, &["if wins has the speed of Windows 2000"]);
+}
+
+#[test]
+fn the_overload_after_a_power_cut_is_the_headline() {
+    // In the second case, the first boot overloads the server too.
+    for boot in ["00:05..01:00", "00:05"] {
+        let result =
+            run_with(BLACKOUT, &["duration=5h", &format!("host.pc-{{1..800}}.boot={boot}")]);
+        let [headline] = &result.headlines[..] else { panic!("{:?}", result.headlines) };
+        assert_eq!((headline.subject, &*headline.metric), (Subject::Overload, OVERLOAD));
+        let period = headline.period.unwrap();
+        assert!((8440.0..8450.0).contains(&period.0.as_secs_f64()), "{period:?}");
+        // 4,000 registrations take 160 s, and their refreshes return in waves for much longer.
+        let length = result.length_of(&period).as_secs_f64();
+        assert!((1500.0..7200.0).contains(&length), "{length}");
+    }
+}
+
+#[test]
+fn an_overload_is_a_lower_bound_until_it_ends_and_absent_on_a_fast_server() {
+    let unfinished = run_with(BLACKOUT, &["duration=142min"]);
+    assert!(unfinished.metric(OVERLOAD).unwrap().is_lower_bound);
+    assert_contains(&summary_of(&unfinished, 200), &["was overloaded: at least 1 min"]);
+
+    let cut_short = "fault=[{ at = '11min', power_cut = 'wins' }]";
+    let overload =
+        run_with(STORM, &[cut_short, "duration=20min"]).metric(OVERLOAD).cloned().unwrap();
+    assert!(!overload.is_lower_bound && overload.max <= 30.0, "{overload:?}");
+
+    let fast = run_with(BLACKOUT, &["duration=3h", LATER_WINDOWS]);
+    assert!(fast.metric(OVERLOAD).is_none());
+    assert!(fast.zeros.iter().any(|zero| zero.name == OVERLOAD));
+    assert_ne!(fast.subject(), Some(Subject::Storm), "the first boot is not the news");
+}
+
+#[test]
+fn the_chart_frames_the_overload_and_why_explains_it() {
+    let (folder, file) = temp_file("blackout.toml", BLACKOUT);
+    let out = folder.path().join("out");
+    output_of(0, &["run", arg(&file), "--set=duration=5h", "--out", arg(&out)]);
+    let chart = read_file(out.join("charts/overview.svg"));
+    assert_contains(&chart, &["was overloaded", "Queue length", "02:30", "03:00"]);
+    assert!(!chart.contains("01:00") && !chart.contains(": none"));
+    let why = output_of(0, &["why", arg(&file), "--set=duration=3h", "--metric", OVERLOAD]);
+    assert_contains(&why, &["cpu.registration"]);
+}
