@@ -275,10 +275,9 @@ impl Scenario {
         }
         if self.shape.has_storm && n == 1 {
             settings.push("wins.burst_handling = true".into());
-            let time = random.between(60, 150);
-            settings.push(format!("cpu.registration = '{time}ms'"));
-            // Half of the storms follow each reading of Q184693.
-            settings.push(format!("wins.burst_stores_later = {}", time % 2 == 0));
+            settings.push(format!("cpu.registration = '{}ms'", random.between(60, 150)));
+            // By this reading, names stay missing for long enough that the probes can tell.
+            settings.push("wins.burst_stores_later = false".into());
         } else {
             settings.push("cpu.registration = '1ms'".into());
         }

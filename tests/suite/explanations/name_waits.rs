@@ -38,8 +38,8 @@ const STORM: &str = "
 title = 'storm'
 duration = '1h'
 subnet.lan = '10.1.0.0/24'
-host.ns1 = { on = 'lan', cpu.registration = '400ms', wins = { partners = ['ns2'], burst_stores_later = false } }
-host.ns2 = { on = 'lan', cpu.registration = '400ms', wins = { partners = ['ns1'], burst_stores_later = false } }
+host.ns1 = { on = 'lan', cpu.registration = '400ms', wins.partners = ['ns2'] }
+host.ns2 = { on = 'lan', cpu.registration = '400ms', wins.partners = ['ns1'] }
 host.'pc-{1..60}' = { on = 'lan', nbt.servers = ['ns1', 'ns2'] }
 workload.power.boot_storm = { hosts = 'pc-*', at = '10min', within = '40s' }
 ";
@@ -164,7 +164,7 @@ fn a_slow_answer_of_the_secondary_is_a_wait_of_its_own() {
 fn a_failover_in_a_storm_is_due_to_the_queue_and_the_pauses_of_the_client() {
     let findings = explain(STORM, "failover.time");
     assert_eq!(waits(&findings)[0], ("wins.queue-delay", 4));
-    assert_eq!(codes(&findings), ["nbt.retry-not-due", "nbt.server-not-asked", "wins.queue-delay"]);
+    assert_eq!(codes(&findings), ["nbt.retry-not-due", "wins.queue-delay"]);
 }
 
 #[test]

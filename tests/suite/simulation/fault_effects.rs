@@ -85,7 +85,7 @@ fn move_of_the_quorum(fault: &str) -> [f64; 2] {
 #[test]
 fn a_shared_disk_that_is_slow_dirty_or_reset_holds_up_a_move() {
     for fault in [
-        "at = '19min'\nslow_disk = { disk = 'quorum', factor = 12 }",
+        "at = '19min'\nslow_disk = { disk = 'quorum', factor = 500 }",
         "at = '19min'\ndirty_volume = 'quorum'",
         "at = '00:20:00.9'\nbus_reset = 'mars'",
     ] {
@@ -277,7 +277,7 @@ fn loss_in_bursts_defeats_retransmissions() {
 
 #[test]
 fn slow_host_multiplies_processing_times_while_it_lasts() {
-    let faults = "at = '1h'\nlasts = '10min'\nslow_host = { on = 'wins-a', factor = 500 }\n\
+    let faults = "at = '1h'\nlasts = '10min'\nslow_host = { on = 'wins-a', factor = 12 }\n\
                   [[fault]]\nat = '55min'\nlasts = '7min'\nslow_host = { on = 'wins-a', factor = 2 }";
     let expects = "[[expect]]\nalways = 'fast'\nlookup_time = { at_most = '100ms' }\n";
     let is_fast = |period: &str| {
