@@ -162,8 +162,13 @@ fn generated_conformance_table_is_current() {
     for file in files_in(&["scenarios/conformance"], &[".toml"]) {
         let story = file.file_stem().unwrap().display().to_string();
         let runs = on_two_threads(&SERVERS, |(_, server)| {
+            let mut overrides = vec![*server];
+            if story == "storm" && server.contains(".program=") {
+                // A program uses no processor time, and so accepts no `cpu`.
+                overrides.push("host.wins.cpu=");
+            }
             (story != "replication" || !server.ends_with("nmbd"))
-                .then(|| load(&file, &[server]).unwrap().run(1).expectations)
+                .then(|| load(&file, &overrides).unwrap().run(1).expectations)
         });
         let expectations = runs[0].iter().flatten().enumerate();
         for (index, expectation) in
