@@ -283,7 +283,13 @@ impl Scenario {
         if self.shape.has_storm && n == 1 {
             settings.push("wins.burst_handling = true".into());
             settings.push(format!("cpu.registration = '{}ms'", random.between(60, 150)));
+            // By this reading, names stay missing for long enough that the probes can tell.
+            settings.push("wins.burst_stores_later = false".into());
+        } else {
+            settings.push("cpu.registration = '1ms'".into());
         }
+        // The probes ask far more often than clients do, and must not wait for each other.
+        settings.push("cpu.query = '300us'".into());
         settings.join(", ")
     }
 

@@ -277,7 +277,7 @@ fn loss_in_bursts_defeats_retransmissions() {
 
 #[test]
 fn slow_host_multiplies_processing_times_while_it_lasts() {
-    let faults = "at = '1h'\nlasts = '10min'\nslow_host = { on = 'wins-a', factor = 500 }\n\
+    let faults = "at = '1h'\nlasts = '10min'\nslow_host = { on = 'wins-a', factor = 12 }\n\
                   [[fault]]\nat = '55min'\nlasts = '7min'\nslow_host = { on = 'wins-a', factor = 2 }";
     let expects = "[[expect]]\nalways = 'fast'\nlookup_time = { at_most = '100ms' }\n";
     let is_fast = |period: &str| {
@@ -285,7 +285,7 @@ fn slow_host_multiplies_processing_times_while_it_lasts() {
         assert!(holds(&calm, "fast"));
         holds(&hit, "fast")
     };
-    assert!(!is_fast("from = '1h 3min'\nuntil = '1h 9min'"), "a query takes 150 ms");
+    assert!(!is_fast("from = '1h 3min'\nuntil = '1h 9min'"), "a query takes 160 ms");
     assert!(is_fast("from = '1h 11min'"));
     let fault = "[[fault]]\nat = '1h'\nslow_host = { on = ['wins-a', 'files'], factor = 2 }";
     insta::assert_snapshot!(warnings_of(&format!("{SITES}{fault}")), @r"

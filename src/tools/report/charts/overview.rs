@@ -127,8 +127,6 @@ enum Panel<'a> {
     /// What each copy lacked after the fault.
     Backlogs(&'a Recovery),
     Lines(&'a Chart),
-    /// The title of a chart that the run lacks because its value was always zero.
-    Empty(&'static str),
 }
 
 /// The data and the time range of the overview chart.
@@ -552,10 +550,14 @@ impl<'r> Overview<'r> {
     {
         let find = |id: &str| others.iter().find(|chart| chart.key == id);
         if self.focus.subject == Some(Subject::Storm) {
-            return STORM_CHARTS
-                .iter()
-                .map(|caption| find(caption.id).map_or(Panel::Empty(caption.title), Panel::Lines))
-                .collect();
+            let mut panels = Vec::new();
+            for chart in STORM_CHARTS.iter().filter_map(|caption| find(caption.id)) {
+                if chart.changes_within(self.from, self.until) {
+                    panels.push(Panel::Lines(chart));
+                }
+            }
+            panels.extend(self.lookups());
+            return panels;
         }
 
         let mut lagging = Vec::new();
@@ -719,9 +721,6 @@ impl<'r> Overview<'r> {
             }
             Panel::DifferingRecords(chart) => self.differing_records(out, plot, chart),
             Panel::Backlogs(recovery) => self.recovery(out, plot, recovery),
-            Panel::Empty(title) => {
-                heading_and_scale(out, &mut plot, &format!("{title}: none"), &[], 0.0, "1")
-            }
             Panel::Lines(chart) => self.lines(out, plot, chart),
         }
     }
@@ -780,7 +779,7 @@ impl<'r> Overview<'r> {
         self.draw_lines(out, &mut plot, &capitalize(&chart.title), &chart.lines, &chart.unit);
         if let Some((_, found_at)) = longest_wait(self.result)
             && chart.key == HOSTS_FOUND.id
-            && found_at < self.until
+            && (self.from..self.until).contains(&found_at)
         {
             mark(
                 out,
