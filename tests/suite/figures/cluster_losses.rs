@@ -50,6 +50,33 @@ fn a_crash_loses_more_the_later_changes_are_saved() {
     assert!(lost.is_sorted(), "with longer delays less is lost: {lost:?}");
 }
 
+#[test]
+fn a_write_in_the_instant_in_which_a_node_gives_up_its_group_is_lost() {
+    // The paused owner resumes, writes, and learns that it is no longer a member.
+    let text = r"title = 'a write at the moment of resuming'
+        duration = '20min'
+        subnet.lan = '10.1.0.0/24'
+        fault = [
+            { at = '464s', health_check_hangs = 'sql' },
+            { at = '636s', pause = 'node-1', lasts = '244s' },
+        ]
+        step = [{ at = '323s', fail_resource = 'sql' }]
+        [host.'node-{1..2}']
+        on = 'lan'
+        profile = 'w2012r2'
+        service.Sql.writes = [{ key = 'Software\Sql', value = 'Serial', every = '1700ms' }]
+        [cluster.c]
+        nodes = 'node-*'
+        networks.lan = 'all'
+        disk.q.letter = 'Q'
+        disk_witness = 'q'
+        checkpoint_save_delay = '0s'
+        group.app.starts_on = 'node-1'
+        group.app.resource.sql = { type = 'generic-service', service = 'Sql', checkpoints = ['Software\Sql'] }";
+    let plan = lab::try_load(text, &[]).expect("the scenario is valid");
+    assert_eq!(lab::figure(&run_plan(&plan, with_seed(61)), "cluster.lost_changes"), 1.0);
+}
+
 /// Parses an unquoted CSV file into rows keyed by column name.
 fn rows(csv: &str) -> Vec<SortedMap<String, String>> {
     let mut lines = csv.lines().map(|line| line.split(',').map(str::to_owned));

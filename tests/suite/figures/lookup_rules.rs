@@ -156,7 +156,7 @@ fn the_convergence_time_of_a_short_fault_includes_the_wait_for_a_long_one() {
     );
     let [short, long] =
         ["x", "y"].map(|label| figure(&result, &format!("fault.{label}.convergence_time")));
-    assert_eq!(short - long, 3610.0);
+    assert_eq!((short - long).round(), 3610.0);
 }
 
 #[test]

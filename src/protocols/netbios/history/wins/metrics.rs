@@ -6,9 +6,8 @@ use super::recorder::{ServerHistory, WinsHistory};
 use winstorm_base::figures::{abbreviate_list, pluralize};
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::catalogue::{DROPPED_REQUESTS, QUEUE};
-use winstorm_scenario::metrics::distribution::Period;
-use winstorm_scenario::metrics::{Disturbance, Heading, Metric, Readings, Recovery};
-use winstorm_scenario::{Plan, View, amounts};
+use winstorm_scenario::metrics::{Disturbance, Heading, Readings, Recovery};
+use winstorm_scenario::{View, amounts};
 
 pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
     let Some(history) = view.history::<WinsHistory>() else { return };
