@@ -163,6 +163,8 @@ struct Client {
     unanswered: Vec<Exchange>,
     /// All requests of the client.
     requests: Vec<Exchange>,
+    /// The responses that the client has awaited.
+    responses: Vec<Exchange>,
 }
 
 impl Client {
@@ -178,12 +180,16 @@ impl Client {
         });
         self.server = Some(response.server);
         self.unanswered.clear();
+        self.responses.push(*response);
         let request = first.filter(|request| request.server != response.server)?;
         // An overloaded server may have answered another request between two tries of this one.
-        self.requests.iter().copied().find(|earlier| {
-            is_same_question(earlier, &request)
-                && (earlier.header.id, earlier.server) == (request.header.id, request.server)
-        })
+        let is_same = |other: &Exchange| {
+            is_same_question(other, &request)
+                && (other.header.id, other.server) == (request.header.id, request.server)
+        };
+        // A request to wait is an answer too.
+        let answered = self.responses.iter().rfind(|own| is_same(own)).map_or(0.0, |own| own.at);
+        self.requests.iter().copied().find(|earlier| is_same(earlier) && earlier.at >= answered)
     }
 
     /// Returns `true` if `response` answers a request that the client has not given up.

@@ -1,6 +1,8 @@
 //! Tests the convergence time and the headline on networks that have a working day and faults that repeat.
 
 use crate::lab::{self, figure};
+use crate::support::files::{arg, temp_file};
+use crate::support::program::output_of;
 use winstorm_explore::RunOptions;
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_test_support::assert_contains;
@@ -291,4 +293,76 @@ fn browse_lists_have_a_figure_for_a_partition_that_later_servers_do_not_lengthen
     });
     let complete = gaps.fold(0.0, f64::max);
     assert!((complete - 6.0 * 3600.0 - figure(&quiet, name)).abs() < 30.0, "{complete}");
+}
+
+#[test]
+fn a_later_wipe_does_not_reopen_a_dispute_about_the_domain_controllers() {
+    let controllers = r#"
+        domain.corp = "CORP"
+        host.pdc = { on = "east", nbt = { servers = ["wins-east"], domain = "corp", role = "pdc" } }
+        host.bdc = { on = "west", nbt = { servers = ["wins-west"], domain = "corp", role = "bdc" } }
+    "#;
+    let text = [SITES, MORNING, controllers, &cut("at = '02:30'\nlasts = '40min'")].concat();
+    let wipe = "[[fault]]\nat = '07:00'\nlasts = '5min'\nwipe = 'wins-hq'";
+    let [plain, wiped] = ["", wipe].map(|later| run_with_charts(&(text.clone() + later)));
+    assert_eq!(figure(&wiped, CONVERGENCE), figure(&plain, CONVERGENCE));
+    // The wiped server had the records of the night long before.
+    assert!(figure(&wiped, "replication.lag") < 3.0 * 3600.0);
+}
+
+#[test]
+fn the_lag_of_a_new_server_counts_from_its_first_start() {
+    let text = [SITES, MORNING]
+        .concat()
+        .replace("on = \"west\", wins", "on = 'west', boot = '06:00', wins");
+    let text = text.replace("[\"wins-west\"] }", "['wins-hq'] }");
+    assert!(figure(&run_with_charts(&text), "replication.lag") < 3700.0);
+}
+
+#[test]
+fn a_line_that_flaps_until_the_end_has_a_lower_bound_although_pulls_are_suspended() {
+    for duration in ["7h", "450min", "8h"] {
+        let flap = cut("at = '02:00'\nevery = '50min'\nlasts = '45min'");
+        let text = [SITES, MORNING, &flap].concat().replace("8h", duration);
+        let result = run_with_charts(&text);
+        assert_eq!(headlines(&result)[0], CONVERGENCE, "{duration}");
+        assert!(is_lower_bound(&result));
+    }
+}
+
+#[test]
+fn a_server_that_another_fault_keeps_off_is_not_booting() {
+    let faults = "fault = [{ label = 'cut', at = '02:00', lasts = '10min', power_cut = 'wins-hq' },
+                           { at = '02:05', lasts = '3h', power_cut = 'wins-hq' }]";
+    let result = run_with_charts(&[SITES, faults].concat());
+    assert!(figure(&result, CONVERGENCE) > 10_000.0 && !result.recoveries[0].is_mostly_boot);
+}
+
+#[test]
+fn on_an_ordinary_day_the_lag_has_the_first_chart_and_why_follows_the_slowest_record() {
+    let text = [SITES, &MORNING.replace("1..20", "1..30")].concat();
+    let result = run_with_charts(&text);
+    assert_eq!(headlines(&result), ["replication.lag"]);
+    assert_eq!(winstorm_report::charts(&result)[0].name(), "replication-lag");
+
+    let (_folder, file) = temp_file("day.toml", &text);
+    let why = output_of(0, &["why", arg(&file), "--metric", "replication.lag"]);
+    assert_contains(&why, &["waits: the longest replication lag is", "wins-hq waits for its next"]);
+}
+
+#[test]
+fn the_recovery_of_lookups_does_not_wait_for_each_client_to_repeat_each_name() {
+    let text = r#"
+        title = "a secondary without a partner"
+        duration = "8h"
+        subnet = { servers = "10.0.0.0/24", clients = "10.1.0.0/24" }
+        router.core.on = ["servers", "clients"]
+        host."wins-{1..2}" = { on = "servers", wins = {} }
+        host."files-{1..5}" = { on = "servers", boot = "00:05", nbt.servers = ["wins-1", "wins-2"] }
+        host."pc-{1..20}" = { on = "clients", boot = "00:05", nbt.servers = ["wins-1", "wins-2"] }
+        workload.work.lookups = { hosts = "pc-*", names = ["files-*"], every = "5min", cache = false, from = "1h" }
+        fault = [{ label = "cut", at = "02:00", lasts = "1h", power_cut = "wins-1" }]
+    "#;
+    let recovery = figure(&run_with_charts(text), "fault.cut.recovery_time");
+    assert!((3500.0..4500.0).contains(&recovery), "{recovery}");
 }

@@ -163,3 +163,33 @@ fn the_chart_frames_the_overload_and_why_explains_it() {
     let why = output_of(0, &["why", arg(&file), "--set=duration=3h", "--metric", OVERLOAD]);
     assert_contains(&why, &["cpu.registration"]);
 }
+
+#[test]
+fn the_overload_leads_when_a_hub_loses_power_with_its_site() {
+    let text = "title = 'a head office'
+        duration = '4h'
+        subnet.hq = { network = '10.0.0.0/20', site = 'hq' }
+        subnet.branch = { network = '10.1.0.0/24', site = 'branch' }
+        link.wan.joins = ['hq', 'branch']
+        host.hub = { on = 'hq', wins.partners = ['spoke'] }
+        host.spoke = { on = 'branch', wins.partners = ['hub'] }
+        host.'pc-{1..400}' = { on = 'hq', boot = '00:05..01:00', nbt.servers = ['hub'] }
+        host.desk = { on = 'branch', boot = '02:10', nbt.servers = ['spoke'] }
+        fault = [{ at = '02:00', lasts = '20min', power_cut = 'site hq' }]";
+    let subjects = Vec::from_iter(run_with(text, &[]).headlines.iter().map(|own| own.subject));
+    assert!(
+        subjects[0] == Subject::Overload && subjects.contains(&Subject::Convergence),
+        "{subjects:?}"
+    );
+}
+
+#[test]
+fn why_explains_a_storm_whose_hosts_have_been_shut_down_and_the_queue_of_their_releases() {
+    let text = STORM.replace("1..400", "1..1000").replace("14min", "5h");
+    let evening = "step = [{ at = '290min', shut_down = 'pc-*' }]";
+    let (_folder, file) = temp_file("storm.toml", &(text + evening));
+    assert_contains(&output_of(0, &["why", arg(&file), "--metric", FOUND]), &["was overloaded"]);
+    let calm = "--set=workload.monday.boot_storm.within=1h";
+    let why = output_of(0, &["why", arg(&file), calm, "--metric", OVERLOAD]);
+    assert_contains(&why, &["releases", "cpu.release"]);
+}

@@ -187,12 +187,15 @@ pub static FIRST_CHARTS: [Caption; 3] = [
         title: "Name records on each server",
         axis: ValueAxis::Quantity("records in the database"),
     },
-    Caption {
-        id: "replication-lag",
-        title: "Replication lag",
-        axis: ValueAxis::Quantity("time from a change until it is replicated"),
-    },
+    REPLICATION_LAG,
 ];
+
+/// The histograms of the replication lag, which lead if the lag does.
+pub const REPLICATION_LAG: Caption = Caption {
+    id: "replication-lag",
+    title: "Replication lag",
+    axis: ValueAxis::Quantity("time from a change until it is replicated"),
+};
 
 /// The chart of convergence. A stopped server counts with the records that it last had.
 pub static DIFFERING_RECORDS: Caption = Caption {

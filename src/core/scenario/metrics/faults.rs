@@ -26,10 +26,10 @@ metrics! {
          `fault.LABEL.failover_time`.";
     RECOVERY_TIME = latest incident "fault.LABEL.recovery_time", "Time until lookups were normal",
         "s", Less, has_lookups, Cost,
-        "The recovery time: the time from the start of the fault until every client whose lookups \
-         of a name failed or took more than 1 s because of the fault had got a correct answer, or \
-         until the run ended. A client's recovery is seen only when it next looks up the name, or \
-         else any name. For a fault that repeats, the longest such time.";
+        "The recovery time: the time from the start of the fault until the last lookup that failed or \
+         took more than 1 s because of it. After a failure, the time goes on until one of the \
+         affected clients got a correct answer, or until the run ended. For a fault that repeats, the \
+         longest such time.";
     NOT_RECOVERED = latest "fault.LABEL.not_recovered", "Client-name pairs not recovered",
         "pairs", Less, has_lookups, Cost,
         "The number of pairs of a client and a name whose lookups failed because of the fault \

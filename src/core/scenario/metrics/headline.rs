@@ -143,13 +143,18 @@ impl RunResult {
             && headlines.iter().all(|other| other.subject != Subject::Failover || is_zero(other));
         headlines.retain(|headline| headline.subject != Subject::Lag || is_undisturbed);
         let has_overload = headlines.iter().any(|headline| headline.subject == Subject::Overload);
+        let has_lag = headlines.iter().any(|headline| headline.subject == Subject::Lag);
+        if has_lag && !has_overload && self.storms.is_empty() {
+            // Neither are hosts that start on an ordinary day.
+            headlines.retain(|headline| headline.subject != Subject::Storm);
+        }
         winstorm_base::sort_by_key(&mut headlines, |headline| {
             let leads = match headline.subject {
                 Subject::Availability => true,
                 Subject::Lag => !has_overload,
                 Subject::Storm => is_about_storm && !overload_leads,
                 Subject::Overload => is_about_storm,
-                Subject::Convergence => is_about_replication,
+                Subject::Convergence => is_about_replication && !(is_about_storm && overload_leads),
                 Subject::Failover | Subject::Browsing => false,
             };
             (is_zero(headline), !leads, headline.subject)

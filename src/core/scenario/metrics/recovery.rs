@@ -32,7 +32,7 @@ pub struct Recovery {
     pub period: Period,
     /// The earliest time since which something that counts had been missing.
     pub missing_since: SimTime,
-    /// Whether most of the period passed before a stopped server ran again.
+    /// Whether most of the period passed while a stopped server booted.
     pub is_mostly_boot: bool,
     /// The title of the chart of `backlogs`.
     pub backlog_title: &'static str,
@@ -70,7 +70,7 @@ impl<'a> Disturbance<'a> {
 
 impl Recovery {
     /// Creates the recovery from `fault`, without backlogs, in a run that ended at `end`. `booted` is
-    /// the time at which the last stopped server ran again, and precedes `period` if there was none.
+    /// the time at which the last stopped server had booted, and precedes `period` if there was none.
     pub fn new(
         definition: &MetricDefinition,
         fault: &Disturbance<'_>,

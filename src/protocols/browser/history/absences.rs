@@ -70,16 +70,18 @@ impl Absences {
         let last_end = fault.end.unwrap_or(end);
         // The return of a host belongs to the fault, and so do the gaps in the list that it then offers.
         let mut returning = SortedSet::new();
-        let mut booted = last_end;
+        let (mut all_up, mut booted) = (last_end, last_end);
         for &host in last.hosts.iter().filter(|_| last.stops_hosts) {
             let outage = view.hosts.outage_within(host, (last.from, last_end));
             if let Some((server, up)) = census.server_of(host).zip(outage.and_then(|own| own.until))
             {
                 returning.insert(server);
-                booted = booted.max(up);
+                all_up = all_up.max(up);
+                // Another fault may have kept the host off for longer.
+                booted = booted.max(up.min(last_end + view.plan.group_of(host).boot_takes.high));
             }
         }
-        let latest = if returning.is_empty() { last_end } else { booted + START_DELAY_MAX };
+        let latest = if returning.is_empty() { last_end } else { all_up + START_DELAY_MAX };
         let known_since = if fault.end.is_some() { last_end } else { last.from };
         let counted = self.all.iter().filter(|absence| {
             absence.period.start <= latest

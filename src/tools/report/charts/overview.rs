@@ -538,7 +538,7 @@ impl<'r> Overview<'r> {
         let layers = vec![
             share("answered within 1 s", RGBColor(0x8F, 0xD0, 0xB5), &|bar| prompt[bar]),
             share("answered later", PALETTE[4], &|bar| correct[bar] - prompt[bar]),
-            share("failed or wrong", FAULT, &|bar| completed[bar] - correct[bar]),
+            share("failed, wrong or missed", FAULT, &|bar| completed[bar] - correct[bar]),
         ];
         Some(Panel::Bars { title: "Client lookups".into(), unit: "%", layers })
     }
@@ -597,8 +597,12 @@ impl<'r> Overview<'r> {
         let line =
             |(name, points): &(String, Vec<_>)| ChartLine::new(name.clone(), true, points.clone());
         let mut lines = Vec::from_iter(recovery.backlogs.iter().map(line));
-        lines.retain(|line| line.values_within(self.from, self.until).any(|count| count > 0.0));
+        lines.retain(|line| self.is_ever_positive(line));
         lines
+    }
+
+    fn is_ever_positive(&self, line: &ChartLine) -> bool {
+        line.values_within(self.from, self.until).any(|value| value > 0.0)
     }
 
     /// Draws the time axis under `plot`.
@@ -637,7 +641,7 @@ impl<'r> Overview<'r> {
                 );
                 rect(out, (from, top), (until, top + 6.0), FAULT, 0.8);
             }
-            let label = shorten(&fault_label(occurrences), TEXT, 800.0);
+            let label = shorten(&fault_label(occurrences, self.result), TEXT, 800.0);
             let x = bars[0].0.min(plot.right - text_width(&label, TEXT));
             text(out, (x, top - 12.0), &label, TEXT, Anchor::Start, FAULT);
         }
@@ -776,7 +780,9 @@ impl<'r> Overview<'r> {
     }
 
     fn lines(&self, out: &mut Vec<Shape>, mut plot: Plot, chart: &Chart) {
-        self.draw_lines(out, &mut plot, &capitalize(&chart.title), &chart.lines, &chart.unit);
+        let mut lines = chart.lines.clone();
+        lines.retain(|line| self.is_ever_positive(line));
+        self.draw_lines(out, &mut plot, &capitalize(&chart.title), &lines, &chart.unit);
         if let Some((_, found_at)) = longest_wait(self.result)
             && chart.key == HOSTS_FOUND.id
             && (self.from..self.until).contains(&found_at)
@@ -817,8 +823,8 @@ impl<'r> Overview<'r> {
     }
 }
 
-/// Returns the label of a row of fault `occurrences`, such as `flap, 4 min, 18 times`.
-fn fault_label(occurrences: &[&FaultSpan]) -> String {
+/// Returns the label of a row of fault `occurrences`, such as `flap, 4 min, 6 of 18 times`.
+fn fault_label(occurrences: &[&FaultSpan], result: &RunResult) -> String {
     let names = unique_in_order(occurrences.iter().map(|fault| fault.name.as_str()));
     let titles = unique_in_order(occurrences.iter().map(|fault| fault.title()));
     let mut label = if let [title] = &titles[..] { title.clone() } else { names.join(", ") };
@@ -830,8 +836,12 @@ fn fault_label(occurrences: &[&FaultSpan]) -> String {
     if let [length] = &lengths[..] {
         label += &format!(", {length}");
     }
-    if occurrences.len() > 1 {
-        label += &format!(", {}", pluralize(occurrences.len() as u64, "time"));
+    let (shown, all) =
+        (occurrences.len(), result.faults.iter().filter(|own| own.name == names[0]).count());
+    if shown < all {
+        label += &format!(", {shown} of {all} times");
+    } else if shown > 1 {
+        label += &format!(", {shown} times");
     }
     label
 }
@@ -938,7 +948,13 @@ fn heading(out: &mut Vec<Shape>, plot: &Plot, title: &str, legend: &[(&str, Colo
     let title = shorten(title, TEXT + 1.0, 460.0);
     text(out, (plot.left, y), &title, TEXT + 1.0, Anchor::Start, INK);
     let mut x = plot.left + text_width(&title, TEXT + 1.0) + 30.0;
-    let room = (plot.right - x) / legend.len().max(1) as f64 - 36.0;
+    let needed: f64 = legend.iter().map(|(name, _)| 36.0 + text_width(name, TEXT)).sum();
+    // Names share the room equally only if they do not all fit.
+    let room = if needed <= plot.right - x {
+        needed
+    } else {
+        (plot.right - x) / legend.len() as f64 - 36.0
+    };
     let names = draw::shorten_all(legend.iter().map(|&(name, _)| name), room);
     for (name, &(_, colour)) in names.iter().zip(legend).filter(|(name, _)| !name.is_empty()) {
         rect(out, (x, y - 7.0), (x + 14.0, y + 7.0), colour, 1.0);

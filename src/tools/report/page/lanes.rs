@@ -247,7 +247,7 @@ fn lookups_panel(result: &RunResult, bars: &Bars) -> Option<ChartPanel> {
     let failed = bars.sums_without(&activity.lookups, &activity.correct);
     let slow = bars.sums_without(&activity.correct, &activity.prompt);
     let layers = vec![
-        Layer("failed or wrong".into(), "troubled".into(), failed),
+        Layer("failed, wrong or missed".into(), "troubled".into(), failed),
         Layer("slower than 1 s".into(), "slow".into(), slow),
         Layer("within 1 s".into(), "serving".into(), bars.sums(&activity.prompt)),
     ];

@@ -9,6 +9,7 @@ use crate::files::set::FileSet;
 use crate::format::title_of;
 use crate::map;
 use winstorm_scenario::Plan;
+use winstorm_scenario::metrics::catalogue::REPLICATION_LAG;
 use winstorm_scenario::metrics::{RunResult, Subject};
 
 /// The maximum number of charts in [`FileSet::Main`], unless more than that open the page.
@@ -18,12 +19,18 @@ const MAIN_CHARTS_MAX: usize = 5;
 /// has a fault or a step and recorded lanes; the delays of its browse lists; the charts of its series and
 /// distributions; and the bar of its waits, if they are known.
 pub fn charts(result: &RunResult) -> Vec<Chart> {
-    let others = series_charts(result);
+    let mut others = series_charts(result);
     let leading = client_outages(result).into_iter().chain(overviews(result, &others));
     let mut charts = Vec::from_iter(leading);
     if let Some(chart) = browse_lists(result) {
         let place = if result.subject() == Some(Subject::Browsing) { 0 } else { charts.len() };
         charts.insert(place, chart);
+    }
+    if result.subject() == Some(Subject::Lag)
+        && let Some(place) = others.iter().position(|chart| chart.key == REPLICATION_LAG.id)
+    {
+        charts.insert(0, others.remove(place));
+        charts[0].placement = Placement::Lead;
     }
     charts.extend(others);
     charts.extend(waits(result));

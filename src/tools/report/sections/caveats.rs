@@ -30,7 +30,10 @@ pub(crate) fn lines(caveats: &[Caveat], verbose: bool) -> Vec<String> {
         let also = match &also[..] {
             [] => String::new(),
             [first, rest @ ..] if !verbose && !rest.is_empty() => {
-                format!(" Also: {first}, and {}.", pluralize(rest.len() as u64, "more change"))
+                format!(
+                    " Also: {first}, and {} would change.",
+                    pluralize(rest.len() as u64, "more result")
+                )
             }
             all => format!(" Also: {}.", all.join("; ")),
         };

@@ -1,7 +1,7 @@
 //! States the headline figures of a run.
 
 use super::wording::{brief, maximum};
-use crate::format::{caveat_mark, duration, metric_title_in, pluralize};
+use crate::format::{caveat_mark, clock, duration, metric_title_in, pluralize};
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_scenario::metrics::{Headline, Metric, RunResult, Subject};
@@ -80,8 +80,12 @@ fn overload(result: &RunResult, headline: &Headline, metric: &Metric) -> (String
         let remark = format!("(an earlier overload lasted {})", duration(metric.max));
         return (format!("{bound}{}", duration(length)), Some(remark));
     }
-    let remark = format!("(longest of {})", pluralize(metric.n, "overload"));
-    (maximum(metric), (metric.n > 1).then_some(remark))
+    let start = clock(period.0.as_secs_f64().floor());
+    let remark = match metric.n {
+        1 => format!("(from {start})"),
+        count => format!("(from {start}; longest of {})", pluralize(count, "overload")),
+    };
+    (maximum(metric), Some(remark))
 }
 
 fn median(metric: &Metric) -> String {

@@ -83,7 +83,8 @@ pub(crate) fn describe_cost(
         |hit: PacketsHit| format!("Packets {}: {}", keyword_of(hit.how), grouped(hit.count));
     let hits = occurrences.iter().filter_map(|fault| fault.packets);
     figures.extend(hits.reduce(|a, b| PacketsHit { count: a.count + b.count, ..a }).map(affected));
-    if occurrences.iter().any(|fault| fault.is_shared) {
+    let has_others = result.faults.len() > occurrences.len();
+    if has_others && occurrences.iter().any(|fault| fault.is_shared) {
         figures.push("Shared with other faults".into());
     }
     if occurrences.iter().any(|fault| fault.is_inferred) {

@@ -113,11 +113,12 @@ impl Reader {
         }
     }
 
-    /// Leaves out the names that changed just before a fault began at `at`, and that no pull carried. The
-    /// capture does not show whether such a change reached the disk.
+    /// Leaves out the names that changed just before a fault began at `at`. The capture does not show
+    /// whether such a registration or release reached the disk.
     pub(super) fn doubt_changes_before(&mut self, at: f64) {
         for change in &self.changes {
-            if change.version.is_none() && (at - LAZY_COMMIT..=at).contains(&change.at) {
+            let is_recent = |time: f64| (at - LAZY_COMMIT..=at).contains(&time);
+            if is_recent(change.at) || change.released_at.is_some_and(is_recent) {
                 self.unexplained.insert(change.name);
             }
         }

@@ -1,12 +1,13 @@
 //! Adds up the harm to lookups for each fault occurrence. [`super::episodes`] decides which
 //! occurrences are charged; they are given by their indices.
 
+use std::collections::BTreeSet;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::lookups::Harm;
 
 /// The harm to lookups that is charged to one fault occurrence. Harm that several occurrences of one fault
 /// share is in `harmed` for each of them, and in the other counts for the first only.
-#[derive(Copy, Clone, Default, Debug)]
+#[derive(Clone, Default, Debug)]
 pub(crate) struct Damage {
     /// The index of the occurrence's fault in the plan.
     pub(super) fault: usize,
@@ -18,14 +19,24 @@ pub(crate) struct Damage {
     pub(crate) stale: u64,
     /// The number of lookups that clients missed because they were down.
     pub(crate) missed: u64,
-    /// The end of the last episode of slow or failed lookups, if there was one.
-    pub(crate) recovered: Option<SimTime>,
+    /// The end of the last slow or failed lookup.
+    last_harm: SimTime,
+    /// The ends of the episodes that lasted until `last_harm` or longer.
+    late_ends: BTreeSet<SimTime>,
     /// The number of episodes of failed lookups that had not ended when the run did.
     pub(crate) not_recovered: u64,
     /// Whether another fault may have caused some of the damage.
     pub(crate) is_shared: bool,
     /// Whether the fault is charged with some lookups only because of its timing.
     pub(crate) is_inferred: bool,
+}
+
+impl Damage {
+    /// Returns the time at which an affected client first did well after the last slow or failed lookup.
+    /// Waiting for all of them would measure how seldom each repeats its lookup.
+    pub(crate) fn recovered(&self) -> Option<SimTime> {
+        self.late_ends.first().copied()
+    }
 }
 
 /// The damage of each fault occurrence.
@@ -62,19 +73,25 @@ impl Charges {
         }
     }
 
-    /// Records that slow or failed lookups due to `causes` lasted until `until`.
-    pub(super) fn extend(&mut self, causes: &[usize], until: SimTime) {
+    /// Records an episode due to `causes`, whose last slow or failed lookup ended at `last`, and which
+    /// was seen to be over at `until`.
+    pub(super) fn extend(&mut self, causes: &[usize], last: SimTime, until: SimTime) {
+        assert!(last <= until, "an episode ends after its lookups");
         for &index in causes {
             // Episodes are not charged in the order of their ends.
-            let recovered = &mut self.damage[index].recovered;
-            *recovered = (*recovered).max(Some(until));
+            let Damage { last_harm, late_ends, .. } = &mut self.damage[index];
+            *last_harm = last.max(*last_harm);
+            late_ends.insert(until);
+            while late_ends.first().is_some_and(|end| end < last_harm) {
+                late_ends.pop_first();
+            }
         }
     }
 
     /// Records that the fault `cause` is not charged with an episode of `harm` from the time `at` on.
     pub(super) fn release(&mut self, cause: usize, harm: Harm, at: SimTime) {
         if harm.is_failure() {
-            self.extend(&[cause], at);
+            self.extend(&[cause], at, at);
         }
     }
 

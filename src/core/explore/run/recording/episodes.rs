@@ -245,7 +245,9 @@ impl Episodes {
             for episode in episodes.values().filter(|episode| episode.harm.is_failure()) {
                 let recovery = episode.other_name_resolved.filter(|_| !episode.fails_independently);
                 let open_until = if hosts.is_up(client) { end } else { episode.last };
-                self.charges.extend(&episode.causes, recovery.unwrap_or(open_until));
+                let (last, until) =
+                    recovery.map_or((open_until, open_until), |at| (episode.last, at));
+                self.charges.extend(&episode.causes, last, until);
                 self.charges.for_each_fault(&episode.causes, |damage| {
                     damage.not_recovered += u64::from(recovery.is_none());
                 });
@@ -299,7 +301,7 @@ impl Episodes {
             // If the owner has gone down, the client's recovery can no longer be seen.
             let is_answered = lookup.answer == LookupResult::Right;
             let until = if is_answered { lookup.ended } else { episode.last };
-            self.charges.extend(&episode.causes, until);
+            self.charges.extend(&episode.causes, episode.last, until);
         }
     }
 
@@ -349,7 +351,7 @@ impl Episodes {
         // to their causes.
         let ends_failures = ended.as_ref().is_some_and(|ended| ended.harm.is_failure());
         if !ends_failures {
-            self.charges.extend(&causes, lookup.ended);
+            self.charges.extend(&causes, lookup.ended, lookup.ended);
         }
         if causes.is_empty() {
             self.always_slow.insert(client_name);

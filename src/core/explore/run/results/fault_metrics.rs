@@ -255,7 +255,8 @@ impl EndedRun<'_> {
         for fault in occurrences {
             let damage = self.lookups.episodes.damage(fault.index);
             // A lookup that began before the fault can be the last that it has harmed.
-            longest = longest.max(damage.recovered.map(|at| at.max(fault.from).since(fault.from)));
+            longest =
+                longest.max(damage.recovered().map(|at| at.max(fault.from).since(fault.from)));
             total.not_recovered += damage.not_recovered;
             total.failed += damage.failed;
             total.stale += damage.stale;

@@ -141,7 +141,7 @@ impl<'a> Case<'a, '_> {
         } else if metric == DIVERGENCE_TIME.name {
             self.long_divergence()
         } else if metric == LAG.name {
-            self.longest_wait()
+            self.longest_lag()
         } else if metric == LOST_REGISTRATIONS.name {
             self.registrations_lost()
         } else if metric == NAMES_IN_CONFLICT.name {

@@ -96,23 +96,22 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Reports the longest wait of a record for a pull, whether or not the wait has ended.
-    pub(super) fn longest_wait(&mut self) -> bool {
-        let length = |wait: &Wait| self.length_of((wait.since, wait.until));
-        let all = self.wins_details().into_iter().flat_map(|details| &details.deliveries);
-        let longest = all.copied().max_by_key(length);
-
-        let servers = Vec::from_iter(self.plan.wins_servers());
-        if let Some(Difference { record, to, .. }) = self.differences(&servers).first() {
-            let owner = self.server_at(record.owner.0);
-            let since = owner.and_then(|owner| self.had_since(owner, record));
-            let waited = self.at.since(since.unwrap_or_default());
-            if longest.is_none_or(|wait| waited > length(&wait)) {
+    /// Reports the route of the record that took longest to arrive, or why one that is older has not.
+    pub(super) fn longest_lag(&mut self) -> bool {
+        let Some(history) = self.wins_history else { return false };
+        let period = (history.lag.longest.start, Some(history.lag.longest.end));
+        let longest = self.length_of(period);
+        let is_pending = |hop: &Wait| self.at.since(hop.since) > longest;
+        if self.pending_hops().iter().any(is_pending) {
+            let servers = Vec::from_iter(self.plan.wins_servers());
+            if let Some(Difference { record, to, .. }) = self.differences(&servers).first() {
                 return self.not_replicated(record, *to);
             }
+            if servers.iter().any(|&server| self.server_down(server, "It receives no records.")) {
+                return true;
+            }
         }
-        servers.iter().any(|&server| self.server_down(server, "It receives no records."))
-            || longest.is_some_and(|wait| self.not_pulled(wait, "a record"))
+        self.divergence("the longest replication lag", &[period], Goal::Delivery, None)
     }
 
     /// Reports why `server` gave no answers at some time in `period`, if that is so. `consequence` is

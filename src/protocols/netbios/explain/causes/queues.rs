@@ -53,21 +53,23 @@ impl Case<'_, '_> {
         let longest = overloads.into_iter().max_by_key(|&(_, from, until)| until.since(from));
         let Some((server, from, until)) = longest else { return false };
         let Some(past) = self.past(server) else { return false };
-        let backlogs = [Queue::NameChanges, Queue::Queries]
+        let backlogs = [Queue::NameChanges, Queue::Releases, Queue::Queries]
             .map(|queue| Some((queue, past.backlogs.longest(queue, from..=until)?)));
         let worst = backlogs.into_iter().flatten().max_by_key(|(_, backlog)| backlog.wait());
         let Some((queue, backlog)) = worst else { return false };
-        let summary = format!(
-            "From {} to {}, {} had more requests than it could process. At {}, its queue held {} {}, \
-             which take {} each.",
+        let mut summary = format!(
+            "{} was overloaded from {} to {}. At {}, its queue held {} {}, which take {} each.",
+            self.plan.server_name(server),
             clock(from),
             clock(until),
-            self.plan.server_name(server),
             clock(backlog.at),
             grouped(backlog.length),
             queue.requests(),
             backlog.each,
         );
+        if past.burst_answers.values().flatten().any(|at| (from..until).contains(at)) {
+            summary += " Burst answers have short lifetimes, so their clients return in waves.";
+        }
         self.report(self.slow_processor(server, queue, summary))
     }
 
@@ -77,6 +79,7 @@ impl Case<'_, '_> {
         let cpu = &self.plan.group_of(node).cpu;
         let (key, each) = match queue {
             Queue::NameChanges => ("cpu.registration", cpu.registration),
+            Queue::Releases => ("cpu.release", cpu.release),
             Queue::Queries => ("cpu.query", cpu.query),
         };
         let setting = self.setting(self.host_path(node, key), Some(&each), None);

@@ -5,12 +5,14 @@ use crate::history::nbt::findable::{computer_name, unfindable_name};
 use crate::history::nbt::waits::HostWait;
 use crate::history::wins::backlogs::Queue;
 use crate::host::operations::NetbiosHostExt;
+use crate::keys::nbt::plan::NbtPlanExt;
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::nbt::{NameState, Registrar};
 use crate::machines::wins::WinsProfile;
 use winstorm_scenario::Unreachable;
 use winstorm_scenario::metrics::CauseKind::Event;
 use winstorm_sim::HostId;
+use winstorm_wire::{NetbiosName, Suffix};
 
 impl Case<'_, '_> {
     /// Reports why the slowest host could not be found sooner after its start.
@@ -21,8 +23,16 @@ impl Case<'_, '_> {
         };
         self.inquiry.concerns(host);
         let Some(until) = until else { return self.not_stored(host) || self.lacks_names(host) };
-        let Some(nbt) = self.world.host(host).nbt() else { return false };
-        let Some(&address) = nbt.server_list().first() else { return false };
+        let Some(planned) = self.plan.nbt_of(host) else { return false };
+        // The host may have been switched off since.
+        let (servers, name) = match self.world.host(host).nbt() {
+            Some(nbt) => (nbt.server_list(), computer_name(nbt)),
+            None => {
+                let computer = &self.plan.hosts[host.index()].computer;
+                (&planned.server_addresses[..], NetbiosName::new(computer, Suffix::SERVER).ok())
+            }
+        };
+        let Some(&address) = servers.first() else { return false };
         let Some(server) = self.server_at(address) else { return false };
         let who = self.inquiry.name(host);
         let own = self.plan.server_name(server);
@@ -32,9 +42,9 @@ impl Case<'_, '_> {
             clock(until)
         );
 
-        let profile = &nbt.config().profile;
+        let profile = &planned.profile;
         let patience = profile.server_timeout * u64::from(profile.server_tries);
-        if let Some(name) = computer_name(nbt)
+        if let Some(name) = name
             && let Some(times) = self.past(server).and_then(|past| past.burst_answers.get(&name))
             && times.iter().any(|at| (since..=until).contains(at))
         {

@@ -14,8 +14,10 @@ const RESOLUTION: SimDuration = SimDuration::from_secs(1);
 /// A queue in front of a server's processor.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(crate) enum Queue {
-    /// Registrations, refreshes and releases.
+    /// The queue of name changes, while the server works on registrations and refreshes.
     NameChanges,
+    /// The same queue, while the server works on releases.
+    Releases,
     Queries,
 }
 
@@ -24,6 +26,7 @@ impl Queue {
     pub(crate) fn requests(self) -> &'static str {
         match self {
             Queue::NameChanges => "registrations",
+            Queue::Releases => "releases",
             Queue::Queries => "queries",
         }
     }
@@ -33,6 +36,7 @@ impl Queue {
 #[derive(Clone, Default)]
 pub(crate) struct Backlogs {
     name_changes: Vec<Backlog>,
+    releases: Vec<Backlog>,
     queries: Vec<Backlog>,
 }
 
@@ -59,6 +63,7 @@ impl Backlogs {
         let cpu = &run.plan.group_of(host).cpu;
         let (samples, index, each) = match queue {
             Queue::NameChanges => (&mut self.name_changes, NAME_CHANGES, cpu.registration),
+            Queue::Releases => (&mut self.releases, NAME_CHANGES, cpu.release),
             Queue::Queries => (&mut self.queries, QUERIES, cpu.query),
         };
         let backlog = Backlog { at: run.now, length: hardware.cpu().waiting(index) as u64, each };
@@ -77,6 +82,7 @@ impl Backlogs {
     pub(crate) fn longest(&self, queue: Queue, period: RangeInclusive<SimTime>) -> Option<Backlog> {
         let samples = match queue {
             Queue::NameChanges => &self.name_changes,
+            Queue::Releases => &self.releases,
             Queue::Queries => &self.queries,
         };
         let first = samples.partition_point(|sample| sample.at + RESOLUTION < *period.start());

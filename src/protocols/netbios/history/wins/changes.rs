@@ -126,8 +126,8 @@ impl Changes {
         is_disputed
     }
 
-    /// Records that `server` has stored a replica. Returns the time at which the version was assigned,
-    /// if that was in this run, and whether the replica has displaced a later change.
+    /// Records that `server` has stored a replica. Returns since when it has waited for the version,
+    /// if that was assigned in this run, and whether the replica has displaced a later change.
     #[inline]
     pub(super) fn on_replica(
         &mut self,
@@ -138,9 +138,12 @@ impl Changes {
     ) -> (Option<SimTime>, bool) {
         let number = self.number_of(name);
         let change = self.identify(number, owner, version, now);
-        let is_older = change < self.servers[server].held(number);
+        let held = self.servers[server].held(number);
+        if change < held {
+            self.servers[server].lost.insert(number, (held, now));
+        }
         self.store(server, number, change, now);
-        (self.get(change).filter(|change| change.is_assigned).map(|change| change.made), is_older)
+        (self.awaited_since(server, number, change), change < held)
     }
 
     /// Records that the record of `name` on `server`, whose address is `own`, has been deleted or has
@@ -209,7 +212,7 @@ impl Changes {
         disputed
     }
 
-    /// Begins a dispute about the latest change of `name`, unless there is one. Returns `true` if the
+    /// Begins a dispute about `name`, unless there is one. Returns `true` if the
     /// servers agree at once; [`Changes::retire_disputes`] must then be called after [`LASTING`].
     pub(super) fn dispute(
         &mut self,
@@ -218,10 +221,8 @@ impl Changes {
         now: SimTime,
     ) -> bool {
         if !self.disputes.contains_key(&name) {
-            let number = self.number_of(name);
-            let since = self.get(self.names[number].latest).map_or(now, |change| change.made);
             let answers = (0..self.servers.len()).map(answer_of).collect();
-            self.disputes.insert(name, Dispute { since, agreed: None, answers });
+            self.disputes.insert(name, Dispute { since: now, agreed: None, answers });
         }
         self.compare_answers(name, now)
     }
@@ -288,15 +289,15 @@ impl Changes {
         })
     }
 
-    /// Returns the time at which `owner` assigned `version` to `name`, if that was in this run.
-    pub(super) fn assignment(
+    /// Returns since when `server` has waited for `version` of `name`, if `owner` assigned it in this run.
+    pub(super) fn missing_since(
         &self,
+        server: usize,
         name: NetbiosName,
-        owner: Owner,
-        version: VersionId,
+        (owner, version): (Owner, VersionId),
     ) -> Option<SimTime> {
-        let change = self.get(self.find(self.numbers.find(name.as_bytes())?, owner, version)?)?;
-        change.is_assigned.then_some(change.made)
+        let number = self.numbers.find(name.as_bytes())?;
+        self.awaited_since(server, number, self.find(number, owner, version)?)
     }
 
     /// Returns the versions that `owner` has assigned in this run, each with its time.
@@ -308,6 +309,14 @@ impl Changes {
     #[inline]
     fn get(&self, change: ChangeId) -> Option<&Change> {
         self.all.get((change.0 as usize).checked_sub(1)?)
+    }
+
+    /// Returns when `change` was made or, if `server` has had it before, when the server lost it. Returns
+    /// `None` for a change from outside the run.
+    #[inline]
+    fn awaited_since(&self, server: usize, number: usize, change: ChangeId) -> Option<SimTime> {
+        let made = self.get(change).filter(|change| change.is_assigned)?.made;
+        Some(self.servers[server].lost_at(number, change).unwrap_or(made))
     }
 
     fn get_mut(&mut self, change: ChangeId) -> Option<&mut Change> {

@@ -101,8 +101,8 @@ impl Convergence {
         self.read_database(server, latest.map_or(run.now, |down| down.start), run);
     }
 
-    /// Follows an observation of `server`, whose address is `own`. For a stored replica, returns the time
-    /// at which its version was assigned, if that was in this run.
+    /// Follows an observation of `server`, whose address is `own`. For a stored replica, returns since
+    /// when the server has waited for it, if its version was assigned in this run.
     #[inline]
     pub(super) fn on_observation(
         &mut self,
@@ -118,12 +118,12 @@ impl Convergence {
                 }
             }
             Observation::ReplicaApplied { name, owner, version } => {
-                let (assigned, is_older) =
+                let (since, is_older) =
                     self.changes.on_replica(server, name, (owner, version), run.now);
                 if is_older {
                     self.dispute(name, run);
                 }
-                return assigned;
+                return since.map(|since| since.max(self.first_start(server)));
             }
             Observation::Conflict { name, kept: true, .. } => self.dispute(name, run),
             Observation::State { name, after, .. } if after != Some(RecordState::Active) => {
@@ -230,7 +230,7 @@ impl Convergence {
     }
 
     /// Returns the time at which `server` first ran, or [`SimTime::MAX`] if it never did.
-    fn first_start(&self, server: usize) -> SimTime {
+    pub(super) fn first_start(&self, server: usize) -> SimTime {
         self.downtimes[server][0].end
     }
 
@@ -299,7 +299,12 @@ impl ConvergenceGauge<'_> {
         let mut caught_up = Vec::new();
         for &server in &servers {
             let down = self.downtime_at(server, last_end);
-            booted = booted.max(down.as_ref().map_or(booted, |down| down.end));
+            if let Some(down) = &down {
+                // Another fault may have kept the server off for longer.
+                let host = self.view.plan.server_hosts(&self.servers[server].id)[0];
+                let boot_max = self.view.plan.group_of(host).boot_takes.high;
+                booted = booted.max(down.end.min(last_end + boot_max));
+            }
             let open = self.lacking_since[server].filter(|&since| since <= last_end);
             let past = self.convergence.changes.past_lacks(server, last_end);
             let lacks = past.filter(|lack| lack.start <= last_end);
@@ -312,11 +317,15 @@ impl ConvergenceGauge<'_> {
             (Some(end), None) => (end, Some(end)),
             (Some(end), Some(wait)) => (end, (wait.end < SimTime::MAX).then_some(wait.end)),
             (None, wait) => {
-                let began = fault.last().from;
+                let since = wait.as_ref()?.start.max(fault.occurrences[0].from);
                 let is_down = |&server: &usize| self.downtime_at(server, self.end).is_some();
-                let is_obstacle =
-                    stopped.iter().any(is_down) || self.convergence.last_failed_pull >= Some(began);
-                (wait.as_ref().filter(|_| is_obstacle)?.start.max(began), None)
+                // Pulls that have failed in one occurrence may be suspended throughout the next.
+                let has_failed =
+                    self.convergence.last_failed_pull >= Some(since.min(fault.last().from));
+                if !has_failed && !stopped.iter().any(is_down) {
+                    return None;
+                }
+                (since, None)
             }
         };
 
@@ -335,7 +344,7 @@ impl ConvergenceGauge<'_> {
                 let lacks = lacks.filter(|lack| lack.start <= last_end);
                 recovery.add_backlog(&self.servers[server].name, lacks, fault, self.end);
             }
-            recovery.add_backlog("disputed names", self.disputes(last_end), fault, self.end);
+            recovery.add_backlog("disputed", self.disputes(last_end), fault, self.end);
         }
         Some(recovery)
     }

@@ -421,6 +421,9 @@ impl WinsDetails {
             Observation::Answered { request: RequestKind::Query, .. } => {
                 past.backlogs.sample(Queue::Queries, host, run);
             }
+            Observation::Answered { request: RequestKind::Release, .. } => {
+                past.backlogs.sample(Queue::Releases, host, run);
+            }
             Observation::Answered { .. } | Observation::BurstProcessed { .. } => {
                 past.backlogs.sample(Queue::NameChanges, host, run);
             }

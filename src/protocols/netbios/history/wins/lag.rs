@@ -1,12 +1,14 @@
 //! Replication lag: the time that each version of a record took to reach each other server.
 
-use super::changes::Changes;
+use super::convergence::Convergence;
 use super::recorder::ServerHistory;
 use crate::keys::wins::current::{running_wins_at, wins_at};
 use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::wins::{Owner, RecordState, VersionId};
 use std::net::Ipv4Addr;
+use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_scenario::metrics::catalogue::REPLICATION_LAG;
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{Heading, Headline, Readings, Subject};
@@ -18,12 +20,13 @@ metrics! {
         "The time from when a server gave a record a new version until another server stored that \
          version. If the version never reached a server that replicates with the first, the time \
          until the run ended, even if one of the servers was down. Versions that were replaced in \
-         the meantime are excluded, unless their owner was down at the end.";
+         the meantime are excluded, unless their owner was down at the end. For a server that is new \
+         or has lost the version, the time counts from its first start or from the loss.";
 }
 
 /// The lags of the replicas. Servers are identified by their indexes.
 #[derive(Clone, Default, Debug)]
-pub(super) struct ReplicationLag {
+pub(crate) struct ReplicationLag {
     /// The distribution of replication lag for each pair of servers.
     of_pairs: Vec<Distribution>,
     /// The index in `of_pairs` of each pair, by the address of the record's owner and the index of the
@@ -32,6 +35,8 @@ pub(super) struct ReplicationLag {
     /// The entry of `pairs` that was used last. Entries are never removed or changed.
     latest_pair: Option<((u32, usize), usize)>,
     all: Distribution,
+    /// The longest lag of a version that has arrived.
+    pub(crate) longest: Range<SimTime>,
 }
 
 impl ReplicationLag {
@@ -47,14 +52,18 @@ impl ReplicationLag {
             let owner = Ipv4Addr::from(owner);
             let owner = names.get(&owner).map_or(owner.to_string(), ToString::to_string);
             let line = format!("{owner} to {}", servers[server].name);
-            out.histograms.extend(self.of_pairs[index].histogram("replication-lag", &line));
+            out.histograms.extend(self.of_pairs[index].histogram(REPLICATION_LAG.id, &line));
         }
     }
 
-    /// Records that `server` has stored a version `lag` after its assignment by `owner`.
-    pub(super) fn replica_applied(&mut self, server: usize, owner: Ipv4Addr, lag: SimDuration) {
+    /// Records that `server` has stored a version of `owner` at the end of `wait`.
+    pub(super) fn replica_applied(&mut self, server: usize, owner: Ipv4Addr, wait: Range<SimTime>) {
+        let lag = wait.end.since(wait.start);
         self.lag_between(owner, server).record_duration(lag);
         self.all.record_duration(lag);
+        if lag > self.longest.end.since(self.longest.start) {
+            self.longest = wait;
+        }
     }
 
     fn lag_between(&mut self, owner: Ipv4Addr, server: usize) -> &mut Distribution {
@@ -91,14 +100,16 @@ impl ReplicationLag {
 pub(super) fn record_missing_replicas(
     lag: &mut ReplicationLag,
     servers: &[ServerHistory],
-    changes: &Changes,
+    convergence: &Convergence,
     run: &Recording<'_>,
 ) {
     let running = |server| running_wins_at(server, run.plan, run.world);
     let latest = |server| running(server).or_else(|| wins_at(server, run.plan, run.world));
     let senders = senders(servers, run.plan);
+    let changes = &convergence.changes;
     let mut assignments = SortedMap::new();
     for (index, server) in servers.iter().enumerate() {
+        let first_start = Some(convergence.first_start(index)).filter(|&at| at <= run.now);
         for source in sources_of(index, &senders).map(|source| &servers[source]) {
             let owner = Owner(source.address);
             let known = match latest(server.id) {
@@ -107,6 +118,7 @@ pub(super) fn record_missing_replicas(
             };
             let is_stalled = running(server.id).is_none() || running(source.id).is_none();
             let mut lacks = |since: SimTime| {
+                let since = since.max(first_start.unwrap_or(since));
                 lag.replica_missing(index, owner.0, run.now.since(since), is_stalled)
             };
             let Some(wins) = latest(source.id) else {
@@ -119,7 +131,8 @@ pub(super) fn record_missing_replicas(
             for record in wins.core().names.of_owner(owner, known.next()..=VersionId(u64::MAX)) {
                 if record.state != RecordState::Released
                     && !record.is_empty_group()
-                    && let Some(at) = changes.assignment(record.name, owner, record.version)
+                    && let Some(at) =
+                        changes.missing_since(index, record.name, (owner, record.version))
                 {
                     lacks(at);
                 }

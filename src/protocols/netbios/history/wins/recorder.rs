@@ -62,7 +62,7 @@ pub(crate) struct WinsHistory {
     pub(crate) convergence: Convergence,
     /// `None` unless the run draws charts and has several servers.
     pub(super) differences: Option<Box<Differences>>,
-    pub(super) lag: ReplicationLag,
+    pub(crate) lag: ReplicationLag,
     pub(super) rule_effects: RuleEffects,
     pub(super) pull_failures: PullFailures,
     timeline: ReplicationTimeline,
@@ -208,7 +208,7 @@ impl History for WinsHistory {
             let longest = hardware.map(|hardware| hardware.cpu().peak_lengths[NAME_CHANGES]).max();
             server.counts.add(&QUEUE_PEAK, longest.unwrap_or(0) as u64);
         }
-        lag::record_missing_replicas(&mut self.lag, &self.servers, &self.convergence.changes, run);
+        lag::record_missing_replicas(&mut self.lag, &self.servers, &self.convergence, run);
         if self.convergence.all_agree() {
             self.timeline.on_lasting_agreement_end(|address| name_at(&self.servers, address), run);
         }
@@ -332,10 +332,10 @@ impl WinsHistory {
                 self.on_database_change(index, host, run);
             }
             let own = Owner(self.servers[index].address);
-            if let Some(assigned) = self.convergence.on_observation((index, own), seen, run)
+            if let Some(since) = self.convergence.on_observation((index, own), seen, run)
                 && let Observation::ReplicaApplied { owner, .. } = *seen
             {
-                self.lag.replica_applied(index, owner.0, run.now.since(assigned));
+                self.lag.replica_applied(index, owner.0, since..run.now);
             }
         }
         let server = &mut self.servers[index];
