@@ -365,4 +365,8 @@ fn the_recovery_of_lookups_does_not_wait_for_each_client_to_repeat_each_name() {
     "#;
     let recovery = figure(&run_with_charts(text), "fault.cut.recovery_time");
     assert!((3500.0..4500.0).contains(&recovery), "{recovery}");
+
+    let hourly = text.replace("lasts = \"1h\"", "lasts = '5min', every = '1h'");
+    let recovery = figure(&run_with_charts(&hourly), "fault.cut.recovery_time");
+    assert!((200.0..1200.0).contains(&recovery), "{recovery}");
 }

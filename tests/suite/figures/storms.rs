@@ -173,7 +173,7 @@ fn the_overload_leads_when_a_hub_loses_power_with_its_site() {
         link.wan.joins = ['hq', 'branch']
         host.hub = { on = 'hq', wins.partners = ['spoke'] }
         host.spoke = { on = 'branch', wins.partners = ['hub'] }
-        host.'pc-{1..400}' = { on = 'hq', boot = '00:05..01:00', nbt.servers = ['hub'] }
+        host.'pc-{1..400}' = { on = 'hq', boot = '00:05..01:59', nbt.servers = ['hub'] }
         host.desk = { on = 'branch', boot = '02:10', nbt.servers = ['spoke'] }
         fault = [{ at = '02:00', lasts = '20min', power_cut = 'site hq' }]";
     let subjects = Vec::from_iter(run_with(text, &[]).headlines.iter().map(|own| own.subject));

@@ -2,6 +2,7 @@
 //! occurrences are charged; they are given by their indices.
 
 use std::collections::BTreeSet;
+use std::ops::Range;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::lookups::Harm;
 
@@ -88,15 +89,22 @@ impl Charges {
         }
     }
 
-    /// Records that the fault `cause` is not charged with an episode of `harm` from the time `at` on.
-    pub(super) fn release(&mut self, cause: usize, harm: Harm, at: SimTime) {
+    /// Records that the fault `cause` ceased to be charged with an episode of `harm` during `pause`, which
+    /// lies between two of its lookups.
+    pub(super) fn release(&mut self, cause: usize, harm: Harm, pause: &Range<SimTime>) {
         if harm.is_failure() {
-            self.extend(&[cause], at, at);
+            self.extend(&[cause], pause.start, pause.end);
         }
     }
 
-    /// Records that the faults `new` take an episode of `harm` over from `old` at the time `at`.
-    pub(super) fn hand_over(&mut self, old: &[usize], new: &[usize], harm: Harm, at: SimTime) {
+    /// Records that the faults `new` take an episode of `harm` over from `old` during `pause`.
+    pub(super) fn hand_over(
+        &mut self,
+        old: &[usize],
+        new: &[usize],
+        harm: Harm,
+        pause: &Range<SimTime>,
+    ) {
         for &replaced in old.iter().filter(|index| !new.contains(index)) {
             // The client never recovered in between, so it is unknown when each cause ceased.
             let fault = self.damage[replaced].fault;
@@ -104,7 +112,7 @@ impl Charges {
             for &index in new.iter().chain([&replaced]) {
                 self.damage[index].is_shared |= is_shared;
             }
-            self.release(replaced, harm, at);
+            self.release(replaced, harm, pause);
         }
     }
 }

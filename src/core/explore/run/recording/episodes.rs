@@ -17,6 +17,7 @@
 use super::damage::{Charges, Damage};
 use super::suspects::{FaultView, Involvement, Rank, Suspects};
 use std::collections::BTreeSet;
+use std::ops::Range;
 use std::sync::Arc;
 use winstorm_base::{ActorId, SimTime, SortedMap};
 use winstorm_scenario::metrics::LostName;
@@ -324,10 +325,12 @@ impl Episodes {
 
         let mut episode = Episode::new(lookup, harm);
         let mut previous_causes = None;
+        let mut pause = lookup.started..lookup.started;
         let mut ended = None;
         match self.of_client(lookup).remove(name) {
             Some(previous) if previous.is_continued_by(harm) => {
                 episode = previous;
+                pause.start = episode.last.min(lookup.started);
                 episode.continue_with(lookup, harm);
                 previous_causes = Some(std::mem::take(&mut episode.causes));
             }
@@ -338,7 +341,7 @@ impl Episodes {
             None => {}
         }
 
-        let causes = self.causes_of(completed, harm, previous_causes, faults);
+        let causes = self.causes_of(completed, harm, previous_causes, &pause, faults);
         self.charges.count(&causes, harm);
         if harm != Harm::Slow {
             episode.first_cause = episode.first_cause.or(causes.first().copied());
@@ -361,12 +364,14 @@ impl Episodes {
 
     /// Returns the fault occurrences that are charged with a lookup, and releases those that no longer
     /// are. `previous` has the causes of the episode that the lookup continues: `None` for a new
-    /// episode, and an empty list for one that began without a suspect.
+    /// episode, and an empty list for one that began without a suspect. `pause` is the time since that
+    /// episode's latest lookup.
     fn causes_of(
         &mut self,
         completed: &CompletedLookup<'_>,
         harm: Harm,
         mut previous: Option<Vec<usize>>,
+        pause: &Range<SimTime>,
         faults: FaultView<'_>,
     ) -> Vec<usize> {
         let lookup = &completed.lookup;
@@ -383,7 +388,7 @@ impl Episodes {
             let mut causes = previous.unwrap_or_default();
             // From here on, the episode would go on without these faults too.
             for cleared in causes.extract_if(.., |index| !confirmed.contains(index)) {
-                self.charges.release(cleared, harm, lookup.started);
+                self.charges.release(cleared, harm, pause);
             }
             // An episode without causes counts as new, or rule 2 would acquit a confirmed fault.
             previous = (!causes.is_empty()).then_some(causes);
@@ -407,7 +412,7 @@ impl Episodes {
         let takes_over = rank.is_some_and(Rank::is_direct_and_active);
         match previous {
             Some(causes) if !takes_over => return causes,
-            Some(causes) => self.charges.hand_over(&causes, &suspects, harm, lookup.started),
+            Some(causes) => self.charges.hand_over(&causes, &suspects, harm, pause),
             None => {}
         }
 

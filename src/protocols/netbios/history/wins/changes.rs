@@ -138,12 +138,13 @@ impl Changes {
     ) -> (Option<SimTime>, bool) {
         let number = self.number_of(name);
         let change = self.identify(number, owner, version, now);
+        let since = self.awaited_since(server, number, change);
         let held = self.servers[server].held(number);
         if change < held {
             self.servers[server].lost.insert(number, (held, now));
         }
         self.store(server, number, change, now);
-        (self.awaited_since(server, number, change), change < held)
+        (since, change < held)
     }
 
     /// Records that the record of `name` on `server`, whose address is `own`, has been deleted or has
@@ -316,7 +317,10 @@ impl Changes {
     #[inline]
     fn awaited_since(&self, server: usize, number: usize, change: ChangeId) -> Option<SimTime> {
         let made = self.get(change).filter(|change| change.is_assigned)?.made;
-        Some(self.servers[server].lost_at(number, change).unwrap_or(made))
+        let loss = self.servers[server].lost.get(&number);
+        // The server may have done without a change that has stopped counting.
+        let loss = loss.filter(|&&(lost, _)| change <= lost.max(self.names[number].ended));
+        Some(loss.map_or(made, |&(_, at)| at.max(made)))
     }
 
     fn get_mut(&mut self, change: ChangeId) -> Option<&mut Change> {
