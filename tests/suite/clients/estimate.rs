@@ -124,9 +124,9 @@ impl Estimate {
         } else {
             return Ok(());
         };
-        let maximum = metric.max;
+        let (maximum, mark) = (metric.max, if metric.is_lower_bound { " or more" } else { "" });
         Err(format!(
-            "{problem}: winstorm has {count} values, maximum {maximum:.2}, sum {sum:.2}; {}",
+            "{problem}: winstorm has {count} values, maximum {maximum:.2}{mark}, sum {sum:.2}; {}",
             self.describe()
         ))
     }

@@ -15,8 +15,8 @@ struct Outage {
     has_moved: bool,
     /// Whether a fault may have dropped the probes' packets although the group was usable.
     is_noisy: bool,
-    /// The number of single answers within the series, each of which may divide the outage.
-    lone_answers: usize,
+    /// The number of runs of lone or late answers within the series, each of which may divide the outage.
+    breaks: usize,
 }
 
 /// Returns the periods in which one of `probes` could not use the group, once it had started.
@@ -65,7 +65,7 @@ pub(crate) fn worst_of(by_probe: Vec<Vec<Bounds>>) -> Vec<Bounds> {
         all.extend(periods.into_iter().map(|period| (probe, period)));
     }
     all.sort_by(|(_, one), (_, other)| {
-        other.is_certain.cmp(&one.is_certain).then(other.low.total_cmp(&one.low))
+        other.low.total_cmp(&one.low).then(other.is_certain.cmp(&one.is_certain))
     });
     let mut kept: Vec<(usize, Bounds)> = Vec::new();
     for (probe, mut period) in all.iter().copied() {
@@ -94,7 +94,7 @@ pub(crate) fn failovers(scenario: &Scenario, contacts: &[Contact]) -> Vec<Bounds
             let reading = if outage.has_moved { outage.length.reading } else { 0.0 };
             failovers.push(Bounds { reading, is_certain: false, ..outage.length });
             let part = Bounds::unseen(outage.length.since, outage.length.high);
-            failovers.extend(vec![part; outage.lone_answers]);
+            failovers.extend(vec![part; outage.breaks]);
         }
     }
     failovers
@@ -184,11 +184,13 @@ fn outage(scenario: &Scenario, unanswered: &[Contact]) -> Outage {
     let length = Bounds::new(unanswered[0].at - TICK, (proven as f64 - 1.0) * TICK, high);
     // A late answer is an answer all the same.
     let is_only_slow = proven == 0 && unanswered.iter().all(|contact| contact.is_answered_late);
+    let has_answer = |contact: &Contact| contact.node.is_some() || contact.is_answered_late;
+    let runs = unanswered.chunk_by(|a, b| a.is_answered_late && b.is_answered_late);
     let reading = if is_only_slow { 0.0 } else { high };
     Outage {
         length: Bounds { reading, is_certain: proven > 0, ..length },
         has_moved: false,
-        lone_answers: unanswered.iter().filter(|contact| contact.node.is_some()).count(),
+        breaks: runs.filter(|run| has_answer(&run[0])).count(),
         is_noisy: proven < unanswered.len(),
     }
 }

@@ -8,6 +8,8 @@ use super::packets::{Name, Operation};
 const END: f64 = DURATION_S as f64;
 /// The time after a fault in which delayed packets and queues may still be there, in seconds.
 const AFTEREFFECT: f64 = 10.0;
+/// The time for which a server asks a client to wait while it challenges the holder of a name, in seconds.
+const CHALLENGE_WAIT: f64 = 9.0;
 /// The longest time for which a client waits after the last try of a query, in seconds.
 const QUERY_TIMEOUT_MAX: f64 = 1.5;
 
@@ -81,51 +83,64 @@ pub(crate) fn failovers(scenario: &Scenario, seen: &Observations) -> Vec<Bounds>
     for start in seen.starts.iter().filter(|start| scenario.hosts[start.host].servers.len() > 1) {
         let period = start.at..=start.stopped.unwrap_or(END);
         let own = seen.exchanges.iter().filter(|exchange| exchange.host == start.host);
-        let mut client = Client::default();
-        for exchange in own.filter(|exchange| period.contains(&exchange.at)) {
-            if !exchange.header.is_response {
-                client.unanswered.push(*exchange);
-                client.requests.push(*exchange);
-                continue;
-            }
-            if !client.awaits(exchange) {
-                continue;
-            }
-            let previous = client.server;
-            let silent_since = client.unanswered.first().map_or(exchange.at, |request| request.at);
-            if let Some(request) = client.on_response(exchange) {
-                let mut times = waits(scenario, request.at, exchange.at);
-                // A client that stays with its server has perhaps only tried another one as well.
-                times[0].is_certain &= previous != Some(exchange.server);
-                failovers.extend(times);
-            } else if let Some(since) = client.first_try_elsewhere(exchange)
-                && (is_noisy(scenario, since, exchange.at)
-                    || repairs(scenario, since.min(silent_since), exchange.at).next().is_some())
-            {
-                // The first server answered some requests, or a repair has ended an earlier wait.
-                let time = Bounds::new(since, 0.0, exchange.at - since);
-                failovers.push(Bounds { is_certain: false, ..time });
-            } else {
-                // The same server answers in the end, but another one may have come back before it.
-                let returns = repairs(scenario, silent_since, exchange.at);
-                failovers.extend(returns.map(|at| Bounds {
-                    low: at - silent_since,
-                    ..Bounds::unseen(silent_since, at - silent_since)
-                }));
-            }
+        let own = Vec::from_iter(own.filter(|exchange| period.contains(&exchange.at)).copied());
+        // A laptop that moves starts afresh.
+        let roams = scenario.hosts[start.host].roams;
+        let mut stays = own.chunk_by(|a, b| !roams || a.address == b.address).peekable();
+        while let Some(stay) = stays.next() {
+            let stopped = stays.peek().map(|next| next[0].at).or(start.stopped);
+            failovers.extend(failovers_of_client(scenario, stay, stopped));
         }
-        // The packets do not show whether a client that has stopped asking still needs an answer.
-        if let Some(request) = client.unanswered.iter().find(|request| client.was_in_use(request)) {
-            let times = waits(scenario, request.at, start.stopped.unwrap_or(END));
-            // Most likely, a repair has brought the client's own server back.
-            let reading =
-                if times.len() == 1 && start.stopped.is_none() { times[0].reading } else { 0.0 };
-            failovers.extend(times.iter().map(|time| Bounds {
-                reading,
-                is_certain: false,
-                ..*time
+    }
+    failovers
+}
+
+/// Returns the failovers in the `exchanges` of one client, which ran until it `stopped` or the run ended.
+fn failovers_of_client(
+    scenario: &Scenario,
+    exchanges: &[Exchange],
+    stopped: Option<f64>,
+) -> Vec<Bounds> {
+    let mut failovers = Vec::new();
+    let mut client = Client::default();
+    for exchange in exchanges {
+        if !exchange.header.is_response {
+            client.unanswered.push(*exchange);
+            client.requests.push(*exchange);
+            continue;
+        }
+        if !client.awaits(exchange) {
+            continue;
+        }
+        let previous = client.server;
+        let silent_since = client.unanswered.first().map_or(exchange.at, |request| request.at);
+        if let Some(request) = client.on_response(exchange) {
+            let mut times = waits(scenario, request.at, exchange.at);
+            // A client that stays with its server has perhaps only tried another one as well.
+            times[0].is_certain &= previous != Some(exchange.server);
+            failovers.extend(times);
+        } else if let Some(since) = client.first_try_elsewhere(exchange)
+            && (is_noisy(scenario, since, exchange.at)
+                || repairs(scenario, since.min(silent_since), exchange.at).next().is_some())
+        {
+            // The first server answered some requests, or a repair has ended an earlier wait.
+            let time = Bounds::new(since, 0.0, exchange.at - since);
+            failovers.push(Bounds { is_certain: false, ..time });
+        } else {
+            // The same server answers in the end, but another one may have come back before it.
+            let returns = repairs(scenario, silent_since, exchange.at);
+            failovers.extend(returns.map(|at| Bounds {
+                low: at - silent_since,
+                ..Bounds::unseen(silent_since, at - silent_since)
             }));
         }
+    }
+    // The packets do not show whether a client that has stopped asking still needs an answer.
+    if let Some(request) = client.unanswered.iter().find(|request| client.was_in_use(request)) {
+        let times = waits(scenario, request.at, stopped.unwrap_or(END));
+        // Most likely, a repair has brought the client's own server back.
+        let reading = if times.len() == 1 && stopped.is_none() { times[0].reading } else { 0.0 };
+        failovers.extend(times.iter().map(|time| Bounds { reading, is_certain: false, ..*time }));
     }
     failovers
 }
@@ -137,7 +152,8 @@ fn waits(scenario: &Scenario, since: f64, until: f64) -> Vec<Bounds> {
     let mut waits = vec![Bounds::new(since, time, time)];
     if is_noisy(scenario, since, until) {
         // The first server may have lost a few packets without having failed.
-        waits[0] = Bounds { reading: time, ..Bounds::unseen(since, time + AFTEREFFECT) };
+        waits[0] =
+            Bounds { reading: time, ..Bounds::unseen(since, time + AFTEREFFECT + CHALLENGE_WAIT) };
     }
     // A wait ends when a server is back, although the client may notice that only later.
     for at in repairs(scenario, since, until) {

@@ -90,6 +90,8 @@ pub(crate) struct Exchange {
     pub at: f64,
     /// An index into the hosts of the scenario.
     pub host: usize,
+    /// The address that the host used.
+    pub address: Ipv4Addr,
     /// An index into the servers of the scenario.
     pub server: usize,
     pub header: Header,

@@ -395,15 +395,16 @@ impl Sniffer {
         if groups.contains(source.ip()) || groups.contains(destination.ip()) {
             return None;
         }
-        let (station, server) = if header.is_response {
-            (frame.receiver.filter(|_| frame.dropped.is_none())?, source)
+        let (station, client, server) = if header.is_response {
+            (frame.receiver.filter(|_| frame.dropped.is_none())?, destination, source)
         } else {
-            (frame.sender, destination)
+            (frame.sender, source, destination)
         };
         let Station::Host(actor) = station else { return None };
         Some(Exchange {
             at: frame.time.as_secs_f64(),
             host: self.ids.iter().position(|id| id.0 == actor.0)?,
+            address: *client.ip(),
             server: self.server_at(server)?,
             header,
         })

@@ -262,7 +262,7 @@ fn a_failover_time_does_not_lead_while_lookups_fail_at_the_secondary() {
         headlines(&lab::run(&text))[0].to_string()
     };
     assert_eq!(leader("'_'"), "failover.time");
-    assert_eq!(leader(""), "fault.cut.recovery_time");
+    assert_eq!(leader(""), "fault.cut.failed_lookups");
 }
 
 #[test]
@@ -369,4 +369,29 @@ fn the_recovery_of_lookups_does_not_wait_for_each_client_to_repeat_each_name() {
     let hourly = text.replace("lasts = \"1h\"", "lasts = '5min', every = '1h'");
     let recovery = figure(&run_with_charts(&hourly), "fault.cut.recovery_time");
     assert!((200.0..1200.0).contains(&recovery), "{recovery}");
+}
+
+#[test]
+fn a_failover_that_spans_two_occurrences_of_a_fault_is_one_failover() {
+    let text = r#"
+        title = "no network for the nodes"
+        duration = "20min"
+        subnet = { lan = "10.1.0.0/24", heart = "10.9.0.0/24" }
+        host."node-{1..2}" = { on = ["lan", "heart"], profile = "w2k" }
+        host.pc.on = "lan"
+        [cluster.c]
+        nodes = "node-*"
+        networks = { lan = "all", heart = "internal" }
+        quorum = "quorum"
+        disk.quorum.letter = "Q"
+        group.app.resource.ip = { type = "ip-address", address = "10.1.0.60" }
+        [[fault]]
+        label = "cut"
+        at = "700s"
+        lasts = "291s"
+        every = "358s"
+        cut_network = { network = "lan", nodes = "node-*", way = "both" }
+    "#;
+    let result = run_with_charts(text);
+    assert_eq!(figure(&result, "fault.cut.failover_time"), figure(&result, "failover.time"));
 }

@@ -7,6 +7,7 @@
 pub(crate) mod generator;
 
 use crate::lab::run;
+use crate::support::campaign::scenario_numbers;
 use generator::{DURATION_S, Generator, SETTLED_S, fault};
 use winstorm_base::SortedMap;
 use winstorm_scenario::metrics::{Metric, RunResult};
@@ -17,11 +18,8 @@ const CONVERGENCE: &str = "fault.out.convergence_time";
 const SUCCESS: &str = "lookup.success";
 
 /// Returns the generators for one test: `default` of them, unless the environment asks for more.
-#[allow(clippy::disallowed_methods, reason = "the environment selects the number of scenarios")]
 fn generators(default: u64) -> impl Iterator<Item = Generator> {
-    let count =
-        std::env::var("WINSTORM_RANDOM_SCENARIOS").map(|count| count.parse().expect("a number"));
-    (1..=count.unwrap_or(default)).map(Generator::new)
+    scenario_numbers(default).map(Generator::new)
 }
 
 fn find<'a>(result: &'a RunResult, name: &str) -> Option<&'a Metric> {

@@ -13,7 +13,7 @@ use super::weighing::weigh;
 use crate::run::RunOptions;
 use std::sync::Arc;
 use winstorm_base::{SimTime, sort_by_key, unique_in_order};
-use winstorm_scenario::metrics::faults::RECOVERY_TIME;
+use winstorm_scenario::metrics::faults::{FAILED_LOOKUPS, RECOVERY_TIME};
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::metrics::{Caveat, RunResult};
 use winstorm_scenario::{Assumption, AssumptionKind, ImpactGuess, Plan, Variation};
@@ -154,10 +154,8 @@ fn repeat(
         &varied,
         RunOptions { seed, until, ..RunOptions::default() },
     )?;
-    let mut headlines = result.headlines.iter();
-    if headlines.any(|headline| RECOVERY_TIME.parts(&headline.metric).is_some())
-        || expects_fault_cost(result)
-    {
+    let is_charge = |name: &str| RECOVERY_TIME.parts(name).or(FAILED_LOOKUPS.parts(name)).is_some();
+    if result.headlines.iter().any(|own| is_charge(&own.metric)) || expects_fault_cost(result) {
         confirm_fault_costs(&varied, &mut other, runner)?;
     }
     Ok(Some(other))

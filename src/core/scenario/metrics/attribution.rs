@@ -26,8 +26,9 @@ pub struct Interruptions {
     pub periods: Vec<(Period, Vec<HostId>)>,
     /// Whether the service is also reported as a [`ClusteredService`](super::ClusteredService).
     pub is_clustered: bool,
-    /// The parts of the periods that are charged to each fault, by the fault's index.
-    pub(super) charges: SortedMap<usize, Vec<Period>>,
+    /// The parts of the periods that are charged to each fault, by the fault's index. Each part comes
+    /// with the index of its period.
+    pub(super) charges: SortedMap<usize, Vec<(usize, Period)>>,
 }
 
 impl Interruptions {
@@ -46,14 +47,35 @@ impl Interruptions {
     /// of the run. A span that is not among them stands for a step, and gets the periods that begin
     /// with it.
     pub fn caused_by(&self, fault: &FaultSpan, all: &[FaultSpan]) -> Vec<Period> {
-        let first = all.partition_point(|other| other.from < fault.from);
-        match all[first..].iter().position(|other| other == fault) {
-            Some(offset) => self.charges.get(&(first + offset)).cloned().unwrap_or_default(),
-            None => {
-                let periods = self.periods.iter().map(|&(period, _)| period);
-                periods.filter(|(from, _)| from.as_secs_f64() == fault.from).collect()
+        self.caused_by_any([fault], all)
+    }
+
+    /// Like [`Interruptions::caused_by`], for the `occurrences` of one fault. A period that lasts from one
+    /// occurrence into the next is returned once.
+    pub fn caused_by_any<'a>(
+        &self,
+        occurrences: impl IntoIterator<Item = &'a FaultSpan>,
+        all: &[FaultSpan],
+    ) -> Vec<Period> {
+        let mut parts = Vec::new();
+        for fault in occurrences {
+            let first = all.partition_point(|other| other.from < fault.from);
+            if let Some(offset) = all[first..].iter().position(|other| other == fault) {
+                parts.extend(self.charges.get(&(first + offset)).into_iter().flatten());
+            } else {
+                let periods = self.periods.iter().map(|&(period, _)| period).enumerate();
+                parts.extend(periods.filter(|(_, (from, _))| from.as_secs_f64() == fault.from));
             }
         }
+        winstorm_base::sort_by_key(&mut parts, |&(index, (from, _))| (index, from));
+        parts.dedup_by(|(index, (from, until)), (earlier, (_, end))| {
+            let continues = index == earlier && end.is_none_or(|end| *from <= end);
+            if continues {
+                *end = end.zip(*until).map(|(end, until)| end.max(until));
+            }
+            continues
+        });
+        parts.into_iter().map(|(_, part)| part).collect()
     }
 }
 
@@ -81,7 +103,7 @@ pub fn charge_interruptions(
         // Periods and faults are both in order, so one pass finds the active faults of each period.
         let mut active = Vec::new();
         let mut begun = 0;
-        for &(period, ref own_hosts) in &service.periods {
+        for (place, &(period, ref own_hosts)) in service.periods.iter().enumerate() {
             let (from, until) = period;
             let at = from.as_secs_f64();
             let end = until.unwrap_or(run_end).as_secs_f64();
@@ -117,7 +139,7 @@ pub fn charge_interruptions(
             let is_shared = charged.len() + uncharged.count() > 1;
             for index in charged {
                 let part = charged_part(period, index, &prolonging, faults);
-                service.charges.entry(index).or_default().push(part);
+                service.charges.entry(index).or_default().push((place, part));
                 faults[index].is_shared |= is_shared;
             }
         }

@@ -100,7 +100,7 @@ impl RunResult {
         }
         for service in &self.interruptions {
             for (&fault, periods) in service.charges.iter() {
-                for period in periods {
+                for (_, period) in periods {
                     costs[fault].interrupted += u128::from(self.length_of(period).0);
                 }
             }

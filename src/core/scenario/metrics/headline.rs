@@ -95,8 +95,8 @@ impl RunResult {
         }
         let main_fault = self.main_fault();
         // A failover that leaves clients without answers is no good news, however short it is.
-        if let Some(recovery) = self.recovery_after_outage() {
-            headlines.insert(0, Headline::new(Subject::Failover, recovery.name.clone()));
+        if let Some(harm) = self.harm_of_outage() {
+            headlines.insert(0, Headline::new(Subject::Failover, harm.name.clone()));
         }
         let news = self.recoveries.iter().filter(|recovery| !recovery.is_mostly_boot);
         let (of_wins, others): (Vec<_>, Vec<_>) =
@@ -202,26 +202,25 @@ impl RunResult {
         is_earlier || follows_fault(overload) && is_unplanned
     }
 
-    /// Returns the time until lookups were normal after the costliest fault that made lookups fail for
-    /// longer than any failover took. Without a failover, the fault must be a known cause, and not a
-    /// partition, whose figure is the convergence time.
-    fn recovery_after_outage(&self) -> Option<&Metric> {
+    /// Returns the news about the costliest fault that made lookups fail: their number if they failed for
+    /// longer than any failover took, or their recovery time if no client failed over. In the latter case,
+    /// the fault must be a known cause, and not a partition, whose figure is the convergence time.
+    fn harm_of_outage(&self) -> Option<&Metric> {
         let failover = self.metric(FAILOVER.name).filter(|metric| metric.n > 0);
         let mut outages = Vec::new();
         for (fault, metrics) in self.faults.iter().zip(self.fault_metrics()) {
             let find = |definition: &MetricDefinition| {
                 metrics.iter().copied().find(|metric| definition.parts(&metric.name).is_some())
             };
-            let Some(recovery) = find(&RECOVERY_TIME) else { continue };
-            let is_news = match failover {
-                Some(failover) => recovery.max > failover.max,
-                None => !fault.separates_servers && !fault.is_inferred,
+            let failed = find(&FAILED_LOOKUPS).filter(|failed| failed.max > 0.0);
+            let Some((failed, recovery)) = failed.zip(find(&RECOVERY_TIME)) else { continue };
+            let news = match failover {
+                Some(failover) => (recovery.max > failover.max).then_some(failed),
+                None => (!fault.separates_servers && !fault.is_inferred).then_some(recovery),
             };
-            if is_news && find(&FAILED_LOOKUPS).is_some_and(|failed| failed.max > 0.0) {
-                outages.push((fault.harmed_lookups, recovery));
-            }
+            outages.extend(news.map(|metric| (fault.harmed_lookups, metric)));
         }
-        outages.into_iter().min_by_key(|&(harmed, _)| Reverse(harmed)).map(|(_, recovery)| recovery)
+        outages.into_iter().min_by_key(|&(harmed, _)| Reverse(harmed)).map(|(_, metric)| metric)
     }
 
     /// Returns whether `headline` is that of a storm that matters more than the costliest fault:

@@ -8,6 +8,7 @@ use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::View;
 use winstorm_scenario::metrics::{Disturbance, Recovery};
+use winstorm_sim::HostId;
 
 /// The time that a host needs after its boot to announce itself, or to offer an empty list as a browser.
 const START_DELAY_MAX: SimDuration = SimDuration::from_mins(1);
@@ -54,8 +55,8 @@ impl Absences {
     }
 
     /// Returns the recovery of the lists from `fault` in a run that ended at `end`, and the absence that
-    /// ended last. Returns `None` unless the fault is an outage or acts on the network. A fault without an
-    /// end must have taken a server from a list.
+    /// ended last. Returns `None` unless the fault stops a server or acts on the network. A fault without
+    /// an end must have taken a server from a list.
     pub(super) fn after(
         &self,
         fault: &Disturbance<'_>,
@@ -64,7 +65,10 @@ impl Absences {
         view: &View<'_>,
     ) -> Option<(Recovery, Option<Absence>)> {
         let last = fault.last();
-        if !last.stops_hosts && !last.acts_on_network() {
+        let has_part = |&host: &HostId| {
+            census.server_of(host).is_some() || view.plan.hosts[host.index()].has_server
+        };
+        if !(last.acts_on_network() || last.stops_hosts && last.hosts.iter().any(has_part)) {
             return None;
         }
         let last_end = fault.end.unwrap_or(end);

@@ -52,7 +52,7 @@ pub(crate) fn describe_cost(
 ) -> Vec<String> {
     let unfinished = |time| format!("not reached by the end (at least {})", duration(time));
     let mut figures = describe_interruptions(result, &|all| {
-        occurrences.iter().flat_map(|fault| all.caused_by(fault, &result.faults)).collect()
+        all.caused_by_any(occurrences.iter().copied(), &result.faults)
     });
     let end = if occurrences.len() > 1 { "last end" } else { "end" };
     for metric in metrics.iter().filter(|metric| is_shown(metric)) {

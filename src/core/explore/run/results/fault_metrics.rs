@@ -117,8 +117,8 @@ impl EndedRun<'_> {
                 && spares_lookups
                 && spares_services
                 && own_spans().any(|span| span.acts_on_network);
-            let charged = own_spans().flat_map(|span| failovers.charged.caused_by(span, spans));
-            let caused = Vec::from_iter(charged.filter(|_| !is_cleared));
+            let caused =
+                failovers.charged.caused_by_any(own_spans().filter(|_| !is_cleared), spans);
             let lengths = Distribution::of_periods(&caused, self.end);
             let mut metrics = Vec::from_iter(faults::FAILOVER_TIME.summarize(&[label], &lengths));
             if let Some(metric) = metrics.first()

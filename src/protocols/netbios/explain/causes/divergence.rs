@@ -387,7 +387,9 @@ impl Case<'_, '_> {
             // One pull delivers the records of several owners. The oldest has waited longest.
             let hop = pending.copied().min_by_key(|hop| (!is_on_route(hop), hop.since));
             let outage = self.oldest_outage(end);
-            let hop = hop.filter(|hop| !agree && (is_on_route(hop) || outage.is_none()));
+            let challenge = self.challenge_ending(end..=end, None);
+            let is_other_known = outage.is_some() || goal == Goal::Delivery && challenge.is_some();
+            let hop = hop.filter(|hop| !agree && (is_on_route(hop) || !is_other_known));
 
             let start;
             if agree {
@@ -399,7 +401,7 @@ impl Case<'_, '_> {
             } else if let Some((since, server)) = outage {
                 start = since.max(earliest);
                 self.set_outages(server, start..end, delays);
-            } else if let Some(challenge) = self.challenge_ending(end..=end, None) {
+            } else if let Some(challenge) = challenge {
                 start = challenge.since.max(earliest);
                 delays.set(start..end, Some(Delay::Challenge(challenge)));
             } else {

@@ -29,6 +29,8 @@ pub(crate) struct ClientFailovers {
     has_met_silence: bool,
     /// The clients to which no server has responded since theirs fell silent.
     waiting: SortedMap<HostId, WaitingClient>,
+    /// The server that each client last left, and when another one responded.
+    left: SortedMap<HostId, (Ipv4Addr, SimTime)>,
     /// One in every 2<sup>`halvings`</sup> of the failovers, in order.
     kept: Vec<ClientFailover>,
     halvings: u32,
@@ -86,6 +88,12 @@ impl ClientFailovers {
         let clock = run.world.host(client).clock();
         let sent = clock.sim_time(SimTime(clock.monotonic(run.now).0.saturating_sub(waited.0)));
         let from = sent.min(run.now);
+        // A client that registers several names gives up each request in turn, but fails over once.
+        if !self.waiting.contains_key(&client)
+            && self.left.get(&client).is_some_and(|&(left, at)| left == server && from < at)
+        {
+            return;
+        }
         let unavailable = unavailable_servers(client, run);
         if is_repeated && let Some(waiting) = self.waiting.get_mut(&client) {
             waiting.failover.was_server_up &= !unavailable.contains(&waiting.failover.server);
@@ -116,6 +124,7 @@ impl ClientFailovers {
         if let Some(WaitingClient { failover, back_since, .. }) = self.waiting.remove(&client)
             && failover.server != server
         {
+            self.left.insert(client, (failover.server, now));
             let until = back_since.get(&server).copied().unwrap_or(now);
             self.keep(ClientFailover { until, successor: Some(server), ..failover });
         }

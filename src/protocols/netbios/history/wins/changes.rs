@@ -290,21 +290,20 @@ impl Changes {
         })
     }
 
-    /// Returns since when `server` has waited for `version` of `name`, if `owner` assigned it in this run.
-    pub(super) fn missing_since(
+    /// Returns for each name the owner of the oldest assigned version that `server` lacks, and since when
+    /// it has. Only versions that `is_due` accepts count.
+    pub(super) fn missing_versions(
         &self,
         server: usize,
-        name: NetbiosName,
-        (owner, version): (Owner, VersionId),
-    ) -> Option<SimTime> {
-        let number = self.numbers.find(name.as_bytes())?;
-        self.awaited_since(server, number, self.find(number, owner, version)?)
-    }
-
-    /// Returns the versions that `owner` has assigned in this run, each with its time.
-    pub(super) fn assignments_by(&self, owner: Owner) -> Vec<(VersionId, SimTime)> {
-        let own = self.all.iter().filter(|change| change.is_assigned && change.owner == owner);
-        own.map(|change| (change.version, change.made)).collect()
+        is_due: impl Fn(Owner, VersionId) -> bool,
+    ) -> impl Iterator<Item = (Owner, SimTime)> {
+        (0..self.names.len()).filter_map(move |number| {
+            let oldest = self.oldest_lack(server, number)?;
+            let lacked = self.changes_of(number).take_while(|&(id, _)| id >= oldest);
+            let due = lacked.filter(|(_, change)| is_due(change.owner, change.version));
+            let (id, change) = due.last()?;
+            Some((change.owner, self.awaited_since(server, number, id)?))
+        })
     }
 
     #[inline]
@@ -313,14 +312,12 @@ impl Changes {
     }
 
     /// Returns when `change` was made or, if `server` has had it before, when the server lost it. Returns
-    /// `None` for a change from outside the run.
+    /// `None` for a change that comes from outside the run, or has stopped counting.
     #[inline]
     fn awaited_since(&self, server: usize, number: usize, change: ChangeId) -> Option<SimTime> {
-        let made = self.get(change).filter(|change| change.is_assigned)?.made;
-        let loss = self.servers[server].lost.get(&number);
-        // The server may have done without a change that has stopped counting.
-        let loss = loss.filter(|&&(lost, _)| change <= lost.max(self.names[number].ended));
-        Some(loss.map_or(made, |&(_, at)| at.max(made)))
+        let counts = |own: &&Change| own.is_assigned && change > self.names[number].ended;
+        let made = self.get(change).filter(counts)?.made;
+        Some(self.servers[server].lost_at(number, change).unwrap_or(made))
     }
 
     fn get_mut(&mut self, change: ChangeId) -> Option<&mut Change> {

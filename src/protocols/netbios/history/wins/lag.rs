@@ -4,7 +4,7 @@ use super::convergence::Convergence;
 use super::recorder::ServerHistory;
 use crate::keys::wins::current::{running_wins_at, wins_at};
 use crate::keys::wins::plan::WinsPlanExt;
-use crate::machines::wins::{Owner, RecordState, VersionId};
+use crate::machines::wins::Owner;
 use std::net::Ipv4Addr;
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
@@ -18,10 +18,10 @@ use winstorm_sim::HostId;
 metrics! {
     LAG = each "replication.lag", "Replication lag", "s", Less, has_two_servers, Headline,
         "The time from when a server gave a record a new version until another server stored that \
-         version. If the version never reached a server that replicates with the first, the time \
-         until the run ended, even if one of the servers was down. Versions that were replaced in \
-         the meantime are excluded, unless their owner was down at the end. For a server that is new \
-         or has lost the version, the time counts from its first start or from the loss.";
+         version. If neither the version nor a later one reached a server that replicates with the \
+         first, the time until the run ended, even if one of the servers was down. A released record \
+         has no lag. For a server that is new or has lost the version, the time counts from its \
+         first start or from the loss.";
 }
 
 /// The lags of the replicas. Servers are identified by their indexes.
@@ -106,10 +106,9 @@ pub(super) fn record_missing_replicas(
     let running = |server| running_wins_at(server, run.plan, run.world);
     let latest = |server| running(server).or_else(|| wins_at(server, run.plan, run.world));
     let senders = senders(servers, run.plan);
-    let changes = &convergence.changes;
-    let mut assignments = SortedMap::new();
     for (index, server) in servers.iter().enumerate() {
-        let first_start = Some(convergence.first_start(index)).filter(|&at| at <= run.now);
+        // For each source, the highest version that the server has pulled, and whether both run.
+        let mut sources = SortedMap::new();
         for source in sources_of(index, &senders).map(|source| &servers[source]) {
             let owner = Owner(source.address);
             let known = match latest(server.id) {
@@ -117,26 +116,15 @@ pub(super) fn record_missing_replicas(
                 None => server.known.get(&owner).copied().unwrap_or_default(),
             };
             let is_stalled = running(server.id).is_none() || running(source.id).is_none();
-            let mut lacks = |since: SimTime| {
-                let since = since.max(first_start.unwrap_or(since));
-                lag.replica_missing(index, owner.0, run.now.since(since), is_stalled)
-            };
-            let Some(wins) = latest(source.id) else {
-                let all = assignments.entry(owner).or_insert_with(|| changes.assignments_by(owner));
-                for &(_, at) in all.iter().filter(|&&(version, _)| version > known) {
-                    lacks(at);
-                }
-                continue;
-            };
-            for record in wins.core().names.of_owner(owner, known.next()..=VersionId(u64::MAX)) {
-                if record.state != RecordState::Released
-                    && !record.is_empty_group()
-                    && let Some(at) =
-                        changes.missing_since(index, record.name, (owner, record.version))
-                {
-                    lacks(at);
-                }
-            }
+            sources.insert(owner, (known, is_stalled));
+        }
+        let is_due =
+            |owner, version| sources.get(&owner).is_some_and(|&(known, _)| version > known);
+        let first_start = Some(convergence.first_start(index)).filter(|&at| at <= run.now);
+        for (owner, since) in convergence.changes.missing_versions(index, is_due) {
+            let (_, is_stalled) = sources[&owner];
+            let since = since.max(first_start.unwrap_or(since));
+            lag.replica_missing(index, owner.0, run.now.since(since), is_stalled);
         }
     }
 }
