@@ -84,7 +84,9 @@ pub(crate) fn compare(scenario: &Scenario) -> Vec<Comparison> {
             add(Figure::DowntimeWithoutProbes, outcome);
         }
 
-        let lost = group_figures::lost_changes(&run.seen);
+        let is_open =
+            metric(&run.result, "cluster.lost_changes").is_some_and(|own| own.is_lower_bound);
+        let lost = group_figures::lost_changes(&run.seen, is_open);
         let reason = "the program never ran again to read the value";
         add(Figure::LostChanges, judge(&lost, &run.result, "cluster.lost_changes", reason));
     }

@@ -100,8 +100,9 @@ pub(crate) fn failovers(scenario: &Scenario, contacts: &[Contact]) -> Vec<Bounds
     failovers
 }
 
-/// Returns the number of writes that the value read last does not descend from.
-pub(crate) fn lost_changes(seen: &Observations) -> Estimate {
+/// Returns the number of writes that the value read last does not descend from. If the program does not run
+/// at the end, a figure that `is_lower_bound` may be less.
+pub(crate) fn lost_changes(seen: &Observations, is_lower_bound: bool) -> Estimate {
     let writes = &seen.writes[..];
     let lost = count_not_inherited(writes);
     let is_read_back = writes.last().is_some_and(|last| last.at > DURATION_S as f64 - 2.0);
@@ -109,7 +110,8 @@ pub(crate) fn lost_changes(seen: &Observations) -> Estimate {
         // The program does not run at the end, so the latest writes were not read back. The last one
         // may even come from a former owner that resumed, and halted before it could save anything.
         Some((_, earlier)) if !is_read_back => {
-            Bounds::new(0.0, lost.min(count_not_inherited(earlier)), writes.len() as f64)
+            let least = if is_lower_bound { 0.0 } else { lost.min(count_not_inherited(earlier)) };
+            Bounds::new(0.0, least, writes.len() as f64)
         }
         _ => Bounds::new(0.0, lost, lost),
     };

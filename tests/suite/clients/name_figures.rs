@@ -116,6 +116,10 @@ fn failovers_of_client(
         let silent_since = client.unanswered.first().map_or(exchange.at, |request| request.at);
         if let Some(request) = client.on_response(exchange) {
             let mut times = waits(scenario, request.at, exchange.at);
+            // The wait for the outcome of a challenge may or may not count.
+            if client.responses.iter().any(|own| own.header.id == request.header.id) {
+                times[0].high += CHALLENGE_WAIT;
+            }
             // A client that stays with its server has perhaps only tried another one as well.
             times[0].is_certain &= previous != Some(exchange.server);
             failovers.extend(times);

@@ -64,6 +64,17 @@ fn each_job_opens_with_its_figure_and_its_chart() {
 }
 
 #[test]
+fn the_readmes_curve_rises_at_every_step() {
+    let folder = Workspace::with(&["convergence"]);
+    folder.run(0, &format!("sweep convergence.toml --seeds 1..100 {INTERVALS} --out out"));
+    let chart = lead_chart(&folder);
+    let height = |circle: &str| circle.split("cy=\"").nth(1)?.split('"').next()?.parse().ok();
+    let heights: Vec<f64> = chart.split("<circle").skip(1).filter_map(height).collect();
+    // The y axis of an image points down.
+    assert!(heights.len() == 12 && heights.is_sorted_by(|a, b| a > b), "{heights:?}");
+}
+
+#[test]
 #[ignore = "slow"]
 fn the_convergence_curve_follows_the_pull_interval() {
     let folder = Workspace::with(&["convergence"]);
@@ -404,7 +415,7 @@ fn a_count_of_failures_that_is_not_all_of_them_says_so() {
     let folder = Workspace::with(&["convergence"]);
     let text =
         folder.run(1, "sweep convergence.toml --seeds 1..10 --set fault.partition.lasts=2h").stdout;
-    assert_contains(&text, &["6 failed", "5 of 10 runs (50 %) for the reason below"]);
+    assert_contains(&text, &["10 failed", "6 of 10 runs (60 %) for the reason below"]);
 }
 
 #[test]

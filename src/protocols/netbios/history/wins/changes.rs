@@ -312,12 +312,13 @@ impl Changes {
     }
 
     /// Returns when `change` was made or, if `server` has had it before, when the server lost it. Returns
-    /// `None` for a change that comes from outside the run, or has stopped counting.
+    /// `None` if the server does not lack the change, or it comes from outside the run.
     #[inline]
     fn awaited_since(&self, server: usize, number: usize, change: ChangeId) -> Option<SimTime> {
-        let counts = |own: &&Change| own.is_assigned && change > self.names[number].ended;
-        let made = self.get(change).filter(counts)?.made;
-        Some(self.servers[server].lost_at(number, change).unwrap_or(made))
+        let server = &self.servers[server];
+        let is_lacked = change > server.held(number).max(self.names[number].ended);
+        let made = self.get(change).filter(|own| is_lacked && own.is_assigned)?.made;
+        Some(server.lost_at(number, change).unwrap_or(made))
     }
 
     fn get_mut(&mut self, change: ChangeId) -> Option<&mut Change> {

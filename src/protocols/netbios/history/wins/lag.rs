@@ -20,8 +20,8 @@ metrics! {
         "The time from when a server gave a record a new version until another server stored that \
          version. If neither the version nor a later one reached a server that replicates with the \
          first, the time until the run ended, even if one of the servers was down. A released record \
-         has no lag. For a server that is new or has lost the version, the time counts from its \
-         first start or from the loss.";
+         has no lag, nor has one that arrives after a later one. For a server that is new or has \
+         lost the version, the time counts from its first start or from the loss.";
 }
 
 /// The lags of the replicas. Servers are identified by their indexes.
