@@ -154,7 +154,8 @@ pub(crate) fn draw(first_kind: &str, scenario: &Scenario, random: &mut Random) -
         let count = if random.one_in(4) { random.between(2, 4) } else { 1 };
         // A host has time to boot between two occurrences.
         let every = lasts + random.between(45, 150);
-        for at in (at..DURATION_S).step_by(every as usize).take(count as usize) {
+        // The probes would not see an outage that begins in the last seconds.
+        for at in (at..DURATION_S - 5).step_by(every as usize).take(count as usize) {
             let (label, action) = (label.clone(), action.clone());
             faults.push(Fault { label, action, at, until: at + lasts, noise });
         }

@@ -171,8 +171,12 @@ fn a_fault_without_effect_costs_nothing() {
             + &fault("harmless", at - 60, Some(400), &harmless)
             + &fault("out", at, Some(300), &outage);
         let result = run(&text);
-        let is_cost =
-            |metric: &&&Metric| metric.max > 0.0 && !metric.name.ends_with("packets_sent");
+        // Browse lists have a recovery time after every partition. It is a measurement and no charge.
+        let is_measured = |name: &str| {
+            name.ends_with("packets_sent")
+                || name.ends_with("list_recovery_time") && result.faults[0].acts_on_network
+        };
+        let is_cost = |metric: &&&Metric| metric.max > 0.0 && !is_measured(&metric.name);
         assert_eq!(result.fault_metrics()[0].iter().find(is_cost), None, "{text}");
         let harmless = &result.faults[0];
         let mut charged = result

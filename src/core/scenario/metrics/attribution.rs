@@ -50,8 +50,8 @@ impl Interruptions {
         self.caused_by_any([fault], all)
     }
 
-    /// Like [`Interruptions::caused_by`], for the `occurrences` of one fault. A period that lasts from one
-    /// occurrence into the next is returned once.
+    /// Like [`Interruptions::caused_by`], for the `occurrences` of one fault. A period that several
+    /// of them share is returned once, from its first charged part to its last.
     pub fn caused_by_any<'a>(
         &self,
         occurrences: impl IntoIterator<Item = &'a FaultSpan>,
@@ -68,12 +68,11 @@ impl Interruptions {
             }
         }
         winstorm_base::sort_by_key(&mut parts, |&(index, (from, _))| (index, from));
-        parts.dedup_by(|(index, (from, until)), (earlier, (_, end))| {
-            let continues = index == earlier && end.is_none_or(|end| *from <= end);
-            if continues {
+        parts.dedup_by(|(index, (_, until)), (earlier, (_, end))| {
+            if index == earlier {
                 *end = end.zip(*until).map(|(end, until)| end.max(until));
             }
-            continues
+            index == earlier
         });
         parts.into_iter().map(|(_, part)| part).collect()
     }

@@ -71,6 +71,8 @@ struct Pull {
     partner: Ipv4Addr,
     /// The time at which the partner sent the map.
     at: f64,
+    /// The time of the last request for records, or `at` without one. Other partners can delay it.
+    requested_at: f64,
 }
 
 /// The bounds of the moment at which the servers had a set of changes. It is infinite if they never did.
@@ -177,8 +179,8 @@ impl Reader {
         longest.max(period.end - previous)
     }
 
-    /// Returns `true` if, in `period`, a server received or replaced a record at most `margin` after it sent
-    /// its map. The puller then gets that record a whole interval later, because of a few packets.
+    /// Returns `true` if, in `period`, a server received or replaced a record after it sent its map, and at
+    /// most `margin` after the request for the records. The puller then gets that record a whole interval later.
     pub(super) fn has_near_miss(&self, period: Range<f64>, margin: f64) -> bool {
         let mut updates = Vec::new();
         for receipt in &self.receipts {
@@ -187,8 +189,8 @@ impl Reader {
         for change in self.changes.iter().filter(|change| change.is_replacement) {
             updates.push((change.owner, change.at));
         }
-        self.pulls.iter().filter(|pull| period.contains(&pull.at)).any(|pull| {
-            let just_after = pull.at..pull.at + margin;
+        self.pulls.iter().filter(|pull| period.contains(&pull.requested_at)).any(|pull| {
+            let just_after = pull.at..pull.requested_at + margin;
             updates.iter().any(|(server, at)| *server == pull.partner && just_after.contains(at))
         })
     }
@@ -294,10 +296,16 @@ impl Reader {
                     puller: *to.ip(),
                     partner: *from.ip(),
                     at: message.sent_at,
+                    requested_at: message.sent_at,
                 });
             }
             Body::RecordsRequest { owner, version_min } => {
                 self.requested_owners.insert(from, owner);
+                let is_own =
+                    |pull: &&mut Pull| (pull.puller, pull.partner) == (*from.ip(), *to.ip());
+                if let Some(pull) = self.pulls.iter_mut().rfind(is_own) {
+                    pull.requested_at = message.sent_at;
+                }
                 // A server that asks for a version again was stopped before it had stored that version.
                 self.receipts.retain(|receipt| {
                     let change = &self.changes[receipt.change];
