@@ -89,7 +89,7 @@ pub fn key_metrics(
 /// Returns the keys of the runs' headline figures, the most relevant first.
 pub fn headline_keys(sweep: &Sweep) -> Vec<String> {
     let names = unique_in_order(sweep.rows.iter().flat_map(|row| &row.headlines));
-    names.into_iter().map(String::clone).collect()
+    names.into_iter().cloned().collect()
 }
 
 /// Returns the `metrics` that the `--metric` arguments select, in the order of the arguments.

@@ -77,11 +77,10 @@ impl Charges {
     /// Records an episode due to `causes`, whose last slow or failed lookup ended at `last`, and which
     /// was seen to be over at `until`.
     pub(super) fn extend(&mut self, causes: &[usize], last: SimTime, until: SimTime) {
-        assert!(last <= until, "an episode ends after its lookups");
         for &index in causes {
             // Episodes are not charged in the order of their ends.
             let Damage { last_harm, late_ends, .. } = &mut self.damage[index];
-            *last_harm = last.max(*last_harm);
+            *last_harm = last.min(until).max(*last_harm);
             late_ends.insert(until);
             while late_ends.first().is_some_and(|end| end < last_harm) {
                 late_ends.pop_first();

@@ -113,7 +113,9 @@ impl Convergence {
         self.changes.keeps_each_lack = run.draws_charts;
         match *seen {
             Observation::VersionAssigned { name, owner, version } => {
-                if self.changes.on_assignment(server, name, (owner, version), run.now) {
+                let is_disputed =
+                    self.changes.on_assignment(server, name, (owner, version), run.now);
+                if is_disputed {
                     self.dispute(name, run);
                 }
             }

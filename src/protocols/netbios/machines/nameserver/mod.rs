@@ -182,7 +182,7 @@ struct HostedWins {
     digest: Option<Digest>,
 }
 
-/// What tells a request from all others, except from its retransmissions.
+/// The identity of a request, which its retransmissions share.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 struct RequestId {
     from: SocketAddrV4,
