@@ -144,7 +144,7 @@ def rows_are_what_the_runs_print(runs):
         seen += printed is not None
         row["unit"] = row["unit"] or "1"
         assert all(row[figure] == value for figure, value in (printed or {"max": 0}).items()), row
-        assert row["min"] <= row["mean"] <= row["max"], row
+        assert row["mean"] is None if row["n"] == 0 else row["min"] <= row["mean"] <= row["max"], row
         if bins := histograms.pop(tuple(row[column] for column in [*KEY, "metric"]), None):
             assert sum(one["count"] for one in bins) == row["n"], row
             assert bins[0]["low"] <= row["min"] < bins[0]["high"], row

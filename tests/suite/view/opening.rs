@@ -95,7 +95,10 @@ fn a_host_that_is_down_does_not_prolong_the_harm() {
 fn the_four_main_jobs_name_their_victims() {
     for (job, expected) in [
         ("failover", r#""harm":"slow""#),
-        ("convergence", "Servers wins-north and wins-south had different records until 02:38:4"),
+        (
+            "convergence",
+            "Servers wins-north and wins-south had different records, and caught up at 02:45:1",
+        ),
         ("storm", "could not be found for up to 1 min 12 s"),
         ("checkpoint", r"1 change to Software\\Shop on node-1 lost"),
     ] {

@@ -292,7 +292,7 @@ fn losses(result: &RunResult, focus: &Focus, from: u64, until: u64) -> Vec<Strin
     sentences
 }
 
-/// Says until when the servers disagreed that the fault of `focus` had separated, if they did.
+/// Says when the servers caught up that the fault of `focus` had separated, if they disagreed.
 fn disagreement(result: &RunResult, focus: &Focus) -> Option<String> {
     if !focus.cause.separates_servers {
         return None;
@@ -311,7 +311,8 @@ fn disagreement(result: &RunResult, focus: &Focus) -> Option<String> {
     let recovery = focus.recoveries.first().map(|&index| &result.recoveries[index]);
     Some(match recovery.map(|recovery| recovery.period) {
         Some((from, Some(until))) if from < until => {
-            format!("{servers} had different records until {}", clock(until.as_secs_f64().floor()))
+            let until = clock(until.as_secs_f64().floor());
+            format!("{servers} had different records, and caught up at {until}")
         }
         _ => format!("{servers} had different records"),
     })

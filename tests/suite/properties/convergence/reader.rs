@@ -180,7 +180,7 @@ impl Reader {
     }
 
     /// Returns `true` if, in `period`, a server received or replaced a record after it sent its map, and at
-    /// most `margin` after the request for the records. The puller then gets that record a whole interval later.
+    /// most `margin` after the request for the records. The puller then gets it a whole interval later.
     pub(super) fn has_near_miss(&self, period: Range<f64>, margin: f64) -> bool {
         let mut updates = Vec::new();
         for receipt in &self.receipts {
