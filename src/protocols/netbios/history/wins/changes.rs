@@ -47,6 +47,8 @@ struct Change {
 
 #[derive(Copy, Clone, Default)]
 struct Name {
+    /// The time at which any server first had the name. It rises with the name's number.
+    appeared: SimTime,
     latest: ChangeId,
     /// The latest change that has stopped counting. So have all before it.
     ended: ChangeId,
@@ -110,7 +112,7 @@ impl Changes {
         (owner, version): (Owner, VersionId),
         now: SimTime,
     ) -> bool {
-        let number = self.number_of(name);
+        let number = self.number_of(name, now);
         // The database of a starting server is read before the server reports its static mappings.
         let latest = self.names[number].latest;
         if let Some(known) = self.get_mut(latest)
@@ -136,7 +138,7 @@ impl Changes {
         (owner, version): (Owner, VersionId),
         now: SimTime,
     ) -> (Option<SimTime>, bool) {
-        let number = self.number_of(name);
+        let number = self.number_of(name, now);
         let change = self.identify(number, owner, version, now);
         let since = self.awaited_since(server, number, change);
         let held = self.servers[server].held(number);
@@ -187,7 +189,7 @@ impl Changes {
         let mut disputed = Vec::new();
         let mut found = Vec::new();
         for record in (0..table.slot_count()).filter_map(|slot| table.in_slot(slot)) {
-            let number = self.number_of(record.name);
+            let number = self.number_of(record.name, now);
             let (is_claimed, count) =
                 (self.is_claimed_by_other(number, record.owner), self.all.len());
             let change = self.identify(number, record.owner, record.version, now);
@@ -284,10 +286,20 @@ impl Changes {
 
     /// Returns for each name of which `server` lacks a change since when it has done so.
     pub(super) fn open_lacks(&self, server: usize) -> impl Iterator<Item = SimTime> {
-        (0..self.names.len()).filter_map(move |number| {
-            let oldest = self.oldest_lack(server, number)?;
-            Some(self.servers[server].lost_at(number, oldest).unwrap_or(self.made(oldest)))
-        })
+        (0..self.names.len()).filter_map(move |number| self.lacking_since(server, number))
+    }
+
+    /// Returns the earliest of the [open lacks](Self::open_lacks) of `server`.
+    pub(super) fn first_open_lack(&self, server: usize) -> Option<SimTime> {
+        let mut first = None;
+        for (number, name) in self.names.iter().enumerate() {
+            // Otherwise each server without partners would go through the names of all others.
+            if first.is_some_and(|first| first <= name.appeared) {
+                break;
+            }
+            first = first.into_iter().chain(self.lacking_since(server, number)).min();
+        }
+        first
     }
 
     /// Returns for each name the owner of the oldest assigned version that `server` lacks, and since when
@@ -304,6 +316,11 @@ impl Changes {
             let (id, change) = due.last()?;
             Some((change.owner, self.awaited_since(server, number, id)?))
         })
+    }
+
+    fn lacking_since(&self, server: usize, number: usize) -> Option<SimTime> {
+        let oldest = self.oldest_lack(server, number)?;
+        Some(self.servers[server].lost_at(number, oldest).unwrap_or(self.made(oldest)))
     }
 
     #[inline]
@@ -330,10 +347,10 @@ impl Changes {
     }
 
     #[inline]
-    fn number_of(&mut self, name: NetbiosName) -> usize {
+    fn number_of(&mut self, name: NetbiosName, now: SimTime) -> usize {
         let number = self.numbers.intern(name.as_bytes());
         if number == self.names.len() {
-            self.names.push(Name::default());
+            self.names.push(Name { appeared: now, ..Name::default() });
         }
         number
     }
@@ -396,7 +413,7 @@ impl Changes {
     /// Returns the oldest change of a name that `server` lacks.
     #[inline]
     fn oldest_lack(&self, server: usize, number: usize) -> Option<ChangeId> {
-        let Name { latest, ended } = self.names[number];
+        let Name { latest, ended, .. } = self.names[number];
         let covered = self.servers[server].held(number).max(ended);
         if latest <= covered {
             return None;
@@ -441,7 +458,7 @@ impl Changes {
     }
 
     fn end_all(&mut self, name: NetbiosName, now: SimTime) {
-        let number = self.number_of(name);
+        let number = self.number_of(name, now);
         self.end(number, self.names[number].latest, now);
     }
 

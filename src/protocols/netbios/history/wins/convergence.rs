@@ -160,7 +160,7 @@ impl Convergence {
         end: SimTime,
     ) -> Option<ConvergenceGauge<'a>> {
         self.has_partners().then(|| {
-            let oldest = (0..servers.len()).map(|server| self.changes.open_lacks(server).min());
+            let oldest = (0..servers.len()).map(|server| self.changes.first_open_lack(server));
             ConvergenceGauge {
                 convergence: self,
                 servers,

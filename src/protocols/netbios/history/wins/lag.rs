@@ -118,6 +118,9 @@ pub(super) fn record_missing_replicas(
             let is_stalled = running(server.id).is_none() || running(source.id).is_none();
             sources.insert(owner, (known, is_stalled));
         }
+        if sources.is_empty() {
+            continue;
+        }
         let is_due =
             |owner, version| sources.get(&owner).is_some_and(|&(known, _)| version > known);
         let first_start = Some(convergence.first_start(index)).filter(|&at| at <= run.now);
