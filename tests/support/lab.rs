@@ -6,7 +6,7 @@ use std::sync::Arc;
 use winstorm_base::SimTime;
 use winstorm_explore::{RunOptions, TraceLine};
 use winstorm_scenario::metrics::definition::MetricDefinition;
-use winstorm_scenario::metrics::{RunResult, Verdict};
+use winstorm_scenario::metrics::{Amount, HarmKind, RunResult, Verdict};
 use winstorm_scenario::{Plan, Plugins, load};
 
 /// A shipped scenario that must be rejected; `scenario_files.rs` checks the diagnostics.
@@ -179,6 +179,32 @@ pub fn figure(plugins: &Plugins, result: &RunResult, name: &str) -> f64 {
     }
 }
 
+/// Runs `plan`, and works out the blame for its incidents as `winstorm run` does.
+pub fn with_blame(plan: &Arc<Plan>) -> RunResult {
+    let mut result = run_default(plan);
+    winstorm_explore::assign_blame(plan, &mut result, &Default::default(), None)
+        .expect("a valid plan runs");
+    result
+}
+
+/// Like [`run`], with the blame for the incidents.
+pub fn blamed(plugins: &Plugins, text: &str) -> RunResult {
+    with_blame(&plan(plugins, text))
+}
+
+/// Returns the harm of one `kind` that goes without `fault`, if it is charged, in seconds or as a count.
+pub fn charge(result: &RunResult, fault: &str, kind: HarmKind) -> f64 {
+    let own = result.account.charged_to(fault).filter(|incident| incident.kind == kind);
+    let size = |amount| match amount {
+        Amount::Time(time) => time.as_secs_f64(),
+        other => other.value() as f64,
+    };
+    own.fold(0.0, |sum, incident| {
+        let set = incident.sets_with(fault).next().expect("the fault is charged");
+        sum + size(incident.amount) - size(set.rest)
+    })
+}
+
 /// Returns the number of samples of a metric, or 0 if none was recorded.
 pub fn count(plugins: &Plugins, result: &RunResult, name: &str) -> u64 {
     let _ = definition(plugins, name);
@@ -234,6 +260,7 @@ macro_rules! lab {
                 warnings_of(text: &str) -> String;
                 plan_of(path: impl AsRef<Path>, overrides: &[&str]) -> Arc<Plan>;
                 run(text: &str) -> RunResult;
+                blamed(text: &str) -> RunResult;
                 run_seed(text: &str, seed: u64) -> RunResult;
                 events(text: &str, seed: u64, kinds: &[&str]) -> Vec<ObservedEvent>;
                 figure(result: &RunResult, name: &str) -> f64;

@@ -64,6 +64,7 @@ const SLOW_TESTS: &[&str] = &[
     "every_injected_bug_is_found_without_a_slow_disk",
     "every_message_of_the_shipped_scenarios_has_a_declared_kind",
     "every_shipped_scenario_can_be_forked_from_a_snapshot",
+    "expectations_and_why_take_every_metric_that_a_run_lists",
     "generated_chapter_on_programs_works_in_a_checkout",
     "generated_conformance_table_is_current",
     // The step `scenarios` compares the digests too, and `cargo test` runs the short scenarios.
@@ -73,6 +74,9 @@ const SLOW_TESTS: &[&str] = &[
     "programs::dhcpd::",
     "programs::presets::",
     "sixty_four_nodes_survive_the_loss_of_half",
+    "the_commands_printed_for_failing_seeds_are_accepted",
+    "the_commands_printed_for_shipped_scenarios_are_accepted",
+    "the_search_ends_when_it_makes_no_more_progress",
     "tshark_finds_nothing_wrong_in_the_captures_of_the_scenarios",
     "with_too_many_states_the_bound_says_how_much_is_missing",
 ];

@@ -47,10 +47,10 @@ pub static NTP: Plugin = Plugin {
 #[keys(table = "a time service")]
 struct NtpKeys<'a> {
     /// The time server that this host polls. Default: none; the host is only a server.
-    #[key(kind = HostOrAddress)]
+    #[key(setting, kind = HostOrAddress)]
     server: Option<&'a Item>,
     /// The interval between two time requests.
-    #[key(kind = Interval, default = "64s")]
+    #[key(setting, kind = Interval, default = "64s")]
     poll: SimDuration,
     /// A bug to inject, to test that the invariant detects it. Default: none.
     injected_bugs: Option<InjectedBug>,
@@ -68,7 +68,8 @@ const HOST_KEY: Keyword<InstalledService> = table_keyword(
         "ntp",
         Kind::Table(NtpKeys::SPEC),
         "Installs the time service on the host. Default: not installed.",
-    ),
+    )
+    .setting(),
     "The host runs the Windows Time service or ntpd.",
     |builder, table| {
         let keys = NtpKeys::read(table);

@@ -49,7 +49,7 @@ fn why_follows_the_plugins_path_and_searches_its_settings() {
     why(&uninstalled, "host.clock.ntp={}");
     why(&["fault=[{ at = '0s', block = { to = 'clock', ports = [123] } }]"], "UDP port 123");
     // The history knows nothing about `poll`.
-    why(&["host.client-{1..3}.ntp.poll=1h"], "does not occur without --set host.client-");
+    why(&["host.client-{1..3}.ntp.poll=1h"], "--set 'host.client-{1..3}.ntp.poll='");
 }
 
 #[test]

@@ -1,7 +1,7 @@
 //! `winstorm why --diff`: shows where a failing run diverges from the nearest passing run.
 
 use super::failure_selection::FailedRun;
-use crate::cli::shared::exit::{Exit, print_json, print_styled, report_invalid_input, style};
+use crate::cli::shared::exit::{Exit, print_json, print_styled, refuse_option, style};
 use crate::cli::shared::memory::ensure_fits;
 use crate::cli::shared::output::SummaryFormat;
 use crate::cli::shared::run_selection::seed_override;
@@ -42,8 +42,8 @@ pub(crate) fn main(
             if let Some(set) = seed_override(&arguments.with_set) {
                 return Err(usage_error!("--with-set {set}: use --with to compare two seeds"));
             }
-            let other =
-                failed.plan.with_overrides(&arguments.with_set).map_err(report_invalid_input)?;
+            let other = failed.plan.with_overrides(&arguments.with_set);
+            let other = other.map_err(|errors| refuse_option("--with-set", &errors))?;
             ensure_fits(other.memory())?;
             let title = failed.failure.title();
             let expects_same =

@@ -23,7 +23,8 @@ pub(crate) const CODES: &str = "Exit codes: 0 success; 1 the run does not fail, 
 pub(crate) struct FailureSelection {
     #[command(flatten)]
     pub run: RunSelection,
-    /// Investigate the failure whose name contains this text [default: the earliest failure].
+    /// Investigate the failure whose name contains this text, or the violation of this invariant
+    /// [default: the earliest failure].
     #[arg(long, value_name = "TEXT")]
     failure: Option<String>,
     #[command(flatten)]
@@ -63,7 +64,7 @@ impl FailureSelection {
                 }
             } else {
                 noteln!("seed {} does not fail", result.seed);
-                if let Some(headline) = result.headlines.first() {
+                if let Some(headline) = result.account.headlines.first() {
                     noteln!("to explain a figure, add:    --metric {}", headline.metric);
                 }
                 noteln!("to look for a failing seed:  {}", seed_sweep_command(&result));
@@ -94,7 +95,10 @@ impl FailureSelection {
             }
             return Ok(earliest);
         };
-        let matching = failed().filter(|one| one.title().contains(words));
+        let matching = failed().filter(|one| {
+            let invariant = one.violation.as_ref().and_then(|violation| violation.invariant);
+            one.title().contains(words) || invariant == Some(words)
+        });
         matching.min_by_key(|one| one.title() != *words).ok_or_else(|| {
             let names = Vec::from_iter(failed().map(|one| format!("`{}`", one.title())));
             usage_error!(

@@ -125,7 +125,7 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ShowArguments) -> Result<Exit,
     }
 
     let spans = result.faults.iter().zip(ends.0);
-    let active = spans.filter(|(span, end)| span.until >= at.as_secs_f64() && *end != Some(at));
+    let active = spans.filter(|(span, end)| span.until >= at && *end != Some(at));
     let faults: Vec<_> = active.map(|(span, _)| span).collect();
     match arguments.format {
         SummaryFormat::Text => {

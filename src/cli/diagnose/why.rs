@@ -3,12 +3,12 @@
 use super::failure_selection::{CODES, FailureSelection, run_to_end};
 use super::{diff, onset};
 use crate::cli::reference::metrics::recorded_metric;
-use crate::cli::shared::exit::{Exit, print_json, print_styled, report_invalid_input, style};
+use crate::cli::shared::exit::{Exit, print_json, print_styled, refuse_option, style};
 use crate::cli::shared::output::SummaryFormat;
 use crate::cli::shared::signals::Signals;
 use crate::cli::shared::trials::with_runner;
 use clap::Args;
-use winstorm_explore::{MetricDiagnosis, weigh_assumptions};
+use winstorm_explore::{MetricDiagnosis, assign_blame, weigh_assumptions};
 use winstorm_report::{why_json, why_metric_text, why_text};
 use winstorm_scenario::Plugins;
 
@@ -68,10 +68,13 @@ fn explain_metric(plugins: &Plugins, arguments: &WhyArguments, name: &str) -> Re
     let mut result = run_to_end(&chosen, &plan, &signals, None)?;
     chosen.check_digest(&plan, Some(&result))?;
     with_runner(&signals, &plan, arguments.chosen.jobs, |runner| {
+        // The blame decides which figures are headlines, and so what a short name selects.
+        assign_blame(&plan, &mut result, runner, None)?;
         weigh_assumptions(&plan, &mut result, runner)
     })?;
     let metric = recorded_metric(plugins, &result, name)?;
-    let diagnosis = MetricDiagnosis::new(&plan, &result, metric).map_err(report_invalid_input)?;
+    let diagnosis = MetricDiagnosis::new(&plan, &result, metric)
+        .map_err(|errors| refuse_option("--metric", &errors))?;
     let explain = |diagnosis: MetricDiagnosis<'_>| {
         with_runner(&signals, &plan, arguments.chosen.jobs, |runner| diagnosis.why(runner))
     };
@@ -85,7 +88,7 @@ fn explain_metric(plugins: &Plugins, arguments: &WhyArguments, name: &str) -> Re
         SummaryFormat::Json => {
             let mut json = why.map(|why| why_json(&result, why, verbose)).unwrap_or_default();
             json["metrics"] = serde_json::json!({ &metric.name: metric });
-            json["caveats"] = serde_json::json!(result.caveats);
+            json["caveats"] = serde_json::json!(result.doubts.caveats);
             print_json(&json)?;
         }
     }

@@ -1,8 +1,8 @@
 //! `winstorm retire`: shows what a retirement plan breaks, and writes the checklist that fixes it.
 
 use crate::cli::shared::exit::{
-    Exit, output_failure, print, print_json, print_styled, print_warnings, report_fatal,
-    report_invalid_input, style,
+    Exit, output_failure, print, print_json, print_styled, print_warnings, refuse_option,
+    report_fatal, report_invalid_input, style,
 };
 use crate::cli::shared::files::ensure_output_apart_from;
 use crate::cli::shared::memory::ensure_fits;
@@ -72,7 +72,8 @@ pub(crate) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
     let base = load_file(plugins, file, &[]).map_err(report_invalid_input)?;
     let chosen = arguments.plan.as_deref().or_else(|| default_plan(&base));
     let pick = Vec::from_iter(chosen.map(|name| format!("vary.plan={name}")));
-    let plan = Arc::new(base.with_overrides(&pick).map_err(report_invalid_input)?);
+    let plan =
+        Arc::new(base.with_overrides(&pick).map_err(|errors| refuse_option("--plan", &errors))?);
     print_warnings(&plan.notes);
     if !Fix::applies_to(&plan) {
         let has_plans = base.vary.iter().any(|axis| axis.name == "plan");

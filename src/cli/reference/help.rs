@@ -26,7 +26,8 @@ const OUTLINE_WORDS: [&str; 3] = ["scenario", "scenarios", "keys"];
 
 const OUTLINE: &str = "\
 A scenario is a TOML file with the keys below. It describes a network (subnet, link, host, cluster),
-what happens in it (workload, step, fault), and what must hold (expect).
+what happens in it (workload, step, fault), and what must hold (expect). A key marked `setting` is one
+that an administrator can set; the others describe the world or the experiment.
 
   winstorm new failover    Write a commented example
   winstorm help hosts      List the keys of a table; also faults, steps, clusters and so on

@@ -78,8 +78,9 @@ pub(crate) fn recorded_metric<'a>(
     // A run can print a metric under a title of its own.
     let titled = result.labels.iter().find(|(_, title)| title.eq_ignore_ascii_case(name));
     let name = expand_storm(titled.map_or(name, |(metric, _)| metric));
-    let is_headline =
-        |metric: &&Metric| result.headlines.iter().any(|headline| headline.metric == metric.name);
+    let is_headline = |metric: &&Metric| {
+        result.account.headlines.iter().any(|headline| headline.metric == metric.name)
+    };
     let mut fitting = Vec::from_iter(result.metrics.iter().filter(|metric| metric.n > 0));
     if plugins.catalogue().find(name).is_some() {
         fitting.retain(|metric| metric.name == name);

@@ -12,6 +12,7 @@ use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_report::Style;
 use winstorm_results::saved::OutputError;
 use winstorm_scenario::metrics::{Note, Verdict};
+use winstorm_scenario::{Diagnostic, Diagnostics};
 
 /// Help text that explains the exit codes.
 pub(crate) const CODES: &str = "\
@@ -24,6 +25,16 @@ Exit codes:
   5    Inconclusive: nothing failed, but an expectation could not be evaluated or runs are missing
   130  Interrupted by Ctrl-C; completed results are kept
   143  Terminated by SIGTERM or by closing the console; completed results are kept";
+
+/// Prints the `errors` of an override that winstorm has derived from `option`. The user did not write
+/// the override, so it is not quoted.
+pub(crate) fn refuse_option(option: &str, errors: &Diagnostics) -> Exit {
+    for Diagnostic { message, hint, help, notes, .. } in errors.sorted() {
+        let parts = [message].into_iter().chain(hint).chain(help).chain(notes);
+        noteln!("error: {option}: {}", Vec::from_iter(parts.map(String::as_str)).join("\n  "));
+    }
+    Exit::InvalidInput
+}
 
 /// Returns the exit code for a verdict.
 pub(crate) fn verdict_exit_code(verdict: Verdict) -> Exit {

@@ -7,9 +7,8 @@ use std::fs;
 use std::path::{Path, PathBuf, absolute};
 use std::time::Duration;
 use winstorm_console::folder_of;
-use winstorm_explore::studies::results::sweep::distinct;
 use winstorm_report::{Style, SuiteCase, SummaryExtras};
-use winstorm_scenario::metrics::{ExpectationResult, Verdict};
+use winstorm_scenario::metrics::Verdict;
 
 /// Fails if `file` is something other than earlier XML, or lies in the output folder `out`.
 pub(crate) fn check_destination(file: &Path, output_folders: &[PathBuf]) -> Result<(), Exit> {
@@ -56,17 +55,14 @@ fn test_suite(case: &SuiteCase) -> TestSuite {
             ("digest", &*format!("{:016x}", result.digest)),
         ]);
         let summary = winstorm_report::text(result, &SummaryExtras::default(), Style::PLAIN);
-        let titles = Vec::from_iter(result.expectations.iter().map(ExpectationResult::title));
-        for (title, expectation) in
-            distinct(titles.iter().map(String::as_str)).into_iter().zip(&result.expectations)
-        {
+        for expectation in &result.expectations {
             let mut status = match expectation.verdict {
                 Verdict::Pass => TestCaseStatus::success(),
                 Verdict::Fail => TestCaseStatus::non_success(NonSuccessKind::Failure),
                 Verdict::Inconclusive => TestCaseStatus::skipped(),
             };
             status.set_message(expectation.describe()).set_description(&summary);
-            tests.push(TestCase::new(title, status));
+            tests.push(TestCase::new(expectation.title(), status));
         }
     }
     for mut test in tests {

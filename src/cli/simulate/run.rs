@@ -18,8 +18,8 @@ use std::sync::{Arc, Mutex};
 use winstorm_base::SimTime;
 use winstorm_explore::{
     Diagnosis, ExcerptRecorder, Investigation, MetricDiagnosis, RunOptions, Tracer, TrialError,
-    TrialRunner, confirm_fault_costs, explain_impact, exports, first_difference,
-    read_tracked_values, run, run_keeping_world, weigh_assumptions,
+    TrialRunner, assign_blame, explain_impact, exports, first_difference, read_tracked_values, run,
+    run_keeping_world, weigh_assumptions,
 };
 use winstorm_report::{SummaryExtras, render_all};
 use winstorm_scenario::metrics::{ExpectationKind, ExpectationResult, RunResult, Verdict};
@@ -159,7 +159,7 @@ pub(crate) fn execute(
 
     let (mut result, world) = outcome.map_err(report_fatal)?;
     result.overrides = chosen.overrides();
-    result.excerpts = excerpts.map(ExcerptRecorder::finish).unwrap_or_default();
+    result.charts.excerpts = excerpts.map(ExcerptRecorder::finish).unwrap_or_default();
     let mut pending = Vec::from_iter(capture.map(CaptureFile::finish));
     pending.extend(trace.into_iter().flat_map(|trace| trace.finish(&result.faults)));
     let wall_s = Some(started.elapsed().as_secs_f64());
@@ -190,9 +190,9 @@ pub(crate) fn execute(
     let keeps_world = is_alone && !plan.has_programs();
     let mut world = ManuallyDrop::new(keeps_world.then_some(world));
     let stopped = || signals.received().is_some();
-    let has_assumptions = !plan.impact_guesses.is_empty() || !result.assumptions.is_empty();
-    let has_doubtful_cost = result.faults.iter().any(|fault| fault.needs_confirmation);
-    if result.impact.is_some() || has_assumptions || has_doubtful_cost {
+    let has_assumptions = !plan.impact_guesses.is_empty() || !result.doubts.assumptions.is_empty();
+    let has_harm = !result.account.incidents.is_empty() || result.account.failure.is_some();
+    if result.impact.is_some() || has_assumptions || has_harm && !result.faults.is_empty() {
         let jobs = if has_assumptions { JobsOption::default() } else { JobsOption::ONE };
         // After an interruption, the result is still printed, and says what was not tried.
         let unless_stopped = |outcome| match outcome {
@@ -202,11 +202,11 @@ pub(crate) fn execute(
         with_runner(signals, &plan, jobs, |runner| {
             *world = None;
             unless_stopped(explain_impact(&plan, &mut result, investigation, runner))?;
-            unless_stopped(confirm_fault_costs(&plan, &mut result, runner))?;
+            unless_stopped(assign_blame(&plan, &mut result, runner, None))?;
             unless_stopped(weigh_assumptions(&plan, &mut result, runner))
         })?;
     }
-    if !result.activity.tracked_values.is_empty() && !stopped() {
+    if !result.charts.activity.tracked_values.is_empty() && !stopped() {
         signals
             .interruptible(|| {
                 *world = None;
@@ -328,7 +328,7 @@ fn check_determinism(
     let until = until.or((first.sim_time < plan.duration).then_some(end));
     let options = RunOptions { seed, until, ..RunOptions::default() };
     let second = run(name, plan, options).map_err(report_fatal)?;
-    if second.digest == first.digest && second.host_digests == first.host_digests {
+    if second.digest == first.digest && second.work.host_digests == first.work.host_digests {
         noteln!(
             "deterministic: both runs had the same {} events and digest {:016x}",
             first.events,
@@ -337,7 +337,8 @@ fn check_determinism(
         return Ok(());
     }
     noteln!("NOT DETERMINISTIC: digests {:016x} and {:016x}", first.digest, second.digest);
-    let actors = first.host_digests.iter().zip(&second.host_digests).filter(|(a, b)| a != b);
+    let actors =
+        first.work.host_digests.iter().zip(&second.work.host_digests).filter(|(a, b)| a != b);
     let actors = actors.map(|((name, _), _)| name.as_str()).take(DIFFERING_HOSTS_MAX);
     let actors = Vec::from_iter(actors).join(", ");
     match first_difference(name, plan, seed, until).map_err(report_fatal)? {

@@ -282,12 +282,12 @@ fn scenarios_in(plugins: &Plugins, folder: &Path) -> Result<Vec<PathBuf>, Exit> 
 /// Drops what only the page of a run needs, because the results of all scenarios are kept.
 fn without_pictures(mut result: RunResult) -> RunResult {
     (
-        result.series,
-        result.histograms,
-        result.lanes,
-        result.activity,
-        result.excerpts,
-        result.host_digests,
+        result.charts.series,
+        result.charts.histograms,
+        result.charts.lanes,
+        result.charts.activity,
+        result.charts.excerpts,
+        result.work.host_digests,
     ) = Default::default();
     result
 }

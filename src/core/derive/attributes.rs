@@ -59,7 +59,7 @@ impl Attributes {
             return Err(meta.error(format!("unknown attribute; expected one of `{allowed}`")));
         }
         match name.as_str() {
-            "required" | "flatten" | "advanced" => {}
+            "required" | "flatten" | "advanced" | "setting" => {}
             // The reason is only for the reader of the code.
             "skip" => _ = meta.value()?.parse::<LitStr>()?,
             "name" => self.name = Some(meta.value()?.parse()?),
@@ -103,7 +103,7 @@ fn are_in_conflict(first: &str, second: &str) -> bool {
         ("keywords", "one_of") => false,
         ("default", "required")
         | ("kind", "range")
-        | ("advanced" | "help" | "kind" | "range", "skip") => true,
+        | ("advanced" | "help" | "kind" | "range" | "setting", "skip") => true,
         ("flatten" | "one_of", _) | (_, "flatten" | "one_of") => true,
         _ => first == second,
     }

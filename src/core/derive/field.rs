@@ -12,7 +12,7 @@ use syn::{
 };
 
 const ATTRIBUTES: &[&str] =
-    &["required", "default", "range", "kind", "name", "flatten", "one_of", "keywords"];
+    &["required", "default", "range", "kind", "name", "flatten", "one_of", "keywords", "setting"];
 
 /// The meaning of a field.
 pub(crate) enum Role {
@@ -35,6 +35,7 @@ pub(crate) struct Key {
     value_type: Type,
     is_spanned: bool,
     is_required: bool,
+    is_setting: bool,
     /// The expression for the `Kind`, unless the type determines it.
     kind: Option<TokenStream>,
     default: Option<DefaultValue>,
@@ -118,6 +119,7 @@ impl Key {
         Ok(Key {
             field: name.clone(),
             is_required: attributes.has("required"),
+            is_setting: attributes.has("setting"),
             name: attributes.name.map_or(name.unraw().to_string(), |name| name.value()),
             help,
             value_type,
@@ -139,7 +141,7 @@ impl Key {
     /// Returns a constant expression for the `Key`. It fails to compile, with an error at the
     /// field, if the type, the kind and the default do not agree.
     pub(crate) fn declaration(&self) -> TokenStream {
-        let Key { name, help, is_required, .. } = self;
+        let Key { name, help, is_required, is_setting, .. } = self;
         let span = self.field.span();
         let value_type = with_static_lifetimes(&self.value_type);
         let natural = quote_spanned!(span=> <#value_type as __derive::Value>::KIND);
@@ -157,7 +159,8 @@ impl Key {
         quote!({
             const KIND: __derive::Kind = #kind;
             #checks
-            __derive::Key { required: #is_required, ..__derive::key(#name, KIND, #help) }
+            let key = __derive::key(#name, KIND, #help);
+            __derive::Key { required: #is_required, is_setting: #is_setting, ..key }
         })
     }
 

@@ -9,9 +9,9 @@ use quote::{ToTokens, format_ident, quote, quote_spanned};
 use syn::ext::IdentExt;
 use syn::{Attribute, DeriveInput, Error, ExprTuple, Ident, LitStr, Result};
 
-const FIELD_ATTRIBUTES: &[&str] = &["range", "kind", "registry", "skip", "advanced"];
+const FIELD_ATTRIBUTES: &[&str] = &["range", "kind", "registry", "skip", "advanced", "setting"];
 const PART_ATTRIBUTES: &[&str] =
-    &["name", "at", "help", "range", "kind", "registry", "skip", "advanced"];
+    &["name", "at", "help", "range", "kind", "registry", "skip", "advanced", "setting"];
 
 /// A field of a profile, or a part of a field.
 struct Parameter {
@@ -44,7 +44,8 @@ pub(crate) fn expand(input: &DeriveInput, support: &TokenStream) -> Result<Token
             let profile = quote!(self);
             arms.push(quote_spanned!(*span=> #index => &mut #profile.#place));
             let (key, advanced) = (parameter.key(help), parameter.attributes.has("advanced"));
-            keys.push(quote!(__derive::Key { advanced: #advanced, ..#key }));
+            let setting = ["setting", "registry"].iter().any(|name| parameter.attributes.has(name));
+            keys.push(quote!(__derive::Key { advanced: #advanced, is_setting: #setting, ..#key }));
         }
         if let Some(registry) = &parameter.attributes.registry {
             registry_values.push(parameter.registry_value(registry)?);

@@ -33,11 +33,11 @@ pub use studies::ablation::{AblationResult, EntryDependents, without_each_entry}
 pub use studies::assumptions::{
     weigh_assumptions, weigh_assumptions_with, weigh_assumptions_within,
 };
+pub use studies::blame::assign_blame;
 pub use studies::diagnosis::{
     Diagnosis, ExcerptRecorder, MetricDiagnosis, OnsetOptions, RowFilter, excerpt_around,
     explain_impact,
 };
-pub use studies::fault_costs::confirm_fault_costs;
 pub use studies::fingerprint::{FaultPhase, Fingerprint};
 pub use studies::runner::{TrialCounts, TrialError, TrialRunner};
 pub use studies::scenario_text::flattened;

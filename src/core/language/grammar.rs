@@ -87,6 +87,20 @@ impl Kind {
     pub fn is_range(&self) -> bool {
         matches!(self, Kind::Range | Kind::SignedRange | Kind::Drift | Kind::TimeRange)
     }
+
+    /// Returns whether `path`, which starts inside a value of this kind, leads only through keys that are
+    /// [settings](Key::is_setting).
+    pub fn has_setting_at(&self, vocabulary: &Vocabulary, path: &[String]) -> bool {
+        let Some((first, rest)) = path.split_first() else { return true };
+        match self {
+            Kind::Table(spec) => spec
+                .find(vocabulary, first)
+                .is_some_and(|key| key.is_setting && key.kind.has_setting_at(vocabulary, rest)),
+            Kind::List(item) | Kind::Named(_, item) => item.has_setting_at(vocabulary, rest),
+            Kind::Either(kinds) => kinds.iter().any(|kind| kind.has_setting_at(vocabulary, path)),
+            _ => false,
+        }
+    }
 }
 
 /// The specification of one key of a table.
@@ -100,6 +114,9 @@ pub struct Key {
     pub required: bool,
     /// Whether few users need the key, so that `winstorm help` and the main reference do not list it.
     pub advanced: bool,
+    /// Whether an administrator can set the value on the real system; for a table, whether it may hold such
+    /// keys. Any other key describes the world or the experiment, so a fix never changes it.
+    pub is_setting: bool,
     /// Help text that gives the key's meaning and default.
     pub doc: &'static str,
     /// For a profile parameter, a function that returns the default, which `doc` then omits.
@@ -107,6 +124,12 @@ pub struct Key {
 }
 
 impl Key {
+    /// Marks the key as a [setting](Key::is_setting).
+    #[must_use]
+    pub const fn setting(self) -> Key {
+        Key { is_setting: true, ..self }
+    }
+
     /// Returns the complete help text, including the default of a profile parameter.
     pub fn help(&self) -> String {
         match self.default {
@@ -262,5 +285,5 @@ impl Spec {
 
 /// Creates the key of a keyword. The keys of a table are the fields of a [`Keys`](trait@crate::Keys).
 pub const fn key(name: &'static str, kind: Kind, doc: &'static str) -> Key {
-    Key { name, kind, required: false, advanced: false, doc, default: None }
+    Key { name, kind, required: false, advanced: false, is_setting: false, doc, default: None }
 }

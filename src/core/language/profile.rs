@@ -27,6 +27,7 @@ pub mod __derive {
 /// | `range = 1..=5` | The bounds of an integer. |
 /// | `kind = Interval` | The [`Kind`] of value, if it differs from [`Value::KIND`]. |
 /// | `advanced` | Few users need the key, so `help` and the main reference do not list it. |
+/// | `setting` | An administrator can set the value; see [`Key::is_setting`]. `registry` implies this. |
 /// | `skip = "reason"` | The field has no key. |
 /// | `registry = (PATH, NAME, Seconds)` | The registry value of the field, and its encoding. |
 ///

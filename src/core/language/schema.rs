@@ -52,6 +52,9 @@ impl SchemaTables<'_> {
         for key in spec.all_keys(self.vocabulary) {
             let mut value = self.value(&key.kind);
             value["description"] = json!(key.help());
+            if key.is_setting {
+                value["x-setting"] = json!(true);
+            }
             properties.insert(key.name.to_string(), value);
         }
         let mut table = json!({

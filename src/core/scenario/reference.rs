@@ -24,6 +24,9 @@ keys: `wins = { partners = [\"b\"] }` and `wins.partners = [\"b\"]` mean the sam
 For an introduction with examples, see [Writing scenarios](../guide/scenarios.md).
 Keys that few users need are on [a page of their own](advanced-keys.md).
 
+A key marked *setting* is one that an administrator can set on the real system, or a table that holds
+such keys. Every other key describes the world or the experiment, and `why` never offers it as a fix.
+
 This page is generated from the program by `cargo xtask regenerate`.
 ";
 
@@ -121,7 +124,7 @@ pub fn advanced_reference(plugins: &Plugins) -> String {
 pub struct KeyHelp {
     /// The dotted path from the top of the file, such as `host.NAME.wins.pull_interval`.
     pub path: String,
-    /// The type of the value, and whether the key is required.
+    /// The type of the value, and whether the key is required and is a setting.
     pub value: String,
     /// The meaning and the default.
     pub description: String,
@@ -254,13 +257,13 @@ impl<'a> ReferencePage<'a> {
         if let Some(help) = real_life {
             self.index.push(KeyHelp {
                 path: place.path.clone(),
-                value: type_name(&key.kind),
+                value: type_name(&key.kind) + &marks(key),
                 description: key.help(),
                 is_advanced: key.advanced,
             });
             self.text += &format!("\nIn a real network: {}\n", escape(help));
             if !matches!(key.kind, Kind::Table(_)) {
-                self.text += &format!("\nValue: {}.\n", type_name(&key.kind));
+                self.text += &format!("\nValue: {}{}.\n", type_name(&key.kind), marks(key));
             }
         }
         if let Some((_, supplement)) = SUPPLEMENTS.iter().find(|(path, _)| *path == place.path) {
@@ -343,13 +346,13 @@ impl<'a> ReferencePage<'a> {
     }
 
     fn write_key(&mut self, key: &Key, path: String, section: Option<&str>) {
-        let required = if key.required { "; required" } else { "" };
+        let marks = marks(key);
         // The grammar accepts anything for `small`, whose paths are checked when they are applied.
         let is_table = section.is_some() && matches!(key.kind, Kind::Any);
         let kind = if is_table { "table".into() } else { type_name(&key.kind) };
         self.index.push(KeyHelp {
             path,
-            value: format!("{kind}{required}"),
+            value: format!("{kind}{marks}"),
             description: key.help(),
             is_advanced: key.advanced,
         });
@@ -359,7 +362,7 @@ impl<'a> ReferencePage<'a> {
         let name = key.name;
         let help = escape(&key.help());
         let see = section.map(|title| format!(" See {}.", link(title, title))).unwrap_or_default();
-        self.text += &format!("- `{name}` ({kind}{required}): {help}{see}\n");
+        self.text += &format!("- `{name}` ({kind}{marks}): {help}{see}\n");
     }
 
     fn write_metrics(&mut self) {
@@ -395,6 +398,13 @@ impl<'a> ReferencePage<'a> {
             KeywordKind::RouterService => list(self.plugins, |plugin| plugin.keywords.routers),
         }
     }
+}
+
+/// Returns the words that follow the type of `key`.
+fn marks(key: &Key) -> String {
+    let required = if key.required { "; required" } else { "" };
+    let setting = if key.is_setting { "; setting" } else { "" };
+    format!("{setting}{required}")
 }
 
 fn is_keyword(key: &Key, keywords: &[KeywordHelp]) -> bool {

@@ -121,6 +121,7 @@ const CLUSTER: Plugin = Plugin {
         fault_effects: &[
             "cluster.adapter-down",
             "cluster.application-failed",
+            "cluster.chkdsk",
             "cluster.disk-failed",
             "cluster.failed-back",
             "cluster.forced-failure",

@@ -52,7 +52,7 @@ pub(crate) fn metric_title_in(result: &RunResult, name: &str) -> String {
 
 /// Returns the text that follows the title of the metric `name` if the metric depends on a guess.
 pub(crate) fn caveat_mark(result: &RunResult, name: &str) -> String {
-    result.metric_caveats.get(name).map(|caveat| format!(" ({caveat})")).unwrap_or_default()
+    result.doubts.metric_caveats.get(name).map(|caveat| format!(" ({caveat})")).unwrap_or_default()
 }
 
 /// Escapes `text` for HTML and XML.

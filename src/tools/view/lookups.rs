@@ -83,8 +83,12 @@ pub(crate) fn as_failure(
     at: u64,
     name: &str,
 ) -> Answer<ExpectationResult> {
-    let log =
-        result.activity.lookup_log.as_ref().ok_or("the run has too many lookups to record them")?;
+    let log = result
+        .charts
+        .activity
+        .lookup_log
+        .as_ref()
+        .ok_or("the run has too many lookups to record them")?;
     let mut matching = log.iter().filter(|(ended, lookup)| {
         lookup.client == host && micros(*ended) == at && name_text(lookup.name, plan) == name
     });
@@ -108,7 +112,7 @@ pub(crate) fn as_failure(
 /// Returns sentences about what the lookups of a run cannot show.
 pub(crate) fn caveats(plan: &Plan, result: &RunResult) -> Vec<String> {
     let mut caveats = Vec::new();
-    match result.activity.lookup_log.as_deref() {
+    match result.charts.activity.lookup_log.as_deref() {
         None => caveats.push("Not measured: the run has too many lookups to record them."),
         Some([]) => caveats.push("Not measured: no workload or step looks up a name in this run."),
         Some(_) if is_lossy(plan) => caveats.push(

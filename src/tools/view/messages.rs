@@ -133,7 +133,7 @@ pub(crate) fn around(
 
 /// Returns a time about [`EVENTS_BEFORE`] events before `at`, or else the start of the run.
 fn shortly_before(at: SimTime, result: &RunResult) -> SimTime {
-    let mut earlier = result.events_by_time.iter().rev().filter(|&&(time, _)| time < at);
+    let mut earlier = result.work.events_by_time.iter().rev().filter(|&&(time, _)| time < at);
     let Some(&(_, latest_count)) = earlier.next() else { return SimTime::ZERO };
     match earlier.find(|&&(_, count)| count + EVENTS_BEFORE <= latest_count) {
         Some(&(time, _)) => start_of_microsecond(time),

@@ -16,7 +16,8 @@ use ts_rs::TS;
 use winstorm_base::{ActorId, SimTime, unique_in_order};
 use winstorm_explore::lookups::Lookups;
 use winstorm_explore::{
-    RunOptions, Snapshots, TrialRunner, catch_panic, flattened, weigh_assumptions_within,
+    RunOptions, Snapshots, TrialRunner, assign_blame, catch_panic, flattened,
+    weigh_assumptions_within,
 };
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_report::data;
@@ -389,6 +390,7 @@ impl Session {
         ensure_wanted(client)?;
         let stopped = || client.is_gone();
         let runner = TrialRunner::new(1, &stopped);
+        assign_blame(&plan, &mut result, &runner, Some(&snapshots))?;
         weigh_assumptions_within(WEIGHING_EVENTS, &plan, &mut result, &runner)?;
         *self.snapshots.lock().expect("the value is only replaced") = Arc::new(snapshots);
         Ok(Run { source, plan, result })
@@ -450,7 +452,12 @@ impl Run {
             registry_keys: unique_in_order(registry_keys),
             varied: settings::varied(plan),
             symptom: plan.kb.as_ref().map(|article| article.symptom.clone()),
-            has_lookups: result.activity.lookup_log.as_ref().is_some_and(|log| !log.is_empty()),
+            has_lookups: result
+                .charts
+                .activity
+                .lookup_log
+                .as_ref()
+                .is_some_and(|log| !log.is_empty()),
             are_lookups_estimated: lookups::are_estimated(plan),
             lookup_problems: lookups::rows(plan, problems),
             lookup_changes: changes,

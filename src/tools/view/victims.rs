@@ -47,9 +47,8 @@ struct Case {
 /// Returns the victims for each kind of harm that occurred, the worst kind first. Programs come before
 /// lookups.
 ///
-/// A lost name counts if it is charged to the fault of the opening. If the opening has no fault, a lost
-/// name counts if it is charged to none and was lost in the opening's period. Other harm counts only while
-/// the cause lasted, because a few lookups are slow by chance in most runs.
+/// A lost name counts if it was lost in the opening's period. Other harm counts only while the cause lasted,
+/// because a few lookups are slow by chance in most runs.
 pub(crate) fn victims(plan: &Plan, result: &RunResult, opening: &Opening) -> Vec<Victims> {
     let during = match &opening.cause {
         Some(cause) if cause.until > cause.at => cause.at..=cause.until,
@@ -57,20 +56,13 @@ pub(crate) fn victims(plan: &Plan, result: &RunResult, opening: &Opening) -> Vec
         None => opening.from..=opening.until,
     };
     let mut cases: SortedMap<Harm, Vec<Case>> = SortedMap::new();
-    for loss in &result.activity.lost_names {
-        let is_counted = match opening.fault {
-            Some(fault) => loss.faults.contains(&fault),
-            None => {
-                loss.faults.is_empty()
-                    && (*during.start()..=opening.until).contains(&micros(loss.from))
-            }
-        };
-        if is_counted {
+    for loss in &result.charts.activity.lost_names {
+        if (*during.start()..=opening.until).contains(&micros(loss.from)) {
             let &LostName { client: host, name, from, until, .. } = loss;
             cases.entry(loss.harm).or_default().push(Case { host, name: Some(name), from, until });
         }
     }
-    for &(ended, ref lookup) in result.activity.lookup_log.iter().flatten() {
+    for &(ended, ref lookup) in result.charts.activity.lookup_log.iter().flatten() {
         let &FailedLookup { client: host, name, started: from, .. } = lookup;
         let Some(harm) = Harm::of(lookup.result, ended.since(from)) else { continue };
         if !harm.is_failure() && micros(ended) >= *during.start() && micros(from) <= *during.end() {
@@ -86,7 +78,7 @@ pub(crate) fn victims(plan: &Plan, result: &RunResult, opening: &Opening) -> Vec
         [Harm::Failed, Harm::WrongAddress, Harm::ClientDown, Harm::OwnerDown, Harm::Slow];
     let end = SimTime::ZERO + result.sim_time;
     let mut outages = Vec::new();
-    for outage in result.clients.iter().flat_map(ClientKind::counted) {
+    for outage in result.measured.clients.iter().flat_map(ClientKind::counted) {
         let (from, ended) = (outage.from, outage.from + outage.length());
         if micros(ended) > *during.start() && micros(from) <= *during.end() {
             let until = (!outage.is_open).then_some(ended);

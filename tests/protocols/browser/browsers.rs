@@ -51,7 +51,7 @@ fn is(host: &str, role: &str, sets: &[&str]) -> bool {
 }
 
 fn timeline_has(result: &RunResult, who: &str, what: &str) -> bool {
-    result.notable.iter().any(|moment| moment.who == who && moment.what.contains(what))
+    result.timeline.notable.iter().any(|moment| moment.who == who && moment.what.contains(what))
 }
 
 /// Runs a shipped scenario. Returns the result and the number of times a broadcast woke a host.
@@ -169,7 +169,8 @@ fn the_time_without_a_master_is_measured_drawn_and_reported() {
     let result = run("", &[r#"fault.it={ at = "5min", lasts = "3min", pause = "files" }"#]);
     assert_eq!(figure(&result, "browser.subnet.north.time_without_master"), 180.0);
     assert_eq!(count(&result, "browser.time_without_master"), 2, "the start, and the pause");
-    let line = result.series.iter().find(|series| series.line == "north: files").expect("a lane");
+    let line =
+        result.charts.series.iter().find(|series| series.line == "north: files").expect("a lane");
     assert_eq!(line.points[1..], [(300.0, 0.0), (480.0, 1.0)]);
     let election = "forces an election for CORP on north: it cannot find a master browser";
     assert!(timeline_has(&result, "files", election));
@@ -194,8 +195,11 @@ fn staleness_and_completeness_match_a_calculation_by_hand() {
     near(&dead, "browser.list_completeness", 100.0);
     // Without WINS, the south subnet never finds the PDC and lists only one of three servers.
     let apart = run("", &[FAR, "host.files.nbt.role=pdc"]);
-    let reports =
-        apart.notable.iter().filter(|event| event.what.contains("cannot find the domain master"));
+    let reports = apart
+        .timeline
+        .notable
+        .iter()
+        .filter(|event| event.what.contains("cannot find the domain master"));
     assert_eq!(reports.count(), 1);
     near(&apart, "browser.subnet.south.list_completeness", 100.0 / 3.0);
     near(&run("", &[FAR]), "browser.subnet.south.list_completeness", 100.0);

@@ -17,13 +17,13 @@ fn run(overrides: &[&str]) -> Case {
 
 /// Returns the nodes on which the group came online, in order.
 fn primaries(case: &Case) -> Vec<String> {
-    let starts = case.result.notable.iter().filter(|line| line.what == "g is online");
+    let starts = case.result.timeline.notable.iter().filter(|line| line.what == "g is online");
     starts.map(|line| line.who.to_string()).collect()
 }
 
 /// Returns the times of the timeline's lines that contain `text`, in whole seconds.
 fn seconds_of(case: &Case, text: &str) -> Vec<u64> {
-    let lines = case.result.notable.iter().filter(|line| line.what.contains(text));
+    let lines = case.result.timeline.notable.iter().filter(|line| line.what.contains(text));
     lines.map(|line| line.at.0 / 1_000_000_000).collect()
 }
 
@@ -108,7 +108,11 @@ fn commits_wait_for_a_silent_synchronous_secondary_until_the_session_times_out()
             assert!((timeout - 1.0..=timeout).contains(&stall), "{silence}: {stall}");
             let causes = case.causes();
             assert_eq!(causes[0].code, "cluster.commits-wait");
-            assert_eq!(causes[1].fault.as_deref(), Some("silence"), "{silence}");
+            if silence.starts_with("sql_server_hangs") {
+                assert_eq!(causes[1].code, "cluster.sql-server-down");
+            } else {
+                assert_eq!(causes[1].fault.as_deref(), Some("silence"), "{silence}");
+            }
         }
         run(&[&fault, ASYNCHRONOUS, NO_DOWNTIME]).assert_passes();
     }
@@ -294,7 +298,13 @@ fn a_long_hang_is_explained_by_its_timeout() {
         "expect=[{ always = 'short', from = '2min', downtime = { group = 'g', at_most = '90s' } }]",
     ]);
     assert_eq!(case.cause().code, "cluster.hung-service");
-    assert!(case.result.assumptions.iter().any(|other| other.subject == "`clus_svc_hang_timeout`"));
+    assert!(
+        case.result
+            .doubts
+            .assumptions
+            .iter()
+            .any(|other| other.subject == "`clus_svc_hang_timeout`")
+    );
     assert!(lab::figure(&case.result, "cluster.detection_time") >= 135.0);
 }
 

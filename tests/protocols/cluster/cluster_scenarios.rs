@@ -21,7 +21,8 @@ fn run_failover() -> RunResult {
 #[test]
 fn a_cluster_survives_a_power_cut_and_is_measured() {
     let result = run_failover();
-    let timeline = result.notable.iter().map(|n| format!("{} {} {}\n", n.at, n.who, n.what));
+    let timeline =
+        result.timeline.notable.iter().map(|n| format!("{} {} {}\n", n.at, n.who, n.what));
     let timeline: String = timeline.collect();
     for expectation in &result.expectations {
         assert_eq!(expectation.verdict, Verdict::Pass, "{expectation:?}\n{timeline}");
@@ -31,7 +32,7 @@ fn a_cluster_survives_a_power_cut_and_is_measured() {
     assert!(lab::figure(&result, "cluster.detection_time") > 5.0);
     assert!(lab::figure(&result, "cluster.checkpoint_saves") > 100.0);
     assert_eq!(lab::figure(&result, "cluster.violations"), 0.0);
-    assert!(result.series.iter().any(|series| series.chart == "owners-mars"));
+    assert!(result.charts.series.iter().any(|series| series.chart == "owners-mars"));
 }
 
 #[test]

@@ -6,7 +6,7 @@ use crate::lab::{self, figure};
 use std::net::Ipv4Addr;
 use winstorm_cluster::keys::plan::ClusterPlanExt;
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
-use winstorm_netbios::keys::wins::plan::{WinsPlan, WinsPlanExt};
+use winstorm_netbios::keys::servers::{WinsPlan, WinsPlanExt};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Plan, load};
 

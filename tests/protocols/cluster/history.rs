@@ -9,7 +9,7 @@ use winstorm_scenario::metrics::{Cause, CauseRole, Excuse, RunResult, Verdict, V
 
 /// A finished run of a scenario in `data/cases`.
 pub(crate) struct Case {
-    plan: Arc<Plan>,
+    pub plan: Arc<Plan>,
     pub result: RunResult,
 }
 

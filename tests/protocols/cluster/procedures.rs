@@ -30,7 +30,7 @@ fn passes(case: &Case) -> bool {
 }
 
 fn mentions(case: &Case, text: &str) -> bool {
-    case.result.notable.iter().any(|line| line.what.contains(text))
+    case.result.timeline.notable.iter().any(|line| line.what.contains(text))
 }
 
 #[test]

@@ -75,7 +75,7 @@ fn both_figures_agree_with_their_closed_forms() {
             let faults = [cut(240, length), dies(240 + length + copied_for)];
             let case = run_at(rate, bandwidth, &faults, &[force(840, "sql-2")]);
             assert_near(metric(&case, LOST).max, length - copied_for * (bandwidth - rate) / rate);
-            assert!(case.result.headlines.iter().any(|headline| headline.metric == LOST));
+            assert!(case.result.account.headlines.iter().any(|headline| headline.metric == LOST));
             assert!(copied_for == 0 || metric(&case, CATCH_UP).is_lower_bound);
         }
     }
@@ -113,7 +113,7 @@ fn an_asynchronous_secondary_lacks_the_last_writes_even_beside_a_synchronous_one
 fn catching_up_over_a_limited_link_is_a_headline() {
     let is_headline = |more: &[&str]| {
         let case = run(&[cut(240, 120)], &[], more);
-        case.result.headlines.iter().any(|headline| headline.metric == CATCH_UP)
+        case.result.account.headlines.iter().any(|headline| headline.metric == CATCH_UP)
     };
     assert!(is_headline(&[]) && !is_headline(&["link.wan.bandwidth="]));
 }
@@ -203,13 +203,13 @@ fn a_run_without_harm_meets_any_limit() {
     }
     let lossless = run(&[dies(240)], &[], &[SYNCHRONOUS]);
     assert_eq!((metric(&lossless, LOST).n, metric(&lossless, LOST).max), (1, 0.0));
-    assert!(lossless.result.headlines.iter().all(|headline| headline.metric != LOST));
+    assert!(lossless.result.account.headlines.iter().all(|headline| headline.metric != LOST));
 }
 
 #[test]
 fn the_figures_are_marked_without_a_write_rate_and_over_a_slow_round_trip() {
     let is_marked = |more: &[&str]| {
-        run(&[cut(240, 60)], &[], more).result.metric_caveats.contains_key(CATCH_UP)
+        run(&[cut(240, 60)], &[], more).result.doubts.metric_caveats.contains_key(CATCH_UP)
     };
     assert!(!is_marked(&[]));
     assert!(is_marked(&["link.wan.delay=600ms"]));
@@ -222,7 +222,8 @@ fn a_write_is_lost_once_and_the_charts_show_it() {
     assert_near(metric(&case, LOST).max, 120);
     assert!(metric(&case, LOST).n == 2 && metric(&case, LOST).min <= 1.0);
     let value = |chart: &str, line: &str, time: f64| {
-        let series = case.result.series.iter().find(|own| own.chart == chart && own.line == line);
+        let series =
+            case.result.charts.series.iter().find(|own| own.chart == chart && own.line == line);
         series
             .expect(chart)
             .points
@@ -265,7 +266,9 @@ fn a_former_primary_serves_for_as_long_as_it_commits() {
     let downtime = |mode: &str| {
         let more = [client, "cluster.prod.group.sales.clients=pc", mode];
         let case = run(&[entry(240, "link_down = 'wan'")], &[], &more);
-        case.result.services.iter().find(|own| own.name == "sales").expect("sales").outages[0].from
+        case.result.measured.services.iter().find(|own| own.name == "sales").expect("sales").outages
+            [0]
+        .from
     };
     assert!(downtime(SYNCHRONOUS).as_secs_f64() < 242.0);
     // The node halts when it has tried the witness for 90 s.
@@ -357,7 +360,8 @@ fn forced_quorum_takes_no_client_from_the_side_that_has_its_own() {
         "cluster.prod.group.sales.resource.ag={ type = 'generic-application', command = 'a' }";
     for overrides in [&[][..], &[&*with_failover], &[application]] {
         let case = Case::run("forced-beside-quorum", overrides);
-        let service = case.result.services.iter().find(|service| service.name == "sales").unwrap();
+        let service =
+            case.result.measured.services.iter().find(|service| service.name == "sales").unwrap();
         assert_eq!(service.outages, [], "{overrides:?}");
     }
 

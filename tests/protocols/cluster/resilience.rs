@@ -40,12 +40,14 @@ fn run(plan: &Arc<Plan>) -> RunResult {
 /// Returns the node that serves `group` at the end.
 #[track_caller]
 fn server(plan: &Arc<Plan>, group: &str) -> String {
-    let service = run(plan).services.into_iter().find(|service| service.name == group).unwrap();
+    let service =
+        run(plan).measured.services.into_iter().find(|service| service.name == group).unwrap();
     service.served_by.map_or("none", |host| plan.name_of(host)).into()
 }
 
 fn alternatives(plan: &Arc<Plan>, kind: AssumptionKind) -> Vec<Alternative> {
-    let of_kind = run(plan).assumptions.into_iter().filter(|assumption| assumption.kind == kind);
+    let of_kind =
+        run(plan).doubts.assumptions.into_iter().filter(|assumption| assumption.kind == kind);
     of_kind.flat_map(|assumption| assumption.alternatives).collect()
 }
 
@@ -64,7 +66,7 @@ fn placement(plan: &Arc<Plan>) -> Placement {
 fn owners_are_assumed_only_once_something_has_happened() {
     let quiet = cluster(2, "w2019", WITNESS);
     let later = with_fault(&quiet, "power_cut = 'n1'");
-    assert_eq!(lab::run_plan(&later, lab::stop_at(lab::time_at("4min"))).assumptions, []);
+    assert_eq!(lab::run_plan(&later, lab::stop_at(lab::time_at("4min"))).doubts.assumptions, []);
     for step in ["pause_node = 'n2'", "stop_cluster_service = 'n2'", "shut_down = 'n1'"] {
         let plan = varied(&quiet, &[Edit::step(lab::time_at("5min"), step)]);
         let labels = alternatives(&plan, Owner).into_iter().map(|other| other.variation.label);
@@ -86,7 +88,7 @@ fn another_first_owner_takes_effect_in_every_version_without_an_outage() {
             let changed = varied(&plan, &other.variation.edits);
             assert_eq!(server(&changed, moved), plan.name_of(other.host.unwrap()), "{profile}");
             assert_eq!(server(&changed, kept), server(&plan, kept), "{profile}");
-            assert!(run(&changed).services[1].outages.is_empty(), "{profile}");
+            assert!(run(&changed).measured.services[1].outages.is_empty(), "{profile}");
         }
     }
 }
@@ -186,7 +188,7 @@ fn an_application_is_restarted_after_a_crash_and_moves_if_it_cannot_start() {
         let mut outcomes = Vec::new();
         for failure in resilience(&plan).application_failures {
             let failed = varied(&plan, &[Edit::fault(at, &failure.fault)]);
-            let sales = &run(&failed).services[1];
+            let sales = &run(&failed).measured.services[1];
             assert_eq!(
                 Vec::from_iter(sales.outages.iter().map(|outage| outage.from)),
                 [at],

@@ -2,12 +2,13 @@
 
 use crate::history::Case;
 use crate::lab;
+use winstorm_scenario::metrics::FaultSpan;
 
 const DOWNTIME: &str = "cluster.app.downtime";
 
 /// Returns the number of lines in the timeline that contain `text`.
 fn lines_with(case: &Case, text: &str) -> usize {
-    case.result.notable.iter().filter(|line| line.what.contains(text)).count()
+    case.result.timeline.notable.iter().filter(|line| line.what.contains(text)).count()
 }
 
 // cluster rule: quorum/mount-fails
@@ -217,12 +218,13 @@ fn a_majority_keeps_running_whatever_cuts_off_one_node() {
 fn a_halt_over_a_full_disk_outweighs_the_start_of_the_other_node() {
     let causes = Case::run("full-at-restart", &[]).causes();
     let faults = Vec::from_iter(causes.iter().filter_map(|cause| cause.fault.as_deref()));
-    assert_eq!((causes[0].code, faults), ("cluster.quorum-disk", vec!["full", "cut"]));
+    assert_eq!((causes[0].code, faults), ("cluster.quorum-disk", vec!["cut"]));
+    assert!(causes[0].summary.contains("is full"), "{causes:#?}");
 }
 
 #[test]
 fn a_group_goes_offline_on_its_owner_when_both_nodes_fail() {
-    let lines = Case::run("full-at-restart", &[]).result.notable;
+    let lines = Case::run("full-at-restart", &[]).result.timeline.notable;
     let node_of = |text| &lines.iter().find(|line| line.what == text).expect(text).who;
     assert_eq!(node_of("pay is no longer online"), node_of("pay is online"));
 }
@@ -238,10 +240,12 @@ fn a_paused_node_is_not_the_quorum_owner_once_it_has_been_replaced() {
 }
 
 #[test]
-fn an_earlier_fault_that_keeps_a_group_offline_shares_the_outage() {
+fn an_earlier_fault_that_keeps_a_group_offline_is_needed_for_the_outage() {
     for (lasts, outages) in [("15min", 1), ("20min", 1), ("305s", 0)] {
-        let result = Case::run("full-at-restart", &[&format!("fault.full.lasts={lasts}")]).result;
-        let charged = |fault| result.interruptions[0].caused_by(fault, &result.faults).len();
+        let plan = Case::run("full-at-restart", &[&format!("fault.full.lasts={lasts}")]).plan;
+        let result = crate::lab::with_blame(&plan);
+        let charged =
+            |fault: &FaultSpan| usize::from(result.account.incidents[0].charges(&fault.name));
         assert_eq!(Vec::from_iter(result.faults.iter().map(charged)), [outages, 1], "{lasts}");
     }
 }

@@ -197,8 +197,11 @@ fn a_result_names_the_guess_that_would_change_it() {
         let runner = TrialRunner::default();
         weigh_assumptions(&plan, &mut result, &runner).unwrap();
         writeln!(text, "{name}: {:?}, reruns: {}", result.verdict(), runner.counts().runs).unwrap();
-        for caveat in
-            result.caveats.iter().flat_map(|caveat| [&caveat.text].into_iter().chain(&caveat.also))
+        for caveat in result
+            .doubts
+            .caveats
+            .iter()
+            .flat_map(|caveat| [&caveat.text].into_iter().chain(&caveat.also))
         {
             writeln!(text, "  {caveat}").unwrap();
         }
@@ -208,7 +211,7 @@ fn a_result_names_the_guess_that_would_change_it() {
 
 /// Returns the keys of the guessed parameters that a run of `plan` consults.
 fn guessed_keys(plan: &Arc<Plan>) -> Vec<String> {
-    let mut all = lab::run_default(plan).assumptions;
+    let mut all = lab::run_default(plan).doubts.assumptions;
     all.retain(|assumption| assumption.kind == winstorm_scenario::AssumptionKind::Parameter);
     all.iter().map(|assumption| assumption.subject.replace('`', "")).collect()
 }
@@ -253,7 +256,7 @@ fn tables_lanes_and_the_map_show_the_votes() {
                 text.extend(table.rows.iter().map(|row| format!("  {}\n", row.join(" | "))));
             }
         }
-        for lane in result.lanes.iter().filter(|lane| lane.host.is_some()) {
+        for lane in result.charts.lanes.iter().filter(|lane| lane.host.is_some()) {
             let labels = Vec::from_iter(lane.spans.iter().map(|(_, _, label)| label.to_string()));
             writeln!(text, "lane {}: {}", lane.name, labels.join(" > ")).unwrap();
         }
@@ -270,7 +273,7 @@ fn tables_lanes_and_the_map_show_the_votes() {
 fn a_group_without_resources_is_not_drawn_as_troubled() {
     let options = RunOptions { lanes: true, ..RunOptions::default() };
     let (result, _) = run_keeping_world("votes", &cluster(2, "", "", ONLINE), options).unwrap();
-    let lane = result.lanes.iter().find(|lane| lane.name.contains("cluster-group")).unwrap();
+    let lane = result.charts.lanes.iter().find(|lane| lane.name.contains("cluster-group")).unwrap();
     let (_, tone, label) = lane.spans.last().unwrap();
     assert_eq!((*tone, &*label.to_string()), (LaneTone::On, "empty, on n1"));
 }
@@ -370,7 +373,9 @@ fn a_member_with_a_stalled_disk_holds_up_a_failover_for_one_timeout() {
     // the witness.
     let downtime = lab::figure(&result, "cluster.g.downtime");
     assert!((88.0..95.0).contains(&downtime), "{downtime}");
-    assert!(result.assumptions.iter().any(|other| other.subject == "`request_reply_timeout`"));
+    assert!(
+        result.doubts.assumptions.iter().any(|other| other.subject == "`request_reply_timeout`")
+    );
 }
 
 #[test]

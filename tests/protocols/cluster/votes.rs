@@ -68,6 +68,7 @@ impl<'a> Cluster<'a> {
 fn delay_of(result: &RunResult, host: &str, text: &str) -> f64 {
     let start = SimTime(60_000_000_000);
     let line = result
+        .timeline
         .notable
         .iter()
         .find(|line| line.at >= start && line.who == host && line.what.contains(text));

@@ -303,14 +303,14 @@ fn smb_clients_give_up_a_silent_server_as_measured() {
         let noticed = noted_at(&result, &format!("w{index} loses")).unwrap() - 61.0;
         assert!(is_close(noticed, seconds), "{client}: {noticed} s, but measured {seconds} s");
     }
-    assert!(result.metric_caveats.is_empty(), "{:?}", result.metric_caveats);
+    assert!(result.doubts.metric_caveats.is_empty(), "{:?}", result.doubts.metric_caveats);
 }
 
 #[test]
 fn keepalive_does_not_end_a_connection_whose_server_is_only_slow() {
     let result = lab::run(&scenario(&["odbc"], &[ONLINE], "silent", "request_takes = '5min'"));
     assert_eq!(lab::figure(&result, "connections.w0.answers"), 2.0);
-    assert!(result.clients[0].outages.is_empty());
+    assert!(result.measured.clients[0].outages.is_empty());
 }
 
 #[test]
@@ -329,12 +329,15 @@ fn a_lookup_is_judged_alike_with_and_without_netbios_and_names_its_assumption() 
                 let plan = lab::try_load(&text, &overrides.each_ref().map(String::as_str)).unwrap();
                 let result = lab::run_default(&plan);
                 assert_eq!(lab::figure(&result, "lookup.success"), 100.0, "{overrides:?}");
-                assert!(result.metric_caveats.contains_key("lookup.success"), "{overrides:?}");
+                assert!(
+                    result.doubts.metric_caveats.contains_key("lookup.success"),
+                    "{overrides:?}"
+                );
             }
         }
     }
     let result = lab::run(&text.replace(&format!("\"{OFFLINE}\", "), ""));
-    assert!(result.metric_caveats.is_empty());
+    assert!(result.doubts.metric_caveats.is_empty());
 }
 
 #[test]

@@ -83,7 +83,7 @@ fn a_client_without_a_request_timeout_stays_on_its_dead_connection() {
     assert!(java.is_open && result.metric("connections.java.outage").unwrap().is_lower_bound);
     assert_eq!(java.length().as_secs_f64(), 360.0);
     assert_eq!(seconds_in(&java, NameResolution), 0.0);
-    assert_eq!(result.headlines[0].metric, "connections.java.outage");
+    assert_eq!(result.account.headlines[0].metric, "connections.java.outage");
 }
 
 #[test]
@@ -108,7 +108,11 @@ fn a_cluster_without_quorum_keeps_its_clients_in_that_phase() {
 #[test]
 fn without_a_fault_no_client_has_an_outage() {
     let result = lab::run(&scenario(""));
-    assert!(result.clients.iter().all(|kind| kind.outages.is_empty()), "{:?}", result.clients);
+    assert!(
+        result.measured.clients.iter().all(|kind| kind.outages.is_empty()),
+        "{:?}",
+        result.measured.clients
+    );
     assert_eq!(lab::figure(&result, "connections.desktop.failed_connects"), 0.0);
     assert_near(lab::figure(&result, "connections.desktop.answers"), 420.0, 1.0);
 }
@@ -125,7 +129,7 @@ fn a_program_starts_again_with_its_host() {
 
 #[test]
 fn each_kind_of_client_says_what_it_rests_on() {
-    let caveats = Vec::from_iter(power_cut().clients.into_iter().map(|kind| kind.caveat));
+    let caveats = Vec::from_iter(power_cut().measured.clients.into_iter().map(|kind| kind.caveat));
     assert_eq!(caveats, [Some("client from documents".into()), None, None]);
 }
 
@@ -147,7 +151,7 @@ fn without_dns_open_connections_go_on_and_new_ones_fail() {
             let at = lab::time_at(time);
             let edits = Vec::from_iter(steps.iter().map(|keys| Edit::step(at, keys)));
             let result = lab::run_default(&plan.varied(&edits).unwrap().into());
-            let outages = result.clients.iter().filter_map(|kind| kind.longest_outage(at));
+            let outages = result.measured.clients.iter().filter_map(|kind| kind.longest_outage(at));
             Vec::from_iter(outages.map(|outage| outage.from == at && outage.is_open))
         };
         let plugins = plan.plugins.iter().map(|plugin| (plugin.reporting.resilience)(&plan));
@@ -179,7 +183,7 @@ fn seconds_out(result: &RunResult) -> f64 {
 fn the_reset_is_an_assumption_only_if_a_planned_failover_meets_a_connection() {
     let is_consulted = |event, keys, overrides: &[&str]| {
         let result = run_program(event, keys, overrides);
-        result.assumptions.iter().any(|own| own.subject == "`planned_failover_resets`")
+        result.doubts.assumptions.iter().any(|own| own.subject == "`planned_failover_resets`")
     };
     let jdbc = "client = 'jdbc'";
     assert!(is_consulted(MOVE, jdbc, &[]));

@@ -141,8 +141,7 @@ fn a_host_that_receives_no_broadcasts_misses_the_announcement() {
     ));
     // Windows NT keeps an entry that is in use for ten minutes, which is beyond the end of the run.
     let failed = lab::figure(&deaf, "lookup.failed");
-    assert!(failed > 50.0);
-    assert!(lab::figure(&deaf, "fault.deaf.failed_lookups") >= failed - of_move);
+    assert!(failed > 50.0 && failed > 4.0 * of_move);
 }
 
 #[test]

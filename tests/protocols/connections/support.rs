@@ -12,7 +12,7 @@ pub(crate) fn is_close(simulated: f64, measured: f64) -> bool {
 
 /// Returns the longest outage of `workload`.
 pub(crate) fn outage(result: &RunResult, workload: &str) -> ClientOutage {
-    let kind = result.clients.iter().find(|kind| kind.workload == workload).unwrap();
+    let kind = result.measured.clients.iter().find(|kind| kind.workload == workload).unwrap();
     *kind.longest_outage(SimTime::ZERO).unwrap_or_else(|| panic!("{workload} had no outage"))
 }
 
@@ -23,6 +23,6 @@ pub(crate) fn seconds_in(outage: &ClientOutage, phase: OutagePhase) -> f64 {
 
 /// Returns the time, in seconds, of the first line in the timeline that begins with `text`.
 pub(crate) fn noted_at(result: &RunResult, text: &str) -> Option<f64> {
-    let event = result.notable.iter().find(|event| event.what.starts_with(text))?;
+    let event = result.timeline.notable.iter().find(|event| event.what.starts_with(text))?;
     Some(event.at.as_secs_f64())
 }

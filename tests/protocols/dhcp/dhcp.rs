@@ -18,7 +18,7 @@ const RANGE: &str = "range = \"10.1.0.50..10.1.0.149\"";
 
 /// Returns `true` if a timeline entry for the host `who` contains `what`.
 fn timeline_has(result: &RunResult, who: &str, what: &str) -> bool {
-    result.notable.iter().any(|moment| moment.who == who && moment.what.contains(what))
+    result.timeline.notable.iter().any(|moment| moment.who == who && moment.what.contains(what))
 }
 
 /// Returns an expectation that WINS maps `name` to `address` within two minutes of `after`.

@@ -48,7 +48,7 @@ fn with_client(profile: &str, more: &str) -> String {
 
 /// Returns the last byte of the address that each lookup found, or `-` for a failed lookup.
 pub(crate) fn found(result: &RunResult) -> String {
-    let results = result.notable.iter().filter_map(|event| {
+    let results = result.timeline.notable.iter().filter_map(|event| {
         match event.what.split_once("client resolves the name to ") {
             Some((_, address)) => address.split([' ', ',', ';']).next()?.rsplit('.').next(),
             None => event.what.contains("cannot resolve the name").then_some("-"),

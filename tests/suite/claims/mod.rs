@@ -69,7 +69,9 @@ impl PlainRun {
     /// Reads the outages of `result` that last beyond the time `since_ns`.
     fn read(result: &RunResult, since_ns: u64, scenario: String) -> PlainRun {
         let mut outages = Vec::new();
-        if let Some(service) = result.services.iter().find(|service| service.name == "sales") {
+        if let Some(service) =
+            result.measured.services.iter().find(|service| service.name == "sales")
+        {
             let mut longest = if service.served_by.is_none() { ENDLESS } else { 0 };
             for outage in &service.outages {
                 if let Some(until) = outage.until.filter(|until| until.nanos() > since_ns) {
@@ -78,7 +80,7 @@ impl PlainRun {
             }
             outages.push((ColumnKind::Service, longest));
         }
-        if let Some(programs) = result.clients.first() {
+        if let Some(programs) = result.measured.clients.first() {
             let mut longest = 0;
             for outage in &programs.outages {
                 let start_ns = outage.from.nanos();
@@ -250,7 +252,7 @@ impl Claims {
         let mut pins = Vec::new();
         if self.network.is_failover_cluster {
             let plan = load(&self.network.text(), &[]);
-            for service in &run_default(&plan).services {
+            for service in &run_default(&plan).measured.services {
                 pins.extend(service.served_by.map(|node| pin(&service.name, plan.name_of(node))));
             }
         }

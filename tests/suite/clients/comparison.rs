@@ -108,7 +108,7 @@ fn judge(estimate: &Estimate, result: &RunResult, name: &str, reason: &'static s
 
 /// Compares what the downtime metric `name` says about the client on `subnet` with `estimate`.
 fn downtime_of_subnet(estimate: &Estimate, result: &RunResult, name: &str, subnet: u64) -> Outcome {
-    let service = result.services.iter().find(|service| service.downtime_metric == name);
+    let service = result.measured.services.iter().find(|service| service.downtime_metric == name);
     let mut rows = service.expect("the cluster has the group").by_client.iter();
     let own = rows.find(|row| row.clients.contains(&format!("s{subnet}")));
     let longest = own.expect("each client has a figure").longest_ns as f64 / 1e9;
@@ -156,17 +156,6 @@ fn failover_time(scenario: &Scenario, run: &Run) -> Outcome {
     let missed_up_to = may_miss.then_some(DURATION_S as f64);
     let estimate = Estimate { values, missed_up_to, resolution: 2.0 * TICK + TIMEOUT };
 
-    // Blame is not in the packets, but a fault can only be blamed for failovers that took place.
-    let mut any_part = estimate.clone();
-    for value in &mut any_part.values {
-        value.is_certain = false;
-    }
-    for fault in &scenario.faults {
-        let name = format!("fault.{}.failover_time", fault.label);
-        if let Err(problem) = any_part.check(metric(&run.result, &name)) {
-            return Outcome::Disagrees(format!("{name}: {problem}"));
-        }
-    }
     let reason = "partial loss or delay, a lost route, or a client that stopped asking";
     judge(&estimate, &run.result, "failover.time", reason)
 }

@@ -124,11 +124,8 @@ fn every_metric_is_explained_and_an_unknown_one_is_2() {
         &all,
         &["lookup.time · seconds (distribution)", "lower is better", "fault.LABEL.detection_time"],
     );
-    let one = expect_code(0, &["help", "metrics", "fault.power-cut.recovery_time"]).stdout;
-    assert!(
-        one.starts_with("Time until lookups were normal (LABEL)") && one.lines().count() < 7,
-        "{one}"
-    );
+    let one = expect_code(0, &["help", "metrics", "fault.power-cut.detection_time"]).stdout;
+    assert!(one.starts_with("Detection time (LABEL)") && one.lines().count() < 7, "{one}");
     let listed = expect_code(0, &["help", "metrics", "lookup", "--format", "json"]).json();
     let success = &listed.as_array().expect("a list")[0];
     assert_eq!((&success["name"], &success["unit"]), (&"lookup.success".into(), &"%".into()));

@@ -57,8 +57,8 @@ fn a_command_option_or_metric_of_an_unreleased_version_is_unknown() {
         ("sweep failover.toml --measure net.bytes", "unexpected argument '--measure'"),
         ("sweep failover.toml --coverage", "unexpected argument '--coverage'"),
         ("sweep failover.toml --metric wins.answered_yes", "unknown metric"),
-        ("sweep failover.toml --metric fault.cut.recover_time", "`fault.LABEL.recovery_time`?"),
-        ("help metrics fault.cut.recover_time", "`fault.LABEL.recovery_time`?"),
+        ("sweep failover.toml --metric fault.cut.detecton_time", "`fault.LABEL.detection_time`?"),
+        ("help metrics fault.cut.detecton_time", "`fault.LABEL.detection_time`?"),
     ] {
         assert_contains(&folder.run(2, line).stderr, &[error]);
     }

@@ -115,7 +115,6 @@ fn an_upper_limit_holds_without_an_outage_only_if_the_service_was_used() {
         ("connections.app.phase.detection", "host.pc.boot=off"),
         ("cluster.sales.downtime", "host.n*.boot=off"),
         ("cluster.downtime", "host.n*.boot=off"),
-        ("fault.cut.failover_time", "host.n*.boot=off"),
         ("failover.time", "host.n*.boot=off"),
         // The clients are out, and no other node takes over.
         ("failover.time", "fault=[{ at = '3min', lasts = '3s', pause = 'n1' }]"),

@@ -211,11 +211,11 @@ fn why_measures_its_improvement_and_names_the_name_that_was_missing() {
 }
 
 #[test]
-fn an_outage_without_a_failover_opens_with_the_recovery_time() {
+fn an_outage_without_a_failover_opens_with_the_failed_lookups() {
     let folder = Workspace::with(&["failover"]);
     for set in ["host.client-*.nbt.servers=['wins-a']", "fault.outage.power_cut=wins-*"] {
         let text = folder.run(1, &format!("run failover.toml --set {set}")).stdout;
-        assert_contains(text.lines().nth(1).unwrap(), &["Time until lookups were normal"]);
+        assert_contains(text.lines().nth(1).unwrap(), &["Failed lookups"]);
     }
 }
 
@@ -254,7 +254,7 @@ fn nodes_that_halt_together_leave_no_failure_to_detect() {
 }
 
 #[test]
-fn a_fault_that_only_cuts_off_clients_opens_with_their_recovery() {
+fn a_fault_that_only_cuts_off_clients_opens_with_their_failed_lookups() {
     let folder = Workspace::with(&["failover"]);
     let branch = "branch = '10.3.0.0/24'\n[link.spur]\njoins = ['north', 'branch']\n[link.wan]";
     folder.edit("failover.toml", "[link.wan]", branch);
@@ -270,10 +270,7 @@ fn a_fault_that_only_cuts_off_clients_opens_with_their_recovery() {
         ["link_down=spur", "loss={on='spur',odds='100%'}", "partition=['client-*','wins-*']"]
     {
         let text = headlines(fault);
-        assert!(
-            text.contains("Time until lookups were normal") && !text.contains("Convergence"),
-            "{text}"
-        );
+        assert!(text.contains("Failed lookups") && !text.contains("Convergence"), "{text}");
     }
     for fault in ["link_down=wan", "loss={on='wan',odds='90%'}"] {
         assert_contains(&headlines(fault), &["Convergence time"]);

@@ -142,7 +142,10 @@ fn packets_of_every_protocol_are_described_and_tracing_changes_nothing() {
         // A small test repeats only the WINS scenario without tracing.
         if winstorm_test_size::is_full_size() || name.starts_with("wins/") {
             let plain = run_plan(&plan, stop_at(minutes(35)));
-            assert!(traced.digest == plain.digest && traced.notable == plain.notable, "{name}");
+            assert!(
+                traced.digest == plain.digest && traced.timeline.notable == plain.timeline.notable,
+                "{name}"
+            );
         }
     }
     let wanted = [
@@ -165,7 +168,7 @@ fn packets_of_every_protocol_are_described_and_tracing_changes_nothing() {
 fn lanes_show_host_state_failover_and_owners_by_name() {
     let lane = |plan: &Arc<Plan>, name: &str| {
         let options = RunOptions { lanes: true, until: Some(minutes(20)), ..RunOptions::default() };
-        let lanes = run_plan(plan, options).lanes;
+        let lanes = run_plan(plan, options).charts.lanes;
         let spans = lanes.into_iter().find(|lane| lane.name == name).expect(name).spans;
         spans.into_iter().map(|span| span.2.to_string()).collect::<Vec<_>>().join("; ")
     };

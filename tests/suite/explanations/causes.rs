@@ -77,12 +77,15 @@ fn output(code: i32, command: &[&str], text: &str) -> String {
     expect_code(code, &[command, &[arg(&file)]].concat()).stdout
 }
 
-/// Checks cases of the form (overrides, code, words of the summary, fix).
+/// Checks cases of the form (overrides, code, words of the summary, change with which the run passes).
 fn check(text: &str, cases: &[(&[&str], &str, &str, &str)]) {
-    for &(overrides, code, words, fix) in cases {
+    for &(overrides, code, words, change) in cases {
         let found = findings(text, overrides);
         assert_eq!(codes(&found), [code], "{overrides:?}: {found:#?}");
         assert!(found.causes[0].summary.contains(words), "{overrides:?}: {found:#?}");
+        assert_eq!(found.control.join(" "), change, "{overrides:?}");
+        // The other changes are to the world.
+        let fix = if change.contains("automatic") { change } else { "" };
         assert_eq!(found.fix.join(" "), fix, "{overrides:?}");
     }
 }
@@ -112,7 +115,7 @@ fn a_fault_is_named_with_its_label_and_time() {
 }
 
 #[test]
-fn a_setting_of_a_host_or_the_network_is_blamed_and_fixed() {
+fn a_key_of_a_host_or_the_network_is_blamed() {
     check(
         SITES,
         &[
@@ -124,7 +127,7 @@ fn a_setting_of_a_host_or_the_network_is_blamed_and_fixed() {
         ],
     );
     let moved = findings(SITES, &["host.wins.address=10.1.0.6"]);
-    assert_eq!(codes(&moved), ["network.no-such-host", "trial.setting"]);
+    assert_eq!(codes(&moved), ["network.no-such-host"]);
     assert_eq!(moved.fix, ["host.wins.address=\"10.1.0.5\""]);
     let apart = ["link=", "host.pc.nbt.servers=", "host.pc.nbt.node_type=B"];
     let cause = &findings(SITES, &apart).causes[0];
@@ -154,7 +157,7 @@ fn a_service_that_does_not_run_is_explained() {
 fn two_independent_causes_are_both_named() {
     let both = findings(SITES, &["host.wins.boot=off", "link.wan.loss=100%"]);
     assert_eq!(codes(&both), ["host.off", "network.loss"]);
-    assert_eq!(both.fix, ["host.wins.boot=00:00", "link.wan.loss="]);
+    assert_eq!(both.control, ["host.wins.boot=00:00", "link.wan.loss="]);
     let filter = "fault=[{ at = '2min', block = { to = 'wins', ports = [137] } }]";
     let behind_setting = findings(SITES, &["host.wins.boot=off", filter]);
     assert_eq!(
@@ -162,16 +165,7 @@ fn two_independent_causes_are_both_named() {
         (vec!["host.off", "network.filter"], 0)
     );
     let behind_fault = findings(SITES, &["link.wan.loss=100%", filter]);
-    assert_eq!(codes(&behind_fault), ["network.filter", "network.loss"]);
-    let faults = "fault=[{ label = 'down', at = '2min', crash = 'wins' }, \
-                  { at = '3min', block = { to = 'wins', ports = [137] } }]";
-    let two_faults = findings(SITES, &[faults]);
-    assert_eq!(codes(&two_faults), ["host.crashed", "network.filter"]);
-    assert!(
-        two_faults.causes[1]
-            .summary
-            .starts_with("A second run without `down` reveals another cause")
-    );
+    assert_eq!(codes(&behind_fault), ["network.loss"], "the filter was not needed");
 }
 
 /// Like [`findings`], with the investigators of the protocols only.
@@ -249,10 +243,10 @@ fn no_trial_removes_what_the_expectation_tests() {
 }
 
 #[test]
-fn a_necessary_fault_is_a_cause_although_another_expectation_relies_on_it() {
-    let text = include_str!("../../../scenarios/kb/Q266204.toml");
-    let found = diagnosed(text, &["fault.firewall.block.to=['branch-old', 'branch-new']"]);
-    assert!(found.causes[0].summary.contains("the fault `firewall`"), "{found:#?}");
+fn a_needed_fault_is_named_although_another_expectation_relies_on_it() {
+    let both = "fault.firewall.block.to=['branch-old', 'branch-new']";
+    let text = output_of(0, &["why", "scenarios/kb/Q266204.toml", "--set", both]);
+    assert!(text.contains("needed\n  00:01:00 to the end  firewall"), "{text}");
 }
 
 #[test]
@@ -288,18 +282,18 @@ fn a_metric_or_a_goal_about_lookups_leads_to_a_lookup() {
 fn a_fix_says_what_still_fails_and_breaks_nothing_else() {
     let with = |other: &str| {
         let text = SITES.replace("\"100%\" }]", &format!("\"100%\" }}, {other}]"));
-        findings(&text, &["host.wins.boot=off"])
+        findings(&text, &["host.wins.address=10.1.0.6"])
     };
     let failing = with("{ always = 'busy', metric = { name = 'net.packets', at_least = 99999 } }");
     assert_eq!(failing.fix_effect, "this expectation passes, but `busy` still cannot be met");
     let broken = with("{ never = 'known', server_knows = { server = 'wins', name = 'pc' } }");
-    assert_eq!((codes(&broken), broken.fix.len()), (vec!["host.off"], 0));
+    assert_eq!((codes(&broken), broken.fix.len()), (vec!["network.no-such-host"], 0));
 }
 
 #[test]
-fn a_setting_that_prevents_recovery_follows_the_diagnosed_fault() {
+fn a_setting_that_is_found_by_trial_is_a_fix_but_no_cause() {
     let found = findings(SITES, &["host.pc.on=a", "fault=[{ at = '2min', crash = 'wins' }]"]);
-    assert_eq!(codes(&found), ["host.crashed", "trial.setting"]);
+    assert_eq!(codes(&found), ["host.crashed"]);
     assert_eq!(found.fix, ["host.pc.nbt.node_type="]);
 }
 
@@ -314,31 +308,36 @@ fn a_setting_that_only_shifts_a_race_is_not_blamed() {
     });
     let blamed = Vec::from_iter(blamed);
     assert!(!blamed.is_empty(), "no seed fails");
-    assert!(blamed.concat().iter().all(|fix| fix == "link.wan.loss="), "{blamed:?}");
+    assert!(blamed.concat().is_empty(), "{blamed:?}");
 }
 
 #[test]
-fn a_step_without_which_the_run_passes_is_the_cause() {
+fn why_begins_with_a_step_without_which_the_run_passes() {
     let more = [
         "step=[{ label = 'oops', at = '3min', boot = 'pc' }]",
         "host.pc.boot=off",
         "host.pc.nbt.node_type=",
         "expect=[{ never = 'late', registered.hosts = ['files', 'pc'] }]",
     ];
-    let found = findings(SITES, &more);
-    let step =
-        found.causes.iter().find(|cause| cause.code == "trial.step").expect("the step is named");
-    assert!(step.summary.contains("the step `oops` at 00:03"), "{found:#?}");
+    let (_folder, file) = temp_file("case.toml", SITES);
+    let mut command = vec!["why", arg(&file)];
+    command.extend(more.iter().flat_map(|set| ["--set", set]));
+    let text = output_of(0, &command);
+    let needed = text.split("\n\n").nth(1).expect("a section follows the verdict");
+    winstorm_test_support::assert_contains(
+        needed,
+        &["needed\n  00:03:00  oops: pc", "Without it, this failure does not occur."],
+    );
 }
 
 #[test]
 fn the_cause_comes_first_and_the_tested_fix_last() {
-    let text = SERVICE.replace("automatic = true", "starts_in = \"1h\", automatic = true");
-    let fix = "--set host.app.service.Orders.starts_in=";
+    let text = SERVICE.replace("automatic = true", "automatic = false");
+    let fix = "--set host.app.service.Orders.automatic=true";
     let why = output(0, &["why"], &text);
     let lines = Vec::from_iter(why.lines().skip_while(|line| *line != "cause").map(str::trim));
-    assert_eq!(lines[1], "Orders on app is still starting, which takes 1 h.");
-    assert!(lines[2].contains("starts_in = \"1h\"") && why.contains("case.toml:5"), "{why}");
+    assert!(lines[1].starts_with("Orders ") && lines[1].contains("never started"), "{why}");
+    assert!(lines[2].contains("automatic = false") && why.contains("case.toml:5"), "{why}");
     assert_eq!(lines.last(), Some(&fix));
     output(0, &[&["run"], &fix.split(' ').collect::<Vec<_>>()[..]].concat(), &text);
 
@@ -351,7 +350,7 @@ fn the_cause_comes_first_and_the_tested_fix_last() {
     for (code, command) in [(0, "why"), (1, "run")] {
         let json = output(code, &[command, "--format", "json"], &text);
         let json: Value = serde_json::from_str(&json).expect("JSON");
-        assert_eq!(json["causes"][0]["code"], "service.starting");
+        assert_eq!(json["causes"][0]["code"], "service.not-automatic");
         assert_eq!(json["causes"][0]["settings"][0]["origin"][0]["line"], 5);
         assert_eq!(json["fix_effect"], "the run passes");
     }
@@ -367,7 +366,7 @@ fn a_fix_replaces_an_earlier_option_for_the_same_key() {
 fn without_a_cause_why_says_so_and_what_it_ruled_out() {
     let expect = "expect=[{ reach = 'x', event_logged = { id = 4319, hosts = 'pc' } }]";
     let why = output(0, &["why", "--set", expect], SITES);
-    for part in ["No mechanism found", "pc runs, but has not logged event 4319", "none of them"] {
+    for part in ["No mechanism found", "pc runs, but has not logged event 4319", "No setting was"] {
         assert!(why.contains(part), "{part}: {why}");
     }
 }
@@ -435,7 +434,7 @@ fn the_impact_table_states_the_cause_and_keeps_it_in_saved_results() {
 }
 
 #[test]
-fn an_option_that_changes_a_workload_is_undone() {
+fn less_load_is_no_fix() {
     let workload =
         "workload.day.lookups = { hosts = 'pc', names = ['files'], every = '1min', from = '4min' }";
     let quiet = "expect=[{ always = 'quiet', metric = { name = 'net.packets', at_most = 300 } }]";
@@ -447,7 +446,7 @@ fn an_option_that_changes_a_workload_is_undone() {
             "workload.day.lookups.every=1s",
         ],
     );
-    assert_eq!(found.fix, ["workload.day.lookups.every=\"1min\""]);
+    assert!(!found.fix.concat().contains("workload"), "{:?}", found.fix);
 }
 
 #[test]

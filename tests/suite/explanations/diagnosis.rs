@@ -56,8 +56,15 @@ fn failing_seed(text: &str) -> String {
     (1..).find(fails).expect("a seed").to_string()
 }
 
+/// Returns the names of the faults that the answer `why` charges.
+fn needed(why: &serde_json::Value) -> Vec<&str> {
+    let sets = why["failed_incident"]["blame"]["needed"].as_array().expect("the blame is known");
+    let names = sets.iter().flat_map(|set| set["without"].as_array().expect("a list"));
+    names.map(|name| name.as_str().expect("a name")).collect()
+}
+
 #[test]
-fn three_lines_name_the_deadline_the_lost_message_and_the_fault_that_was_needed() {
+fn three_lines_name_the_deadline_and_the_lost_message_of_the_fault_that_was_needed() {
     let why = json(&["why"], &[OUTAGE, FINDS]);
     let brief = lines(&why["brief"]);
     assert_eq!(brief.lines().count(), 3, "{brief}");
@@ -65,16 +72,10 @@ fn three_lines_name_the_deadline_the_lost_message_and_the_fault_that_was_needed(
         &brief,
         &["client fails to resolve FILES<20>", "the wait times out", "which is dropped"],
     );
-    assert_contains_all(
-        brief.lines().last().expect("three"),
-        &["fault", "wins", "for 5 min", "without this fault, the failure does not occur"],
-    );
+    assert_eq!(needed(&why), ["power_cut wins"]);
     assert!(!brief.contains("printer"), "the later fault is not to blame: {brief}");
     let full = lines(&json(&["why", "--verbose"], &[OUTAGE, FINDS])["chain"]);
-    assert_contains_all(
-        &full,
-        &["printer", "the failure also occurs without this fault", "wins registers FILES<20>"],
-    );
+    assert_contains_all(&full, &["printer", "wins registers FILES<20>"]);
     assert_contains_all(
         &ask(1, &["run"], &[OUTAGE, FINDS]),
         &["the fault `power_cut wins`", "winstorm why"],
@@ -86,13 +87,8 @@ fn a_late_message_is_shown_with_its_delay() {
     let pause = r#"fault = [{ at = "11min 59s", lasts = "1800ms", pause = "wins" }]"#;
     let quick = r#"expect = [{ always = "it is quick", metric = { name = "lookup.time", at_most = "500ms" } }]"#;
     let why = json(&["why"], &[pause, quick]);
-    assert_contains_all(
-        &lines(&why["brief"]),
-        &[
-            "a name query for FILES<20>, which waits 813",
-            "without this fault, the failure does not occur",
-        ],
-    );
+    assert_contains_all(&lines(&why["brief"]), &["a name query for FILES<20>, which waits 813"]);
+    assert_eq!(needed(&why), ["pause wins"]);
     assert_eq!(
         why["time_ns"].as_u64().map(|ns| ns / 1_000_000_000),
         Some(720),
@@ -117,9 +113,10 @@ fn the_verb_of_a_fault_agrees_with_the_number_of_hosts() {
 fn a_goal_is_not_repeated_among_the_events() {
     let goal = r#"expect = [{ goal = "known", server_knows = { server = "wins", name = "printer" }, within = "5min" }]"#;
     let apart = r#"fault = [{ at = "10s", lasts = "9min", partition = ["wins", "printer"] }]"#;
-    let brief = lines(&json(&["why"], &[apart, goal])["brief"]);
+    let why = json(&["why"], &[apart, goal]);
+    let brief = lines(&why["brief"]);
     assert!(!brief.contains("requires that"), "{brief}");
-    assert_contains_all(&brief, &["partition", "without this fault, the failure does not occur"]);
+    assert_eq!(needed(&why), ["partition wins printer"]);
 }
 
 #[test]
@@ -279,7 +276,7 @@ fn a_passing_seed_and_a_scenario_that_always_fails_are_reported() {
         OUTAGE,
         r#"expect = [{ always = "quiet", metric = { name = "net.packets", at_least = 9999 } }]"#,
     ];
-    assert_contains_all(&ask(0, &["why"], &never), &["also fails this check without any faults"]);
+    assert_contains_all(&ask(0, &["why"], &never), &["also fails without the faults"]);
     assert_contains_all(
         &ask(1, &["why", "--diff"], &never),
         &["found no passing run", "100 other seeds"],
@@ -328,14 +325,12 @@ fn show_prints_the_state_at_the_given_time() {
 }
 
 #[test]
-fn ineffective_faults_and_lookup_steps_are_not_blamed() {
+fn a_fault_that_another_hides_shares_the_blame_and_lookup_steps_get_none() {
     let twice = OUTAGE.replace("power_cut = \"printer\"", "crash = \"wins\"");
     let why = json(&["why", "--verbose"], &[&twice, FINDS]);
-    assert_contains_all(&lines(&why["brief"]), &["wins loses power"]);
-    assert_contains_all(
-        &lines(&why["chain"]),
-        &["already off", "without this step, the check is inconclusive"],
-    );
+    assert_eq!(needed(&why), ["power_cut wins", "crash wins"]);
+    assert_eq!(why["needed_steps"].to_string(), "[]");
+    assert_contains_all(&lines(&why["chain"]), &["already off"]);
 }
 
 #[test]
@@ -360,8 +355,8 @@ workload.day.lookups = { hosts = "user", names = "new", every = "20s", from = "1
 fault = [{ at = "9min", lasts = "4min", partition = ["hub", "spoke"] }]
 expect = [{ goal = "known", server_knows = { server = "spoke", name = "new" }, within = "18min" }]"#;
     assert_contains_all(
-        &lines(&json(&["why"], &[pull])["brief"]),
-        &["a connection request to port 42, which is dropped"],
+        &json(&["why"], &[pull])["causes"][0]["summary"].to_string(),
+        &["Packets from spoke to hub are dropped", "The pull by spoke from hub failed"],
     );
 }
 

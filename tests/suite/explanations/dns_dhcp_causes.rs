@@ -109,8 +109,7 @@ expect = [{ always = "the name resolves", lookup_success.at_least = "100%" }]
 "#;
 
 fn codes(findings: &Findings) -> Vec<&'static str> {
-    let confirmed = findings.causes.iter().filter(|cause| !cause.code.starts_with("trial."));
-    confirmed.map(|cause| cause.code).collect()
+    findings.causes.iter().map(|cause| cause.code).collect()
 }
 
 #[test]

@@ -67,8 +67,11 @@ fn timeline(faults: &str) -> Vec<String> {
         fault = [{faults}]
         "#
     ));
-    let lines =
-        result.notable.iter().map(|event| format!("{} {} {}", event.at, event.who, event.what));
+    let lines = result
+        .timeline
+        .notable
+        .iter()
+        .map(|event| format!("{} {} {}", event.at, event.who, event.what));
     lines.filter(|line| line.contains("suspends") || line.contains("agree")).collect()
 }
 

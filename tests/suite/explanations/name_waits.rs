@@ -107,13 +107,11 @@ fn a_plain_failover_takes_the_tries_at_the_primary() {
     let rest = "
         step = [{ at = '61min', lookup = { on = 'pc', name = 'wb' } }]
         fault = [{ label = 'cut', at = '1h', lasts = '10min', power_cut = 'wa' }]";
-    for metric in ["failover.time", "fault.cut.failover_time"] {
-        let findings = explain(&format!("{PARTNERS}{rest}"), metric);
-        assert_eq!(waits(&findings), [("nbt.server-timeout", 4)]);
-        assert_eq!(codes(&findings), ["nbt.server-timeout", "host.power-cut"]);
-        assert_eq!(findings.causes[0].role, Some(CauseRole::Delay(SimDuration::from_millis(4500))));
-        assert_eq!(trigger(&findings), Some("cut"));
-    }
+    let findings = explain(&format!("{PARTNERS}{rest}"), "failover.time");
+    assert_eq!(waits(&findings), [("nbt.server-timeout", 4)]);
+    assert_eq!(codes(&findings), ["nbt.server-timeout", "host.power-cut"]);
+    assert_eq!(findings.causes[0].role, Some(CauseRole::Delay(SimDuration::from_millis(4500))));
+    assert_eq!(trigger(&findings), Some("cut"));
 }
 
 #[test]
@@ -210,7 +208,7 @@ fn a_convergence_time_has_a_wait_for_each_hop() {
     let kinds = Vec::from_iter(waits(&findings).into_iter().map(|(code, _)| code));
     assert_eq!(kinds, ["wins.pulls-suspended", "wins.pull-not-due"]);
     assert_eq!(codes(&findings)[0], "wins.pulls-suspended");
-    assert_eq!(codes(&findings).last(), Some(&"wins.replication-disturbed"));
+    assert_eq!(codes(&findings).last(), Some(&"network.link-down"));
     assert_eq!(trigger(&findings), Some("cut"));
 
     let total = explain(&format!("{CHAIN}{fault}"), "databases.total_divergence_time");
@@ -300,7 +298,6 @@ fn an_agreement_that_does_not_last_is_a_wait() {
     let often = PARTNERS.replace("wins.partners", "wins.pull_interval = '2min', wins.partners");
     let findings = explain(&format!("{often}{rest}"), "databases.total_divergence_time");
     assert!(waits(&findings).contains(&("wins.brief-agreement", 50)), "{:?}", waits(&findings));
-    assert_contains(&beginnings(&findings), &["added or changed the record of"]);
 }
 
 #[test]

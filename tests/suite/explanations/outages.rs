@@ -230,16 +230,13 @@ fn an_owner_that_loses_most_packets_is_replaced_after_detection_and_arbitration(
 }
 
 #[test]
-fn a_fault_is_not_the_whole_answer_if_a_step_causes_the_same_outage() {
+fn a_fault_is_not_blamed_if_a_step_causes_the_same_outage() {
     let fault = "fault=[{ label = 'cut', at = '10min', power_cut = 'db-*' }]";
     let step = "step=[\
         { at = '10min 1s', kill_cluster_service = 'db-*' }, { at = '10min 2s', shut_down = 'db-*' }]";
     let why = why("rooms", &["--set", fault, "--set", step, "--metric", "cluster.sales.downtime"]);
-    let hidden = why.causes().iter().find(|cause| cause["is_hypothetical"] == true);
-    assert_contains(
-        &hidden.expect("a second run")["summary"].to_string(),
-        &["without `cut` still fails"],
-    );
+    assert!(why.faults().is_empty(), "{:?}", why.faults());
+    assert_contains(&why.0["causes"].to_string(), &["A step killed the cluster service"]);
 }
 
 #[test]
@@ -248,7 +245,7 @@ fn a_stalled_disk_is_blamed_rather_than_the_delay_of_the_arbitration() {
         { label = 'stall', at = '10min', lasts = '10min', slow_disk = { on = 'db-2', factor = 100000 } }, \
         { label = 'cut', at = '10min 5s', power_cut = 'db-1' }]";
     let why = why("rooms", &["--set", faults, "--metric", "cluster.sales.downtime"]);
-    assert_eq!((why.causes()[0]["fault"].as_str(), why.trigger()), (Some("stall"), "cut"));
+    assert_eq!((why.faults()[0], why.trigger()), ("stall", "cut"));
     assert_contains(&why.0["critical_path"].to_string(), &["for longer than its timers explain"]);
 }
 
@@ -263,7 +260,7 @@ fn a_service_that_a_step_has_stopped_does_not_wait_for_its_restart() {
 }
 
 #[test]
-fn of_two_faults_that_stop_the_cluster_the_one_whose_end_it_waits_for_makes_the_outage_last() {
+fn two_faults_that_together_stop_the_cluster_are_both_named() {
     let faults = "fault=[\
         { label = 'block', at = '595s', lasts = '10min', block = { to = 'files', ports = [445] } }, \
         { label = 'split', at = '10min', partition = ['a', 'b'] }]";
@@ -271,7 +268,10 @@ fn of_two_faults_that_stop_the_cluster_the_one_whose_end_it_waits_for_makes_the_
         "why-pause",
         &["--set", faults, "--set", "step=[]", "--metric", "cluster.cluster-group.downtime"],
     );
-    assert_eq!((why.faults(), why.trigger()), (vec!["block", "split"], "split"));
+    assert_eq!(
+        (why.codes()[0], why.faults()),
+        ("cluster.witness-unreachable", vec!["block", "split"])
+    );
 }
 
 #[test]
@@ -519,7 +519,7 @@ fn the_lack_of_an_improvement_is_stated() {
         0,
         &["why", &file("rooms"), "--set", fault, "--metric", "cluster.sales.downtime"],
     );
-    assert_contains(&text, &["No safe change", "winstorm survive"]);
+    assert_contains(&text, &["No setting was found", "winstorm survive"]);
 }
 
 #[test]
@@ -537,15 +537,18 @@ fn the_halt_of_a_node_that_the_clients_cannot_reach_either_is_no_cause() {
 }
 
 #[test]
-fn two_outages_with_two_reasons_have_two_causes() {
+fn the_longest_of_two_outages_has_one_cause_and_their_total_has_two() {
     let faults = "fault=[\
-        { label = 'short', at = '5min', lasts = '3s', partition = ['pc', 'db-*'] }, \
+        { label = 'short', at = '5min', lasts = '15s', partition = ['pc', 'db-*'] }, \
         { label = 'long', at = '10min', power_cut = 'db-1' }]";
-    for figure in ["cluster.sales.downtime", "cluster.sales.total_downtime"] {
+    for (figure, expected) in [
+        ("cluster.sales.downtime", &["long"][..]),
+        ("cluster.sales.total_downtime", &["long", "short"]),
+    ] {
         let why = why("rooms", &["--set", faults, "--metric", figure]);
         let mut labels = why.faults();
         labels.sort_unstable();
-        assert_eq!(labels, ["long", "short"], "{figure}");
+        assert_eq!(labels, expected, "{figure}");
     }
 }
 

@@ -82,7 +82,7 @@ fn why_names_what_dropped_a_packet() {
             &[
                 &format!("is dropped because {cause}"),
                 "0 of 1 lookup succeeded",
-                "without this fault",
+                "Without it, this failure does not occur.",
             ],
         );
     }

@@ -63,7 +63,11 @@ pub(super) fn asserted_codes() -> Vec<String> {
     table().case.iter().map(|case| case.cause[0].clone()).collect()
 }
 
-fn diagnose(text: &str, overrides: &[&str], with_trials: bool) -> Result<Findings, String> {
+pub(super) fn diagnose(
+    text: &str,
+    overrides: &[&str],
+    with_trials: bool,
+) -> Result<Findings, String> {
     let plugins = winstorm::plugins().allowing_programs();
     let overrides = Vec::from_iter(overrides.iter().map(ToString::to_string));
     let read = |name: &str| {
@@ -95,7 +99,7 @@ impl Case {
         let base = self.base.as_ref().map_or("", |name| &bases[name]);
         let overrides = Vec::from_iter(self.set.iter().map(String::as_str));
         // Trials cost many runs, so only the cases that are about their results make them.
-        let with_trials = self.fixed || code.is_empty() || code.starts_with("trial.");
+        let with_trials = self.fixed || code.is_empty();
         let found = diagnose(&format!("{base}{}", self.more), &overrides, with_trials)?;
 
         let candidates = if self.first.unwrap_or(true) { 1 } else { found.causes.len() };
@@ -103,8 +107,11 @@ impl Case {
             let is_there = code.is_empty() || cause.code == code && cause.host == *host;
             is_there && cause.summary.contains(words)
         });
-        let lacks_fix = self.fixed && found.fix.is_empty();
-        if is_named && !lacks_fix { Ok(()) } else { Err(format!("found {found:#?}")) }
+        let lacks_change = self.fixed && found.control.is_empty();
+        // A case without any words must have no cause.
+        let is_named =
+            if code.is_empty() && words.is_empty() { found.causes.is_empty() } else { is_named };
+        if is_named && !lacks_change { Ok(()) } else { Err(format!("found {found:#?}")) }
     }
 }
 

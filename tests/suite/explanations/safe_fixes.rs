@@ -189,9 +189,9 @@ fn a_change_that_makes_a_single_failure_fatal_is_passed_over() {
 #[test]
 #[ignore = "needs many runs"]
 fn a_fix_names_the_single_failures_that_it_makes_worse() {
-    let slow_start = [CURE, "host.b.service.Shop.starts_in=50s"];
-    let why = explain(CLUSTER, &[], &[&slow_start], Budget::OfWhy);
-    assert_eq!(why.findings.fix, slow_start);
+    let slow_detection = [CURE, "cluster.c.same_subnet_threshold=70"];
+    let why = explain(CLUSTER, &[], &[&slow_detection], Budget::OfWhy);
+    assert_eq!(why.findings.fix, slow_detection);
     assert_contains(&caveats(&why, CaveatKind::WorseFigure), &["a (runs app) (app: "]);
 }
 
@@ -205,23 +205,27 @@ fn a_quick_fix_says_that_it_was_not_checked_against_single_failures() {
 #[test]
 #[ignore = "needs many runs"]
 fn a_change_that_forces_something_comes_last_and_says_what_it_can_lose() {
-    let with_step = |keys: &str| {
-        let lookup = r#"{ at = "1min", lookup = { on = "pc", name = "wins" } }"#;
-        format!(r#"step=[{lookup}, {{ at = "90s", {keys} }}]"#)
-    };
-    let replicas = ["cluster.c.group.sales.resource.ag.type=availability-group"];
-    let forced_start = r#"start_cluster_service = { on = "a", switches = ["fixquorum"] }"#;
-    let forced_move = r#"move_group = { group = "sales", to = "b", allow_data_loss = true }"#;
-    for (overrides, change, loss) in [
-        (&[][..], r#"cluster.c.force_quorum="a""#.into(), "forcing quorum can lose"),
-        (&[], with_step(forced_start), "forcing quorum can lose"),
-        (&replicas, with_step(forced_move), "loses the transactions"),
+    let change = r#"cluster.c.force_quorum="a""#;
+    assert!(!is_offered(CLUSTER, &[], change));
+    let why = explain(CLUSTER, &[], &[&[CURE, change]], Budget::OfWhy);
+    assert_eq!(why.findings.fix, [CURE, change], "{:?}", why.warnings);
+    assert_contains(&caveats(&why, CaveatKind::Integrity), &["forcing quorum can lose"]);
+}
+
+#[test]
+fn a_fix_changes_neither_the_world_nor_the_experiment() {
+    for change in [
+        "host.pc.boot_takes=1s",
+        "host.pc.nbt.sweep=1min",
+        "host.w4={ on = 'lan', wins.commit = 'strict' }",
+        "link.wan.delay=1ms",
+        "step.1.at=90s",
+        "duration=3min",
     ] {
-        assert!(!is_offered(CLUSTER, overrides, &change), "{change}");
-        let why = explain(CLUSTER, overrides, &[&[CURE, &change]], Budget::OfWhy);
-        assert_eq!(why.findings.fix, [CURE, &change], "{:?}", why.warnings);
-        assert_contains(&caveats(&why, CaveatKind::Integrity), &[loss]);
+        assert!(!is_offered(SERVERS, &[], change), "{change}");
     }
+    let varied = "[vary]\n'host.pc.nbt.node_type' = ['H', 'M']";
+    assert!(is_offered(varied, &[], "host.pc.nbt.node_type=P"));
 }
 
 /// Two rooms, of which only the main one has a line to the witness.
@@ -248,27 +252,26 @@ group.sales.resource.name = { type = "network-name", name = "SALES", depends_on 
 
 #[test]
 #[ignore = "needs many runs"]
-fn a_witness_is_neither_removed_nor_blamed_by_trial() {
+fn a_witness_is_not_removed() {
     let in_file = format!("{ROOMS}cloud_witness = \"cloud\"\n");
     for (text, options) in
         [(&*in_file, &[][..]), (ROOMS, &["--set", "cluster.prod.cloud_witness=cloud"])]
     {
         let json = why_json(text, &[&["--metric", "cluster.sales.downtime"], options].concat());
         assert!(!json["fix"].to_string().contains("witness"), "{}", json["fix"]);
-        let mut causes = json["causes"].as_array().unwrap().iter();
-        assert!(causes.all(|cause| cause["code"] != "trial.setting"), "{}", json["causes"]);
     }
 }
 
 /// A slow failover. It takes place only if `a` loses the odd vote, which is a guess.
-const SLOW_START: &str = r#"
-title = "a slow start"
+const SLOW_DETECTION: &str = r#"
+title = "slow detection"
 duration = "10min"
 subnet.lan = "10.1.0.0/24"
 host.a = { on = "lan", profile = "w2019", service.Shop = {} }
-host.b = { on = "lan", profile = "w2019", service.Shop.starts_in = "2min" }
+host.b = { on = "lan", profile = "w2019", service.Shop = {} }
 fault = [{ at = "4min", power_cut = "a" }]
 cluster.c.nodes = ["a", "b"]
+cluster.c.same_subnet_threshold = 120
 cluster.c.networks.lan = "all"
 cluster.c.group.app.resource.ip = { type = "ip-address", address = "10.1.0.50" }
 cluster.c.group.app.resource.shop = { type = "generic-service", service = "Shop", depends_on = ["ip"] }
@@ -277,8 +280,8 @@ cluster.c.group.app.resource.shop = { type = "generic-service", service = "Shop"
 #[test]
 #[ignore = "needs many runs"]
 fn the_fix_for_a_metric_has_the_caveats_of_its_own_run() {
-    let json = why_json(SLOW_START, &["--metric", "cluster.app.downtime"]);
-    assert_contains(&json["fix"].to_string(), &["starts_in"]);
+    let json = why_json(SLOW_DETECTION, &["--metric", "cluster.app.downtime"]);
+    assert_contains(&json["fix"].to_string(), &["same_subnet_threshold"]);
     assert_contains(&json["fix_caveats"].to_string(), &["odd_vote_loser"]);
 }
 
@@ -289,8 +292,8 @@ fn the_fix_for_a_metric_breaks_no_expectation_of_the_scenario() {
         { never = "too early", group_online = "app", from = "250s", until = "350s" },
     ]"#;
     let json =
-        why_json(&format!("{SLOW_START}{expectation}"), &["--metric", "cluster.app.downtime"]);
-    assert!(!json["fix"].to_string().contains("starts_in"), "{}", json["fix"]);
+        why_json(&format!("{SLOW_DETECTION}{expectation}"), &["--metric", "cluster.app.downtime"]);
+    assert!(!json["fix"].to_string().contains("same_subnet"), "{}", json["fix"]);
 }
 
 #[test]

@@ -147,7 +147,7 @@ fn a_shrunk_scenario_has_the_cause_of_the_original() {
 
 #[test]
 #[ignore = "shrinking needs hundreds of runs"]
-fn shrink_drops_a_fault_that_a_cause_names_but_the_failure_does_not_need() {
+fn why_and_shrink_drop_a_fault_that_the_lookup_meets_but_the_failure_does_not_need() {
     let hosts = r#"
 fault = [{ at = "110min", power_cut = "dns" }]
 host.dns = { on = "head", profile = "w2019", dns_server.zones = [{ name = "corp.example" }] }
@@ -156,7 +156,7 @@ host.sql = { on = "head", nbt = { servers = ["wins"], scope = "LAB" } }
 host.client = { on = "branch", profile = "w10", nbt.servers = ["wins"], dns = { servers = ["dns"], domain = "corp.example" } }
 "#;
     let (_folder, file) = temp_file("s.toml", &format!("{SITES}{LOOKUP}{hosts}"));
-    assert_eq!(first_cause(arg(&file))["fault"], "power_cut dns");
+    assert!(first_cause(arg(&file))["fault"].is_null());
     let small = output_of(0, &["shrink", arg(&file), "--budget", "1h"]);
     assert!(small.contains("scope LAB") && !small.contains("power_cut"), "{small}");
 }
@@ -221,7 +221,7 @@ fn shrink_says_whether_it_kept_a_second_cause() {
     let lookup = LOOKUP.replace("sql", "SQL#20");
     for (hosts, expected) in [
         (b_node, &["scope LAB", "# Dropped from the original: A second run with ", "B-node"][..]),
-        (no_holder, &["filter", "# Cause: A second run without "]),
+        (no_holder, &["# Cause: "]),
     ] {
         let (_folder, file) = temp_file("s.toml", &format!("{SITES}{lookup}{hosts}"));
         let output = expect_code(0, &["shrink", arg(&file), "--budget", "1h"]);

@@ -524,7 +524,8 @@ fn label(text: &str) -> (Vec<&'static str>, bool) {
     let diagnosis = Diagnosis::new(&plan, &result, failure, &runner).expect("it has a violation");
     let causes = diagnosis.causes().expect("the run repeats").causes;
     let violation = failure.violation.as_ref().expect("it has a violation");
-    (causes.iter().map(|cause| cause.code).collect(), is_documented(violation, &causes, &plan))
+    let codes = winstorm_base::unique_in_order(causes.iter().map(|cause| cause.code));
+    (codes, is_documented(violation, &causes, &plan))
 }
 
 #[test]

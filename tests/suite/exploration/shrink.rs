@@ -221,7 +221,7 @@ fn an_injected_bug_from_a_swarm_needs_two_hosts() {
     let options = format!("--seed {seed} --set vary.bug=lease-not-written");
     let (output, _, plan) = ShrinkFixture::with(&text).shrunk(&options);
     assert!(
-        output.contains("fails   \"lease-kept\"")
+        output.contains("invariant: lease-kept")
             && output.contains("passes  without `injected_bugs`")
     );
     assert_eq!((plan.hosts.len(), plan.faults.len()), (2, 1));
@@ -371,4 +371,29 @@ fn a_killed_search_leaves_its_best_result() {
     child.kill().expect("a child");
     child.wait().expect("a child");
     assert!(run_default(&fixture.plan("small.toml")).first_failure().is_some());
+}
+
+#[test]
+#[ignore = "shrinking needs thousands of runs"]
+fn the_search_ends_when_it_makes_no_more_progress() {
+    // An overload needs a crowd, from which no single host can be spared. Patience without end took
+    // over 38,000 runs.
+    const RUNS_MAX: u64 = 5000;
+    let fixture = ShrinkFixture::with(include_str!("../../../src/cli/templates/storm.toml"));
+    let output = fixture.run_command(0, "--set expect.1.within=1min --budget 1h --jobs 1");
+    let number_before = |word: &str, line: &str| -> u64 {
+        let line = output.lines().find(|own| own.starts_with(line)).expect("a summary");
+        let (before, _) = line.split_once(word).expect("a count");
+        before.rsplit(' ').next().expect("a word").parse().expect("a number")
+    };
+    assert!(number_before(" runs", "  tried ") <= RUNS_MAX, "{output}");
+    assert!(number_before(" hosts", "  to ") <= 100 && !output.contains("cut short"), "{output}");
+}
+
+#[test]
+#[ignore = "shrinking needs hundreds of runs"]
+fn a_violation_too_long_for_a_title_is_replaced_with_its_invariant() {
+    let fixture = ShrinkFixture::with(&read_file("scenarios/swarms/browsers.toml"));
+    let output = fixture.run_command(0, "--set vary.bug=loser-keeps-name --seed 1 --budget 1h");
+    assert_contains(&output, &["title = \"only a master browser holds the <1D> name\""]);
 }

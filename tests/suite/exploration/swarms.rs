@@ -67,7 +67,7 @@ fn seeds_have_whole_families_and_all_of_them_heal() {
             "{seed}"
         );
         assert!(
-            all.faults.iter().all(|fault| fault.until <= 1200.0),
+            all.faults.iter().all(|fault| fault.until.as_secs_f64() <= 1200.0),
             "the slow disk has no end of its own"
         );
         assert_eq!(all.expectations[1].verdict, Verdict::Pass);
@@ -88,7 +88,7 @@ fn a_budget_withholds_or_leaves_only_safety() {
     );
     assert_eq!(kept.verdict(), Verdict::Pass, "{:?}", kept.expectations);
     let short = run_seed(&cuts("odds = \"100%\"\nbudget = [{ lasts = \"2min\" }]"), seed);
-    assert!(short.faults.iter().all(|fault| fault.until - fault.from <= 120.0));
+    assert!(short.faults.iter().all(|fault| fault.until.since(fault.from).as_secs_f64() <= 120.0));
     let text = cuts(&format!("{ONE_AT_A_TIME}beyond = \"safety-only\""));
     let beyond = run_seed(&text, seed);
     assert_eq!((beyond.digest, beyond.verdict()), (free(seed).digest, Verdict::Inconclusive));

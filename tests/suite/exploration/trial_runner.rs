@@ -36,7 +36,7 @@ fn only_an_equal_trial_is_skipped() {
         RunOptions { seed: Some(2), ..RunOptions::default() },
         RunOptions { until: Some(SimTime(1)), ..RunOptions::default() },
         RunOptions { skipped: vec![0], ..RunOptions::default() },
-        RunOptions { without: Some(EntryRef::Fault(FaultRef(0))), ..RunOptions::default() },
+        RunOptions { without: vec![EntryRef::Fault(FaultRef(0))], ..RunOptions::default() },
         RunOptions { skips_evaluation: true, ..RunOptions::default() },
         RunOptions { at_end: Some(&mut |_| {}), ..RunOptions::default() },
     ] {

@@ -99,9 +99,15 @@ const SCENARIO: &str = include_str!("../data/can_fail_scenario.toml");
 #[test]
 fn a_removed_entry_keeps_its_times_and_leaves_other_rng_streams_unchanged() {
     let plan = try_load(SCENARIO, &[]).expect("a scenario");
-    let verdicts = |without| {
-        let result = run_plan(&plan, RunOptions { without, ..RunOptions::default() });
-        (result.expectations.iter().map(|e| e.verdict).collect::<Vec<_>>(), result.host_digests)
+    let verdicts = |without: Option<_>| {
+        let result = run_plan(
+            &plan,
+            RunOptions { without: Vec::from_iter(without), ..RunOptions::default() },
+        );
+        (
+            result.expectations.iter().map(|e| e.verdict).collect::<Vec<_>>(),
+            result.work.host_digests,
+        )
     };
     let [work, power] = plan.entries()[..] else { panic!("two entries") };
     assert_eq!((plan.label_of(work), plan.label_of(power)), ("work", "power"));

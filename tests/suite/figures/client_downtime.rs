@@ -153,7 +153,7 @@ fn with_fault(text: &str, fault: &str, overrides: &[&str]) -> RunResult {
 
 /// Returns the figures of the clients of `sales`.
 fn by_client(result: &RunResult) -> String {
-    let sales = result.services.iter().find(|service| service.name == "sales").unwrap();
+    let sales = result.measured.services.iter().find(|service| service.name == "sales").unwrap();
     Vec::from_iter(sales.by_client.iter().map(ToString::to_string)).join("; ")
 }
 
@@ -236,7 +236,7 @@ fn loss_or_a_filter_that_stops_a_program_is_downtime() {
     let half = "loss = { on = 'pc-office', odds = '50%' }";
     let measured = with_fault(ROOMS, half, &[PROGRAM]);
     // TCP's backoff can outlast the loss. That part of the outage is reconnection, not downtime.
-    let outage = measured.clients[0].longest_outage(SimTime::ZERO).unwrap();
+    let outage = measured.measured.clients[0].longest_outage(SimTime::ZERO).unwrap();
     let stalled = outage.phases[OutagePhase::Network as usize].as_secs_f64();
     assert!(stalled > 10.0 && (figure(&measured, SALES) - stalled).abs() < 0.001);
     assert_contains(&with_fault(ROOMS, half, &[ALL_USERS]).warnings.concat(), &["packet loss"]);

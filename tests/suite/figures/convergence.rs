@@ -1,9 +1,11 @@
 //! Tests the convergence time and the headline on networks that have a working day and faults that repeat.
 
 use crate::lab::{self, figure};
+use crate::lab::{blamed, charge};
 use crate::support::files::{arg, temp_file};
 use crate::support::program::output_of;
 use winstorm_explore::RunOptions;
+use winstorm_scenario::metrics::HarmKind;
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_test_support::assert_contains;
 
@@ -55,7 +57,7 @@ fn overview(result: &RunResult) -> String {
 }
 
 fn headlines(result: &RunResult) -> Vec<&str> {
-    result.headlines.iter().map(|headline| headline.metric.as_str()).collect()
+    result.account.headlines.iter().map(|headline| headline.metric.as_str()).collect()
 }
 
 fn is_lower_bound(result: &RunResult) -> bool {
@@ -94,7 +96,9 @@ fn laptops_that_travel_after_the_repair_do_not_lengthen_the_convergence_time() {
 fn the_chart_shows_what_each_server_lacks_until_the_slowest_has_caught_up() {
     let fault = cut("at = '02:30'\nlasts = '40min'");
     let result = run_with_charts(&format!("{SITES}{MORNING}{fault}"));
-    let [recovery] = &result.recoveries[..] else { panic!("{:?}", result.recoveries) };
+    let [recovery] = &result.measured.recoveries[..] else {
+        panic!("{:?}", result.measured.recoveries)
+    };
     let zero_at = |name: &str| {
         let (_, points) = recovery.backlogs.iter().find(|(own, _)| own == name).expect(name);
         let &(at, count) = points.last().expect("a line has points");
@@ -128,9 +132,9 @@ fn the_lookups_that_a_repeated_fault_fails_are_counted_once() {
          cache = false }}
          host.desk = {{ on = 'branch', nbt = {{ servers = ['wins-hq'], node_type = 'P' }} }}"
     );
-    let result = lab::run(&text);
+    let result = blamed(&text);
     assert!(figure(&result, "lookup.failed") > 18.0);
-    assert_eq!(figure(&result, "fault.cut.failed_lookups"), figure(&result, "lookup.failed"));
+    assert_eq!(charge(&result, "cut", HarmKind::FailedLookups), figure(&result, "lookup.failed"));
 }
 
 #[test]
@@ -262,7 +266,7 @@ fn a_failover_time_does_not_lead_while_lookups_fail_at_the_secondary() {
         headlines(&lab::run(&text))[0].to_string()
     };
     assert_eq!(leader("'_'"), "failover.time");
-    assert_eq!(leader(""), "fault.cut.failed_lookups");
+    assert_eq!(leader(""), "lookup.failed");
 }
 
 #[test]
@@ -286,7 +290,7 @@ fn browse_lists_have_a_figure_for_a_partition_that_later_servers_do_not_lengthen
     assert!((figure(&lively, name) - figure(&quiet, name)).abs() < 1.0);
 
     // The chart of completeness counts entries, and knows nothing of faults.
-    let lines = quiet.series.iter().filter(|series| series.chart == "list-completeness");
+    let lines = quiet.charts.series.iter().filter(|series| series.chart == "list-completeness");
     let gaps = lines.filter_map(|line| {
         let last_gap = line.points.iter().rposition(|&(_, share)| share < 100.0)?;
         Some(line.points[last_gap + 1].0)
@@ -335,7 +339,9 @@ fn a_server_that_another_fault_keeps_off_is_not_booting() {
     let faults = "fault = [{ label = 'cut', at = '02:00', lasts = '10min', power_cut = 'wins-hq' },
                            { at = '02:05', lasts = '3h', power_cut = 'wins-hq' }]";
     let result = run_with_charts(&[SITES, faults].concat());
-    assert!(figure(&result, CONVERGENCE) > 10_000.0 && !result.recoveries[0].is_mostly_boot);
+    assert!(
+        figure(&result, CONVERGENCE) > 10_000.0 && !result.measured.recoveries[0].is_mostly_boot
+    );
 }
 
 #[test]
@@ -348,27 +354,6 @@ fn on_an_ordinary_day_the_lag_has_the_first_chart_and_why_follows_the_slowest_re
     let (_folder, file) = temp_file("day.toml", &text);
     let why = output_of(0, &["why", arg(&file), "--metric", "replication.lag"]);
     assert_contains(&why, &["waits: the longest replication lag is", "wins-hq waits for its next"]);
-}
-
-#[test]
-fn the_recovery_of_lookups_does_not_wait_for_each_client_to_repeat_each_name() {
-    let text = r#"
-        title = "a secondary without a partner"
-        duration = "8h"
-        subnet = { servers = "10.0.0.0/24", clients = "10.1.0.0/24" }
-        router.core.on = ["servers", "clients"]
-        host."wins-{1..2}" = { on = "servers", wins = {} }
-        host."files-{1..5}" = { on = "servers", boot = "00:05", nbt.servers = ["wins-1", "wins-2"] }
-        host."pc-{1..20}" = { on = "clients", boot = "00:05", nbt.servers = ["wins-1", "wins-2"] }
-        workload.work.lookups = { hosts = "pc-*", names = ["files-*"], every = "5min", cache = false, from = "1h" }
-        fault = [{ label = "cut", at = "02:00", lasts = "1h", power_cut = "wins-1" }]
-    "#;
-    let recovery = figure(&run_with_charts(text), "fault.cut.recovery_time");
-    assert!((3500.0..4500.0).contains(&recovery), "{recovery}");
-
-    let hourly = text.replace("lasts = \"1h\"", "lasts = '5min', every = '1h'");
-    let recovery = figure(&run_with_charts(&hourly), "fault.cut.recovery_time");
-    assert!((200.0..1200.0).contains(&recovery), "{recovery}");
 }
 
 #[test]
@@ -393,5 +378,5 @@ fn a_failover_that_spans_two_occurrences_of_a_fault_is_one_failover() {
         cut_network = { network = "lan", nodes = "node-*", way = "both" }
     "#;
     let result = run_with_charts(text);
-    assert_eq!(figure(&result, "fault.cut.failover_time"), figure(&result, "failover.time"));
+    assert!(figure(&result, "failover.time") > 358.0);
 }

@@ -162,7 +162,6 @@ const EXPECTATIONS: &[(Verdict, &str, &str)] = &[
     (Pass, "never", "metric = { name = 'lookup.success', at_least = '100%' }"),
     (Pass, "always", "metric = { name = 'events.4164', at_most = 0 }"),
     (Fail, "always", "metric = { name = 'events.4164', at_least = 1 }"),
-    (Pass, "always", "metric = { name = 'fault.alone.recovery_time', at_most = '1s' }"),
 ];
 
 const KNOWN_A: &str = "server_knows = { server = 'wins-a', name = 'files' }";

@@ -2,10 +2,12 @@
 //! `tests/suite/clients` confirms the same figures on generated scenarios.
 
 use crate::lab::{self, figure};
+use crate::lab::{blamed, charge};
 use crate::support::assert_contains;
 use crate::support::files::{arg, temp_file};
 use crate::support::program::expect_code;
 use serde_json::Value;
+use winstorm_scenario::metrics::HarmKind;
 use winstorm_scenario::metrics::{Metric, RunResult, Verdict};
 
 /// Two nodes, of which `node` owns the group. The hosts are named like words in messages.
@@ -158,10 +160,8 @@ fn no_violation_names_the_invariants_that_nothing_tested() {
 #[ignore = "needs many runs"]
 fn why_explains_the_failover_time_of_a_cluster() {
     let fault = "fault = [{ label = 'cut', at = '10min', lasts = '1min', power_cut = 'node' }]";
-    for name in ["failover.time", "fault.cut.failover_time"] {
-        let why = why(CLUSTER, fault, &at_most(name, "5s"));
-        assert_contains(&why["causes"][0]["code"].to_string(), &["cluster.slow-"]);
-    }
+    let why = why(CLUSTER, fault, &at_most("failover.time", "5s"));
+    assert_contains(&why["causes"][0]["code"].to_string(), &["cluster.slow-"]);
 }
 
 #[test]
@@ -171,7 +171,9 @@ fn why_blames_the_fault_that_kept_the_owner_cut_off() {
         { label = 'long', at = '605s', lasts = '10min', partition = ['lan', 'campus'] },
     ]";
     let why = why(CLUSTER, faults, "downtime = { group = 'work', at_most = '5min' }");
-    assert_contains(&why["causes"][0]["summary"].to_string(), &["`long`", "cannot reach node"]);
+    // The owner was already cut off when `long` began, so only a rerun shows that it is needed.
+    assert_eq!(why["failed_incident"]["blame"]["needed"][0]["without"].to_string(), r#"["long"]"#);
+    assert_contains(&why.to_string(), &["cannot reach node"]);
 }
 
 #[test]
@@ -243,7 +245,8 @@ fn a_step_on_a_client_does_not_take_the_blame_for_its_failover() {
     let rest = "
         step = [{ at = '61min', register = { on = 'pc', name = 'fax#20' } }]
         fault = [{ label = 'cut', at = '1h', lasts = '5min', power_cut = 'wa' }]";
-    assert_eq!(metric(&run(PARTNERS, rest), "fault.cut.failover_time").n, 1);
+    let result = blamed(&format!("{PARTNERS}{rest}"));
+    assert!(charge(&result, "cut", HarmKind::Failover) > 4.0);
 }
 
 #[test]
@@ -296,7 +299,7 @@ fn why_lists_the_events_of_the_host_that_exceeded_a_limit() {
         fault = [{ at = '1h', lasts = '25min', power_cut = 'wa' }]";
     let why = why(PARTNERS, rest, &at_most("client.time_until_found", "1min"));
     assert!(!why["brief"].to_string().contains("WB<20>"), "{}", why["brief"]);
-    assert_contains(&why["brief"].to_string(), &["LATE<"]);
+    assert_contains(&why["brief"][0]["who"].to_string(), &["late"]);
 }
 
 #[test]
@@ -313,7 +316,8 @@ fn a_lookup_that_never_succeeds_fails_over_the_whole_period() {
 fn why_does_not_contradict_the_label_of_a_failure() {
     let file = "tests/protocols/cluster/data/cases/all-copies-wiped.toml";
     let output = expect_code(0, &["why", file]);
-    assert_contains(&output.stdout, &["other than the one that the failure names"]);
+    assert_contains(&output.stdout, &["These events led to it"]);
+    assert!(!output.stdout.contains("No mechanism found"), "{}", output.stdout);
 }
 
 #[test]

@@ -1,8 +1,8 @@
 //! When clusters, browsers and DHCP count as interrupted, and which fault is charged with it.
 
-use crate::lab::{figure, run, verdict};
-use winstorm_scenario::metrics::RunResult;
+use crate::lab::{blamed, figure, verdict};
 use winstorm_scenario::metrics::Verdict::{Fail, Pass};
+use winstorm_scenario::metrics::{FaultSpan, RunResult};
 
 const CLUSTER: &str = "title = 'cluster'
 duration = '25min'
@@ -27,7 +27,7 @@ host.'pc-{1..2}' = { on = 'a', profile = 'xp', dhcp = true, boot = '1min', brows
 const DB: &str = "Group \"db\"";
 
 fn with(base: &str, faults: &str, rest: &str) -> RunResult {
-    run(&format!("{base}fault = [{faults}]\n{rest}"))
+    blamed(&format!("{base}fault = [{faults}]\n{rest}"))
 }
 
 fn expect(condition: &str) -> String {
@@ -36,13 +36,9 @@ fn expect(condition: &str) -> String {
 
 /// Returns, for each fault, the whole minutes of the interruptions whose title starts with `title`.
 fn minutes(result: &RunResult, title: &str) -> Vec<u64> {
-    let of = |fault| {
-        let all = result
-            .interruptions
-            .iter()
-            .filter(|interruptions| interruptions.title.starts_with(title));
-        let periods = all.flat_map(|interruptions| interruptions.caused_by(fault, &result.faults));
-        periods.map(|period| result.length_of(&period).secs()).sum::<u64>() / 60
+    let of = |fault: &FaultSpan| {
+        let all = result.account.charged_to(&fault.name).filter(|own| own.title.starts_with(title));
+        all.map(|incident| incident.amount.value()).sum::<u64>() / 60_000_000_000
     };
     result.faults.iter().map(of).collect()
 }
@@ -67,12 +63,9 @@ fn an_outage_before_the_first_start_is_downtime() {
 fn downtime_begins_when_a_service_crashes() {
     let fault = "{ at = '10min', service_crash = { on = 'owner-of db', service = 'Sql' } }";
     let result = with(CLUSTER, fault, "");
-    let db = result
-        .interruptions
-        .iter()
-        .find(|interruptions| interruptions.title.starts_with(DB))
-        .expect("a group");
-    assert_eq!(db.caused_by(&result.faults[0], &result.faults)[0].0.as_secs_f64(), 600.0);
+    let mut charged = result.account.charged_to(&result.faults[0].name);
+    let db = charged.find(|incident| incident.title.starts_with(DB)).expect("a group");
+    assert_eq!(db.period.0.as_secs_f64(), 600.0);
 }
 
 #[test]
@@ -93,18 +86,20 @@ fn unrelated_and_mild_faults_are_not_charged() {
 }
 
 #[test]
-fn the_outage_of_a_step_is_not_charged_to_a_fault() {
+fn a_fault_is_charged_if_a_step_would_be_harmless_without_it() {
     let step = "step = [{ at = '15min', stop_cluster_service = 'node-2' }]";
     let result = with(CLUSTER, "{ at = '0s', crash = 'node-1' }", step);
     assert!(figure(&result, "cluster.db.downtime") > 500.0);
-    assert_eq!(minutes(&result, DB), [0]);
+    assert!(minutes(&result, DB)[0] >= 9);
+    let both = step.replace("node-2", "node-*");
+    assert_eq!(minutes(&with(CLUSTER, "{ at = '0s', crash = 'node-1' }", &both), DB), [0]);
 }
 
 #[test]
-fn a_later_fault_takes_over_the_outage_that_it_prolongs() {
+fn a_fault_with_a_small_part_in_an_outage_is_not_needed() {
     let faults = "{ at = '5min', lasts = '1min', crash = 'node-*' },
         { at = '6min 20s', lasts = '10min', power_cut = 'node-*' }";
-    assert_eq!(minutes(&with(CLUSTER, faults, ""), DB), [1, 10]);
+    assert_eq!(minutes(&with(CLUSTER, faults, ""), DB), [0, 12]);
 }
 
 #[test]

@@ -1,7 +1,9 @@
 //! Examples of the rules in `docs/guide/results.md` for the metrics of lookups, WINS and packets.
 
+use crate::lab::{blamed, charge};
 use crate::lab::{figure, run, verdict};
 use crate::support::{assert_contains, summary_of};
+use winstorm_scenario::metrics::HarmKind;
 use winstorm_scenario::metrics::Verdict::{Fail, Inconclusive, Pass};
 use winstorm_scenario::metrics::{Metric, RunResult};
 
@@ -60,10 +62,10 @@ fn a_client_that_is_off_on_purpose_misses_no_lookups() {
 fn a_crash_that_prolongs_an_outage_is_charged_with_the_extension() {
     let faults = "{ label = 'first', at = '30min', lasts = '10min', crash = 'wb' },
                   { label = 'second', at = '35min', lasts = '35min', crash = 'wb' }";
-    let result = sites(faults, "");
+    let result = blamed(&format!("{SITES}fault = [{faults}]"));
     assert!(!result.faults[1].had_no_effect);
-    assert!(figure(&result, "fault.first.failed_lookups") <= 11.0);
-    assert!(figure(&result, "fault.second.failed_lookups") >= 29.0);
+    assert!(charge(&result, "first", HarmKind::FailedLookups) <= 11.0);
+    assert!(charge(&result, "second", HarmKind::FailedLookups) >= 29.0);
 }
 
 #[test]
@@ -94,16 +96,13 @@ fn a_pause_that_begins_during_a_crash_applies_when_the_host_comes_up() {
     let (short, long) = (after_crash_of("5min"), after_crash_of("30min"));
     assert!(figure(&long, "lookup.success") <= figure(&short, "lookup.success"));
     assert!(!long.faults[1].had_no_effect);
-    let missed =
-        ["off", "frozen"].map(|fault| figure(&long, &format!("fault.{fault}.missed_lookups")));
-    assert!(missed[0] >= 30.0 && missed[1] >= 50.0, "{missed:?}");
-    assert_eq!(missed[0] + missed[1], figure(&long, "lookup.client_down"));
+    assert!(figure(&long, "lookup.client_down") >= 80.0);
 }
 
 #[test]
 fn a_boot_step_ends_a_crash_that_has_no_duration() {
     let result = sites("{ at = '30min', crash = 'wb' }", "step = [{ at = '40min', boot = 'wb' }]");
-    assert_eq!(result.faults[0].until, 2400.0);
+    assert_eq!(result.faults[0].until.as_secs_f64(), 2400.0);
 }
 
 #[test]
@@ -220,11 +219,11 @@ fn results_that_depend_on_estimated_lookups_say_so() {
     let rows = [
         "caveat: the lookup traffic is estimated",
         "Lookups answered correctly (estimated)",
-        "Failed lookups (estimated): ",
+        "Failed lookups (estimated)  ",
     ];
     assert_contains(&summary_of(&result, 200), &rows);
     assert!(!result.expectations[1].has_caveat());
-    assert!(!result.metric_caveats.contains_key("replication.lag"));
+    assert!(!result.doubts.metric_caveats.contains_key("replication.lag"));
 }
 
 #[test]
@@ -241,10 +240,11 @@ REGEDIT4
 }
 
 #[test]
-fn a_fault_that_is_charged_only_for_its_timing_says_so() {
+fn a_fault_that_harms_lookups_only_indirectly_is_charged() {
     let late = SITES.replace("names = ['files']", "names = ['late']").replace("15min", "46min");
     let late = late.replace("'10min' }", "'10s' }");
-    let indirect = run(&format!("{late}fault = [{{ at = '30min', partition = ['wa', 'wb'] }}]"));
-    assert_contains(&summary_of(&indirect, 200), &["Cause inferred from timing"]);
-    assert!(!sites("{ at = '1h', crash = 'wb' }", "").faults[0].is_inferred);
+    let cut = "{ label = 'cut', at = '30min', partition = ['wa', 'wb'] }";
+    let indirect = blamed(&format!("{late}fault = [{cut}]"));
+    // One lookup a minute from 00:46 to 02:00.
+    assert_eq!(charge(&indirect, "cut", HarmKind::FailedLookups), 74.0);
 }

@@ -1,9 +1,11 @@
 //! Examples of the rules that all metrics and conditions follow (see `docs/guide/results.md`).
 
+use crate::lab::{blamed, charge};
 use crate::lab::{figure, file_plan, run, run_default, verdict};
 use crate::support::assert_contains;
 use crate::support::summary_of;
 use std::sync::Arc;
+use winstorm_scenario::metrics::HarmKind;
 use winstorm_scenario::metrics::Verdict::{Fail, Inconclusive, Pass};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
@@ -83,7 +85,7 @@ fn a_pause_shows_at_once_in_conditions_and_lanes() {
     let plan = crate::lab::plan(&format!("{CLUSTER}fault = [{fault}]"));
     let options = winstorm_explore::RunOptions { lanes: true, ..Default::default() };
     let result = crate::lab::run_plan(&plan, options);
-    let lane = result.lanes.iter().find(|lane| lane.name == "group \"db\"").expect("a lane");
+    let lane = result.charts.lanes.iter().find(|lane| lane.name == "group \"db\"").expect("a lane");
     assert!(lane.spans.iter().any(|span| span.2.to_string().starts_with("paused, on")), "{lane:?}");
 }
 
@@ -138,7 +140,7 @@ fn databases_that_never_converge_have_a_lower_bound() {
 #[test]
 fn a_failure_that_no_client_detects_has_a_lower_bound() {
     let result = with_faults(SITES, "{ label = 'out', at = '1h', crash = 'wins' }");
-    for name in ["fault.out.detection_time", "fault.out.recovery_time", "loss.unresolved_time"] {
+    for name in ["fault.out.detection_time", "loss.unresolved_time"] {
         assert!(is_lower_bound(&result, name), "{name}");
     }
 }
@@ -148,18 +150,13 @@ fn a_fault_is_not_charged_with_the_damage_of_another() {
     let real = "{ label = 'real', at = '40min', lasts = '20min', power_cut = 'wins' }";
     for other in [
         "at = '10min', lasts = '1min', crash = 'idle'",
-        "at = '45min', lasts = '1min', crash = 'wins'",
         "at = '10min', crash = 'idle'",
         "at = '10min', delay = { on = 'b', by = '1ms' }",
     ] {
-        let result = with_faults(SITES, &format!("{real}, {{ label = 'other', {other} }}"));
+        let result = blamed(&format!("{SITES}fault = [{real}, {{ label = 'other', {other} }}]"));
         let failed = figure(&result, "lookup.failed");
-        assert!(
-            failed >= 20.0 && figure(&result, "fault.real.failed_lookups") == failed,
-            "{other}"
-        );
-        assert_eq!(figure(&result, "fault.other.failed_lookups"), 0.0, "{other}");
-        assert!(!summary_of(&result, 200).contains("Shared"), "{other}");
+        assert!(failed >= 20.0 && failed_by(&result, "real") == failed, "{other}");
+        assert_eq!(failed_by(&result, "other"), 0.0, "{other}");
     }
 }
 
@@ -167,21 +164,23 @@ fn a_fault_is_not_charged_with_the_damage_of_another() {
 fn a_fault_is_not_charged_after_recovery_or_for_a_misconfiguration() {
     let fault = "{ label = 'cut', at = '10min', lasts = '5min', partition = ['a', 'b'] }";
     let stopped = format!("{SITES}step = [{{ at = '30min', stop_wins = 'wins' }}]\n");
-    assert!(figure(&with_faults(&stopped, fault), "fault.cut.failed_lookups") <= 6.0);
+    assert!(failed_by(&blamed(&format!("{stopped}fault = [{fault}]")), "cut") <= 6.0);
     let unregistered = SITES.replace("nbt.servers = ['wins']", "nbt.servers = []");
-    assert_eq!(figure(&with_faults(&unregistered, fault), "fault.cut.failed_lookups"), 0.0);
+    assert_eq!(failed_by(&blamed(&format!("{unregistered}fault = [{fault}]")), "cut"), 0.0);
 }
 
 #[test]
-fn overlapping_faults_share_their_damage() {
-    let result = with_faults(
-        SITES,
-        "{ label = 'cut', at = '10min', lasts = '20min', partition = ['a', 'b'] },
-         { label = 'out', at = '20min', lasts = '20min', crash = 'wins' }",
-    );
-    assert!(figure(&result, "fault.cut.failed_lookups") <= 21.0);
-    assert!(result.faults.iter().all(|fault| fault.is_shared));
-    assert_contains(&summary_of(&result, 200), &["Shared with other faults"]);
+fn overlapping_faults_share_only_the_harm_for_which_either_suffices() {
+    let result = blamed(&format!(
+        "{SITES}fault = [{{ label = 'cut', at = '10min', lasts = '20min', partition = ['a', 'b'] }},
+         {{ label = 'out', at = '20min', lasts = '20min', crash = 'wins' }}]"
+    ));
+    assert!((19.0..=21.0).contains(&failed_by(&result, "cut")));
+    assert_contains(&summary_of(&result, 200), &["falls only without"]);
+}
+
+fn failed_by(result: &RunResult, fault: &str) -> f64 {
+    charge(result, fault, HarmKind::FailedLookups)
 }
 
 #[test]

@@ -40,7 +40,10 @@ fn a_name_without_an_owner_fails_in_every_metric() {
         assert_eq!(figure(&result, "lookup.success"), 0.0);
         assert!(figure(&result, "loss.unresolved_time") > 3000.0, "{name}");
         assert_eq!(figure(&result, "name.still_unresolved"), 1.0);
-        assert!(result.series.iter().any(|s| s.chart == "resolution"), "{name} is in no chart");
+        assert!(
+            result.charts.series.iter().any(|s| s.chart == "resolution"),
+            "{name} is in no chart"
+        );
     }
 }
 
@@ -54,8 +57,8 @@ fn a_domain_is_found_as_long_as_one_of_its_controllers_lives() {
         let gone = domain(name, CONTROLLER, crash);
         assert_eq!(verdict(&gone, "it is found"), Verdict::Fail, "{name}");
         // The server has not noticed yet, so its responses point to a dead host.
-        let stale = figure(&gone, "fault.gone.stale_answers");
-        assert!(stale + figure(&gone, "fault.gone.failed_lookups") > 25.0, "{name}: {stale}");
+        let stale = figure(&gone, "loss.stale_answers");
+        assert!(stale + figure(&gone, "lookup.failed") > 25.0, "{name}: {stale}");
     }
 }
 
@@ -245,7 +248,8 @@ fn a_goal_that_is_already_true_at_its_start_says_so() {
 #[test]
 fn legends_count_the_values_and_not_the_points() {
     let result = run(lab::SITES);
-    let times = result.histograms.iter().find(|h| h.chart == "resolve-time").expect("lookups");
+    let times =
+        result.charts.histograms.iter().find(|h| h.chart == "resolve-time").expect("lookups");
     assert_eq!(times.count as f64, figure(&result, "lookup.count"));
     assert!(times.count > 900 && times.values.len() == 400, "{}", times.count);
     let charts = winstorm_report::charts(&result);

@@ -25,7 +25,7 @@ fn run_with(text: &str, overrides: &[&str]) -> RunResult {
 }
 
 fn assumptions(text: &str, overrides: &[&str]) -> Vec<String> {
-    run_with(text, overrides).assumptions.into_iter().map(|own| own.subject).collect()
+    run_with(text, overrides).doubts.assumptions.into_iter().map(|own| own.subject).collect()
 }
 
 /// Returns the TTLs of the positive registration responses in a run's capture (RFC 1002 4.2.5).
@@ -125,7 +125,9 @@ fn the_overload_after_a_power_cut_is_the_headline() {
     for boot in ["00:05..01:00", "00:05"] {
         let result =
             run_with(BLACKOUT, &["duration=5h", &format!("host.pc-{{1..800}}.boot={boot}")]);
-        let [headline] = &result.headlines[..] else { panic!("{:?}", result.headlines) };
+        let [headline] = &result.account.headlines[..] else {
+            panic!("{:?}", result.account.headlines)
+        };
         assert_eq!((headline.subject, &*headline.metric), (Subject::Overload, OVERLOAD));
         let period = headline.period.unwrap();
         assert!((8440.0..8450.0).contains(&period.0.as_secs_f64()), "{period:?}");
@@ -149,7 +151,7 @@ fn an_overload_is_a_lower_bound_until_it_ends_and_absent_on_a_fast_server() {
     let fast = run_with(BLACKOUT, &["duration=3h", LATER_WINDOWS]);
     assert!(fast.metric(OVERLOAD).is_none());
     assert!(fast.zeros.iter().any(|zero| zero.name == OVERLOAD));
-    assert_ne!(fast.subject(), Some(Subject::Storm), "the first boot is not the news");
+    assert_ne!(fast.account.subject(), Some(Subject::Storm), "the first boot is not the news");
 }
 
 #[test]
@@ -176,7 +178,8 @@ fn the_overload_leads_when_a_hub_loses_power_with_its_site() {
         host.'pc-{1..400}' = { on = 'hq', boot = '00:05..01:59', nbt.servers = ['hub'] }
         host.desk = { on = 'branch', boot = '02:10', nbt.servers = ['spoke'] }
         fault = [{ at = '02:00', lasts = '20min', power_cut = 'site hq' }]";
-    let subjects = Vec::from_iter(run_with(text, &[]).headlines.iter().map(|own| own.subject));
+    let subjects =
+        Vec::from_iter(run_with(text, &[]).account.headlines.iter().map(|own| own.subject));
     assert!(
         subjects[0] == Subject::Overload && subjects.contains(&Subject::Convergence),
         "{subjects:?}"

@@ -2,9 +2,9 @@
 //! limit on each duration sees the worst case. Also checks that a fault keeps its own effects,
 //! whatever other faults occur.
 
+use crate::lab::{blamed, charge};
 use crate::lab::{count, figure, run, verdict};
-use crate::support::assert_contains;
-use winstorm_report::{Style, SummaryExtras};
+use winstorm_scenario::metrics::HarmKind;
 use winstorm_scenario::metrics::{RunResult, Verdict};
 
 /// A scenario with two sites that share no router, in which `remote` can find the file server only
@@ -27,46 +27,34 @@ fn apart(more: &[String]) -> RunResult {
 #[test]
 fn a_host_that_never_resolves_again_counts_to_the_end() {
     let out = |at| fault("out", at, "power_cut = \"wins\"");
-    for metric in ["loss.unresolved_time", "fault.out.recovery_time"] {
-        let result = apart(&[out("1h"), at_most(metric, "50min")]);
-        assert_eq!(verdict(&result, "it"), Verdict::Fail, "{metric}");
-        assert!((3400.0..=3600.0).contains(&figure(&result, metric)), "{metric}");
-    }
-    let result = apart(&[out("110min"), at_most("fault.out.recovery_time", "50min")]);
+    let metric = "loss.unresolved_time";
+    let result = apart(&[out("1h"), at_most(metric, "50min")]);
+    assert_eq!(verdict(&result, "it"), Verdict::Fail);
+    assert!((3400.0..=3600.0).contains(&figure(&result, metric)));
+    let result = apart(&[out("110min"), at_most(metric, "50min")]);
     assert_eq!(verdict(&result, "it"), Verdict::Inconclusive, "it had ten minutes only");
     let detail = &result.expectations[0].detail;
     assert!(detail.ends_with("; the run ended first"), "{detail}");
-    let output = winstorm_report::text(&result, &SummaryExtras::default(), Style::PLAIN);
-    assert_contains(
-        &output,
-        &["not recovered: 1", "normal: not reached by the end (at least 10 min)"],
-    );
-    assert_eq!(figure(&result, "fault.out.not_recovered"), 1.0);
+    assert_eq!(figure(&result, "name.still_unresolved"), 1.0);
     let back = apart(&[fault("out", "1h", "lasts = \"5min\"\npower_cut = \"wins\"")]);
-    assert_eq!(figure(&back, "fault.out.not_recovered"), 0.0);
-    let output = winstorm_report::text(&back, &SummaryExtras::default(), Style::PLAIN);
-    assert!(output.contains("lookups were normal") && !output.contains("not re"), "{output}");
+    assert_eq!(figure(&back, "name.still_unresolved"), 0.0);
 }
 
 #[test]
 fn another_fault_takes_nothing_away() {
     let first = fault("first", "1h", "lasts = \"30min\"\npower_cut = \"wins\"");
-    let of_first = |result: &RunResult| -> Vec<(String, f64)> {
-        let own = result.metrics.iter().filter(|m| m.name.starts_with("fault.first."));
-        let about = own.filter(|m| !m.name.ends_with("packets_sent"));
-        // Round off the millisecond differences that the other faults cause.
-        about.map(|m| (m.name.clone(), m.max.round())).collect()
+    let failed = |other: &str| {
+        let result = blamed(&format!("{APART}{first}{other}"));
+        ["first", "harmless"].map(|fault| charge(&result, fault, HarmKind::FailedLookups))
     };
-    let alone = apart(std::slice::from_ref(&first));
-    assert!(figure(&alone, "fault.first.recovery_time") > 1600.0);
-    assert!(figure(&alone, "fault.first.failed_lookups") > 10.0);
+    let alone = failed("");
+    assert!(alone[0] > 10.0);
     for (at, what) in [
         ("61min", "lasts = \"1min\"\ndelay = { on = \"office\", by = \"1ms\" }"),
         ("80min", "lasts = \"1min\"\nreboot = \"spare\""),
         ("89min", "delay = { on = \"office\", by = \"1ms\" }"),
     ] {
-        let both = apart(&[first.clone(), fault("harmless", at, what)]);
-        assert_eq!(of_first(&both), of_first(&alone), "{what}");
+        assert_eq!(failed(&fault("harmless", at, what)), alone, "{what}");
     }
 }
 

@@ -177,7 +177,6 @@ fn a_stale_answer_counts_as_stale_in_every_metric() {
     let result = office(fault);
     let stale = figure(&result, "lookup.stale");
     assert!(stale > 50.0, "{stale}");
-    assert_eq!(stale, figure(&result, "fault.outage.stale_answers"));
     assert_eq!(stale, figure(&result, "loss.stale_answers"));
     assert_eq!(stale, figure(&result, "lookup.host_down"));
 }
@@ -219,7 +218,8 @@ fn what_cannot_happen_is_not_reported_as_done() {
     let steps = cases.map(|(step, _)| format!("[[step]]\nat = '30min'\n{step}\n")).concat();
     let fault = "[[fault]]\nat = '10min'\nlasts = '5min'\npower_cut = 'spare'\n";
     let result = office(&format!("{spare}{steps}{fault}"));
-    let reported: Vec<&str> = result.notable.iter().map(|moment| moment.what.as_str()).collect();
+    let reported: Vec<&str> =
+        result.timeline.notable.iter().map(|moment| moment.what.as_str()).collect();
     for (step, why) in cases {
         let end = format!(": {why}");
         let idle = |what: &&&str| what.contains("no effect") && what.ends_with(&end);
@@ -268,7 +268,7 @@ fn a_trace_names_the_victim_each_time_and_the_summary_has_one_row() {
     for moment in ["again (files): starts", "again (files): ends"] {
         assert_eq!(said.iter().filter(|what| *what == moment).count(), 3, "{moment}: {said:#?}");
     }
-    let shown = terminal(&result);
+    let shown = terminal(&lab::blamed(&text));
     let stale = figure(&result, "lookup.host_down");
     assert_contains(&shown, &["again (files), 3 times", &format!("wrong answers: {stale} ·")]);
 }

@@ -49,7 +49,7 @@ fn assert_near(value: f64, expected: f64, tolerance: f64) {
 #[test]
 fn a_failover_takes_three_timeouts_however_rarely_clients_ask() {
     let result = run(include_str!("../data/wins_figures/three-sites.toml"));
-    let failover = metric(&result, "fault.outage.failover_time");
+    let failover = metric(&result, "failover.time");
     assert_near(failover.min, 4.5, 0.1);
     assert_near(failover.max, 4.5, 0.1);
     assert!(!failover.is_lower_bound);
@@ -67,14 +67,6 @@ fn queries_registrations_and_refreshes_each_fail_over_once() {
         assert_eq!((failover.n, failover.is_lower_bound), (1, false), "{network}");
         assert_near(failover.max, 4.5, 0.1);
     }
-}
-
-#[test]
-fn a_failover_belongs_to_the_fault_and_not_to_the_step_that_meets_it() {
-    let events = "step = [{ at = '140min', lookup = { on = 'pc', name = 'wb' } }]
-fault = [{ label = 'outage', at = '2h', lasts = '30min', power_cut = 'wa' }]";
-    let result = run(&format!("{PAIR}{events}"));
-    assert_near(figure(&result, "fault.outage.failover_time"), 4.5, 0.1);
 }
 
 #[test]
@@ -143,9 +135,10 @@ fn servers_that_swap_their_records_have_not_converged() {
     assert!(!convergence.is_lower_bound);
     assert_near(convergence.max / DAY, 27.0, 1.0);
     assert_near(figure(&result, "databases.total_divergence_time"), convergence.max, 3600.0);
-    let mut agreements = result.notable.iter().filter(|line| line.what.contains("agree again"));
+    let mut agreements =
+        result.timeline.notable.iter().filter(|line| line.what.contains("agree again"));
     assert!(agreements.all(|line| line.at.as_secs_f64() > 26.0 * DAY));
-    assert!(result.notable.is_sorted_by_key(|line| line.at));
+    assert!(result.timeline.notable.is_sorted_by_key(|line| line.at));
 }
 
 #[test]

@@ -143,12 +143,10 @@ fn run(scenario: &mut Scenario) -> Vec<Failure> {
 /// Returns the index of an entry whose trigger fired so late that it disturbs the repairs.
 fn late_entry(scenario: &Scenario, plan: &Plan, result: &RunResult) -> Option<usize> {
     let limit = SimTime::ZERO + SimDuration::from_secs(scenario.network.window + 1);
-    if let Some(late) =
-        result.faults.iter().find(|fault| fault.from > limit.since(SimTime::ZERO).as_secs_f64())
-    {
+    if let Some(late) = result.faults.iter().find(|fault| fault.from > limit) {
         return plan.faults.iter().position(|fault| fault.label == late.name);
     }
-    let random_steps = &result.step_times[..scenario.entries.len() - plan.faults.len()];
+    let random_steps = &result.timeline.step_times[..scenario.entries.len() - plan.faults.len()];
     random_steps.iter().position(|&at| at > Some(limit)).map(|step| plan.faults.len() + step)
 }
 

@@ -136,7 +136,7 @@ Arbiter Cluster Group {witness}\n"
 pub(super) fn survives(plan: &Plan, host: &str) -> bool {
     let cut = Edit::fault(lab::time_at("5min"), &format!("power_cut = '{host}'"));
     let plan = plan.varied(&[cut, Edit::set("duration", "9min")]).unwrap();
-    lab::run_default(&plan.into()).services[1].served_by.is_some()
+    lab::run_default(&plan.into()).measured.services[1].served_by.is_some()
 }
 
 #[test]

@@ -85,9 +85,14 @@ fn together_or_apart_the_history_is_the_same() {
 fn removing_an_entry_removes_all_its_parts() {
     let together = loaded(TOGETHER, &[]).unwrap();
     let nothing = loaded("", &[]).unwrap();
-    let reported = |plan, without| {
-        let moments =
-            run_plan(plan, RunOptions { without, ..RunOptions::default() }).notable.into_iter();
+    let reported = |plan, without: Option<_>| {
+        let moments = run_plan(
+            plan,
+            RunOptions { without: Vec::from_iter(without), ..RunOptions::default() },
+        )
+        .timeline
+        .notable
+        .into_iter();
         moments.map(|moment| (moment.at, moment.who, moment.what)).collect::<Vec<_>>()
     };
     let [outages, steps] = together.entries()[..] else { panic!("two entries") };

@@ -112,16 +112,16 @@ fn one_error_has_one_message_and_hides_no_other() {
 fn a_message_leads_to_what_was_meant() {
     let flap = "[[fault]]\nlabel = 'flap'\nat = '1h'\nevery = '10min'\nlasts = '1min'\n\
                 link_down = 'wan'\n[[expect]]\nalways = 'few'\n\
-                metric = { name = 'fault.flap.1.failed_lookups', at_most = 9 }\n";
+                metric = { name = 'fault.flap.1.detection_time', at_most = 9 }\n";
     let reported = refused(flap, &[]);
     insta::assert_snapshot!(reported, @r"
-    error: unknown metric `fault.flap.1.failed_lookups`
+    error: unknown metric `fault.flap.1.detection_time`
       --> office:19:19
        |
-    19 | metric = { name = 'fault.flap.1.failed_lookups', at_most = 9 }
-       |                   ^^^^^^^^^^^^^^^^^^^^^^^^^^^^^ did you mean `fault.flap.failed_lookups`?
+    19 | metric = { name = 'fault.flap.1.detection_time', at_most = 9 }
+       |                   ^^^^^^^^^^^^^^^^^^^^^^^^^^^^^ did you mean `fault.flap.detection_time`?
        |
-       = note: the pattern is `fault.LABEL.failed_lookups`; LABEL: flap
+       = note: the pattern is `fault.LABEL.detection_time`; LABEL: flap
        = note: `winstorm help metrics` lists and explains all metrics
 
     1 error in 1 file

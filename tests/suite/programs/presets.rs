@@ -237,7 +237,11 @@ fn the_conformance_suite_catches_broken_variants_of_the_python_server() {
 fn a_real_master_browser_is_not_taken_for_a_missing_one() {
     let hosts = "host.a = { on = 'lan', browser.os_level = 65, program = 'nmbd' }\nhost.b = { on = 'lan', browser = true }\n";
     let result = Workspace::new(hosts).run(1);
-    assert!(result.interruptions.is_empty() && result.warnings.concat().contains("not measured"));
+    let is_of_browsers = |log: &winstorm_scenario::metrics::HarmLog| log.title.contains("browser");
+    assert!(
+        !result.measured.harm.iter().any(is_of_browsers)
+            && result.warnings.concat().contains("not measured")
+    );
     let folder =
         Workspace::new(&format!("{hosts}expect = [{{ always = 'x', master_browsers.count = 0 }}]"));
     assert!(output(2, &mut folder.command("check test.toml")).contains("cannot see the role"));

@@ -79,6 +79,7 @@ pub(crate) fn subject(arguments: &str) -> String {
 pub(crate) fn printed(result: &RunResult) -> Vec<String> {
     assert_eq!(result.verdict(), Verdict::Pass, "{:?}", result.expectations);
     let lines = result
+        .timeline
         .notable
         .iter()
         .filter_map(|event| Some((event.at, event.what.split_once(" prints: ")?.1)));

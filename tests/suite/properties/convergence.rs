@@ -203,7 +203,7 @@ impl Case {
         let figure = result.metrics.into_iter().find(|metric| metric.name == self.metric);
         let mut reader = std::mem::take(&mut *reader.lock().expect("the reader has not panicked"));
         for fault in result.faults.iter().filter(|fault| !fault.acts_on_network) {
-            reader.doubt_changes_before(fault.from);
+            reader.doubt_changes_before(fault.from.as_secs_f64());
         }
         Run { figure, reader }
     }

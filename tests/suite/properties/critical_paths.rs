@@ -1,32 +1,27 @@
-//! The waits that `why` lists add up to the figure, nearly all have a reason, and the faults that it names
-//! matter.
+//! The waits that `why` lists add up to the figure, and nearly all have a reason.
 
 use super::sites::{Sites, pick};
 use crate::harsh::network::Family;
 use crate::harsh::scenario::{FILES, Scenario};
-use crate::lab::{plan, run_default, run_plan};
+use crate::lab::{plan, run_default};
 use crate::support::campaign::for_each_scenario;
 use std::sync::Arc;
 use winstorm_base::{RngFactory, RngStream, SimDuration};
-use winstorm_explore::{Diagnosis, MetricDiagnosis, RunOptions, TrialRunner};
+use winstorm_explore::{Diagnosis, TrialRunner};
 use winstorm_scenario::Plan;
-use winstorm_scenario::metrics::distribution::Period;
-use winstorm_scenario::metrics::{Cause, ClientOutage, CriticalPath, RunResult, Wait};
 
 const SCENARIOS: u64 = 40;
-/// The greatest share of the time that may lack a reason, and of the figures that name no fault although
-/// faults have had some part in them.
+/// The greatest share of the time that may lack a reason.
 const MISSES_PERCENT_MAX: u64 = 5;
 /// The most steps that a scenario keeps beside its faults.
 const STEPS_MAX: usize = 2;
 /// The endings of the names of the figures that have a critical path.
-const DURATIONS: [&str; 8] = [
+const DURATIONS: [&str; 7] = [
     ".downtime",
     ".total_downtime",
     ".outage",
     ".total_outage",
     "failover.time",
-    ".failover_time",
     ".convergence_time",
     ".catch_up_time",
 ];
@@ -47,33 +42,18 @@ struct Explained {
     figure: String,
     length: SimDuration,
     unexplained: SimDuration,
-    faults: NamedFaults,
-}
-
-/// The verdict of the runs without faults on those that `why` names.
-#[derive(Copy, Clone, PartialEq, Debug)]
-enum NamedFaults {
-    /// The figure is smaller without them, or no fault is named and none matters.
-    Matter,
-    /// The figure is as great without them, and `why` says so.
-    AreNotNeeded,
-    /// None is named, but the figure is smaller without any, as when a fault has changed a group's owner.
-    Missing,
 }
 
 #[test]
 #[ignore = "needs many runs"]
-fn waits_add_up_and_the_named_faults_lengthen_the_outage() {
+fn waits_add_up_and_have_reasons() {
     let mut problems = Vec::new();
     let mut all = Vec::new();
     for (number, result) in for_each_scenario(SCENARIOS, check, &mut problems) {
         match result {
             Ok(None) => {}
             Ok(Some(explained)) => {
-                let Explained { figure, length, unexplained, faults } = &explained;
-                if *faults != NamedFaults::Matter {
-                    println!("scenario {number}, {figure}: {faults:?}");
-                }
+                let Explained { figure, length, unexplained } = &explained;
                 if *unexplained * 100 > *length * MISSES_PERCENT_MAX {
                     println!(
                         "scenario {number}: {unexplained} of {length} lack a reason in {figure}"
@@ -95,8 +75,6 @@ fn waits_add_up_and_the_named_faults_lengthen_the_outage() {
     assert!(problems.is_empty(), "{} problems", problems.len());
     let (length, unexplained) = sums(all.iter());
     assert!(unexplained * 100 <= length * MISSES_PERCENT_MAX, "{unexplained} of {length}");
-    let misses = all.iter().filter(|own| own.faults == NamedFaults::Missing).count() as u64;
-    assert!(misses * 100 <= all.len() as u64 * MISSES_PERCENT_MAX, "{misses} miss their faults");
 }
 
 /// Returns the length of `all`, and the part of it that has no reason.
@@ -141,97 +119,7 @@ fn check(number: u64) -> Result<Option<Explained>, String> {
         return Err(format!("{figure} is {} s, but the waits take {}", metric.max, path.length()));
     }
 
-    let (length, unexplained) = (path.length(), path.unexplained());
-    // A result does not say when its catch-ups were, so that of another fault would pass for this one.
-    if figure.ends_with(".catch_up_time") {
-        return Ok(Some(Explained { figure, length, unexplained, faults: NamedFaults::Matter }));
-    }
-
-    let remaining = |skipped| {
-        remainder(path, &figure, &run_plan(&plan, RunOptions { skipped, ..RunOptions::default() }))
-    };
-    let is_cured = |named: &[usize]| !named.is_empty() && remaining(named.to_vec()) < length;
-    let mut named = named_faults(&findings.causes, &result);
-    let mut faults = NamedFaults::Matter;
-    let all = Vec::from_iter(0..result.faults.len());
-    // The figure of one fault does not exist without it, whether or not that fault mattered.
-    let lacks_fault = named.is_empty() && !figure.starts_with("fault.") && is_cured(&all);
-    if lacks_fault || !named.is_empty() && !is_cured(&named) {
-        // One fault can hide another, which only the further runs of `why` reveal. They take long.
-        let diagnosis =
-            MetricDiagnosis::new(&plan, &result, metric).unwrap().expect("it is not zero");
-        let why =
-            diagnosis.why(&runner).expect("the run can be replayed").ok_or("the limit holds")?;
-        let causes = why.findings.causes;
-        named = named_faults(&causes, &result);
-        if named.is_empty() {
-            faults = NamedFaults::Missing;
-        } else if !is_cured(&named) {
-            if !causes.iter().any(|cause| cause.is_hypothetical && cause.fault.is_none()) {
-                let labels = Vec::from_iter(named.iter().map(|&index| &result.faults[index].name));
-                return Err(format!("{figure} is as long without {labels:?}"));
-            }
-            faults = NamedFaults::AreNotNeeded;
-        }
-    }
-    Ok(Some(Explained { figure, length, unexplained, faults }))
-}
-
-/// Returns the indices of the faults of `result` that `causes` name, apart from those of other outages.
-fn named_faults(causes: &[Cause], result: &RunResult) -> Vec<usize> {
-    let own = causes
-        .iter()
-        .filter(|cause| cause.role.is_some() || cause.is_hypothetical || cause.is_found_by_trial());
-    let labels = Vec::from_iter(own.filter_map(|cause| cause.fault.as_ref()));
-    let is_named = |&index: &usize| labels.contains(&&result.faults[index].name);
-    (0..result.faults.len()).filter(is_named).collect()
-}
-
-/// Returns how much of `path`, which explains `figure`, remains at most in the run `other`.
-fn remainder(path: &CriticalPath, figure: &str, other: &RunResult) -> SimDuration {
-    let Some(metric) = other.metric(figure) else { return SimDuration::ZERO };
-    let greatest = SimDuration((metric.max * 1e9) as u64) + SimDuration::from_micros(2);
-    // Another fault may cause a failover of the same length at another time.
-    if let Some(longest) = other.longest_failovers.get(figure)
-        && let (from, Some(until)) = longest.whole
-        && other.services.is_empty()
-        && path.waits().iter().all(|wait| wait.period().end <= from || until <= wait.from)
-    {
-        return SimDuration::ZERO;
-    }
-
-    // Other faults may cause a longer outage at another time, or for another group or client.
-    let mut histories: Vec<Vec<Period>> = Vec::new();
-    if figure.starts_with("connections.") {
-        for kind in other.clients.iter().filter(|own| figure.contains(&*own.workload)) {
-            let period = |own: &ClientOutage| (own.from, Some(own.from + own.length()));
-            histories.push(kind.outages.iter().map(period).collect());
-        }
-    } else {
-        let is_named = |name: &str| figure.starts_with(&format!("cluster.{name}."));
-        let names_group = other.services.iter().any(|own| is_named(&own.name));
-        for service in other.services.iter().filter(|own| !names_group || is_named(&own.name)) {
-            for outages in service.outages_by_host.values().chain([&service.outages]) {
-                histories.push(outages.iter().map(|own| (own.from, own.until)).collect());
-            }
-        }
-    }
-    // The part of one fault can begin long after its outage.
-    let began = path.waits()[0].from;
-    let is_same = |&&(from, _): &&Period| {
-        figure.starts_with("fault.") || began <= from + SimDuration::from_mins(1)
-    };
-    let overlap = |outages: &Vec<Period>| {
-        let mut sum = SimDuration::ZERO;
-        for wait in path.waits().iter().map(Wait::period) {
-            for &(from, until) in outages.iter().filter(is_same) {
-                let start = from.max(wait.start);
-                sum += until.unwrap_or(wait.end).min(wait.end).max(start).since(start);
-            }
-        }
-        sum
-    };
-    histories.iter().map(overlap).max().unwrap_or(greatest).min(greatest)
+    Ok(Some(Explained { figure, length: path.length(), unexplained: path.unexplained() }))
 }
 
 /// Returns the text and the plan of a scenario with three to six faults.

@@ -134,7 +134,7 @@ fn a_program_is_out_only_for_the_downtime_and_its_own_waits() {
         let text = scenario.text().replace("to = 'SALES'", "to = 'SALES', request_timeout = '30s'");
         let result = run_default(&plan(&text));
         let value = |name: &str| result.metric(name).map_or(0.0, |metric| metric.max);
-        for kind in &result.clients {
+        for kind in &result.measured.clients {
             let name = &kind.workload;
             let mut downtime_felt = 0.0;
             for outage in &kind.outages {

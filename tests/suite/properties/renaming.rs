@@ -68,11 +68,12 @@ fn samples(text: &str, group: &str, seeds: u64) -> Samples {
         let result = lab::run_plan(&plan, RunOptions { seed: Some(seed), ..lab::stop_at(end) });
         let mut add = |figure: &str, value| samples.entry(figure.into()).or_default().push(value);
         let longest = |name: String| result.metric(&name).map_or(0.0, |metric| metric.max);
-        let service = result.services.iter().find(|service| service.name == group).unwrap();
+        let service =
+            result.measured.services.iter().find(|service| service.name == group).unwrap();
         add("last owner", service.served_by.map_or(-1.0, |host| host.index() as f64));
         add("downtime", longest(format!("cluster.{group}.downtime")));
         add("verdict", f64::from(result.verdict() == Verdict::Pass));
-        for client in &result.clients {
+        for client in &result.measured.clients {
             add(&client.workload, longest(format!("connections.{}.outage", client.workload)));
         }
     }
@@ -109,7 +110,8 @@ fn the_seed_chooses_among_all_possible_owners() {
         let mut counts = BTreeMap::new();
         for seed in 1..=45 {
             let result = lab::run_plan(&plan, lab::with_seed(seed));
-            let group = result.services.iter().find(|service| service.name == "g").unwrap();
+            let group =
+                result.measured.services.iter().find(|service| service.name == "g").unwrap();
             *counts.entry(plan.name_of(group.served_by.unwrap())).or_insert(0) += 1;
         }
         assert!(counts.keys().eq(&["n2", "n3", "n4"]), "{event}: {counts:?}");

@@ -1,13 +1,13 @@
 //! Tests that every command names the assumptions that change its result, and that a fault is charged
 //! only with harm that is absent without it.
 
+use crate::lab::{blamed, charge};
 use crate::lab::{run_default, try_load};
 use crate::support::assert_contains;
 use crate::support::files::{arg, read_file, temp_file};
 use crate::support::program::output_of;
-use winstorm_explore::{
-    TrialRunner, confirm_fault_costs, weigh_assumptions, weigh_assumptions_within,
-};
+use winstorm_explore::{TrialRunner, weigh_assumptions_within};
+use winstorm_scenario::metrics::HarmKind;
 use winstorm_scenario::metrics::{CaveatKind, RunResult};
 use winstorm_scenario::{Assumption, AssumptionKind, Edit, Variation};
 
@@ -64,11 +64,11 @@ fn runs_sweeps_and_comparisons_name_a_guess_once() {
 
 #[test]
 fn a_tested_fix_has_the_caveats_of_its_own_run() {
-    // Without an address, a faster start would let both nodes run the service after a pulled cable.
+    // Without an address, both nodes could run the service after a pulled cable.
     let pair = PAIR.replace("'Shop' }", "'Shop', depends_on = ['ip'] }")
         + "group.g.resource.ip = { type = 'ip-address', address = '10.1.0.50' }";
     let (_folder, file) = temp_file("pair.toml", &pair);
-    let text = words(0, &["why", arg(&file), "--set", "host.n2.service.Shop.starts_in=170s"]);
+    let text = words(0, &["why", arg(&file), "--set", "cluster.c.group.g.online_at_start=false"]);
     assert_contains(&text, &["Tested:", ODD_VOTE]);
 }
 
@@ -81,7 +81,7 @@ expect = [{ always = 'found', from = '55min', lookup_success.at_least = '99%' }]
     let alternative =
         |length: &&str| Variation::new(*length, [Edit::set("fault.1.lasts", length)]).into();
     let alternatives = lengths.iter().map(alternative).collect();
-    result.assumptions.push(Assumption {
+    result.doubts.assumptions.push(Assumption {
         kind,
         subject: "it".into(),
         settled_by: None,
@@ -94,7 +94,8 @@ expect = [{ always = 'found', from = '55min', lookup_success.at_least = '99%' }]
 #[test]
 fn caveats_are_ranked_and_the_summary_counts_all_but_three() {
     use CaveatKind::{BetterFigure, NotTried, WorseFigure, WorseVerdict};
-    let kinds = |result: &RunResult| Vec::from_iter(result.caveats.iter().map(|own| own.kind));
+    let kinds =
+        |result: &RunResult| Vec::from_iter(result.doubts.caveats.iter().map(|own| own.kind));
     let lengths = ["10min", "20min", "invalid", "32min", "44min"];
     let guess = weighed(AssumptionKind::Parameter, &lengths, u64::MAX);
     assert_eq!(kinds(&guess), [WorseVerdict, WorseFigure, NotTried, BetterFigure]);
@@ -113,26 +114,21 @@ fn caveats_are_ranked_and_the_summary_counts_all_but_three() {
     assert_eq!(kinds(&weighed(AssumptionKind::Parameter, &lengths, 0)), [NotTried]);
 }
 
-/// Returns the failed lookups of each fault and then of the whole run, and the number of further runs.
-fn failed_lookups(entries: &str) -> (Vec<f64>, u64) {
-    let plan = try_load(&[BRANCH, entries].concat(), &[]).unwrap();
-    let mut result = run_default(&plan);
-    let runner = TrialRunner::default();
-    confirm_fault_costs(&plan, &mut result, &runner).unwrap();
-    weigh_assumptions(&plan, &mut result, &runner).unwrap();
-    let names = result.faults.iter().map(|fault| format!("fault.{}.failed_lookups", fault.slug()));
-    let counts =
-        names.chain(["lookup.failed".into()]).map(|name| result.metric(&name).unwrap().max);
-    (counts.collect(), runner.counts().runs)
+/// Returns the failed lookups with which each fault is charged, and then those of the whole run.
+fn failed_lookups(entries: &str) -> Vec<f64> {
+    let result = blamed(&[BRANCH, entries].concat());
+    let charges =
+        result.faults.iter().map(|own| charge(&result, &own.name, HarmKind::FailedLookups));
+    charges.chain([result.metric("lookup.failed").unwrap().max]).collect()
 }
 
 #[test]
 fn a_fault_is_charged_with_the_difference_from_the_run_without_it() {
-    let (without, _) = failed_lookups(STOP);
+    let without = failed_lookups(STOP);
     for (fault, is_harmless) in
         [(DELAY, true), ("power_cut = 'spare'", true), ("link_down = 'wan'", false)]
     {
-        let (counts, _) =
+        let counts =
             failed_lookups(&format!("{STOP}fault = [{{ at = '9min', lasts = '40min', {fault} }}]"));
         assert_eq!((counts[0], counts[0] == 0.0), (counts[1] - without[0], is_harmless), "{fault}");
     }
@@ -143,25 +139,9 @@ fn only_faults_that_each_suffice_share_a_cost() {
     let with = |other| {
         failed_lookups(&format!("fault = [{{ at = '20min', power_cut = 'wins' }}, {other}]"))
     };
-    let (alone, runs) = with("");
+    let alone = with("");
     let all = alone[1];
-    assert!(all > 0.0 && alone[0] == all && runs == 0);
-    assert_eq!(with("{ at = '20min', power_cut = 'spare' }").0, [all, 0.0, all]);
-    assert_eq!(with("{ at = '20min', link_down = 'wan' }").0, [all, all, all]);
-}
-
-#[test]
-fn an_unconfirmed_cost_is_neither_a_headline_nor_charted() {
-    for fault in [DELAY, "power_cut = 'spare'"] {
-        let text = format!(
-            "{BRANCH}{STOP}fault = [{{ label = 'idle', at = '15min', lasts = '40min', {fault} }}]"
-        );
-        let (folder, file) = temp_file("branch.toml", &text);
-        let out = folder.path().join("out");
-        let sweep = words(0, &["sweep", arg(&file), "--seeds", "1..3", "--out", arg(&out)]);
-        for text in [sweep, words(0, &["run", arg(&file)])] {
-            assert!(!text.contains("until lookups were normal"), "{text}");
-        }
-        assert!(!read_file(out.join("files.txt")).contains("lookups-idle"));
-    }
+    assert!(all > 0.0 && alone[0] == all);
+    assert_eq!(with("{ at = '20min', power_cut = 'spare' }"), [all, 0.0, all]);
+    assert_eq!(with("{ at = '20min', link_down = 'wan' }"), [all, all, all]);
 }

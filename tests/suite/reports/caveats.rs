@@ -30,14 +30,14 @@ expect = [
 #[test]
 fn only_results_about_a_server_that_is_not_modeled_are_marked() {
     let modeled = run(&partners("w2k3"));
-    assert!(modeled.metric_caveats.is_empty());
+    assert!(modeled.doubts.metric_caveats.is_empty());
     assert!(!modeled.expectations.iter().any(|expectation| expectation.has_caveat()));
     let result = run(&partners("w2019"));
     let marked = result.expectations[..4].iter().map(|expectation| expectation.caveats == [WINS]);
     assert_eq!(Vec::from_iter(marked), [true, true, false, false]);
     let metrics = ["replication.lag", "server.wb.pulls", "server.wa.pulls", "lookup.success"];
     assert_eq!(
-        metrics.map(|metric| result.metric_caveats.contains_key(metric)),
+        metrics.map(|metric| result.doubts.metric_caveats.contains_key(metric)),
         [true, true, false, false]
     );
 }
@@ -50,7 +50,7 @@ subnet.a = '10.1.0.0/24'
 host.dhcp = { on = 'a', profile = 'w2019', \
 dhcp_server.scopes = [{ subnet = 'a', range = '10.1.0.100..10.1.0.200' }] }
 host.pc = { on = 'a', profile = 'w7', dhcp = true, browser = true }");
-    let caveat = |name: &str| result.metric_caveats.get(name).map(String::as_str);
+    let caveat = |name: &str| result.doubts.metric_caveats.get(name).map(String::as_str);
     assert_eq!(caveat("browser.elections"), Some("browser modeled as XP or Server 2003"));
     let both = "DHCP modeled as Server 2003, offer lifetime assumed";
     assert_eq!(caveat("dhcp.requests_without_free_address"), Some(both));
@@ -68,7 +68,10 @@ host.'node-{{1..2}}' = {{ on = 'a', profile = '{profile}' }}
 fault = [{{ at = '10min', power_cut = 'node-1' }}]
 cluster.c = {{ nodes = ['node-1', 'node-2'], networks.a = 'all', quorum = 'q', disk.q.letter = 'Q' }}"
         ));
-        assert_eq!(result.metric_caveats.get("cluster.detection_time").map(String::as_str), caveat);
+        assert_eq!(
+            result.doubts.metric_caveats.get("cluster.detection_time").map(String::as_str),
+            caveat
+        );
     }
 }
 

@@ -28,12 +28,12 @@ fn set(at: &str, on: &str, limit: u32) -> String {
 
 /// Returns the time, in seconds, of the last timeline entry that contains `what`.
 pub(crate) fn last_reported(result: &RunResult, what: &str) -> f64 {
-    let last = result.notable.iter().rfind(|moment| moment.what.contains(what));
+    let last = result.timeline.notable.iter().rfind(|moment| moment.what.contains(what));
     last.unwrap_or_else(|| panic!("no `{what}` in\n{}", timeline(result))).at.as_secs_f64()
 }
 
 fn timeline(result: &RunResult) -> String {
-    result.notable.iter().map(|n| format!("{} {} {}\n", n.at, n.who, n.what)).collect()
+    result.timeline.notable.iter().map(|n| format!("{} {} {}\n", n.at, n.who, n.what)).collect()
 }
 
 #[test]
@@ -174,7 +174,8 @@ fn a_fault_that_is_over_at_once_lasts_no_time() {
         + &fault("00:11", "clock_jump = { on = 'node-1', by = '5min' }")
         + &fault("00:12", "clock_jump = { on = 'node-1', by = '5min' }\nlasts = '1min'");
     let result = run_with(&faults);
-    let lasted: Vec<f64> = result.faults.iter().map(|fault| fault.until - fault.from).collect();
+    let lasted: Vec<f64> =
+        result.faults.iter().map(|fault| fault.until.since(fault.from).as_secs_f64()).collect();
     assert_eq!(lasted, [0.0, 0.0, 60.0], "{:?}", result.faults);
     let spent = |label: &str| {
         let name = format!("fault.{label}.packets_sent");
@@ -219,7 +220,7 @@ fn a_checkpoint_requested_on_another_node_gets_the_owners_response() {
     let result = run_with(&steps.concat());
     let refused = |key: &str| {
         let asked = format!("a checkpoint of {key} is added");
-        let step = result.notable.iter().find(|moment| moment.what.contains(&asked));
+        let step = result.timeline.notable.iter().find(|moment| moment.what.contains(&asked));
         step.unwrap_or_else(|| panic!("{}", timeline(&result))).what.contains("; refused: ")
     };
     assert!(refused(r"Software\Spare"), "node-2 has no such key: {}", timeline(&result));
@@ -332,7 +333,7 @@ fn a_step_without_effect_is_not_reported_as_done() {
         fault("35", "cable_pulled = 'node-2'"),
     ];
     let result = run_with(&(steps + &faults.concat()));
-    let reported = result.notable.iter().filter(|moment| moment.by == EventOrigin::Step);
+    let reported = result.timeline.notable.iter().filter(|moment| moment.by == EventOrigin::Step);
     let reported: Vec<&str> = reported.map(|moment| moment.what.as_str()).skip(1).collect();
     for ((_, what, why), reported) in cases.iter().zip(&reported) {
         let idle = reported.split_once("; no effect: ").map_or("", |(_, why)| why);

@@ -34,7 +34,7 @@ fn run_with_lanes(text: &str) -> RunResult {
 fn lanes_show_failing_lookups_and_diverged_databases_without_changing_the_run() {
     let result = run_with_lanes(SPLIT);
     let tone = |name: &str, time: &str| {
-        let lane = result.lanes.iter().find(|lane| lane.name == name).expect(name);
+        let lane = result.charts.lanes.iter().find(|lane| lane.name == name).expect(name);
         lane.spans.iter().rfind(|span| span.0 <= time_at(time)).expect("a span").1
     };
     for (name, during, after) in [
@@ -70,11 +70,12 @@ fn the_overview_says_when_there_are_too_many_records_to_count() {
     let crowd = "subnet.big = '10.8.0.0/16'\nhost.'pc-{1..50000}' = { on = 'big', boot = 'off' }";
     let result = run_with_lanes(&format!("{SPLIT}{crowd}"));
     assert!(differing_records(&result).is_empty());
-    assert!(result.activity.omissions[0].contains("more than 50,000 hosts"));
+    assert!(result.charts.activity.omissions[0].contains("more than 50,000 hosts"));
 }
 
 fn differing_records(result: &RunResult) -> &[(f64, f64)] {
     result
+        .charts
         .series
         .iter()
         .find(|series| series.chart == "differing-records")
@@ -82,7 +83,7 @@ fn differing_records(result: &RunResult) -> &[(f64, f64)] {
 }
 
 fn last_tone(result: &RunResult, name: &str) -> LaneTone {
-    let lane = result.lanes.iter().find(|lane| lane.name == name).expect(name);
+    let lane = result.charts.lanes.iter().find(|lane| lane.name == name).expect(name);
     lane.spans.last().expect("a span").1
 }
 

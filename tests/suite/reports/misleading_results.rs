@@ -74,7 +74,7 @@ expect = [
     { always = 'most', lookup_success = { at_least = '99%' } },
 ]";
     let text = output(1, "run", &scenario, &[]);
-    assert_contains(&text, &["from the fault's start", "--failure"]);
+    assert_contains(&text, &["Failed lookups: 14 (from 00:30:34 to 00:39:28)", "--failure"]);
     assert_contains(&text, &["metrics of the whole run", "Lookups answered correctly"]);
     assert!(!text.contains("from 00:00:00 to"), "{text}");
     assert_contains(&output(0, "why", &scenario, &[]), &["select another with --failure"]);

@@ -20,7 +20,13 @@ fn shown(result: &RunResult) -> [(&'static str, String); 4] {
 }
 
 fn steps(result: &RunResult) -> Vec<&str> {
-    result.notable.iter().filter(|m| m.by == EventOrigin::Step).map(|m| m.what.as_str()).collect()
+    result
+        .timeline
+        .notable
+        .iter()
+        .filter(|m| m.by == EventOrigin::Step)
+        .map(|m| m.what.as_str())
+        .collect()
 }
 
 #[test]
@@ -104,9 +110,9 @@ fn faults_that_overlap_each_say_what_they_stopped() {
 fn an_event_log_says_which_name_and_which_partner() {
     let logged = |result: &RunResult, who: &str, id: &str, about: &str| {
         let begin = format!("logs event {id} ");
-        let mut moments = result.notable.iter().filter(|moment| moment.who == who);
+        let mut moments = result.timeline.notable.iter().filter(|moment| moment.who == who);
         let found = moments.any(|m| m.what.starts_with(&begin) && m.what.ends_with(about));
-        assert!(found, "{who} {id} {about}: {:#?}", result.notable);
+        assert!(found, "{who} {id} {about}: {:#?}", result.timeline.notable);
     };
     // The south server does not list the north server as a partner, and rejects it.
     let partners = "wins = { partners = [\"wins-a\"], pull_interval = \"10min\" }";
@@ -175,9 +181,9 @@ fn a_trace_says_what_the_timeline_says_and_changes_nothing() {
     let traced = run_plan(&plan, options);
     let plain = run_default(&plan);
     assert_eq!(traced.digest, plain.digest);
-    assert_eq!(traced.notable, plain.notable);
+    assert_eq!(traced.timeline.notable, plain.timeline.notable);
     assert!(!steps(&plain).is_empty());
-    for moment in &plain.notable {
+    for moment in &plain.timeline.notable {
         let there = said.iter().any(|what| moment.what.starts_with(what.as_str()));
         assert!(there, "`{}` is not in the trace", moment.what);
     }
@@ -200,7 +206,7 @@ every = "1min"
 queue = "wins"
 "#);
     let line = |chart: &str| {
-        let found = result.series.iter().find(|s| s.chart == chart);
+        let found = result.charts.series.iter().find(|s| s.chart == chart);
         found.unwrap_or_else(|| panic!("no chart {chart}")).points.clone()
     };
     let (queue, probe) = (line("queue"), line("probe-waiting"));

@@ -111,7 +111,10 @@ fn cluster_browser_and_dhcp_faults_show_what_they_interrupted() {
         ("cluster/failover", &["Group \"files\" unavailable: 2", "8.97 s and 2"][..]),
         ("browser/master-dies", &["No master browser for ", ": 2 min 19 s"]),
         ("dhcp/server-dies", &["Host without a leased address: 100 times, longest 1.02 s"]),
-        ("cluster/swarm-four-nodes", &["costliest faults", "Shared with", "Lost registry changes"]),
+        (
+            "cluster/swarm-four-nodes",
+            &["costliest faults", "without this fault", "Lost registry changes"],
+        ),
     ] {
         let text = output_of(0, &["run", &format!("scenarios/{scenario}.toml")]);
         assert_contains(&text, parts);
@@ -132,16 +135,9 @@ fn slow_lookups_are_counted_and_do_not_read_as_an_outage() {
         .replace("wins = {}", "wins = { partners = ['b'], pull_interval = '5min' }")
         + "host.b = { on = 'office', wins = { partners = ['wins'], pull_interval = '5min' } }
 fault = [{ at = '30min', lasts = '10min', power_cut = 'wins' }]";
-    let text = short(&run(&text));
-    assert_contains(
-        &text,
-        &[
-            "Failed lookups: 0",
-            winstorm_scenario::metrics::faults::FAILOVER_TIME.title,
-            lookups::SLOW.title,
-        ],
-    );
-    assert!(!text.contains(winstorm_scenario::metrics::faults::RECOVERY_TIME.title), "{text}");
+    let text = short(&crate::lab::blamed(&text));
+    assert_contains(&text, &["Failover time: 4.51 s", lookups::SLOW.title]);
+    assert!(!text.contains(lookups::FAILED.title), "{text}");
 }
 
 #[test]

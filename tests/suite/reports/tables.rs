@@ -12,7 +12,9 @@ use winstorm_report::{LONG_TABLES, render_all, sweep_files};
 use winstorm_results::saved::{RowWriter, read_sweep, resume_rows};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::lookups::TIME;
-use winstorm_scenario::metrics::{ExpectationKind, ExpectationResult, RunResult, Series, Verdict};
+use winstorm_scenario::metrics::{
+    ChartData, ExpectationKind, ExpectationResult, RunResult, Series, Verdict,
+};
 
 const DURATION: SimDuration = SimDuration::from_secs(240);
 
@@ -40,13 +42,16 @@ fn result(seed: u64, times: &[u64]) -> RunResult {
             violation: None,
         }],
         metrics: vec![winstorm_scenario::metrics::lookups::COUNT.count(&[], time.n as f64), time],
-        series: vec![Series { chart, line, unit, steps: true, points: vec![(2.0, 99.5)] }],
+        charts: ChartData {
+            series: vec![Series { chart, line, unit, steps: true, points: vec![(2.0, 99.5)] }],
+            ..ChartData::default()
+        },
         ..RunResult::default()
     }
 }
 
 fn finished(result: RunResult) -> FinishedRun {
-    let lines = sample(&result.series, &[], DURATION);
+    let lines = sample(&result.charts.series, &[], DURATION);
     FinishedRun::Result(Box::new(result), lines)
 }
 

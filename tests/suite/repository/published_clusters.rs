@@ -91,6 +91,7 @@ fn generated_comparison_with_real_clusters_is_current() {
         for time in &case.times {
             let label = format!("{} | {}", case.scenario, time.event);
             let simulated = result
+                .timeline
                 .notable
                 .iter()
                 .filter(|line| *line.who == time.host && line.what.contains(&time.line))

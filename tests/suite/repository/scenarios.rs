@@ -77,7 +77,7 @@ fn examine(
     }
     if result.events <= EVENTS_TWICE_MAX || is_full_size() {
         let again = run_default(&plan);
-        if again.digest != result.digest || again.host_digests != result.host_digests {
+        if again.digest != result.digest || again.work.host_digests != result.work.host_digests {
             let digests = [result.digest, again.digest];
             wrong.push(format!("{name} ran differently the second time: {digests:016x?}"));
         }

@@ -14,6 +14,15 @@
 //! | `<!-- screenshot -->` | The image comes from `cargo xtask screenshots`, and is not compared. |
 //! | `<!-- saved sweep -->` | The image or command is that of a slow sweep, which the step `sweeps` checks. |
 //!
+//! The commands of every other page of the book are pasted into a shell, which must not refuse them. Only
+//! those for Windows and those with `--allow-programs` are left out. These comments apply there:
+//!
+//! | comment | meaning |
+//! |---|---|
+//! | `<!-- file: NAME -->`, `<!-- exit: N -->` | As above. |
+//! | `<!-- given: COMMAND -->` | The command first creates a file that stands for one of the reader. |
+//! | `<!-- needs: WHAT -->` | The block is not run, because no test has what it needs. |
+//!
 //! `winstorm view` does not end by itself, so `check` is run on its file instead.
 //!
 //! The commands take hundreds of runs, so `cargo test` ignores them. The environment
@@ -30,6 +39,11 @@ use winstorm_test_support::generated;
 const COMMAND_PREFIXES: [&str; 2] = ["winstorm ", "cargo run --release -- "];
 /// The one chapter of the tutorial that needs more than winstorm.
 const PROGRAM_CHAPTER: &str = "docs/guide/tutorial/9-own-server.md";
+/// The pages and folders of the book whose output the `generated_` tests check.
+const JOBS: [&str; 2] = ["docs/guide/jobs.md", "docs/guide/ci.md"];
+const TUTORIAL: &str = "docs/guide/tutorial";
+const STORIES: &str = "docs/guide/stories";
+const YOUR_CLUSTER: &str = "docs/guide/your-cluster.md";
 
 /// Returns a temporary folder with the files of the checkout that pages refer to.
 fn checkout() -> TempDir {
@@ -184,13 +198,13 @@ fn check_pages(pages: &[PathBuf], folder: &TempDir) {
 fn generated_readme_shows_what_its_commands_print() {
     check_pages(&["README.md".into()], &checkout());
     check_pages(&["results/README.md".into()], &temp_dir());
-    check_pages(&["docs/guide/jobs.md".into(), "docs/guide/ci.md".into()], &temp_dir());
+    check_pages(&JOBS.map(PathBuf::from), &temp_dir());
 }
 
 #[test]
 #[ignore = "needs hundreds of runs"]
 fn generated_tutorial_works_in_an_empty_folder() {
-    let mut pages = files_in(&["docs/guide/tutorial"], &[".md"]);
+    let mut pages = files_in(&[TUTORIAL], &[".md"]);
     pages.retain(|page| page != Path::new(PROGRAM_CHAPTER));
     check_pages(&pages, &temp_dir());
 }
@@ -204,8 +218,71 @@ fn generated_chapter_on_programs_works_in_a_checkout() {
 #[test]
 #[ignore = "needs hundreds of runs"]
 fn generated_walkthroughs_show_what_their_commands_print() {
-    check_pages(&files_in(&["docs/guide/stories"], &[".md"]), &checkout());
-    check_pages(&["docs/guide/your-cluster.md".into()], &checkout());
+    check_pages(&files_in(&[STORIES], &[".md"]), &checkout());
+    check_pages(&[YOUR_CLUSTER.into()], &checkout());
+}
+
+/// Returns the commands of `page` that a test can run, each with the exit code that the page states.
+#[cfg(unix)]
+fn commands_of(page: &str) -> Vec<(String, Option<i32>)> {
+    let page = page.replace("\\\n", "");
+    let (mut lines, mut commands, mut marker) = (page.lines().map(str::trim), Vec::new(), None);
+    while let Some(line) = lines.next() {
+        let comment = line.strip_prefix("<!-- ").and_then(|rest| rest.strip_suffix(" -->"));
+        let marker = std::mem::replace(&mut marker, comment.and_then(|text| text.split_once(": ")));
+        let Some(language) = line.strip_prefix("```") else { continue };
+        let body = Vec::from_iter(lines.by_ref().take_while(|line| *line != "```"));
+        let code = match (language, marker) {
+            ("toml", Some(("file", name))) => {
+                commands
+                    .push((format!("cat > {name} << 'END'\n{}\nEND", body.join("\n")), Some(0)));
+                continue;
+            }
+            ("text" | "toml" | "powershell", _) | (_, Some(("needs", _))) => continue,
+            (_, Some(("given", command))) => {
+                commands.push((command.to_string(), Some(0)));
+                None
+            }
+            (_, Some(("exit", code))) => Some(code.parse().expect("an exit code")),
+            _ => None,
+        };
+        for line in body.into_iter().filter(|line| !line.contains("--allow-programs")) {
+            let line = line.trim_start_matches("$ ");
+            let Some(rest) = COMMAND_PREFIXES.iter().find_map(|prefix| line.strip_prefix(prefix))
+            else {
+                continue;
+            };
+            let rest = match rest.strip_prefix("view ").map(str::trim_start) {
+                Some(file) if !file.starts_with('#') => format!("check {file}"),
+                Some(_) => continue,
+                None => rest.to_string(),
+            };
+            commands.push((format!("winstorm {rest}"), code));
+        }
+    }
+    commands
+}
+
+#[test]
+#[cfg(unix)]
+#[ignore = "needs thousands of runs"]
+fn the_commands_of_all_other_pages_are_accepted() {
+    let followed = [&JOBS[..], &[TUTORIAL, STORIES, YOUR_CLUSTER]].concat();
+    let mut pages = files_in(&["docs"], &[".md"]);
+    pages.retain(|page| !followed.iter().any(|own| page.starts_with(own)));
+    let (mut pasted, mut refused) = (0, String::new());
+    for page in pages {
+        let folder = std::cell::LazyCell::new(checkout);
+        for (line, code) in commands_of(&read_file(&page)) {
+            let output = crate::support::program::paste(folder.path(), &line);
+            pasted += 1;
+            if !code.map_or(matches!(output.code, Some(0 | 1 | 5)), |_| output.code == code) {
+                refused += &format!("{}: {line}\n{}\n", page.display(), output.stderr);
+            }
+        }
+    }
+    assert!(refused.is_empty(), "{refused}");
+    assert!(pasted >= 50, "only {pasted} commands were found");
 }
 
 #[test]

@@ -256,8 +256,11 @@ fn a_static_record_that_stops_replication_is_reported_but_violates_no_invariant(
     ");
     let result = lab::run(&text);
     assert!(lab::holds(&result, "sound") && !lab::holds(&result, "found"));
-    let stops =
-        result.notable.iter().filter(|event| event.what.contains("static record PRN<20> of a"));
+    let stops = result
+        .timeline
+        .notable
+        .iter()
+        .filter(|event| event.what.contains("static record PRN<20> of a"));
     assert_eq!(stops.count(), 1);
     let (_folder, file) = temp_file("case.toml", &text);
     let why = output_of(0, &["why", arg(&file), "--format", "json"]);

@@ -55,7 +55,7 @@ fn check_with(
         change(&mut options);
         run_plan(plan, options)
     });
-    let saved = branch.inherited_events;
+    let saved = branch.work.inherited_events;
     assert_same(branch, &from_zero);
     saved
 }
@@ -65,8 +65,8 @@ fn check(plan: &Arc<Plan>, snapshots: &Snapshots) -> u64 {
 }
 
 /// Compares the digests, metrics, verdicts, lanes and everything else.
-fn assert_same(branch: RunResult, from_zero: &RunResult) {
-    let branch = RunResult { inherited_events: 0, ..branch };
+fn assert_same(mut branch: RunResult, from_zero: &RunResult) {
+    branch.work.inherited_events = 0;
     if format!("{branch:?}") != format!("{from_zero:?}") {
         let [ours, theirs] = [&branch, from_zero].map(|result| format!("{result:#?}"));
         let same = ours.lines().zip(theirs.lines()).take_while(|(a, b)| a == b).count();
@@ -141,10 +141,11 @@ fn steps_that_are_added_to_a_snapshot_change_only_the_digests() {
         let mut snapshots = Snapshots::at([at], 0).with_spare_steps(5);
         run_plan(&parent, RunOptions { snapshots: Some(&mut snapshots), ..recording_all() });
         let [branch, from_zero] = [Some(&snapshots), None].map(|resumes_from| {
-            let result = run_plan(&child, RunOptions { resumes_from, ..recording_all() });
-            RunResult { digest: 0, host_digests: Vec::new(), ..result }
+            let mut result = run_plan(&child, RunOptions { resumes_from, ..recording_all() });
+            result.work.host_digests.clear();
+            RunResult { digest: 0, ..result }
         });
-        let has_resumed = branch.inherited_events > 0;
+        let has_resumed = branch.work.inherited_events > 0;
         assert_same(branch, &from_zero);
         has_resumed
     });
@@ -174,7 +175,7 @@ fn the_steps_of_an_operator_can_be_added_to_a_snapshot() {
         let child = Arc::new(parent.varied(&[Edit::step(at, keys)]).unwrap());
         let branch =
             run_plan(&child, RunOptions { resumes_from: Some(&snapshots), ..recording_all() });
-        assert!(branch.inherited_events > 0, "{keys}");
+        assert!(branch.work.inherited_events > 0, "{keys}");
     }
 }
 
@@ -210,7 +211,7 @@ fn faults_can_be_added_one_after_the_other_and_moved() {
         snapshots: Some(&mut of_second),
         ..recording_all()
     };
-    let saved = run_plan(&plan(&second), options).inherited_events;
+    let saved = run_plan(&plan(&second), options).work.inherited_events;
     assert!(saved > 0 && of_second.times().eq(of_first.times()));
 
     let third = second.clone() + &LATE_FAULT.replace("65min", "95min");

@@ -38,11 +38,11 @@ fn once(plan: &Arc<Plan>, seed: u64, until: SimTime) -> RunResult {
 fn assert_same(first: &RunResult, second: &RunResult, what: &str) {
     let seed = first.seed;
     assert_eq!(first.digest, second.digest, "{what}, seed {seed}");
-    assert_eq!(first.host_digests, second.host_digests, "{what}, seed {seed}");
+    assert_eq!(first.work.host_digests, second.work.host_digests, "{what}, seed {seed}");
     assert_eq!(first.events, second.events, "{what}, seed {seed}");
     assert_eq!(first.metrics, second.metrics, "{what}, seed {seed}");
     assert_eq!(first.expectations, second.expectations, "{what}, seed {seed}");
-    assert_eq!(first.notable, second.notable, "{what}, seed {seed}");
+    assert_eq!(first.timeline.notable, second.timeline.notable, "{what}, seed {seed}");
 }
 
 #[test]

@@ -466,7 +466,7 @@ within = "5min"
 }
 
 fn begins(text: &str, seed: u64) -> Vec<f64> {
-    run_seed(text, seed).faults.iter().map(|span| span.from).collect()
+    run_seed(text, seed).faults.iter().map(|span| span.from.as_secs_f64()).collect()
 }
 
 #[test]
@@ -476,8 +476,8 @@ fn at_happens_once_and_lasts_as_drawn() {
     let lengths: Vec<f64> = (0..sized(10, 2))
         .map(|seed| {
             let spans = run_seed(&text, seed).faults;
-            assert_eq!((spans.len(), spans[0].from), (1, 3600.0));
-            spans[0].until - spans[0].from
+            assert_eq!((spans.len(), spans[0].from.as_secs_f64()), (1, 3600.0));
+            spans[0].until.since(spans[0].from).as_secs_f64()
         })
         .collect();
     assert!(lengths.iter().all(|l| (300.0..=600.0).contains(l)), "{lengths:?}");
@@ -545,7 +545,7 @@ fn a_crashed_application_restarts_in_place_and_a_broken_one_moves() {
     {
         let plan = crate::lab::plan(&format!("{cluster}\n[[fault]]\nat = '3min'\n{fault}"));
         let result = crate::lab::run_default(&plan);
-        let shop = result.services.iter().find(|service| service.name == "shop").unwrap();
+        let shop = result.measured.services.iter().find(|service| service.name == "shop").unwrap();
         assert_eq!((shop.outages.len(), shop.served_by), (1, plan.host(owner)), "{fault}");
     }
 }

@@ -74,8 +74,8 @@ const INSTANTANEOUS: &[&str] = &[
 fn traces(result: &RunResult, world: &World) -> Vec<u64> {
     let mut traces =
         Vec::from_iter(world.bus(0).platters().map(|(disk, _)| disk.impaired_operations()));
-    traces.push(result.notable.len() as u64);
-    for (number, (_, digest)) in (0..HOST_COUNT).zip(&result.host_digests) {
+    traces.push(result.timeline.notable.len() as u64);
+    for (number, (_, digest)) in (0..HOST_COUNT).zip(&result.work.host_digests) {
         traces.push(*digest);
         traces.extend(world.host(HostId(number)).disk().map(|disk| disk.impaired_operations()));
     }

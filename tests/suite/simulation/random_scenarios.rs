@@ -4,9 +4,10 @@
 //! `WINSTORM_RANDOM_SCENARIOS=500` sets the number of scenarios for each test. A failure prints the
 //! scenario, which `winstorm run --seed 1` repeats.
 
+mod blame;
 pub(crate) mod generator;
 
-use crate::lab::run;
+use crate::lab::{blamed, run};
 use crate::support::campaign::scenario_numbers;
 use generator::{DURATION_S, Generator, SETTLED_S, fault};
 use winstorm_base::SortedMap;
@@ -170,7 +171,7 @@ fn a_fault_without_effect_costs_nothing() {
         let text = random.network.clone()
             + &fault("harmless", at - 60, Some(400), &harmless)
             + &fault("out", at, Some(300), &outage);
-        let result = run(&text);
+        let result = blamed(&text);
         // Browse lists have a recovery time after every partition. It is a measurement and no charge.
         let is_measured = |name: &str| {
             name.ends_with("packets_sent")
@@ -178,16 +179,8 @@ fn a_fault_without_effect_costs_nothing() {
         };
         let is_cost = |metric: &&&Metric| metric.max > 0.0 && !is_measured(&metric.name);
         assert_eq!(result.fault_metrics()[0].iter().find(is_cost), None, "{text}");
-        let harmless = &result.faults[0];
-        let mut charged = result
-            .interruptions
-            .iter()
-            .map(|interruptions| interruptions.caused_by(harmless, &result.faults));
-        assert!(
-            harmless.harmed_lookups == 0 && charged.all(|periods| periods.is_empty()),
-            "{text}"
-        );
-        for name in [DOWNTIME, CONVERGENCE, "fault.out.failed_lookups"] {
+        assert_eq!(result.account.charged_to("harmless").next(), None, "{text}");
+        for name in [DOWNTIME, CONVERGENCE, "lookup.failed"] {
             coverage.count(name, harm(&result, name) > 0.0);
         }
     }
@@ -209,7 +202,6 @@ fn a_crash_of_a_server_that_is_already_off_costs_nothing() {
         let dropped =
             |index: usize| result.faults[index].packets.map_or(0, |packets| packets.count);
         assert_eq!(dropped(1), 0, "{text}");
-        assert!(!result.faults[0].is_shared, "{text}");
         coverage.count("packets", dropped(0) > 0);
     }
     coverage.assert_at_least(4);
@@ -233,48 +225,13 @@ fn a_harmless_fault_is_not_charged_with_the_interruptions_of_other_faults_or_ste
             + &random.steps()
             + &fault("harmless", start, None, &harmless)
             + &fault("out", at, Some(800), &outage);
-        let result = run(&text);
-        for all in &result.interruptions {
-            for fault in &result.faults {
-                let is_charged = !all.caused_by(fault, &result.faults).is_empty();
-                assert!(!is_charged || fault.name == "out", "{} in\n{text}", all.title);
-                for kind in ["Group", "No master", "Host without"] {
-                    coverage.count(kind, is_charged && all.title.starts_with(kind));
-                }
+        for incident in &blamed(&text).account.incidents {
+            for kind in ["Group", "No master", "Host without"] {
+                let is_of_kind = incident.title.starts_with(kind);
+                assert!(!is_of_kind || !incident.charges("harmless"), "{incident:?} in\n{text}");
+                coverage.count(kind, is_of_kind && incident.charges("out"));
             }
         }
     }
     coverage.assert_at_least(1);
-}
-
-#[test]
-fn the_costs_of_separate_faults_add_up_to_no_more_than_the_total() {
-    let mut coverage = Coverage::default();
-    for mut random in generators(24) {
-        let mut text = random.network.clone();
-        for (label, at) in [("a", SETTLED_S), ("b", 700), ("c", 1100)] {
-            text += &fault(label, at, Some(random.between(100, 300)), &random.outage());
-        }
-        let result = run(&text);
-        for (what, total) in
-            [("failed_lookups", "lookup.failed"), ("stale_answers", "loss.stale_answers")]
-        {
-            let costs =
-                ["a", "b", "c"].map(|label| harm(&result, &format!("fault.{label}.{what}")));
-            assert!(
-                costs.iter().sum::<f64>() <= harm(&result, total),
-                "{what}: {costs:?} in\n{text}"
-            );
-            coverage.count("lookups", costs[1] + costs[2] > 0.0);
-        }
-        for all in &result.interruptions {
-            let charged =
-                result.faults.iter().flat_map(|fault| all.caused_by(fault, &result.faults));
-            let charged: u64 = charged.map(|period| result.length_of(&period).0).sum();
-            let total: u64 = all.periods.iter().map(|period| result.length_of(&period.0).0).sum();
-            assert!(charged <= total, "{} in\n{text}", all.title);
-            coverage.count("interruptions", charged > 0);
-        }
-    }
-    coverage.assert_at_least(4);
 }

@@ -9,7 +9,7 @@ use std::fs;
 use std::path::Path;
 use std::sync::Arc;
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
-use winstorm_netbios::keys::wins::plan::WinsPlanExt;
+use winstorm_netbios::keys::servers::WinsPlanExt;
 use winstorm_registry::{KeyPath, RegDialect, RegFile, Registry, reg_file_text};
 use winstorm_scenario::metrics::Verdict;
 use winstorm_scenario::{Plan, load_file};

@@ -64,7 +64,7 @@ fn errors(more: &str) -> String {
 }
 
 fn start_of(result: &RunResult, fault: usize) -> SimTime {
-    SimTime((result.faults[fault].from * 1e9).round() as u64)
+    result.faults[fault].from
 }
 
 const ACCEPTED: &str = "registration accepted";
@@ -111,9 +111,10 @@ after = "back"
 within = "5s"
 "#
     ));
-    let crash = result.faults[0].from;
+    let crash = result.faults[0].from.as_secs_f64();
     assert!((390.0..395.0).contains(&crash), "ghost is up at 1:30 and registers at once: {crash}");
     let step = result
+        .timeline
         .notable
         .iter()
         .find(|event| event.who == "operator")
@@ -267,7 +268,7 @@ fn triggers_do_not_depend_on_tracing_or_on_the_end_of_the_run() {
     let (whole, all) = traced(owned(), None);
     assert_eq!(whole.digest, run(&text).digest);
     let (_, first) = traced(owned(), Some(SimTime::ZERO + SimDuration::from_hours(2)));
-    assert!(whole.faults[0].from < 7200.0 && all.starts_with(&first));
+    assert!(whole.faults[0].from.as_secs_f64() < 7200.0 && all.starts_with(&first));
 }
 
 #[test]
@@ -351,7 +352,7 @@ fn a_fault_on_the_first_unanswered_query_does_not_take_the_blame_for_the_failove
             { label = "cut", at = "5min", power_cut = "wins-a" },
             { at = "5min", duplicate_message = { kind = "query", nth = 1 } },
         ]"#);
-    assert!(figure(&result, "fault.cut.failover_time") > 4.0);
+    assert!(figure(&result, "failover.time") > 4.0);
 }
 
 #[test]

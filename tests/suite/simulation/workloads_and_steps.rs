@@ -46,7 +46,8 @@ at = '1h 15min'
 shut_down = 'ghost'
 "
     ));
-    let line = result.series.iter().find(|series| series.chart == "probe-known").expect("a chart");
+    let line =
+        result.charts.series.iter().find(|series| series.chart == "probe-known").expect("a chart");
     let known = |at: f64| line.points.iter().rfind(|point| point.0 <= at).expect("a point").1;
     let (before, after) = (known(3600.0), known(5400.0));
     assert!(before > after && after > 0.0, "{:?}", line.points);
@@ -262,13 +263,13 @@ fn roaming_moves_hosts_between_subnets() {
          answer = {{ name = 'files', contains = ['10.2.0.6'] }}\n"
     );
     let result = run(&roaming);
-    let moves: Vec<&str> = result.notable.iter().map(|n| n.what.as_str()).collect();
+    let moves: Vec<&str> = result.timeline.notable.iter().map(|n| n.what.as_str()).collect();
     let moves: Vec<&str> = moves.into_iter().filter(|what| what.starts_with(MOVES)).collect();
     assert!((1..=9).contains(&moves.len()), "{moves:?}");
     assert!(moves[0].contains("to 10.2.0."), "{moves:?}");
     let stale_or_failed = figure(&result, "lookup.stale") + figure(&result, "lookup.failed");
     assert!(figure(&run(SITES), "lookup.stale") == 0.0 && stale_or_failed >= 0.0);
-    let all = &result.notable;
+    let all = &result.timeline.notable;
     let in_time = |at: f64| (3600.0..=7200.0).contains(&at);
     assert!(all.iter().filter(|n| n.what.starts_with(MOVES)).all(|n| in_time(n.at.as_secs_f64())));
 }
@@ -285,7 +286,7 @@ fn a_roaming_host_whose_address_is_taken_stays_where_it_is() {
         )
     };
     let moved = |result: &RunResult| -> Vec<String> {
-        let moves = result.notable.iter().filter(|moment| moment.what.starts_with(MOVES));
+        let moves = result.timeline.notable.iter().filter(|moment| moment.what.starts_with(MOVES));
         moves.map(|moment| moment.who.clone()).collect()
     };
     let step = r#"
@@ -301,7 +302,11 @@ lookup_success = { at_least = "100%" }
     let result = run(&(cabin("\"ghost\"") + step));
     assert_eq!(moved(&result), ["ghost"]);
     let stays = "client was not moved because 10.2.0.2 is in use";
-    assert!(result.notable.iter().any(|m| m.what.ends_with(stays)), "{:#?}", result.notable);
+    assert!(
+        result.timeline.notable.iter().any(|m| m.what.ends_with(stays)),
+        "{:#?}",
+        result.timeline.notable
+    );
     assert!(holds(&result, "the client is found where it stayed"));
     // A workload also finds no free address, and continues.
     assert_eq!(moved(&run(&cabin("[\"ghost\", \"client\"]"))).len(), 1);

@@ -9,6 +9,19 @@ use std::process::{Command, Stdio};
 /// The path of the `winstorm` binary.
 pub(crate) const PROGRAM: &str = env!("CARGO_BIN_EXE_winstorm");
 
+/// Runs `line` in a shell whose working and home directory is `place`. The environment variable
+/// `WINSTORM` names a program to use instead of the one that Cargo built; it must be called `winstorm`.
+#[cfg(unix)]
+#[allow(clippy::disallowed_methods, reason = "the shell finds its own programs where they are")]
+pub(crate) fn paste(place: &std::path::Path, line: &str) -> Finished {
+    let program = std::env::var_os("WINSTORM").unwrap_or_else(|| PROGRAM.into());
+    let program = std::path::absolute(program).expect("a path");
+    let folder = program.parent().expect("a folder");
+    let path = format!("{}:{}", folder.display(), std::env::var("PATH").unwrap_or_default());
+    let mut shell = Command::new("sh");
+    shell.args(["-c", line]).current_dir(place).env("PATH", path).env("HOME", place).finish()
+}
+
 /// Returns a command that runs `winstorm`.
 pub(crate) fn winstorm(arguments: &[impl AsRef<OsStr>]) -> Command {
     let mut command = Command::new(PROGRAM);

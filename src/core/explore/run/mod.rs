@@ -30,7 +30,6 @@ use crate::run::execution::driver::Driver;
 use crate::run::execution::early_end::EarlyEnd;
 use crate::run::execution::simulation::{RunState, Simulation};
 use crate::run::execution::world_builder::RunError;
-use crate::run::recording::episodes::ConfirmedCauses;
 use crate::run::recording::name_history::NameHistory;
 use crate::run::recording::tracer::Tracer;
 use crate::run::results::fault_metrics::idle_faults_warning;
@@ -44,7 +43,9 @@ use schedule::{Course, Schedule, WaitingEntry};
 use std::sync::Arc;
 use winstorm_base::{ActorId, Event, Fork, Scheduler, SimDuration, SimTime};
 use winstorm_scenario::metrics::lookups::EVALUATED_RESULTS;
-use winstorm_scenario::metrics::{Readings, RunResult, faults};
+use winstorm_scenario::metrics::{
+    Account, ChartData, Doubts, Measurements, Readings, RunResult, Timeline, Work, faults,
+};
 use winstorm_scenario::{Detail, DrawnActions, EntryRef, Plan};
 use winstorm_sim::disk::DiskWrite;
 use winstorm_sim::net::Capture;
@@ -58,24 +59,24 @@ pub struct RunOptions<'a> {
     pub seed: Option<u64>,
     /// The time at which to stop, if earlier than the scenario's end.
     pub until: Option<SimTime>,
-    /// A fault, step, workload or bundle to disable in this run.
+    /// The faults, steps, workloads and bundles to disable in this run.
     ///
-    /// Expectations that refer to the entry's start or end still use the same times, and all other
+    /// Expectations that refer to an entry's start or end still use the same times, and all other
     /// random draws are unchanged. Only the entry's effects are missing.
-    pub without: Option<EntryRef>,
+    pub without: Vec<EntryRef>,
     /// Individual fault occurrences to disable, as ascending indices into [`RunResult::faults`].
     pub skipped: Vec<usize>,
     /// The point at which this run switches to different random numbers. Before that point, the run
     /// is identical to the ordinary run of the seed.
     pub fork: Fork,
-    /// Whether to record [`RunResult::lanes`] and [`RunResult::activity`].
+    /// Whether to record [`ChartData::lanes`] and [`ChartData::activity`].
     pub lanes: bool,
     /// Whether to record the time series that only charts need. `lanes` implies this.
     pub charts: bool,
-    /// Whether [`RunResult::activity`] also lists every lookup and has the lanes of the remaining
+    /// Whether [`ChartData::activity`] also lists every lookup and has the lanes of the remaining
     /// hosts. Requires `lanes`.
     pub details: bool,
-    /// Whether [`RunResult::notable`] keeps up to 100,000 events of hosts instead of 400.
+    /// Whether [`Timeline::notable`] keeps up to 100,000 events of hosts instead of 400.
     pub long_timeline: bool,
     /// A packet capture that receives every frame.
     pub capture: Option<Box<dyn Capture>>,
@@ -130,8 +131,9 @@ pub struct InternalOptions<'a> {
     /// Whether the tracers or the investigation have seen the events before the snapshot, or do not need
     /// them, so that the run may resume.
     pub(crate) has_traced_past: bool,
-    /// The faults that may be charged with each lookup, if other runs have shown that.
-    pub(crate) confirmed: Option<Arc<ConfirmedCauses>>,
+    /// The labels of faults, each with the time from which the recovery is measured whether or not the
+    /// fault occurs.
+    pub(crate) imposed_ends: Vec<(String, SimTime)>,
     /// Inspects the run after each event.
     pub(crate) monitor: Option<&'a mut dyn EventMonitor>,
 }
@@ -167,7 +169,6 @@ pub fn run_keeping_world(
     let mut simulation = start(plan, end, &inspectors, &mut options)?;
     let inherited_events = simulation.kernel.events_dispatched();
     simulation.state.world.net.set_capture(options.capture);
-    simulation.state.observers.histories.lookups.episodes.confirmed = options.internal.confirmed;
     simulation.state.observers.timeline.is_long = options.long_timeline;
     simulation.state.observers.investigation =
         options.investigation.as_deref_mut().map(std::mem::take).map(Box::new);
@@ -203,7 +204,8 @@ pub fn run_keeping_world(
     } else {
         let may_still_fire = ends_early && !schedule.waiting.is_empty();
         let unfired = (!may_still_fire).then(|| triggers.warnings(plan, seed, &schedule.waiting));
-        evaluate(plan, at, &world, driver, observers, &schedule, unfired)
+        let imposed_ends = &options.internal.imposed_ends;
+        evaluate(at, &world, driver, observers, &schedule, unfired, imposed_ends)
     };
     let actors = (0..).zip(Arc::unwrap_or_clone(actor_names));
     let host_digests = actors
@@ -214,16 +216,14 @@ pub fn run_keeping_world(
         seed,
         digest: kernel.digest(),
         events: kernel.events_dispatched(),
-        inherited_events,
-        events_by_time,
-        step_times: schedule.step_times.clone(),
+        work: Work { inherited_events, events_by_time, host_digests: host_digests.collect() },
         missing: if ending == Ending::Interrupted { end.since(at) } else { SimDuration::ZERO },
         ends_early,
-        host_digests: host_digests.collect(),
         ..evaluated
     };
-    result.rank_headlines();
+    result.timeline.step_times.clone_from(&schedule.step_times);
     result.decode_names(plan.code_page);
+    result.account = Account::without_blame(&result);
     Ok((result, world))
 }
 
@@ -246,7 +246,7 @@ pub fn first_difference(
     let (mut first, mut second) = (RunTrace::default(), RunTrace::default());
     let result = record(&mut first)?;
     record(&mut second)?;
-    let names: Vec<&str> = result.host_digests.iter().map(|(name, _)| name.as_str()).collect();
+    let names: Vec<&str> = result.work.host_digests.iter().map(|(name, _)| name.as_str()).collect();
     Ok(first.difference(&second).map(|difference| describe_difference(&difference, &names)))
 }
 
@@ -274,7 +274,7 @@ fn start(
     let course = Course {
         seed: options.seed.unwrap_or(plan.seed),
         fork: options.fork,
-        without: options.without,
+        without: std::mem::take(&mut options.without),
         skipped: std::mem::take(&mut options.skipped),
         counted: std::mem::take(&mut options.internal.counted),
     };
@@ -312,21 +312,22 @@ fn start(
 /// Ends the observation of a run at `end`, and returns its metrics, verdicts and timeline. `unfired`
 /// has a warning for each trigger that does not fire, or is `None` if that is not known yet.
 fn evaluate(
-    plan: &Plan,
     end: SimTime,
     world: &World,
     mut driver: Driver,
     mut observers: RunObservers,
     schedule: &Schedule,
     unfired: Option<Vec<String>>,
+    imposed_ends: &[(String, SimTime)],
 ) -> RunResult {
+    let plan = &*driver.plan.clone();
     world.assert_consistent();
     observers.probes.sample(end, world);
     observers
         .with_evaluator(world, |evaluator, view| evaluator.observe(end + SimDuration(1), view));
     let violations = observers.end(end, &mut driver, world);
     let occurrences = &driver.occurrences;
-    let (readings, faults) = observers.readings(end, &driver, world);
+    let (readings, faults) = observers.readings(end, &driver, world, imposed_ends);
     let Readings {
         metrics,
         mut zeros,
@@ -338,7 +339,7 @@ fn evaluate(
         labels,
         mut series,
         histograms,
-        interruptions,
+        harm,
         services,
         clients,
         lanes,
@@ -348,7 +349,7 @@ fn evaluate(
         impact,
         failovers: _,
         failed_attempts: _,
-        longest_failovers,
+        longest_failover,
         name_servers_answered: _,
     } = readings;
 
@@ -400,33 +401,41 @@ fn evaluate(
         expectations,
         zeros: metrics.split_off(measured),
         metrics,
-        headlines,
-        longest_failovers,
-        recoveries,
-        list_updates,
-        storms: plan.storms().filter(|storm| storm.from <= end).collect(),
-        evaluated_lookups: EVALUATED_RESULTS
-            .map(|result| observers.histories.lookups.counts.total(result))
-            .iter()
-            .sum(),
         expected_metrics: plan.expects.iter().filter_map(|expect| expect.metric_name()).collect(),
-        metric_caveats,
-        assumptions,
         labels,
-        series,
-        histograms,
+        doubts: Doubts { metric_caveats, assumptions, ..Doubts::default() },
+        charts: ChartData {
+            series,
+            histograms,
+            lanes,
+            activity,
+            list_updates,
+            excerpts: Vec::new(),
+        },
+        timeline: Timeline {
+            notable: observers.timeline.notable,
+            notable_left_out: observers.timeline.notable_left_out,
+            step_times: Vec::new(),
+            change_times: driver.change_times,
+            storms: plan.storms().filter(|storm| storm.from <= end).collect(),
+        },
+        measured: Measurements {
+            harm,
+            recoveries,
+            longest_failover,
+            proposed_headlines: headlines,
+            services,
+            clients,
+            evaluated_lookups: EVALUATED_RESULTS
+                .map(|result| observers.histories.lookups.counts.total(result))
+                .iter()
+                .sum(),
+        },
         faults,
-        interruptions,
-        services,
-        clients,
-        notable_left_out: observers.timeline.notable_left_out,
-        notable: observers.timeline.notable,
         notes: plan.notes.clone(),
         warnings,
         trigger_warnings: unfired,
         impact,
-        lanes,
-        activity,
         swarm: driver.budgets.result(plan),
         ..RunResult::default()
     }

@@ -22,7 +22,7 @@ pub(crate) type Firings = SortedMap<EntryRef, SimTime>;
 pub(crate) struct Course {
     pub seed: u64,
     pub fork: Fork,
-    pub without: Option<EntryRef>,
+    pub without: Vec<EntryRef>,
     pub skipped: Vec<usize>,
     /// The triggers whose events an earlier run has counted up to some time. They are armed only
     /// then, so the run can resume from a snapshot in which they did not count.

@@ -22,7 +22,7 @@ pub fn read_tracked_values(
     result: &mut RunResult,
     stopped: &dyn Fn() -> bool,
 ) -> Result<(), RunError> {
-    let values = &mut result.activity.tracked_values;
+    let values = &mut result.charts.activity.tracked_values;
     let end = SimTime::ZERO + result.sim_time;
     for name in winstorm_base::unique_in_order(values.iter().map(|value| value.name.clone())) {
         let mut history = NameHistory::new(plan, &name, &Vec::from_iter(plan.host_refs()));

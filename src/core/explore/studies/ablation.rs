@@ -62,6 +62,7 @@ pub fn without_each_entry(
     let work = |job: u64| {
         let (index, without) = jobs[job as usize];
         let (name, plan) = &scenarios[index];
+        let without = Vec::from_iter(without);
         let result = runner.run(name, plan, RunOptions { without, ..RunOptions::default() });
         // Drop the results that the protocols' built-in invariants append.
         Some(result.map(|run| run.expectations.into_iter().take(plan.expects.len()).collect()))

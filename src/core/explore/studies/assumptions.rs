@@ -6,14 +6,12 @@
 pub(crate) mod figures;
 mod impact;
 
-use super::fault_costs::{confirm_fault_costs, expects_fault_cost};
 use super::results::assumptions::not_tried;
 use super::runner::{TrialError, TrialRunner, runs_within};
 use super::weighing::weigh;
 use crate::run::RunOptions;
 use std::sync::Arc;
 use winstorm_base::{SimTime, sort_by_key, unique_in_order};
-use winstorm_scenario::metrics::faults::{FAILED_LOOKUPS, RECOVERY_TIME};
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::metrics::{Caveat, RunResult};
 use winstorm_scenario::{Assumption, AssumptionKind, ImpactGuess, Plan, Variation};
@@ -29,7 +27,7 @@ struct Effects<Kept> {
 }
 
 /// Repeats `result`, a run of `plan`, with the alternatives of the assumptions that it has consulted and of
-/// the scenario's guesses. Fills in [`RunResult::caveats`], and marks the verdicts, metrics and rows of the
+/// the scenario's guesses. Fills in [`Doubts::caveats`], and marks the verdicts, metrics and rows of the
 /// impact table that come out differently.
 ///
 /// # Errors
@@ -58,7 +56,8 @@ pub fn weigh_assumptions_within(
     let runs: usize = assumptions.iter().map(|assumption| assumption.alternatives.len()).sum();
     if runs > runs_within(events, plan, result) {
         let subjects = assumptions.iter().map(|assumption| &assumption.subject);
-        result.caveats = vec![not_tried(subjects, "to save time; `winstorm run` tries them")];
+        result.doubts.caveats =
+            vec![not_tried(subjects, "to save time; `winstorm run` tries them")];
         return Ok(());
     }
     weigh_selected(&assumptions, plan, result, runner, &|_, _| ()).map(drop)
@@ -81,7 +80,7 @@ pub fn weigh_assumptions_with<Kept: Send>(
 
 /// Returns the assumptions that `result` has consulted, the guesses of `plan`, and their combination.
 pub(super) fn assumptions_of(plan: &Plan, result: &RunResult) -> Vec<Assumption> {
-    let mut assumptions = result.assumptions.clone();
+    let mut assumptions = result.doubts.assumptions.clone();
     assumptions.extend(plan.guesses());
     if plan.impact_guesses.len() > 1 {
         assumptions.push(combine(&first_alternatives(plan)));
@@ -112,7 +111,7 @@ pub(super) fn weigh_selected<Kept: Send>(
     let mut weighing = match weigh(assumptions, runner, simulate) {
         Ok(weighing) => weighing,
         Err(error) => {
-            result.caveats = vec![not_tried(subjects.iter(), &error.to_string())];
+            result.doubts.caveats = vec![not_tried(subjects.iter(), &error.to_string())];
             return Err(error);
         }
     };
@@ -124,15 +123,15 @@ pub(super) fn weigh_selected<Kept: Send>(
         }
     }
 
-    result.weighed = subjects;
-    result.caveats = figures::mark(plan, result, assumptions, &weighing.tried);
+    result.doubts.weighed = subjects;
+    result.doubts.caveats = figures::mark(plan, result, assumptions, &weighing.tried);
     if result.impact.is_some() {
         impact::mark(plan, result, assumptions, &weighing);
     } else {
-        result.caveats.extend(
+        result.doubts.caveats.extend(
             weighing.left_out.iter().map(|left_out| Caveat::not_tried(left_out.to_string())),
         );
-        sort_by_key(&mut result.caveats, |caveat| caveat.kind);
+        sort_by_key(&mut result.doubts.caveats, |caveat| caveat.kind);
     }
     Ok(weighing.tried.into_iter().filter_map(|tried| tried.outcome.kept).collect())
 }
@@ -149,16 +148,8 @@ fn repeat(
         return Ok(None);
     }
     let (seed, until) = (Some(result.seed), Some(SimTime::ZERO + result.sim_time));
-    let mut other = runner.run(
-        &result.scenario,
-        &varied,
-        RunOptions { seed, until, ..RunOptions::default() },
-    )?;
-    let is_charge = |name: &str| RECOVERY_TIME.parts(name).or(FAILED_LOOKUPS.parts(name)).is_some();
-    if result.headlines.iter().any(|own| is_charge(&own.metric)) || expects_fault_cost(result) {
-        confirm_fault_costs(&varied, &mut other, runner)?;
-    }
-    Ok(Some(other))
+    let options = RunOptions { seed, until, ..RunOptions::default() };
+    runner.run(&result.scenario, &varied, options).map(Some)
 }
 
 /// Returns the guesses of `plan` that `variation` replaces, which is an alternative in `assumptions`.

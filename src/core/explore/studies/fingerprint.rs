@@ -5,17 +5,18 @@
 
 use std::collections::BTreeSet;
 use std::fmt;
-use winstorm_base::SimTime;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// A summary of a failure, used to classify similar failures together.
 ///
-/// The display form follows the verb "violates", as in `"one-holder" during a fault (hosts: node)`.
-/// The roles are omitted if the failure names no host.
+/// The display form follows the verb "violates", as in
+/// `"all invariants hold" during a fault (invariant: one-holder; hosts: node)`.
 #[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub struct Fingerprint {
-    /// The short name of the invariant, or the title of the expectation.
-    pub violated: String,
+    /// The [title](ExpectationResult::title) of the failure.
+    pub name: String,
+    /// The short name of the violated invariant, if there is one.
+    pub invariant: Option<&'static str>,
     /// The roles of the first hosts of the violation. A role is a host name without its
     /// distinguishing number or letter, such as `client` or `wins`.
     pub roles: BTreeSet<String>,
@@ -41,15 +42,14 @@ impl Fingerprint {
     /// Returns the fingerprint of `failure` in the run `result`.
     pub fn of(result: &RunResult, failure: &ExpectationResult) -> Fingerprint {
         let violation = failure.violation.as_ref();
-        let at = violation.map_or(result.sim_time, |violation| violation.at.since(SimTime::ZERO));
-        let at = at.as_secs_f64();
+        let at = violation.map_or(result.end(), |violation| violation.at);
         let begun = result.faults.iter().filter(|fault| fault.from <= at);
         let phases = begun.map(|fault| {
             if at <= fault.until { FaultPhase::DuringFault } else { FaultPhase::AfterHeal }
         });
-        let invariant = violation.and_then(|violation| violation.invariant).map(String::from);
         Fingerprint {
-            violated: invariant.unwrap_or_else(|| failure.title()),
+            name: failure.title(),
+            invariant: violation.and_then(|violation| violation.invariant),
             roles: violation.iter().flat_map(|one| one.roles()).map(String::from).collect(),
             phase: phases.max().unwrap_or(FaultPhase::NoFault),
         }
@@ -63,9 +63,14 @@ impl fmt::Display for Fingerprint {
             FaultPhase::AfterHeal => "after a fault",
             FaultPhase::DuringFault => "during a fault",
         };
-        write!(f, "\"{}\" {phase}", self.violated)?;
+        write!(f, "\"{}\" {phase}", self.name)?;
+        let invariant = self.invariant.filter(|invariant| !self.name.contains(invariant));
+        let mut details = Vec::from_iter(invariant.map(|name| format!("invariant: {name}")));
         if !self.roles.is_empty() {
-            write!(f, " (hosts: {})", Vec::from_iter(self.roles.iter().cloned()).join(", "))?;
+            details.push(format!("hosts: {}", Vec::from_iter(self.roles.clone()).join(", ")));
+        }
+        if !details.is_empty() {
+            write!(f, " ({})", details.join("; "))?;
         }
         Ok(())
     }

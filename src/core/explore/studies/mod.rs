@@ -9,7 +9,7 @@
 //! | `servers`, `parts` | the parts of a plan that can fail |
 //! | `fingerprint`, [`comparison`] | whether two failures are the same, and whether two results differ |
 //! | [`results`] | the results of sweeps, searches and survival tables, as data |
-//! | `ablation`, `fault_costs` | what changes without one entry or fault |
+//! | `ablation`, `blame` | what changes without an entry, and which faults an incident needed |
 //! | [`weighing`], `assumptions` | what depends on a guess |
 //! | `scenario_text` | a scenario as a tree that can be edited and written |
 //! | `survival` | which failures a network survives, and what helps |
@@ -20,9 +20,9 @@
 
 pub(crate) mod ablation;
 pub(crate) mod assumptions;
+pub(crate) mod blame;
 pub mod comparison;
 pub(crate) mod diagnosis;
-pub(crate) mod fault_costs;
 pub(crate) mod fingerprint;
 pub(crate) mod parts;
 pub(crate) mod plan_digest;

@@ -140,7 +140,7 @@ impl<'a> TrialRunner<'a> {
         let result = catch_panic(|| run(name, plan, options)).map_err(TrialError::Panicked)??;
         self.count(|counts| {
             counts.runs += 1;
-            counts.events += result.events - result.inherited_events;
+            counts.events += result.events - result.work.inherited_events;
         });
         if is_stopped { Err(TrialError::Stopped) } else { Ok(result) }
     }

@@ -7,7 +7,6 @@
 
 use super::assumptions::{assumptions_of, weigh_selected};
 use super::diagnosis::{Diagnosis, explain_impact};
-use super::fault_costs::{confirm_fault_costs, expects_fault_cost};
 use super::plan_digest::plan_digest;
 use super::results::sampled::sampled_series;
 use super::runner::{TrialError, TrialRunner};
@@ -15,7 +14,7 @@ use crate::run::RunOptions;
 use crate::run::execution::world_builder::RunError;
 use crate::run::results::investigation::Investigation;
 use crate::studies::results::sweep::{
-    Combination, CommonFaults, FinishedRun, LINES_SEEDS_MAX, Sweep, VERSION, distinct,
+    Combination, CommonFaults, FinishedRun, LINES_SEEDS_MAX, Sweep, VERSION,
 };
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -195,8 +194,7 @@ pub fn begin(
     for (index, choice) in plan.combinations.iter().enumerate() {
         let combined = plan.combination(index).map_err(SweepError::Changed)?;
         inspect(&combined);
-        let titles: Vec<String> = combined.expects.iter().map(|expect| expect.title()).collect();
-        expectations.extend(distinct(titles.iter().map(String::as_str)));
+        expectations.extend(combined.expects.iter().map(|expect| expect.title()));
         expected_metrics.extend(combined.expects.iter().filter_map(|expect| expect.metric_name()));
         for set in combined.plugins.invariant_sets().filter(|set| (set.apply_to)(&combined)) {
             if let winstorm_scenario::Checking::Always { title, .. } = set.checking {
@@ -307,14 +305,13 @@ fn run_and_explain(
     };
     let mut result = runner.run(options.scenario, plan, run_options)?;
     explain_impact(plan, &mut result, investigation, runner)?;
-    // The verdict must be the one that `run` gives for this seed.
-    if expects_fault_cost(&result) {
-        confirm_fault_costs(plan, &mut result, runner)?;
-    }
     let nth_seed = seed - options.seeds.start();
     if nth_seed < SEEDS_WEIGHED {
-        let mut assumptions =
-            if nth_seed == 0 { assumptions_of(plan, &result) } else { result.assumptions.clone() };
+        let mut assumptions = if nth_seed == 0 {
+            assumptions_of(plan, &result)
+        } else {
+            result.doubts.assumptions.clone()
+        };
         // The seeds themselves vary what is left to chance.
         assumptions.retain(|assumption| assumption.kind != AssumptionKind::Chance);
         if nth_seed == 0 || !assumptions.is_empty() {
@@ -329,14 +326,15 @@ fn run_and_explain(
 
 /// Drops what a row does not need, because `result` may wait in a queue before it becomes one.
 fn drop_bulky_parts(result: &mut RunResult) {
-    result.series = Vec::new();
-    result.histograms = Vec::new();
-    result.interruptions = Vec::new();
-    result.services = Vec::new();
-    result.clients = Vec::new();
-    result.events_by_time = Vec::new();
-    result.host_digests = Vec::new();
-    result.notable = Vec::new();
+    result.charts.series = Vec::new();
+    result.charts.histograms = Vec::new();
+    result.measured.harm = Vec::new();
+    result.account.incidents = Vec::new();
+    result.measured.services = Vec::new();
+    result.measured.clients = Vec::new();
+    result.work.events_by_time = Vec::new();
+    result.work.host_digests = Vec::new();
+    result.timeline.notable = Vec::new();
     if let Some(impact) = &mut result.impact {
         impact.pairs.clear();
     }

@@ -22,7 +22,8 @@ pub(crate) struct TrialKey {
     plan: u64,
     seed: u64,
     until: SimTime,
-    without: Option<EntryRef>,
+    without: Vec<EntryRef>,
+    imposed_ends: Vec<(String, SimTime)>,
     skipped: Vec<usize>,
     fork: Fork,
     early_end: EarlyEnd,
@@ -42,7 +43,7 @@ impl TrialKey {
         let RunOptions {
             seed,
             until,
-            without,
+            ref without,
             ref skipped,
             fork,
             early_end,
@@ -62,7 +63,7 @@ impl TrialKey {
             // These save time, and do not change the result.
             resumes_from: _,
             internal:
-                InternalOptions { counted: _, has_traced_past: _, confirmed: None, monitor: None },
+                InternalOptions { counted: _, has_traced_past: _, ref imposed_ends, monitor: None },
         } = *options
         else {
             return None;
@@ -75,7 +76,8 @@ impl TrialKey {
             plan: plan_digest(plan)?,
             seed: seed.unwrap_or(plan.seed),
             until: until.unwrap_or(end).min(end),
-            without,
+            without: without.clone(),
+            imposed_ends: imposed_ends.clone(),
             skipped: skipped.clone(),
             fork,
             early_end,
@@ -128,18 +130,19 @@ impl TrialCache {
 
 /// Estimates the memory of a trial from the parts that grow with the scenario.
 fn estimated_bytes(plan: &Plan, CachedTrial { result, drawn, .. }: &CachedTrial) -> usize {
-    let mut items = result.metrics.len() + result.host_digests.len() + result.expectations.len();
-    items += result.faults.len() + result.notable.len();
+    let mut items =
+        result.metrics.len() + result.work.host_digests.len() + result.expectations.len();
+    items += result.faults.len() + result.timeline.notable.len();
     items += result.impact.as_ref().map_or(0, |impact| impact.pairs.len() + impact.needs.len());
     for workload in (0..plan.workloads.len() as u32).map(WorkloadRef) {
         items += drawn.actions_of(workload).map_or(WORKLOAD_ACTIONS, <[_]>::len);
     }
 
-    let mut bytes = size_of::<RunResult>() + size_of_val(&*result.events_by_time);
-    for series in &result.series {
+    let mut bytes = size_of::<RunResult>() + size_of_val(&*result.work.events_by_time);
+    for series in &result.charts.series {
         bytes += size_of_val(&*series.points);
     }
-    for histogram in &result.histograms {
+    for histogram in &result.charts.histograms {
         bytes += size_of_val(&*histogram.values);
     }
     bytes + items * ITEM_BYTES

@@ -28,6 +28,7 @@ use crate::grammar::{Key, Kind};
 /// | attribute | meaning |
 /// |---|---|
 /// | `required` | The checker reports a table that lacks the key. |
+/// | `setting` | An administrator can set the value, so a fix may change it; see [`Key::is_setting`]. |
 /// | `default = "30s"` | The default, as a scenario would write it. It is added to the help text. |
 /// | `range = 1..=5` | The bounds of an integer. |
 /// | `kind = Interval` | The [`Kind`] of value, if it differs from [`Value::KIND`]. |

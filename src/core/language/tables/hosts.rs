@@ -60,11 +60,11 @@ pub struct HostKeys<'a> {
     #[key(required, kind = Refs("subnet"))]
     pub on: Spanned<'a, &'a [Item]>,
     /// The operating system version that the host simulates. Default: `nt40` (service pack 6).
-    #[key(kind = Keyword(PROFILES))]
+    #[key(setting, kind = Keyword(PROFILES))]
     pub profile: Option<&'a str>,
     /// The host's IP address. For a template, either the first of consecutive addresses or an array
     /// of addresses and ranges. Default: the next free address.
-    #[key(kind = Either(&[Address, List(&Text)]))]
+    #[key(setting, kind = Either(&[Address, List(&Text)]))]
     pub address: Option<&'a Item>,
     /// The time at which the host is powered on, a range to draw it from, or `off`. Default:
     /// `00:00`, with a random `timer_phase`.
@@ -75,16 +75,17 @@ pub struct HostKeys<'a> {
     #[key(kind = Either(&[Named("subnet", &Address), Refs("subnet")]))]
     pub also_on: Option<&'a Item>,
     /// Custom services that run on the host, by name. Default: none.
-    #[key(kind = Named("service", &Table(ServiceKeys::SPEC)))]
+    #[key(setting, kind = Named("service", &Table(ServiceKeys::SPEC)))]
     pub service: &'a Table,
     /// The host's initial registry contents, as names of `.reg` files or as multi-line strings in
     /// that format. Default: none.
-    #[key(kind = Either(&[Text, List(&Text)]))]
+    #[key(setting, kind = Either(&[Text, List(&Text)]))]
     pub registry: &'a [Item],
     /// For a template, the number of its hosts to create. Default: all hosts.
     #[key(range = 1..=1_000_000)]
     pub count: Spanned<'a, Option<usize>>,
     /// The host's NetBIOS computer name. Default: the host's name in uppercase.
+    #[key(setting)]
     pub computer: Spanned<'a, Option<&'a str>>,
     /// The time from power-on to the host's first packet.
     #[key(default = "30s")]

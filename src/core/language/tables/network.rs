@@ -58,21 +58,21 @@ pub struct RouterKeys<'a> {
     /// The site in which the router is. Default: the site of its subnets, if they are all in the same one.
     pub site: Option<&'a str>,
     /// The router's IP address on each subnet. Default: the lowest free address.
-    #[key(kind = Named("subnet", &Address))]
+    #[key(setting, kind = Named("subnet", &Address))]
     pub addresses: &'a Table,
     /// Whether the router forwards broadcasts to its other subnets.
-    #[key(default = false)]
+    #[key(setting, default = false)]
     pub forward_broadcasts: bool,
     /// Whether the router forwards broadcasts that are addressed to another subnet.
-    #[key(default = false)]
+    #[key(setting, default = false)]
     pub directed_broadcasts: bool,
     /// Whether the router updates its ARP cache when a cluster node announces that it has taken over an
     /// address.
-    #[key(default = true)]
+    #[key(setting, default = true)]
     pub gratuitous_arp: bool,
     /// The fixed life of the router's ARP entries, such as the `4h` of Cisco IOS. Default: none; the
     /// router tests its entries as Linux does, and drops a wrong one within a minute.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     pub arp_timeout: Option<SimDuration>,
 }
 

@@ -30,16 +30,16 @@ pub struct ScenarioKeys<'a> {
     pub subnet: &'a Table,
     /// The hosts by name. A template such as `client-{1..200}` defines many hosts, and a further
     /// entry such as `client-7` overrides keys for some of them. Default: none.
-    #[key(kind = Named("host", &Table(HostKeys::SPEC)))]
+    #[key(setting, kind = Named("host", &Table(HostKeys::SPEC)))]
     pub host: &'a Table,
     /// The point-to-point links between routers, by name. Default: none.
     #[key(kind = Named("link", &Table(LinkKeys::SPEC)))]
     pub link: &'a Table,
     /// The routers that connect subnets, by name. Default: none.
-    #[key(kind = Named("router", &Table(RouterKeys::SPEC)))]
+    #[key(setting, kind = Named("router", &Table(RouterKeys::SPEC)))]
     pub router: &'a Table,
     /// The recurring activities of clients, by name. Default: none.
-    #[key(kind = Named("workload", &Table(WorkloadKeys::SPEC)))]
+    #[key(setting, kind = Named("workload", &Table(WorkloadKeys::SPEC)))]
     pub workload: &'a Table,
     /// The faults to inject during the run. Default: none.
     #[key(kind = List(&Table(FaultEntryKeys::SPEC)))]

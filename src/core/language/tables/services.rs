@@ -10,7 +10,7 @@ use winstorm_derive::Keys;
 #[keys(table = "a service")]
 pub struct ServiceKeys<'a> {
     /// Whether the service starts when its host boots.
-    #[key(default = false)]
+    #[key(setting, default = false)]
     pub automatic: bool,
     /// How long the service takes to start.
     #[key(default = "1s")]

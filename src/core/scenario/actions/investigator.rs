@@ -9,6 +9,7 @@ use crate::investigation::inquiry::Inquiry;
 use crate::investigation::questions::{MissingValue, UnreplicatedValue};
 use crate::investigation::values::ValueTest;
 use crate::metrics::CauseKind::{Event, Setting, Timer};
+use crate::metrics::{Cause, CauseRole};
 use crate::observation::history::{Detail, History, Recording};
 use crate::observation::host_history::HostOutage;
 use crate::plan::facts::Edits;
@@ -156,7 +157,8 @@ impl RegistryHistory {
             change.holds != wanted && change.at >= at && change.is_edit() && matters
         });
         if let Some(edit) = overwrite {
-            return blame_overwrite(edit, &what, inquiry);
+            blame_overwrite(edit, &what, inquiry);
+            return;
         }
         if blames_restore(&changes, wanted, &what, inquiry) {
             return;
@@ -177,7 +179,19 @@ impl RegistryHistory {
         let key = test.key.clone();
         let written_on = source.host;
         let written_at = source.is_edit().then_some(at);
-        inquiry.ask(&UnreplicatedValue { host, key, description: what, written_on, written_at });
+        let description = what.clone();
+        let question = UnreplicatedValue { host, key, description, written_on, written_at };
+        // A checkpoint that undoes a correction brings back the result of an earlier edit.
+        if inquiry.ask(&question).is_some()
+            && last.writer == Writer::Other
+            && let Some(edit) =
+                changes.iter().rfind(|own| own.holds != wanted && own.at < at && own.is_edit())
+        {
+            let role = inquiry.role.map(|_| CauseRole::Trigger);
+            let cause = blame_overwrite(edit, &what, inquiry);
+            cause.summary += &format!(" A checkpoint brought that state back at {}.", last.at);
+            cause.role = role;
+        }
     }
 }
 
@@ -189,7 +203,7 @@ fn note_expected_state(change: &Change, what: &str, inquiry: &mut Inquiry<'_>) {
 }
 
 /// Reports that `edit`, which a step or program made, overwrote the value `what`.
-fn blame_overwrite(edit: &Change, what: &str, inquiry: &mut Inquiry<'_>) {
+fn blame_overwrite<'i>(edit: &Change, what: &str, inquiry: &'i mut Inquiry<'_>) -> &'i mut Cause {
     let plan = inquiry.view.plan;
     let by = match edit.writer {
         Writer::Step(step) => format!("a step ({})", plan.steps[step].describe()),
@@ -200,7 +214,7 @@ fn blame_overwrite(edit: &Change, what: &str, inquiry: &mut Inquiry<'_>) {
     };
     let on = inquiry.name(edit.host);
     let summary = format!("At {}, {what} was overwritten on {on} by {by}.", edit.at);
-    inquiry.stopped(edit.host, Event, "registry.overwritten", summary);
+    inquiry.stopped(edit.host, Event, "registry.overwritten", summary)
 }
 
 /// Reports the cause and returns `true` if a restore from an image has taken the `wanted` state of
@@ -214,11 +228,8 @@ fn blames_restore(changes: &[&Change], wanted: bool, what: &str, inquiry: &mut I
         let is_lost = later.next().is_some_and(|change| change.holds != wanted);
         if is_lost && later.next().is_none() {
             let on = inquiry.name(had.host);
-            let by = inquiry.describe_fault(fault);
-            let summary =
-                format!("{on} lost the change made to {what} at {} because of {by}.", had.at);
-            inquiry.stopped(had.host, Event, "registry.restored", summary).fault =
-                Some(fault.label.clone());
+            let effect = format!("{on} lost the change made to {what} at {}", had.at);
+            inquiry.stopped_by(fault, had.host, "registry.restored", &effect);
             return true;
         }
     }

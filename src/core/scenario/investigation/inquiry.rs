@@ -1,8 +1,9 @@
 //! An inquiry into a failure, and the questions that any protocol can ask or answer.
 
+use crate::metrics::distribution::Period;
 use crate::metrics::{
     Cause, CauseKind, CauseRole, ClusteredService, CriticalPath, Disturbance, Findings, Hop,
-    LongestFailover, Readings, Violation,
+    Readings, Violation,
 };
 use crate::observation::condition::View;
 use crate::observation::host_history::HostOutage;
@@ -11,7 +12,7 @@ use crate::wording::amounts::clock;
 use crate::world::types::Port;
 use std::any::Any;
 use std::net::Ipv4Addr;
-use winstorm_base::{SimTime, SortedMap};
+use winstorm_base::SimTime;
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
@@ -43,8 +44,8 @@ pub struct Inquiry<'a> {
     /// The role of the causes that are recorded from now on, also of those that other plugins find.
     /// [`Inquiry::ask`] restores it when the question has been answered.
     pub role: Option<CauseRole>,
-    /// The [longest failovers](crate::metrics::RunResult::longest_failovers) of the run that failed.
-    pub longest_failovers: SortedMap<String, LongestFailover>,
+    /// The [longest failover](crate::metrics::Measurements::longest_failover) of the run that failed.
+    pub longest_failover: Option<Period>,
     occurrences: &'a [Occurrence],
     depth: u32,
     findings: Findings,
@@ -60,7 +61,7 @@ impl<'a> Inquiry<'a> {
             violation: None,
             is_wanted,
             role: None,
-            longest_failovers: SortedMap::new(),
+            longest_failover: None,
             occurrences: &[],
             depth: 0,
             findings,
@@ -83,28 +84,19 @@ impl<'a> Inquiry<'a> {
         all.into_iter().find(|fault| fault.label == label)
     }
 
-    /// Returns `true` if `metric` is a failover time whose worst value comes from a failover from `from`
-    /// to `until`. Several protocols contribute to such a metric, so a protocol's longest failover need
+    /// Returns `true` if `metric` is the failover time, and its worst value comes from a failover from `from`
+    /// to `until`. Several protocols contribute to that metric, so a protocol's longest failover need
     /// not be the one that failed.
     pub fn is_worst_failover(&self, metric: &str, from: SimTime, until: SimTime) -> bool {
-        let Some(longest) = self.longest_failovers.get(metric) else { return false };
-        let (start, end) = longest.whole;
-        start == from && end.unwrap_or(self.at) == until
+        let longest = self.longest_failover.map(|(start, end)| (start, end.unwrap_or(self.at)));
+        metric == crate::metrics::faults::FAILOVER.name && longest == Some((from, until))
     }
 
     /// Records the cause `code`: that clients could not reach `server` at the time `at`. `consequence`
-    /// is empty or a sentence.
+    /// is empty or a sentence. A fault is named only if its beginning is recorded to have cut `server` off.
     pub fn cut_off(&mut self, server: HostId, at: SimTime, code: &'static str, consequence: &str) {
-        let is_active =
-            |fault: &&Occurrence| fault.from <= at && fault.until.is_none_or(|until| at < until);
-        let mut active = Vec::from_iter(self.faults().filter(is_active));
-        let first = active.iter().copied().rfind(|fault| fault.cut_off.contains(&server));
-        // The fault that cut the server off may have ended. Another one is certain only if it has just
-        // begun, or is alone.
-        active.retain(|fault| fault.acts_on_network() || fault.unplugs_from.is_some());
-        let just_begun = active.iter().copied().rfind(|fault| fault.from == at);
-        let only = if let [only] = active[..] { Some(only) } else { None };
-        let fault = first.or(just_begun).or(only);
+        let fault =
+            self.faults().rfind(|fault| fault.overlaps(at, at) && fault.cut_off.contains(&server));
         let change = match fault {
             Some(fault) => format!("Because of {}", self.describe_fault(fault)),
             None => format!("At {at}"),
@@ -200,27 +192,19 @@ impl<'a> Inquiry<'a> {
         self.findings.causes.last_mut().expect("a cause was just added")
     }
 
-    /// Records that `faults` are behind the cause that was recorded last, and says so in its summary. A
-    /// cause names one fault, so each further one becomes a cause with the same code.
+    /// Records that the path stops at `host` because of `fault`. `effect` is a sentence without a period.
     ///
-    /// # Panics
-    ///
-    /// Panics if no cause has been recorded.
-    pub fn attribute_last_cause<'f>(&mut self, faults: impl IntoIterator<Item = &'f Occurrence>) {
-        for fault in faults {
-            let text = self.describe_fault(fault);
-            let label = Some(fault.label.clone());
-            let last = self.findings.causes.last_mut().expect("a cause has been recorded");
-            if last.fault.is_none() {
-                last.summary += &format!(" That follows from {text}.");
-                last.fault = label;
-            } else {
-                let summary = format!("At the same time, there is also {text}.");
-                let further = Cause::new(last.code, CauseKind::Event, last.host.clone(), summary);
-                let further = Cause { role: last.role, fault: label, ..further };
-                self.findings.causes.push(further);
-            }
-        }
+    /// The run must have recorded that `fault` had this effect, as when it has slowed that very disk. It is
+    /// not enough that the fault was active at the time. Whether the failure needs it, only a rerun shows.
+    pub fn stopped_by(
+        &mut self,
+        fault: &Occurrence,
+        host: HostId,
+        code: &'static str,
+        effect: &str,
+    ) {
+        let summary = format!("{effect} because of {}.", self.describe_fault(fault));
+        self.stopped(host, CauseKind::Event, code, summary).fault = Some(fault.label.clone());
     }
 
     /// Returns the causes so far, so that an investigator can drop or reword those of the questions that it
@@ -271,14 +255,14 @@ impl<'a> Inquiry<'a> {
         format!("host.{}.{key}", winstorm_language::document::quoted_key(self.name(host)))
     }
 
-    /// Ends the inquiry and returns what it found, with the causes in the order of their roles. Of causes
-    /// with the same summary, the first remains.
+    /// Ends the inquiry and returns what it found, with the causes in the order of their roles. A cause
+    /// is dropped if an earlier one begins with its whole summary.
     pub fn finish(mut self) -> Findings {
         let mut found = std::mem::take(&mut self.findings.causes);
         winstorm_base::sort_by_key(&mut found, |cause| std::cmp::Reverse(cause.role));
         let causes = &mut self.findings.causes;
         for cause in found {
-            match causes.iter_mut().find(|known| known.summary == cause.summary) {
+            match causes.iter_mut().find(|known| known.summary.starts_with(&cause.summary)) {
                 Some(known) => {
                     known.is_also_trigger |=
                         cause.role == Some(CauseRole::Trigger) && known.role > cause.role;

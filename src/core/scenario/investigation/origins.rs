@@ -13,6 +13,13 @@ use winstorm_language::tables::{HostKeys, ScenarioKeys};
 use winstorm_registry::Registry;
 use winstorm_sim::HostId;
 
+impl Plan {
+    /// Returns whether an administrator can set the key at the path `keys`.
+    pub fn is_setting(&self, keys: &[String]) -> bool {
+        Kind::Table(ScenarioKeys::SPEC).has_setting_at(self.plugins.vocabulary(), keys)
+    }
+}
+
 impl Inquiry<'_> {
     /// Describes the setting at `path`, whose value in effect is `value`. The origin is the place
     /// where the scenario sets the key, or `otherwise` if it does not. A default is traced to the
@@ -22,7 +29,8 @@ impl Inquiry<'_> {
             Some(origin) => vec![origin],
             None => trace(&path, otherwise, &self.view),
         };
-        BlamedSetting { path, value, origin }
+        let can_be_set = self.view.plan.is_setting(&keys_of(&path));
+        BlamedSetting { path, value, origin, can_be_set }
     }
 
     /// Describes the setting at `path` as the scenario writes it, or as a default without a value

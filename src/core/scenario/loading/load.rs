@@ -182,7 +182,7 @@ impl Plan {
 
     /// Returns a plan with the same runs, in which each step has the time that it had in one run, so
     /// that investigators can find the steps that wait for an event. `times` is that run's
-    /// [`step_times`](crate::metrics::RunResult::step_times).
+    /// [`step_times`](crate::metrics::Timeline::step_times).
     pub fn with_step_times(self: &Arc<Plan>, times: &[Option<SimTime>]) -> Arc<Plan> {
         if self.steps.iter().all(|step| step.trigger.is_none()) {
             return self.clone();

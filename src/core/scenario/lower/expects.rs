@@ -6,6 +6,7 @@ use super::plan_builder::tables_in;
 use crate::plan::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 use crate::world::types::Span;
 use std::sync::Arc;
+use winstorm_base::SortedMap;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::check::has_key_or_misspelling;
 use winstorm_language::diagnose::{Basis, Diagnostic};
@@ -16,12 +17,19 @@ use winstorm_language::{Keys, Spanned};
 
 impl PlanBuilder<'_> {
     pub(super) fn expects(&mut self) {
+        let mut uses = SortedMap::new();
         for node in tables_in(self.scenario.expect) {
             let table = node.keys();
             let keys = ExpectKeys::read(table);
             let condition = self.read_first_keyword(table, |p| p.keywords.conditions);
             let kind = self.expect_kind(node, &keys);
-            if let (Some(condition), Some((name, kind))) = (condition, kind) {
+            if let (Some(condition), Some((mut name, kind))) = (condition, kind) {
+                // Commands know a failure by its title, so a repeated one gets a number, as in `a (2)`.
+                while let Some(count) = uses.get_mut(&kind.keyword().title(&name)) {
+                    *count += 1;
+                    name = format!("{name} ({count})");
+                }
+                uses.insert(kind.keyword().title(&name), 1_u32);
                 let lookups_min = keys.lookups_min.value;
                 if !condition.is_about_lookups() {
                     let hint = "this key applies only to conditions about lookups";

@@ -52,9 +52,13 @@ impl PlanBuilder<'_> {
         };
         let at_least = self.limit(given.at_least, keys.at_least.span(), &what, unit);
         let at_most = self.limit(given.at_most, keys.at_most.span(), &what, unit);
-        let definition = self.plugins.catalogue().find(name);
         let limit = Limit { at_least, at_most };
-        Some(MetricCondition { definition, name: name.to_string(), figure, limit })
+        Some(MetricCondition {
+            definition: Some(definition),
+            name: name.to_string(),
+            figure,
+            limit,
+        })
     }
 
     /// Returns the limit `value` if it is in the metric's `unit`, and reports an error otherwise.

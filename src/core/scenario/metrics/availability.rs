@@ -216,6 +216,11 @@ impl ClientKind {
 }
 
 impl ClientOutage {
+    /// Returns the start of the outage, and its end unless it is open.
+    pub fn period(&self) -> super::distribution::Period {
+        (self.from, (!self.is_open).then(|| self.from + self.length()))
+    }
+
     /// Returns the length of the outage, which is the sum of its phases.
     pub fn length(&self) -> SimDuration {
         self.phases.iter().fold(SimDuration::ZERO, |sum, &phase| sum + phase)

@@ -18,11 +18,10 @@ pub struct Cause {
     /// Whether the cause began the outage too, although its `role` is a greater one.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_also_trigger: bool,
-    /// Whether the cause was found in a second run, without some faults or with other settings.
+    /// Whether the cause was found in a second run, with other settings or without some faults.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_hypothetical: bool,
-    /// The name of the host at which the path stopped. Empty if the cause was found by trial and
-    /// belongs to no host.
+    /// The name of the host at which the path stopped.
     pub host: String,
     /// The cause in one or two sentences that need no further context.
     pub summary: String,
@@ -87,6 +86,9 @@ pub struct BlamedSetting {
     /// Where the value came from, from the immediate source to the original one. For example, a
     /// lease is followed by the line that configures the DHCP server.
     pub origin: Vec<Origin>,
+    /// Whether an administrator can set the key. Otherwise it describes the world, such as the time that a
+    /// program needs to start.
+    pub can_be_set: bool,
 }
 
 /// A source of a setting's value.
@@ -157,12 +159,6 @@ impl Cause {
         }
     }
 
-    /// Returns `true` if only a run without some fault, step or setting points to this cause. Such
-    /// a trial shows that the failure depends on it, but not by which mechanism.
-    pub fn is_found_by_trial(&self) -> bool {
-        self.code.starts_with("trial.")
-    }
-
     /// Returns those of `causes` that characterize a failure, which are all but its shorter waits for timers.
     /// Every recovery has such waits, and their order varies with the seed.
     pub fn essential(causes: &[Cause]) -> Vec<&Cause> {
@@ -218,26 +214,23 @@ pub struct Findings {
     pub critical_path: Option<CriticalPath>,
     /// The hops that were found to work and that lead to no cause.
     pub ruled_out: Vec<Hop>,
-    /// The `path=value` overrides with which the run passes. Empty if no candidate was confirmed.
+    /// The `path=value` overrides of settings with which the run passes, also on other seeds and with the
+    /// faults at other times. Empty if none were found.
     pub fix: Vec<String>,
+    /// Overrides with which this one run passes, for comparing runs: `fix`, or else a change that is no fix.
+    #[serde(skip)]
+    pub control: Vec<String>,
     /// The effect of `fix`, such as `the run passes`. Empty if there is no fix.
     pub fix_effect: String,
-    /// The costs of `fix`, followed by the [caveats](super::RunResult::caveats) of the run with it.
+    /// The costs of `fix`, followed by the [caveats](super::Doubts::caveats) of the run with it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fix_caveats: Vec<super::Caveat>,
 }
 
-impl Findings {
-    /// Returns `true` if an investigator has followed the failure to a cause.
-    pub fn has_mechanism(&self) -> bool {
-        self.causes.iter().any(|cause| !cause.is_found_by_trial())
-    }
-}
-
 /// The causes of one failed expectation, in the short form that a sweep stores for each run.
-#[derive(Clone, PartialEq, Eq, Debug, Serialize, serde::Deserialize)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
 pub struct FailureCause {
-    /// The index of the expectation in its run or sweep.
+    /// The index of the expectation in its run.
     pub expectation: u32,
     /// The code of each cause with the role of its host, such as `wins.pull-not-due at spoke`.
     pub signature: String,

@@ -259,7 +259,7 @@ impl MetricDefinition {
     }
 
     /// Matches `name` against the pattern and returns the placeholder values, or `None` if it does
-    /// not match. An omitted placeholder yields an empty string. Values may contain dots.
+    /// not match. An omitted placeholder yields an empty string. The first value may contain dots.
     pub fn parts<'a>(&self, name: &'a str) -> Option<Vec<&'a str>> {
         // Fast path: most candidates differ before the first placeholder, which is never the first
         // word.
@@ -358,26 +358,21 @@ fn match_pattern<'a>(pattern: &[&str], name: &'a str, parts: &mut Vec<&'a str>) 
             None => false,
         };
     }
-    let filled = parts.len();
-    if word.ends_with('?') {
-        parts.push("");
-        if match_pattern(rest, name, parts) {
-            return true;
-        }
-        parts.truncate(filled);
-    }
     if rest.is_empty() {
         parts.push(name);
         return !name.is_empty();
     }
-    for (at, _) in name.match_indices('.').filter(|(at, _)| *at > 0) {
+    // The longest value comes first, because only the first placeholder of a name can have dots.
+    let filled = parts.len();
+    for (at, _) in name.rmatch_indices('.').filter(|(at, _)| *at > 0) {
         parts.push(&name[..at]);
         if match_pattern(rest, &name[at + 1..], parts) {
             return true;
         }
         parts.truncate(filled);
     }
-    false
+    parts.push("");
+    word.ends_with('?') && match_pattern(rest, name, parts)
 }
 
 /// A set of counter metrics, each starting at zero.
@@ -457,7 +452,8 @@ mod tests {
         let down = of("cluster.CLUSTER?.GROUP.downtime");
         assert_eq!(down.named(&["", "billing"]), "cluster.billing.downtime");
         assert_eq!(down.parts("cluster.billing.downtime"), Some(vec!["", "billing"]));
-        assert_eq!(down.parts("cluster.old.billing.downtime"), Some(vec!["", "old.billing"]));
+        assert_eq!(down.parts("cluster.old.billing.downtime"), Some(vec!["old", "billing"]));
+        assert_eq!(down.parts("cluster.a.b.billing.downtime"), Some(vec!["a.b", "billing"]));
         assert_eq!(down.parts("cluster.downtime"), None);
         assert_eq!(down.display_pattern(), "cluster.[CLUSTER.]GROUP.downtime");
         assert!(["fault.pow", "f", "fault.", ""].iter().all(|start| detect.may_begin(start)));

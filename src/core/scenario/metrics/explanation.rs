@@ -1,7 +1,9 @@
 //! The chain of events that `why` gives for a failure, as data.
 
+use super::account::Incident;
 use super::cause::Findings;
 use super::expectations::ExpectationResult;
+use super::harm::Amount;
 use super::picture::Excerpt;
 use winstorm_base::SimTime;
 use winstorm_language::diagnose::Note;
@@ -13,6 +15,11 @@ pub struct Explanation {
     pub failure: ExpectationResult,
     /// The time of the failure.
     pub at: SimTime,
+    /// The incident behind the failure, with the faults that it needed. `None` for a single lookup, which
+    /// reruns cannot judge.
+    pub incident: Option<Incident>,
+    /// The steps that the incident needed, in order, each with the harm that remains without it.
+    pub needed_steps: Vec<(Reason, Amount)>,
     /// The root causes, and a fix if one was confirmed.
     pub findings: Findings,
     /// The warnings about the scenario that concern the hosts of the failure.

@@ -2,6 +2,7 @@
 
 use crate::runtime::impairments::{PacketEffect, PacketsHit};
 use serde::Serialize;
+use winstorm_base::SimTime;
 use winstorm_base::figures::pluralize;
 
 /// The faults selected for one seed of a swarm.
@@ -38,9 +39,7 @@ impl SwarmResult {
 
 /// An occurrence of a fault in a run.
 ///
-/// The timeline records what the fault was and hit. `separates_servers`, `is_shared`, `is_inferred`,
-/// `needs_confirmation` and `harmed_lookups` keep their defaults until the run has ended and its harm is
-/// charged. The serialized fields appear in JSON output in this order; the others serve only reports.
+/// The serialized fields appear in JSON output in this order; the others serve only reports.
 #[derive(Clone, PartialEq, Default, Debug, Serialize)]
 pub struct FaultSpan {
     /// The fault's name in the scenario, such as `power cut of wins-a`.
@@ -52,9 +51,11 @@ pub struct FaultSpan {
     #[serde(skip)]
     pub has_default_name: bool,
     /// The start time of the fault.
-    pub from: SimTimeSecs,
+    #[serde(rename = "from_ns")]
+    pub from: SimTime,
     /// The end time of the fault, or the end of the run if the fault never ended.
-    pub until: SimTimeSecs,
+    #[serde(rename = "until_ns")]
+    pub until: SimTime,
     /// The hosts actually affected, as text such as `node-2`. Empty for faults that do
     /// not target hosts.
     pub hit: String,
@@ -75,26 +76,9 @@ pub struct FaultSpan {
     pub separates_servers: bool,
     /// The time at which the fault first kept a host from booting, if it had no effect until then.
     #[serde(skip)]
-    pub effective_from: Option<winstorm_base::SimTime>,
-    /// Whether the fault waited for the first message on which it acts.
-    #[serde(skip)]
-    pub begins_with_message: bool,
-    /// Whether another fault may have caused some of the damage that is charged to this one.
-    #[serde(skip)]
-    pub is_shared: bool,
-    /// Whether the fault is charged with lookups only because of its timing: it hit neither the client,
-    /// the name's owner, a server nor the path between them, or a step or another fault is as likely a cause.
-    #[serde(skip)]
-    pub is_inferred: bool,
-    /// Whether some of the lookups that are charged to the fault may go wrong without it too.
-    #[serde(skip)]
-    pub needs_confirmation: bool,
+    pub effective_from: Option<SimTime>,
     /// The effect on packets; `None` for faults that do not act on packets.
     pub packets: Option<PacketsHit>,
-    /// The number of failed, wrong or slow lookups that are attributed to this fault. Faults are
-    /// ranked by it.
-    #[serde(skip)]
-    pub harmed_lookups: u64,
 }
 
 winstorm_base::enum_names! { PacketEffect {
@@ -114,6 +98,11 @@ impl FaultSpan {
             return self.name.clone();
         }
         format!("{} ({})", self.name, self.hit)
+    }
+
+    /// Returns the start and the end in seconds, for drawing.
+    pub fn seconds(&self) -> (f64, f64) {
+        (self.from.as_secs_f64(), self.until.as_secs_f64())
     }
 
     /// Returns the text for the start of the fault in a timeline or trace. A fault without a label
@@ -147,6 +136,3 @@ impl FaultSpan {
         crate::metrics::values::slug(&self.name)
     }
 }
-
-/// Seconds since the start of the run.
-pub(super) type SimTimeSecs = f64;

@@ -1,12 +1,11 @@
 //! Metrics and results of a run. This module only consumes the world's events and cannot influence
 //! the simulation.
 
-mod attribution;
+pub mod account;
 mod availability;
 pub mod catalogue;
 mod cause;
 mod caveat;
-pub mod cost;
 mod critical_path;
 pub mod definition;
 mod diagnosis;
@@ -15,7 +14,7 @@ mod expectations;
 mod explanation;
 mod fault_span;
 pub mod faults;
-mod headline;
+mod harm;
 pub mod impact;
 mod incident;
 pub mod lookups;
@@ -33,7 +32,7 @@ pub mod values;
 pub(crate) mod violation;
 
 pub use crate::runtime::impairments::{PacketEffect, PacketsHit};
-pub use attribution::Interruptions;
+pub use account::{Account, Blame, Focus, Headline, Relief, STORM_HOSTS_MIN, Storm, Subject};
 pub use availability::{
     ClientDowntime, ClientKind, ClientOutage, ClusteredService, OutagePhase, ServiceOutage,
 };
@@ -46,7 +45,7 @@ pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
 pub use expectations::{ExpectationKind, ExpectationResult, Verdict};
 pub use explanation::{Explanation, Reason};
 pub use fault_span::{FaultSpan, SwarmResult};
-pub use headline::{Headline, STORM_HOSTS_MIN, Storm, Subject};
+pub use harm::{Amount, HarmKind, HarmLog};
 pub use incident::{EventOrigin, Incident, IncidentKind, NotableEvent, PacketDescription, Topic};
 pub use packet_fields::PacketFields;
 pub use picture::{
@@ -54,11 +53,9 @@ pub use picture::{
     LaneClause, LaneMarker, LaneText, LaneTone, ListUpdate, LostName, MessageDelivery,
     OfferedAction, Tally, TimeLane, Topology, TrackedValue, ValueLoss,
 };
-pub use readings::{
-    Caption, FailedAttempt, Failover, Heading, LongestFailover, Rank, Readings, ValueAxis,
-};
+pub use readings::{Caption, FailedAttempt, Failover, Heading, Rank, Readings, ValueAxis};
 pub use recovery::{Disturbance, Recovery};
-pub use result::{ProgramIdentity, RunResult};
+pub use result::{ChartData, Doubts, Measurements, ProgramIdentity, RunResult, Timeline, Work};
 pub use state::{
     NameChange, NameChangeKind, NameEntries, NameEntry, PlaceUpdate, StateTable, StateTableHeader,
     StateTables,

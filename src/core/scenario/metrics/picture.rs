@@ -218,14 +218,12 @@ pub struct LostName {
     pub name: NetbiosName,
     /// The harm of the last lookup that failed: [`Harm::Failed`] or [`Harm::WrongAddress`].
     pub harm: Harm,
-    /// The indices of the run's faults that are charged with the failures, the earliest cause first.
-    pub faults: Vec<usize>,
     /// The start of the first lookup that failed.
     pub from: SimTime,
     /// The end of the next lookup of the name that did not fail, or `None` if the run ended first.
     ///
-    /// A host may not ask again for hours. If faults caused the failures, the period therefore ends
-    /// with the host's first correct answer after those faults, unless the name fails again later.
+    /// A host may not ask again for hours. If a fault has ended since the last failure, the period therefore
+    /// ends with the host's next correct answer, unless the name fails again later.
     /// If the host is down when the run ends, the period ends with its last lookup of the name.
     pub until: Option<SimTime>,
 }

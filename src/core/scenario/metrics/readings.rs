@@ -1,10 +1,9 @@
 //! The metrics and chart data that the histories of a run produce, and their place in reports.
 
-use super::attribution::Interruptions;
 use super::catalogue::role_series_name;
 use super::definition::MetricDefinition;
 use super::distribution::Period;
-use super::{Histogram, Metric, Series};
+use super::{HarmKind, HarmLog, Histogram, Metric, Series};
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_sim::HostId;
 
@@ -90,24 +89,11 @@ impl ValueAxis {
 pub struct Failover {
     /// The period. It has no end if the client was still waiting at the end of the run.
     pub period: Period,
-    /// The hosts on which the service depended. A fault that hit one of them, or the network
-    /// between them, is charged with the failover.
-    pub hosts: Vec<HostId>,
     /// Whether the server was running and could be reached, so that only overload, delay or packet loss
     /// made the client leave it.
     pub was_server_up: bool,
     /// Whether the period is also reported as the downtime of a service.
     pub is_downtime: bool,
-}
-
-/// The failover that gives a failover time its worst value.
-#[derive(Copy, Clone, PartialEq, Eq, Debug)]
-pub struct LongestFailover {
-    /// The [period](Failover::period) of the failover.
-    pub whole: Period,
-    /// The part that the metric counts. A fault that only prolonged the failover, or that another one
-    /// took over from, is not charged with all of it.
-    pub counted: Period,
 }
 
 /// An operation between hosts that failed. The run warns of it, unless a fault may be the reason.
@@ -132,13 +118,13 @@ pub struct Readings {
     pub metrics: SortedMap<Heading, Vec<Metric>>,
     /// The zero of each metric that has been [examined](Readings::examined), by name.
     pub zeros: SortedMap<String, Metric>,
-    /// The metrics with which a report could open. See [`super::RunResult::rank_headlines`].
+    /// The metrics with which a report could open. See [`super::Account::headlines`].
     pub headlines: Vec<super::Headline>,
-    /// See [`super::RunResult::recoveries`].
+    /// See [`super::Measurements::recoveries`].
     pub recoveries: Vec<super::Recovery>,
-    /// See [`super::RunResult::list_updates`].
+    /// See [`super::ChartData::list_updates`].
     pub list_updates: Vec<super::ListUpdate>,
-    /// See [`super::RunResult::metric_caveats`].
+    /// See [`super::Doubts::metric_caveats`].
     pub metric_caveats: SortedMap<String, String>,
     /// The assumptions that the run has consulted.
     pub assumptions: Vec<crate::source::assumption::Assumption>,
@@ -148,16 +134,16 @@ pub struct Readings {
     pub series: Vec<Series>,
     /// The distributions for the charts.
     pub histograms: Vec<Histogram>,
-    /// The periods in which services were unavailable. See [`Readings::interrupted`].
-    pub interruptions: Vec<Interruptions>,
-    /// See [`super::RunResult::services`].
+    /// See [`super::Measurements::harm`].
+    pub harm: Vec<HarmLog>,
+    /// See [`super::Measurements::services`].
     pub services: Vec<super::ClusteredService>,
-    /// See [`super::RunResult::clients`].
+    /// See [`super::Measurements::clients`].
     pub clients: Vec<super::ClientKind>,
-    /// The failovers, from which the failover time of the run and of each fault is computed.
+    /// The failovers, from which the failover time is computed.
     pub failovers: Vec<Failover>,
-    /// See [`super::RunResult::longest_failovers`].
-    pub longest_failovers: SortedMap<String, LongestFailover>,
+    /// See [`super::Measurements::longest_failover`].
+    pub longest_failover: Option<Period>,
     /// Whether there are several name servers, and their clients registered names and always got an answer.
     pub name_servers_answered: bool,
     /// The lanes of roles that move between hosts.
@@ -193,11 +179,10 @@ impl Readings {
         self.zeros.insert(zero.name.clone(), zero);
     }
 
-    /// Records the periods in which a service was in the state `title`, such as
-    /// `Group "files" unavailable`. Reports show each period as a cost of the faults that caused
-    /// it. Each period comes with the hosts on which it depends; see [`Interruptions::periods`].
-    pub fn interrupted(&mut self, title: String, periods: Vec<(Period, Vec<HostId>)>) {
-        self.interruptions.push(Interruptions::new(title, periods));
+    /// Records the periods in which a service was in the state `title`, such as `No master browser`, in a
+    /// run that ended at `end`. They become incidents of the run's [account](super::Account).
+    pub fn interrupted(&mut self, title: String, periods: Vec<Period>, end: SimTime) {
+        self.harm.push(HarmLog::of_periods(HarmKind::Interruption, title, periods, end));
     }
 
     /// Adds a step series to `chart`. Each value holds until the next point.

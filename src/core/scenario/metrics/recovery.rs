@@ -13,10 +13,15 @@ const BACKLOG_STEPS: u64 = 1000;
 
 /// A fault of a run that has ended, with all its occurrences that had an effect.
 pub struct Disturbance<'a> {
-    /// The fault's label, as it appears in the names of metrics.
+    /// The fault's label.
+    pub name: String,
+    /// The label as it appears in the names of metrics.
     pub label: String,
-    /// The occurrences, in order of their start. There is at least one.
+    /// The occurrences, in order of their start. There is at least one, unless `is_imposed`.
     pub occurrences: Vec<&'a Occurrence>,
+    /// Whether `end` comes from another run. A rerun then measures from that instant, whether or not the
+    /// fault has occurred.
+    pub is_imposed: bool,
     /// The last end of the fault, or `None` if the fault is still active when the run ends.
     pub end: Option<SimTime>,
 }
@@ -24,8 +29,10 @@ pub struct Disturbance<'a> {
 /// The time after a fault until every copy of some replicated data had caught up.
 #[derive(Clone, PartialEq, Debug)]
 pub struct Recovery {
-    /// The index of the fault's last occurrence in [`RunResult::faults`](super::RunResult::faults).
-    pub fault: usize,
+    /// The fault's label.
+    pub fault: String,
+    /// The fault's last end, if it has one.
+    pub fault_end: Option<SimTime>,
     /// The length of `period`.
     pub metric: Metric,
     /// The measured period, which begins with the fault's last end if the fault has one.
@@ -49,8 +56,7 @@ impl<'a> Disturbance<'a> {
         for occurrence in occurrences.iter().filter(|occurrence| occurrence.took_effect()) {
             let fault = &plan.faults[occurrence.fault.index()];
             let place = *places.entry(occurrence.fault.index()).or_insert_with(|| {
-                let label = slug(&fault.label);
-                all.push(Disturbance { label, occurrences: Vec::new(), end: Some(SimTime::ZERO) });
+                all.push(Disturbance::new(&fault.label, SimTime::ZERO));
                 all.len() - 1
             });
             let until = occurrence.repaired_at.or(occurrence.until);
@@ -62,7 +68,28 @@ impl<'a> Disturbance<'a> {
         all
     }
 
+    /// Makes the fault `name` among `all` end at `end`, and adds it if it has not occurred.
+    pub fn impose(all: &mut Vec<Disturbance<'a>>, name: &str, end: SimTime) {
+        let own = all.iter().position(|own| own.name == name).map(|place| all.remove(place));
+        let occurrences = own.map_or(Vec::new(), |own| own.occurrences);
+        all.push(Disturbance { occurrences, is_imposed: true, ..Disturbance::new(name, end) });
+    }
+
+    fn new(name: &str, end: SimTime) -> Disturbance<'a> {
+        let (label, occurrences) = (slug(name), Vec::new());
+        Disturbance { name: name.into(), label, occurrences, is_imposed: false, end: Some(end) }
+    }
+
+    /// Returns the start of the first occurrence, or else the imposed end.
+    pub fn start(&self) -> SimTime {
+        self.occurrences.first().map(|first| first.from).or(self.end).expect("an end is imposed")
+    }
+
     /// Returns the occurrence that began last.
+    ///
+    /// # Panics
+    ///
+    /// Panics if the end is imposed, and the fault has not occurred.
     pub fn last(&self) -> &'a Occurrence {
         self.occurrences.last().expect("a disturbance has an occurrence")
     }
@@ -81,7 +108,8 @@ impl Recovery {
         let (from, until) = period;
         let length = until.unwrap_or(end).since(from);
         Recovery {
-            fault: fault.last().index,
+            fault: fault.name.clone(),
+            fault_end: fault.end,
             metric: definition.time(&[&fault.label], length, until.is_none()),
             period,
             missing_since: from,
@@ -100,7 +128,7 @@ impl Recovery {
         fault: &Disturbance<'_>,
         end: SimTime,
     ) {
-        let start = fault.occurrences[0].from.min(self.missing_since);
+        let start = fault.start().min(self.missing_since);
         let (_, until) = self.period;
         let length = until.unwrap_or(end).since(start);
         let earliest = SimTime(start.0.saturating_sub(length.0));

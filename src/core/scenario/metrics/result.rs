@@ -1,8 +1,9 @@
 //! The result of a run, as plain data for the summary, the charts and the exports.
 
-use super::attribution::Interruptions;
+use super::account::{Account, Subject};
 use super::catalogue::Catalogue;
 use super::cause::FailureCause;
+use super::distribution::Period;
 use super::expectations::{ExpectationKind, ExpectationResult, Verdict};
 use super::explanation::Explanation;
 use super::fault_span::{FaultSpan, SwarmResult};
@@ -35,12 +36,6 @@ pub struct RunResult {
     pub programs: Vec<ProgramIdentity>,
     /// The number of events dispatched.
     pub events: u64,
-    /// The part of `events` that was not repeated, because the run resumed from a snapshot.
-    pub inherited_events: u64,
-    /// The number of events dispatched by the end of each of a few hundred slices of the run.
-    pub events_by_time: Vec<(SimTime, u64)>,
-    /// The number of lookups of names whose owner was running.
-    pub evaluated_lookups: u64,
     /// The calendar time at the start of the run, in seconds since 1970 (UTC); 0 if unspecified.
     pub epoch_unix_s: u64,
     /// How much simulated time passed.
@@ -58,50 +53,24 @@ pub struct RunResult {
     /// The metrics of the incidents that could have occurred and did not, such as the downtime of a group
     /// that always served. Expectations and sweeps count them as zero. None is among the `metrics`.
     pub zeros: Vec<Metric>,
-    /// The metrics with which a report can open, the most relevant first.
-    pub headlines: Vec<super::Headline>,
-    /// The failover behind the worst value of each failover time, by the name of the metric.
-    pub longest_failovers: SortedMap<String, super::LongestFailover>,
-    /// The recoveries of replicated data from the faults.
-    pub recoveries: Vec<super::Recovery>,
-    /// The slowest update of the browse lists after a server started, and after one stopped.
-    pub list_updates: Vec<super::ListUpdate>,
-    /// The boot storms that began during the run.
-    pub storms: Vec<super::Storm>,
+    /// What the run means: its incidents, their blame, and the news.
+    pub account: Account,
     /// The names of the metrics that the expectations test.
     pub expected_metrics: Vec<String>,
-    /// The caveat of each metric that depends on a guess, by metric name: `estimated` for a
-    /// workload with that key, the reason of an [`Approximation`](crate::Approximation),
-    /// [`UNCONFIRMED`](super::faults::UNCONFIRMED), or the assumption on which the value depends.
-    pub metric_caveats: SortedMap<String, String>,
-    /// The assumptions that the run has consulted.
-    pub assumptions: Vec<crate::source::assumption::Assumption>,
-    /// The subjects of the assumptions whose alternatives a command has simulated.
-    pub weighed: Vec<String>,
-    /// The alternatives that change the result or were left out, the most important first.
-    pub caveats: Vec<super::Caveat>,
     /// Display labels for metrics whose names are not descriptive, such as event IDs.
     pub labels: SortedMap<String, String>,
-    /// The time series for the charts.
-    pub series: Vec<Series>,
-    /// The distributions for the charts.
-    pub histograms: Vec<Histogram>,
+    /// The details of the events that were dispatched.
+    pub work: Work,
+    /// What the results depend on, beyond the scenario.
+    pub doubts: Doubts,
+    /// The data of the charts and diagrams.
+    pub charts: ChartData,
+    /// What happened when, apart from the faults.
+    pub timeline: Timeline,
+    /// What the histories have measured, beyond the metrics.
+    pub measured: Measurements,
     /// The faults as they actually occurred, used to shade the charts.
     pub faults: Vec<FaultSpan>,
-    /// The time of each step of the scenario, or `None` for a step whose trigger never fires.
-    pub step_times: Vec<Option<SimTime>>,
-    /// The periods in which services other than name resolution were unavailable.
-    pub interruptions: Vec<Interruptions>,
-    /// The services of all clusters, with their outages.
-    pub services: Vec<super::ClusteredService>,
-    /// The workloads of connections, with their outages.
-    pub clients: Vec<super::ClientKind>,
-    /// The events shown in the timeline, in chronological order. Every step is included.
-    pub notable: Vec<NotableEvent>,
-    /// The number of notable events omitted from `notable`, which only a trace shows.
-    pub notable_left_out: u64,
-    /// The digest of each actor by name, for locating where two runs diverge.
-    pub host_digests: Vec<(String, u64)>,
     /// Warnings about scenario settings that have no effect or a surprising one.
     pub notes: Vec<Note>,
     /// Warnings about the run that no metric conveys by itself, such as overloaded servers.
@@ -110,12 +79,6 @@ pub struct RunResult {
     pub trigger_warnings: Vec<String>,
     /// Whether the absence of warnings was one of the expectations, as with `--deny-warnings`.
     pub denies_warnings: bool,
-    /// The timeline lanes of hosts and resources, if requested.
-    pub lanes: Vec<TimeLane>,
-    /// The data for the overview chart, which is recorded together with the lanes.
-    pub activity: Activity,
-    /// Descriptions of selected intervals of the run, if requested.
-    pub excerpts: Vec<Excerpt>,
     /// The analysis of how a change in the scenario affected lookups, or `None` if the scenario
     /// requests no such analysis.
     pub impact: Option<Impact>,
@@ -127,7 +90,165 @@ pub struct RunResult {
     pub headline_path: Option<super::CriticalPath>,
 }
 
+/// The details of the events that were dispatched.
+#[derive(Clone, Default, Debug)]
+pub struct Work {
+    /// The number of events dispatched by the end of each of a few hundred slices of the run.
+    pub events_by_time: Vec<(SimTime, u64)>,
+    /// The number of events that were not repeated, because the run resumed from a snapshot.
+    pub inherited_events: u64,
+    /// The digest of each actor by name, for locating where two runs diverge.
+    pub host_digests: Vec<(String, u64)>,
+}
+
+/// What the results depend on, beyond the scenario.
+#[derive(Clone, Default, Debug)]
+pub struct Doubts {
+    /// The caveat of each metric that depends on a guess, by metric name: `estimated` for a
+    /// workload with that key, the reason of an [`Approximation`](crate::Approximation),
+    /// or the assumption on which the value depends.
+    pub metric_caveats: SortedMap<String, String>,
+    /// The assumptions that the run has consulted.
+    pub assumptions: Vec<crate::source::assumption::Assumption>,
+    /// The subjects of the assumptions whose alternatives a command has simulated.
+    pub weighed: Vec<String>,
+    /// The alternatives that change the result or were left out, the most important first.
+    pub caveats: Vec<super::Caveat>,
+}
+
+/// The data of the charts and diagrams.
+#[derive(Clone, Default, Debug)]
+pub struct ChartData {
+    /// The time series for the charts.
+    pub series: Vec<Series>,
+    /// The distributions for the charts.
+    pub histograms: Vec<Histogram>,
+    /// The timeline lanes of hosts and resources, if requested.
+    pub lanes: Vec<TimeLane>,
+    /// The data for the overview chart, which is recorded together with the lanes.
+    pub activity: Activity,
+    /// Descriptions of selected intervals of the run, if requested.
+    pub excerpts: Vec<Excerpt>,
+    /// The slowest update of the browse lists after a server started, and after one stopped.
+    pub list_updates: Vec<super::ListUpdate>,
+}
+
+/// What happened when, apart from the faults.
+#[derive(Clone, Default, Debug)]
+pub struct Timeline {
+    /// The events shown in the timeline, in chronological order. Every step is included.
+    pub notable: Vec<NotableEvent>,
+    /// The number of notable events omitted from `notable`, which only a trace shows.
+    pub notable_left_out: u64,
+    /// The time of each step of the scenario, or `None` for a step whose trigger never fires.
+    pub step_times: Vec<Option<SimTime>>,
+    /// The times of the executed steps that change something, which a lookup does not, in order.
+    pub change_times: Vec<SimTime>,
+    /// The boot storms that began during the run.
+    pub storms: Vec<super::Storm>,
+}
+
+/// What the histories have measured, beyond the metrics.
+#[derive(Clone, Default, Debug)]
+pub struct Measurements {
+    /// The harm to services and clients over time.
+    pub harm: Vec<super::HarmLog>,
+    /// The recoveries of replicated data from the faults.
+    pub recoveries: Vec<super::Recovery>,
+    /// The failover behind the worst value of `failover.time`.
+    pub longest_failover: Option<Period>,
+    /// The metrics that the histories have proposed for [`Account::headlines`].
+    pub proposed_headlines: Vec<super::Headline>,
+    /// The services of all clusters, with their outages.
+    pub services: Vec<super::ClusteredService>,
+    /// The workloads of connections, with their outages.
+    pub clients: Vec<super::ClientKind>,
+    /// The number of lookups of names whose owner was running.
+    pub evaluated_lookups: u64,
+}
+
 impl RunResult {
+    /// Returns the metric called `name`, if the run has recorded it.
+    pub fn metric(&self, name: &str) -> Option<&Metric> {
+        self.metrics.iter().find(|metric| metric.name == name)
+    }
+
+    /// Returns the metrics of each fault in [`RunResult::faults`]. All occurrences of a fault have the
+    /// same.
+    pub fn fault_metrics(&self) -> Vec<Vec<&Metric>> {
+        let mut by_label: SortedMap<&str, Vec<&Metric>> = SortedMap::new();
+        for metric in &self.metrics {
+            if let Some((label, _)) =
+                metric.name.strip_prefix("fault.").and_then(|rest| rest.rsplit_once('.'))
+            {
+                by_label.entry(label).or_default().push(metric);
+            }
+        }
+        let of = |fault: &FaultSpan| by_label.get(&*fault.slug()).cloned().unwrap_or_default();
+        self.faults.iter().map(of).collect()
+    }
+
+    /// Returns the indexes in [`RunResult::faults`] of the occurrences of each fault, in order of the
+    /// first.
+    pub fn occurrences_by_fault(&self) -> Vec<Vec<usize>> {
+        let mut by_name: SortedMap<&str, Vec<usize>> = SortedMap::new();
+        for (index, fault) in self.faults.iter().enumerate() {
+            by_name.entry(&fault.name).or_default().push(index);
+        }
+        winstorm_base::sorted_by_key(by_name.into_values(), |occurrences| occurrences[0])
+    }
+
+    /// Returns the time at which the run ended.
+    pub fn end(&self) -> SimTime {
+        SimTime::ZERO + self.sim_time
+    }
+
+    /// Returns the length of `period`, counting an unfinished period up to the end of the run.
+    pub fn length_of(&self, &(from, until): &Period) -> SimDuration {
+        until.unwrap_or(self.end()).since(from)
+    }
+
+    /// Returns the time of the first fault, step or storm, before which the network only starts up. Returns
+    /// `None` if there is none, or if the start-up is what the run is about.
+    pub fn first_disturbance(&self) -> Option<SimTime> {
+        if self.account.subject() == Some(Subject::Storm) {
+            return None;
+        }
+        let fault = self.faults.first().map(|fault| fault.from);
+        let storms = self.timeline.storms.iter().map(|storm| storm.from);
+        let first =
+            self.timeline.step_times.iter().flatten().copied().chain(storms).chain(fault).min();
+        first.filter(|&at| at < self.end())
+    }
+
+    /// Returns the result that `other`, a similar run, has for the failed expectation or invariant `index`.
+    pub fn counterpart<'r>(
+        &self,
+        index: usize,
+        other: &'r RunResult,
+    ) -> Option<&'r ExpectationResult> {
+        let failure = &self.expectations[index];
+        match failure.violation.as_ref()?.invariant {
+            None => other.expectations.get(index),
+            Some(_) => other.expectations.iter().rfind(|one| one.name == failure.name),
+        }
+    }
+
+    /// Returns whether `rerun` lacks the failure `index`. An expectation must no longer fail, whereas a later
+    /// violation of an invariant is another failure. A check that has become inconclusive shows nothing.
+    pub fn is_failure_gone(&self, index: usize, rerun: &RunResult) -> bool {
+        /// How much later a rerun may violate an invariant, and still have the same failure.
+        const SHIFT_MAX: SimDuration = SimDuration::from_secs(30);
+
+        let own = self.expectations[index].violation.as_ref().expect("the expectation has failed");
+        // A built-in invariant has a result only if it is violated.
+        let Some(outcome) = self.counterpart(index, rerun) else { return own.invariant.is_some() };
+        match outcome.violation.as_ref().filter(|other| other.invariant == own.invariant) {
+            Some(other) => own.invariant.is_some() && other.at > own.at + SHIFT_MAX,
+            None => outcome.verdict != Verdict::Inconclusive,
+        }
+    }
+
     /// Returns the waits that a report draws: those of the first failure, or else of the headline figure.
     pub fn critical_path(&self) -> Option<&super::CriticalPath> {
         let of_failure = self.why.as_ref().and_then(|why| why.findings.critical_path.as_ref());
@@ -142,23 +263,32 @@ impl RunResult {
             });
             [&mut expectation.name, &mut expectation.detail].into_iter().chain(violation)
         });
-        let lanes = self.lanes.iter_mut().chain(&mut self.activity.other_lanes).flat_map(|lane| {
-            let clauses = lane.spans.iter_mut().flat_map(|(.., text)| &mut text.clauses);
-            clauses.map(|clause| &mut clause.text).chain([&mut lane.name])
-        });
+        let lanes =
+            self.charts.lanes.iter_mut().chain(&mut self.charts.activity.other_lanes).flat_map(
+                |lane| {
+                    let clauses = lane.spans.iter_mut().flat_map(|(.., text)| &mut text.clauses);
+                    clauses.map(|clause| &mut clause.text).chain([&mut lane.name])
+                },
+            );
         let needs = self.impact.iter_mut().flat_map(|impact| &mut impact.needs);
         let texts = verdicts
             .chain(lanes)
             .chain(self.labels.values_mut())
-            .chain(self.list_updates.iter_mut().map(|update| &mut update.server))
+            .chain(self.charts.list_updates.iter_mut().map(|update| &mut update.server))
             .chain(&mut self.warnings)
             .chain(&mut self.trigger_warnings)
             .chain(needs.map(|need| &mut need.name))
-            .chain(self.series.iter_mut().flat_map(|series| [&mut series.chart, &mut series.line]))
-            .chain(self.faults.iter_mut().map(|fault| &mut fault.hit))
-            .chain(self.interruptions.iter_mut().map(|service| &mut service.title))
             .chain(
-                self.notable
+                self.charts
+                    .series
+                    .iter_mut()
+                    .flat_map(|series| [&mut series.chart, &mut series.line]),
+            )
+            .chain(self.faults.iter_mut().map(|fault| &mut fault.hit))
+            .chain(self.measured.harm.iter_mut().map(|log| &mut log.title))
+            .chain(
+                self.timeline
+                    .notable
                     .iter_mut()
                     .flat_map(|event| event.about.iter_mut().chain([&mut event.what])),
             );

@@ -17,6 +17,8 @@ pub struct Violation {
     /// The keyword of the condition that failed, such as `group_online`; `None` unless an
     /// expectation of the scenario failed.
     pub condition: Option<&'static str>,
+    /// The name of the metric that measures the harm, if there was too much of that.
+    pub metric: Option<String>,
     /// The part of the scenario within which the invariant holds, such as the name of a cluster;
     /// `None` for the whole scenario.
     pub scope: Option<String>,
@@ -26,6 +28,8 @@ pub struct Violation {
     /// The time of the violation, which ends the period that failed. For a goal this is its
     /// deadline, and for a metric the end of the run.
     pub at: SimTime,
+    /// The end of the time that the verdict covers, if it reports the worst incident instead of the first.
+    pub covers_until: Option<SimTime>,
     /// The hosts involved: first the one that is at fault, and then those that it affected.
     pub hosts: Vec<HostId>,
     /// The names of `hosts`, for readers of a result that have no plan. Empty until the run ends.
@@ -61,8 +65,10 @@ impl Violation {
         Violation {
             invariant: None,
             condition: None,
+            metric: None,
             scope: None,
             since: at,
+            covers_until: None,
             at,
             hosts: Vec::new(),
             host_names: Vec::new(),

@@ -2,15 +2,19 @@
 //!
 //! Conditions are plain data, which the evaluator reads during the run.
 
+use super::facts::CoversIncidents;
 use crate::metrics::ExpectationKind;
+use crate::metrics::definition::Better;
 use crate::observation::condition::Condition;
+use crate::observation::condition::ConditionEvaluation;
 use crate::world::types::{FaultRef, StepRef};
 use winstorm_base::{SimDuration, SimTime};
 
 /// An expectation of a scenario: a named condition and when it must hold.
 #[derive(Debug)]
 pub struct ExpectPlan {
-    /// The statement of the expectation, as written in the scenario.
+    /// The statement of the expectation, as written in the scenario. A number is added to one that
+    /// repeats an earlier title.
     pub name: String,
     /// The times at which the condition must hold.
     pub kind: ExpectKind,
@@ -27,11 +31,24 @@ impl ExpectPlan {
     /// Returns the name of the metric that the expectation tests, if it tests one.
     pub fn metric_name(&self) -> Option<String> {
         match &self.condition.evaluation {
-            crate::observation::condition::ConditionEvaluation::Metric(metric) => {
-                Some(metric.name.clone())
-            }
+            ConditionEvaluation::Metric(metric) => Some(metric.name.clone()),
             _ => None,
         }
+    }
+
+    /// Returns the name of the metric whose harm the expectation limits, unless it can also fail for
+    /// too little harm.
+    pub fn limited_metric(&self) -> Option<String> {
+        let ExpectKind::Always(_) = self.kind else { return None };
+        let ConditionEvaluation::Metric(metric) = &self.condition.evaluation else {
+            return self.condition.facts.of::<CoversIncidents>().next()?.metric.clone();
+        };
+        let asks_for_harm = match metric.definition?.better {
+            Better::Less => metric.limit.at_least.is_some(),
+            Better::More => metric.limit.at_most.is_some(),
+            Better::Neither => true,
+        };
+        (!asks_for_harm).then(|| metric.name.clone())
     }
 
     /// Returns `true` if only some run of a sweep has to reach the condition. A run that misses the

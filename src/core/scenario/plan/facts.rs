@@ -55,7 +55,10 @@ pub struct DependsOnHistory;
 /// A marker for conditions on all incidents of a period, such as outages. A failure is dated when an incident
 /// exceeds the limit, but is investigated at the end of the period, so that all of them are explained in
 /// full.
-pub struct CoversIncidents;
+pub struct CoversIncidents {
+    /// The name of the metric that measures the incidents, if the condition has only an upper limit.
+    pub metric: Option<String>,
+}
 
 /// A marker for installed services that forward the requests of other hosts. A search treats their
 /// hosts as servers.

@@ -57,8 +57,6 @@ pub struct Step {
     /// Typed metadata that other parts of the plan can query. Services and histories may prepare for these
     /// facts at time zero, so a step that has any cannot be added to a snapshot.
     pub facts: Facts,
-    /// The [risks](crate::Resilience::risks) of a step that forces something.
-    pub risks: Vec<&'static str>,
     act: Box<dyn Fn(&mut ActionContext<'_>) + Send + Sync>,
     effect_check: Option<Box<dyn Fn(&World) -> EffectCheck + Send + Sync>>,
 }
@@ -73,8 +71,8 @@ impl Step {
         description: String,
         act: impl Fn(&mut ActionContext<'_>) + Send + Sync + 'static,
     ) -> Step {
-        let (performed_by, facts, risks) = Default::default();
-        Step { description, performed_by, facts, risks, act: Box::new(act), effect_check: None }
+        let (performed_by, facts) = Default::default();
+        Step { description, performed_by, facts, act: Box::new(act), effect_check: None }
     }
 
     /// Creates a step that runs `act` on each of `hosts`. If `why_not` returns a reason why the

@@ -186,7 +186,7 @@ impl Occurrence {
 
     /// Returns whether the occurrence has delayed or refused an operation of a disk.
     pub fn has_impaired_disk(&self) -> bool {
-        !self.disks.is_empty() && self.took_effect()
+        !self.disks.is_empty() && self.took_effect() && self.why_no_effect().is_none()
     }
 
     /// Returns `true` if the occurrence adds a network rule, or takes a link or router down.
@@ -246,7 +246,12 @@ impl Occurrence {
         // A filter that has dropped nothing is probably for the ports of another protocol.
         let is_filter = self.effects(world).any(|effect| matches!(effect, RuleEffect::Block(_)));
         let has_hit = || self.packets_hit(state, world).is_some_and(|hit| hit.count > 0);
-        self.lay_between_servers && (!is_filter || has_hit())
+        self.lay_between_servers && (!is_filter || has_hit()) && !self.lets_packets_arrive(world)
+    }
+
+    /// Returns `true` if the occurrence has broken no part of the network, and its rules are all mild.
+    fn lets_packets_arrive(&self, world: &World) -> bool {
+        self.broken.is_empty() && self.effects(world).all(is_mild)
     }
 
     fn effects<'a>(&'a self, world: &'a World) -> impl Iterator<Item = &'a RuleEffect> {
@@ -273,7 +278,7 @@ impl Occurrence {
             let hits_shared_storage = self.took_effect() && self.hosts.is_empty();
             return includes(&self.hosts) || hits_shared_storage && hosts.iter().any(is_node);
         }
-        let is_harmless = self.broken.is_empty() && self.effects(world).all(is_mild);
+        let is_harmless = self.lets_packets_arrive(world);
         if is_harmless || self.packets_hit(state, world).is_some_and(|packets| packets.count == 0) {
             return false;
         }

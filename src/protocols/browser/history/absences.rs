@@ -64,19 +64,22 @@ impl Absences {
         (end, draws_charts): (SimTime, bool),
         view: &View<'_>,
     ) -> Option<(Recovery, Option<Absence>)> {
-        let last = fault.last();
+        let last = fault.occurrences.last();
         let has_part = |&host: &HostId| {
             census.server_of(host).is_some() || view.plan.hosts[host.index()].has_server
         };
-        if !(last.acts_on_network() || last.stops_hosts && last.hosts.iter().any(has_part)) {
+        let stopped = last.filter(|last| last.stops_hosts).map_or(&[][..], |last| &last.hosts);
+        let acts_on_network = last.is_some_and(|last| last.acts_on_network());
+        if !(fault.is_imposed || acts_on_network || stopped.iter().any(has_part)) {
             return None;
         }
         let last_end = fault.end.unwrap_or(end);
+        let last_start = last.map_or(last_end, |last| last.from);
         // The return of a host belongs to the fault, and so do the gaps in the list that it then offers.
         let mut returning = SortedSet::new();
         let (mut all_up, mut booted) = (last_end, last_end);
-        for &host in last.hosts.iter().filter(|_| last.stops_hosts) {
-            let outage = view.hosts.outage_within(host, (last.from, last_end));
+        for &host in stopped {
+            let outage = view.hosts.outage_within(host, (last_start, last_end));
             if let Some((server, up)) = census.server_of(host).zip(outage.and_then(|own| own.until))
             {
                 returning.insert(server);
@@ -86,7 +89,7 @@ impl Absences {
             }
         }
         let latest = if returning.is_empty() { last_end } else { all_up + START_DELAY_MAX };
-        let known_since = if fault.end.is_some() { last_end } else { last.from };
+        let known_since = if fault.end.is_some() { last_end } else { last_start };
         let counted = self.all.iter().filter(|absence| {
             absence.period.start <= latest
                 && (absence.started <= known_since || returning.contains(&absence.server))
@@ -96,11 +99,11 @@ impl Absences {
         let missing_since = late.clone().map(|absence| absence.period.start).min();
         let slowest = late.max_by_key(|absence| absence.period.end);
         let until = slowest.map_or(last_end, |absence| absence.period.end);
-        let from = fault.end.or(missing_since.map(|since| since.max(last.from)))?;
+        let from = fault.end.or(missing_since.map(|since| since.max(last_start)))?;
         let period = (from, (until < SimTime::MAX).then_some(until));
 
         let mut recovery = Recovery::new(&LIST_RECOVERY_TIME, fault, period, booted, end);
-        recovery.missing_since = missing_since.unwrap_or(from).max(fault.occurrences[0].from);
+        recovery.missing_since = missing_since.unwrap_or(from).max(fault.start());
         recovery.backlog_title = "Running servers that a browse list lacks";
         if draws_charts {
             recovery.add_backlog("", counted.map(|absence| absence.period.clone()), fault, end);

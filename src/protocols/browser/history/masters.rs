@@ -23,10 +23,6 @@ pub(crate) struct Mastership {
     pub vacant: Intervals,
     /// The intervals in which the electorate had several masters.
     pub contested: Intervals,
-    /// For each interval of `vacant`, the host whose change of state began it.
-    pub vacated_by: Vec<Vec<HostId>>,
-    /// For each interval of `contested`, the masters when it began, the latest one first.
-    pub rivals: Vec<Vec<HostId>>,
     /// The time intervals in which each host was master. The hosts are listed in the order in which
     /// they first became master.
     pub terms: Vec<(HostId, Intervals)>,
@@ -81,11 +77,6 @@ impl Mastership {
         }
         self.vacant.set(at, self.members > 0 && self.masters.is_empty());
         self.contested.set(at, self.masters.len() > 1);
-
-        // Resizing adds an element if an interval has just begun, and drops one with its interval.
-        self.vacated_by.resize_with(self.vacant.0.len(), || vec![host]);
-        let rivals = || [&id].into_iter().chain(&self.masters).map(|&(rival, _)| rival).collect();
-        self.rivals.resize_with(self.contested.0.len(), rivals);
     }
 
     /// Returns the terms of `host`, which is added to the list if it has had none.

@@ -27,7 +27,7 @@ pub(super) const KEYS: &[ContributedKeys] =
 pub struct BrowserHostKeys<'a> {
     /// Whether the host takes part in browsing in the domain set in `nbt`: it announces itself,
     /// requests browse lists and can become a browser.
-    #[key(kind = Either(&[Switch, Table(BrowserKeys::SPEC)]), default = false)]
+    #[key(setting, kind = Either(&[Switch, Table(BrowserKeys::SPEC)]), default = false)]
     pub browser: Spanned<'a, bool>,
 }
 
@@ -56,6 +56,7 @@ impl<'a> BrowserHostKeys<'a> {
 pub struct BrowserKeys<'a> {
     /// Whether the host is the domain master browser (Samba's `domain master`). Default: `true`
     /// only for the PDC.
+    #[key(setting)]
     pub domain_master: Spanned<'a, Option<bool>>,
     /// The settings that override those of the host's version.
     #[key(flatten)]

@@ -168,22 +168,25 @@ profile! {
     lm_announce: bool = false;
 
     /// Whether the host serves SMB1, which other hosts need to fetch its lists.
-    #[key(advanced)]
+    #[key(setting, advanced)]
     smb1: bool = true;
 
     /// Whether the host refuses the anonymous sessions that are used to fetch lists (Q293127).
     ///
     /// This corresponds to RestrictAnonymous = 2.
+    #[key(setting)]
     restrict_anonymous: bool = false;
 
     /// Whether the browser ignores ResetState frames (RefuseReset).
     ///
     /// Source: Q262694.
+    #[key(setting)]
     refuse_reset: bool = false;
 
     /// How long an idle session stays open (KeepConn).
     ///
     /// Source: Q134985.
+    #[key(setting)]
     keep_connection: SimDuration = mins(if nt { 10 } else { 0 });
 
     /// The delay between the start of NetBT and the browser's first frame.
@@ -304,7 +307,7 @@ profile! {
     /// duration.
     ///
     /// This was measured on nmbd.
-    #[key(advanced, kind = Interval)]
+    #[key(setting, advanced, kind = Interval)]
     max_ttl: Option<SimDuration> = samba.then_some(SimDuration::from_days(3));
 
     /// Whether the host looks up the domain master browser by its `<1B>` name (Q117633).
@@ -369,7 +372,7 @@ profile! {
     /// Whether nmbd handles each broadcast twice (`nmbd bind explicit broadcast`).
     ///
     /// As measured, nmbd does so unless that setting is `no`.
-    #[key(advanced)]
+    #[key(setting, advanced)]
     hears_twice: bool = samba;
 
     /// Whether nmbd stops trying to register the `<1D>` name after one refusal.

@@ -3,7 +3,7 @@
 
 use crate::keys::describe::{display_name, lane_name};
 use crate::keys::facts::checkpointed_keys;
-use crate::keys::faults::{AffectedDisk, Effect};
+use crate::keys::faults::{AffectedDisk, PullsDiskCable};
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef, group_key};
 use crate::machines::config::{ResourceKind, WitnessKind};
 use crate::machines::wire::{DiskId, GroupId};
@@ -14,7 +14,6 @@ use winstorm_scenario::metrics::{
     CompositePart, EntryKind, Equipment, EquipmentPlace, HostComposite, OfferedAction, Topology,
 };
 use winstorm_sim::HostId;
-use winstorm_sim::shared::DiskDefect;
 
 /// The factor by which the offered fault slows down a disk.
 const SLOW_FACTOR: u32 = 100;
@@ -164,10 +163,7 @@ fn cabled_nodes(cluster: &ClusterPlan) -> &[HostId] {
 }
 
 fn cable(plan: &Plan, host: HostId) -> CompositePart {
-    let pulls_cables = |&index: &usize| {
-        let mut effects = plan.faults[index].what.facts.of::<Effect>();
-        effects.any(|&effect| effect == Effect::Disk(DiskDefect::Disconnected))
-    };
+    let pulls_cables = |&index: &usize| plan.faults[index].what.facts.has::<PullsDiskCable>();
     CompositePart {
         kind: "cable",
         name: plan.name_of(host).into(),

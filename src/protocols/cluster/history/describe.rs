@@ -95,7 +95,7 @@ pub(crate) fn describe_outage_cause(
         OutageCause::PathImpaired => format!("packets to or from {node} are lost or late"),
         OutageCause::TakenOver => format!("{node} takes the group from its former owner"),
         OutageCause::HandedOver => format!("{node} hands over the group"),
-        OutageCause::ResourcesChanged => "the group's set of resources changes".into(),
+        OutageCause::Unknown => "the group stops serving".into(),
     }
 }
 

@@ -137,7 +137,7 @@ pub(crate) enum OutageCause {
     HandedOver,
     /// The node took the group from a former owner that clients were still using.
     TakenOver,
-    ResourcesChanged,
+    Unknown,
 }
 
 /// A node's decision to stop restarting a resource.
@@ -604,11 +604,12 @@ impl GroupHistory {
             }
             (_, Some(Observed(ClusterObservation::GroupGiven(_)))) => OutageCause::HandedOver,
             (_, Some(Observed(ClusterObservation::GroupTaken(_)))) => OutageCause::TakenOver,
-            // A node that forms a cluster has taken its groups before it reports the first of them.
-            _ if state.owner() == Some(node) && server.is_some_and(|own| own != node) => {
-                OutageCause::TakenOver
-            }
-            _ => OutageCause::ResourcesChanged,
+            // A node that forms a cluster has taken its groups before it reports the first of them, and a
+            // former owner may serve for a while after another node has taken the group.
+            _ => match state.owner().filter(|&owner| server.is_some_and(|own| own != owner)) {
+                Some(owner) => return (OutageCause::TakenOver, owner),
+                None => OutageCause::Unknown,
+            },
         };
         (cause, node)
     }

@@ -23,7 +23,7 @@ use winstorm_scenario::metrics::catalogue::{YES_OR_NO, role_series_name};
 use winstorm_scenario::metrics::definition::slug;
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{
-    ClusteredService, Excuse, Failover, Heading, Headline, Interruptions, LaneText, LaneTone,
+    ClusteredService, Excuse, Failover, HarmKind, HarmLog, Heading, Headline, LaneText, LaneTone,
     Readings, Subject, TimeLane, TrackedValue, ValueLoss,
 };
 use winstorm_scenario::{Approximation, Plan, View, VirtualServerRef};
@@ -122,7 +122,7 @@ fn incomplete_downtimes(plan: &Plan, cluster: &ClusterPlan) -> Vec<String> {
 }
 
 /// Returns the cluster's part of metric names, which is empty if there is only one cluster.
-fn name_in_metrics<'a>(plan: &Plan, cluster: &'a ClusterPlan) -> &'a str {
+pub(super) fn name_in_metrics<'a>(plan: &Plan, cluster: &'a ClusterPlan) -> &'a str {
     if plan.clusters().len() > 1 { &cluster.name } else { "" }
 }
 
@@ -148,12 +148,10 @@ impl Measurement<'_> {
         // A reader would look for the cluster's own group in the scenario, and not find it.
         let noun = if name == CLUSTER_GROUP_NAME { "Built-in group" } else { "Group" };
         let title = display_name(self.view.plan, self.plan, format!("{noun} \"{key}\""));
-        let with_hosts = periods.iter().map(|&period| (period, self.plan.hosts.clone()));
-        let mut interruptions =
-            Interruptions::new(format!("{title} unavailable"), with_hosts.collect());
-        interruptions.is_clustered = true;
-        out.interruptions.push(interruptions);
         let lengths = Distribution::of_periods(&periods, self.end);
+        let title = format!("{title} unavailable");
+        let log = HarmLog::of_periods(HarmKind::Downtime, title, periods.clone(), self.end);
+        out.harm.push(log.measured_by(GROUP_DOWNTIME.named(&[self.name, &slug(name)])));
         if let Some(metric) = GROUP_DOWNTIME.summarize(&[self.name, &slug(name)], &lengths) {
             let mut label = GROUP_DOWNTIME.title_for(&[self.name, key]);
             if name == CLUSTER_GROUP_NAME {
@@ -291,10 +289,8 @@ impl Measurement<'_> {
     fn failovers(&self, group: &GroupHistory, out: &mut Readings) {
         let site = &self.view.world.clusters()[self.cluster.index()];
         for outage in self.downtime_of(group).failovers(site, self.view) {
-            let hosts = self.plan.hosts.clone();
             out.failovers.push(Failover {
                 period: outage.period(),
-                hosts,
                 was_server_up: false,
                 is_downtime: true,
             });

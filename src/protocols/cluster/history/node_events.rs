@@ -7,7 +7,7 @@ use crate::host::site::ClusterSite;
 use crate::machines::config::ResourceKind;
 use crate::machines::events::ClusterEvent;
 use crate::machines::io::{ClusterObservation, Inaction, ResourceState};
-use crate::machines::wire::{DiskId, GroupId, NodeId, ResourceId};
+use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::SimTime;
 use winstorm_registry::KeyPath;
 use winstorm_sim::shared::{DiskDefect, Initiator};
@@ -27,9 +27,7 @@ pub(crate) struct NodeEvent {
     pub kind: NodeEventKind,
     /// The group that the event concerns, if it concerns only one.
     pub group: Option<GroupId>,
-    /// The disk that the event concerns, or else the quorum or witness disk.
-    pub disk: Option<DiskId>,
-    /// The defect of that disk at this time.
+    /// The present defect of the disk that the event concerns, or else of the quorum or witness disk.
     pub defect: Option<DiskDefect>,
     /// Whether the volume of that disk needed a check.
     pub needs_check: bool,
@@ -111,17 +109,7 @@ impl NodeEvent {
         let defect = signature.and_then(|disk| site.bus(world).defect(Initiator(node.0 - 1), disk));
         let needs_check = signature.is_some_and(|disk| site.bus(world).needs_check(disk, event.at));
         let at = event.at;
-        Some(NodeEvent {
-            index,
-            at,
-            node,
-            kind,
-            group,
-            disk,
-            defect,
-            needs_check,
-            is_interface_failed,
-        })
+        Some(NodeEvent { index, at, node, kind, group, defect, needs_check, is_interface_failed })
     }
 }
 

@@ -12,8 +12,8 @@ use crate::machines::profile::{ClusterProfile, ClusterVersion};
 use crate::machines::votes::{Electorate, VoteRule};
 use crate::machines::wire::{DiskId, GroupId, NodeId, ResourceId, Weights};
 use winstorm_base::{SortedMap, keyword_of};
+use winstorm_netbios::keys::servers::ClusteredWins;
 use winstorm_netbios::keys::wins::describe::server_lines;
-use winstorm_netbios::keys::wins::plan::ClusteredWins;
 use winstorm_scenario::amounts::{drawn, plural, size, time};
 use winstorm_scenario::{Cells, Describer, Plan, PlanBuilder, changes};
 

@@ -15,7 +15,7 @@ use crate::host::service::ClusterHost;
 use crate::machines::config::ResourceKind;
 use crate::machines::io::{ResourceEvent, ResourceState};
 use crate::machines::profile::ClusterVersion;
-use crate::machines::wire::{DiskId, ResourceId};
+use crate::machines::wire::DiskId;
 use winstorm_base::{ActorId, Odds, SortedMap};
 use winstorm_language::Keys;
 use winstorm_language::document::{Entry, Item};
@@ -28,7 +28,7 @@ use winstorm_scenario::{
 };
 use winstorm_sim::HostState;
 use winstorm_sim::net::{Impairment, RuleEffect, RuleScope};
-use winstorm_sim::shared::{BusFault, DiskDefect, Initiator, MediaError, Signature};
+use winstorm_sim::shared::{BusFault, Initiator, MediaError, Signature};
 
 /// The cluster fault keywords, most commonly used first.
 pub(crate) const FAULTS: &[Keyword<Fault>] = &[
@@ -86,17 +86,16 @@ pub(crate) const FAULTS: &[Keyword<Fault>] = &[
                 })
             });
             let fault = Fault { hosts: Some(nodes), ..fault }.needs_power();
-            Some(fault.with_facts(vec![Effect::Disk(DiskDefect::Disconnected)]))
+            Some(fault.with_facts(vec![PullsDiskCable]))
         },
     ),
     keyword(
         key("disk_failed", Refs("disk"), "Makes shared disks fail for every node."),
         "A shared disk, or the whole disk array, fails, and no node can access it.",
         |builder, entry| {
-            let fault = disks(builder, &entry.node, FAILS, None, |disk, failed| {
+            disks(builder, &entry.node, FAILS, None, |disk, failed| {
                 Some(BusFault::DiskFailed { disk, failed })
-            })?;
-            Some(fault.with_facts(vec![Effect::Disk(DiskDefect::Failed)]))
+            })
         },
     ),
     keyword(
@@ -112,11 +111,7 @@ pub(crate) const FAULTS: &[Keyword<Fault>] = &[
                 is_active.then_some(BusFault::Media { disk, error: MediaError::Dirty })
             })?;
             let description = format!("the volume of {}", fault.description);
-            Some(
-                Fault { description, ..fault }
-                    .instantaneous()
-                    .with_facts(vec![Effect::DirtyVolume]),
-            )
+            Some(Fault { description, ..fault }.instantaneous())
         },
     ),
     keyword(
@@ -139,7 +134,7 @@ pub(crate) const FAULTS: &[Keyword<Fault>] = &[
                 }
                 Undo::NOTHING
             });
-            Some(fault.instantaneous().with_facts(vec![Effect::MonitorDies]))
+            Some(fault.instantaneous())
         },
     ),
     super::sql_server::SQL_SERVER_HANGS,
@@ -292,7 +287,7 @@ fn health_check_hangs(builder: &mut PlanBuilder<'_>, entry: &Entry) -> Option<Fa
         }
         Undo::NOTHING
     });
-    Some(fault.instantaneous().with_facts(vec![Effect::HealthCheckHangs]))
+    Some(fault.instantaneous())
 }
 
 /// The key under which the active faults that keep a resource from starting on a host are counted.
@@ -337,8 +332,7 @@ fn application_fault(
         }
         undo
     });
-    let fault = if prevents_start { fault } else { fault.instantaneous() };
-    Some(fault.with_facts(vec![Effect::Application(id)]))
+    Some(if prevents_start { fault } else { fault.instantaneous() })
 }
 
 /// The key under which active faults that pull a host's cable to the shared disks are counted. The
@@ -362,17 +356,8 @@ fn pull_cables(cluster: ClusterRef, hit: &Occurrence, out: bool, context: &mut A
 #[derive(PartialEq, Eq)]
 pub(crate) struct AffectedDisk(pub ClusterRef, pub DiskId);
 
-/// Records in the plan what a fault does to the nodes that it hits, or to its [`AffectedDisk`]s.
-#[derive(Copy, Clone, PartialEq, Eq)]
-pub(crate) enum Effect {
-    SqlServerHang,
-    Disk(DiskDefect),
-    DirtyVolume,
-    MonitorDies,
-    HealthCheckHangs,
-    /// The application of this resource crashes or cannot start.
-    Application(ResourceId),
-}
+/// Records in the plan that a fault disconnects the nodes that it hits from the shared disks.
+pub(crate) struct PullsDiskCable;
 
 fn warn_without_disks(builder: &mut PlanBuilder<'_>, cluster: ClusterRef) {
     builder.warn_no_effect_if(move |builder| {
@@ -389,11 +374,9 @@ pub(super) fn impair_disks(
     impairment: DiskImpairment,
 ) -> Option<Fault> {
     let fills = impairment == DiskImpairment::Full;
-    let fault =
-        disks(builder, node, &impairment.to_string(), Some(impairment), move |disk, full| {
-            fills.then_some(BusFault::DiskFull { disk, full })
-        })?;
-    Some(fault.with_facts(Vec::from_iter(fills.then_some(Effect::Disk(DiskDefect::Full)))))
+    disks(builder, node, &impairment.to_string(), Some(impairment), move |disk, full| {
+        fills.then_some(BusFault::DiskFull { disk, full })
+    })
 }
 
 /// See [`Setup::fail_site`](winstorm_scenario::Setup::fail_site).

@@ -34,7 +34,7 @@ pub(crate) const KEYS: &[ContributedKeys] = &[
 #[derive(Keys)]
 pub(crate) struct ClusterScenarioKeys<'a> {
     /// The server clusters in the scenario, by name. Default: none.
-    #[key(kind = Named("cluster", &Table(ClusterKeys::SPEC)))]
+    #[key(setting, kind = Named("cluster", &Table(ClusterKeys::SPEC)))]
     #[expect(dead_code, reason = "`PlanBuilder::named` returns the entries")]
     cluster: &'a Table,
 }
@@ -51,33 +51,35 @@ pub(crate) struct ClusterServiceKeys {
 #[keys(table = "a cluster")]
 pub(crate) struct ClusterKeys<'a> {
     /// The hosts that are the cluster's nodes, in order; the first is node 1.
-    #[key(required, kind = Hosts)]
+    #[key(setting, required, kind = Hosts)]
     pub nodes: Spanned<'a, Option<&'a Item>>,
     /// The subnets that the cluster uses, each with the kind of traffic that it may carry.
-    #[key(required, kind = Named("network", &NetworkRole::KIND))]
+    #[key(setting, required, kind = Named("network", &NetworkRole::KIND))]
     pub networks: Option<&'a Item>,
     /// The quorum resource, which decides which nodes form the cluster: the name of a shared disk,
     /// "local" or "majority-node-set". Required up to Server 2003. Default: "node-majority", with the
     /// witness if there is one.
+    #[key(setting)]
     pub quorum: Spanned<'a, Option<&'a str>>,
     #[key(flatten)]
     pub voting: VotingKeys<'a>,
     /// The version of the cluster service to emulate. Default: the version of the hosts (on NT 4.0
     /// with their service pack, otherwise with the last service pack).
-    #[key(kind = Keyword(CLUSTER_PROFILES))]
+    #[key(setting, kind = Keyword(CLUSTER_PROFILES))]
     pub profile: Spanned<'a, Option<&'a str>>,
     /// The network name of the cluster. Default: the cluster's name in uppercase.
+    #[key(setting)]
     pub computer: Spanned<'a, Option<&'a str>>,
     /// The IP address of the Cluster Group or, from Server 2008 R2, one address for each subnet. Default:
     /// none.
-    #[key(kind = Either(&[Address, List(&Address)]))]
+    #[key(setting, kind = Either(&[Address, List(&Address)]))]
     pub address: &'a [Item],
     /// The disks on the shared bus that connects the nodes, by name. Default: none.
     #[key(kind = Named("disk", &Table(SharedDiskKeys::SPEC)))]
     pub disk: &'a Table,
     /// The resource groups, by name; `cluster-group` refers to the Cluster Group. Default: only the
     /// Cluster Group.
-    #[key(kind = Named("group", &Table(GroupKeys::SPEC)))]
+    #[key(setting, kind = Named("group", &Table(GroupKeys::SPEC)))]
     pub group: &'a Table,
     /// What all groups of the real cluster depend on, but the scenario lacks, such as "Storage Spaces
     /// Direct". The downtimes of the groups then carry a caveat. Default: nothing.
@@ -87,12 +89,13 @@ pub(crate) struct ClusterKeys<'a> {
     #[key(default = "5s")]
     pub starts_after: DurationRange,
     /// The command-line switches with which the cluster service starts (KB 258078). Default: none.
+    #[key(setting)]
     pub switches: Spanned<'a, Vec<StartSwitch>>,
     /// The nodes on which quorum is forced. Default: none.
-    #[key(kind = Hosts)]
+    #[key(setting, kind = Hosts)]
     pub force_quorum: Option<&'a Item>,
     /// The nodes that are paused at the start (Server 2008 R2 and later). Default: none.
-    #[key(kind = Hosts)]
+    #[key(setting, kind = Hosts)]
     pub paused: Option<&'a Item>,
     /// The node that gets a group whenever the cluster chooses at random among nodes that include it.
     /// Default: the seed decides.
@@ -109,18 +112,18 @@ pub(crate) struct ClusterKeys<'a> {
 #[derive(Keys)]
 pub(crate) struct VotingKeys<'a> {
     /// The shared disk that is the witness (Server 2008 R2 and later). Default: none.
-    #[key(kind = Ref("disk"))]
+    #[key(setting, kind = Ref("disk"))]
     pub disk_witness: Option<&'a Item>,
     /// The host whose file share is the witness (Server 2008 R2 and later). Default: none.
-    #[key(kind = Ref("host"))]
+    #[key(setting, kind = Ref("host"))]
     pub file_share_witness: Option<&'a Item>,
     /// The host that stands for the storage account of a cloud witness (Server 2016 and later). Default:
     /// none.
-    #[key(kind = Ref("host"))]
+    #[key(setting, kind = Ref("host"))]
     pub cloud_witness: Option<&'a Item>,
     /// The weight of each node, such as `{ dr = 0 }`. A node with the weight 0 never has a vote. Default: 1
     /// for every node.
-    #[key(kind = Named("host", &Number(0, 1)))]
+    #[key(setting, kind = Named("host", &Number(0, 1)))]
     pub node_weight: Option<&'a Item>,
     /// The nodes in each site, such as `{ east = ["a", "b"], west = "c" }` (Server 2016 and later).
     /// Default: none.
@@ -128,7 +131,7 @@ pub(crate) struct VotingKeys<'a> {
     pub sites: Option<&'a Item>,
     /// The site whose nodes keep their votes if one vote has to go, and in which groups without preferred
     /// owners start. Default: none.
-    #[key(kind = Text)]
+    #[key(setting, kind = Text)]
     pub preferred_site: Option<&'a Item>,
 }
 
@@ -175,7 +178,7 @@ pub(crate) struct SharedDiskKeys<'a> {
 #[keys(table = "a cluster group")]
 pub(crate) struct GroupKeys<'a> {
     /// The preferred owners of the group, most preferred first. Default: none.
-    #[key(kind = Hosts)]
+    #[key(setting, kind = Hosts)]
     pub preferred: Option<&'a Item>,
     /// The node that takes the group when the cluster forms, if it joins within 2 minutes. Unlike
     /// `preferred`, it has no say in failovers. Default: the first preferred owner, or else the first node;
@@ -184,17 +187,17 @@ pub(crate) struct GroupKeys<'a> {
     pub starts_on: Option<&'a Item>,
     /// When the group fails back to its preferred owner: "never", "immediate" or a window such as
     /// "22:00-06:00".
-    #[key(default = "never")]
+    #[key(setting, default = "never")]
     pub failback: Spanned<'a, String>,
     /// The maximum number of failovers within `failover_period`. Default: 10, or from Server 2008 R2 one less
     /// than the number of nodes.
-    #[key(range = 0..=1_000_000)]
+    #[key(setting, range = 0..=1_000_000)]
     pub failover_threshold: Option<u32>,
     /// The period over which failovers are counted.
-    #[key(kind = Interval, default = "6h")]
+    #[key(setting, kind = Interval, default = "6h")]
     pub failover_period: SimDuration,
     /// Whether the group is brought online when the cluster forms.
-    #[key(default = true)]
+    #[key(setting, default = true)]
     pub online_at_start: bool,
     /// The hosts that use the group, besides those whose workloads connect to its names or look them up.
     /// Downtime is measured for these clients. Default: without such workloads, an assumed client on each
@@ -206,7 +209,7 @@ pub(crate) struct GroupKeys<'a> {
     #[key(kind = List(&Text))]
     pub not_simulated: &'a [Item],
     /// The resources in the group, by name. Default: none.
-    #[key(kind = Named("resource", &Table(ResourceKeys::SPEC)))]
+    #[key(setting, kind = Named("resource", &Table(ResourceKeys::SPEC)))]
     pub resource: &'a Table,
 }
 
@@ -214,41 +217,42 @@ pub(crate) struct GroupKeys<'a> {
 #[keys(table = "a resource")]
 pub(crate) struct ResourceKeys<'a> {
     /// The type of the resource.
-    #[key(required)]
+    #[key(setting, required)]
     pub r#type: Spanned<'a, Option<ResourceType>>,
     /// The resources in the same group that must be online before this resource. From Server 2008 R2,
     /// an item such as "ip-east or ip-west" needs only one of its resources. Default: none.
-    #[key(kind = List(&Ref("resource")))]
+    #[key(setting, kind = List(&Ref("resource")))]
     pub depends_on: &'a [Item],
     /// The nodes that can run the resource. Default: all nodes.
-    #[key(kind = Hosts)]
+    #[key(setting, kind = Hosts)]
     pub possible_owners: Option<&'a Item>,
     /// The interval between quick LooksAlive polls. Default: the cluster's `looks_alive`.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     pub looks_alive: Option<SimDuration>,
     /// The interval between thorough IsAlive polls. Default: the cluster's `is_alive`.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     pub is_alive: Option<SimDuration>,
     /// How long the resource may go without reporting its status while it is online pending or
     /// offline pending. Default: the cluster's `pending_timeout`.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     pub pending_timeout: Option<SimDuration>,
     /// What happens when the resource fails: it stays failed (`never`), is restarted on the same
     /// node (`alone`), or is restarted and eventually fails its group over (`affect-group`).
-    #[key(default = "affect-group")]
+    #[key(setting, default = "affect-group")]
     pub restart: RestartAction,
     /// The number of restarts allowed within `restart_period`. Default: the cluster's
     /// `restart_threshold`.
-    #[key(range = 0..=1_000_000)]
+    #[key(setting, range = 0..=1_000_000)]
     pub restart_threshold: Option<u32>,
     /// The period over which restarts are counted. Default: the cluster's `restart_period`.
+    #[key(setting)]
     pub restart_period: Option<SimDuration>,
     /// Whether the resource runs in a separate resource monitor.
-    #[key(default = false)]
+    #[key(setting, default = false)]
     pub separate_monitor: bool,
     /// The registry keys, relative to HKLM, that are saved to the quorum and restored on the
     /// resource's next owner (Q174070). Default: none.
-    #[key(kind = List(&Text))]
+    #[key(setting, kind = List(&Text))]
     pub checkpoints: &'a [Item],
     #[key(flatten)]
     pub properties: PropertyKeys<'a>,
@@ -259,53 +263,63 @@ pub(crate) struct ResourceKeys<'a> {
 pub(crate) struct PropertyKeys<'a> {
     /// The shared disk that a `physical-disk` resource manages. Default: the disk with the same
     /// name as the resource.
-    #[key(kind = Ref("disk"))]
+    #[key(setting, kind = Ref("disk"))]
     pub disk: Option<&'a Item>,
     /// Whether a `physical-disk` resource skips chkdsk on a dirty volume.
-    #[key(default = false)]
+    #[key(setting, default = false)]
     pub skip_chkdsk: bool,
     /// Whether a `physical-disk` resource mounts its volume only if the volume is clean.
-    #[key(default = false)]
+    #[key(setting, default = false)]
     pub conditional_mount: bool,
     /// The address of an `ip-address` resource. Required for that type. Default: none.
+    #[key(setting)]
     pub address: Spanned<'a, Option<Ipv4Addr>>,
     /// The cluster network of an `ip-address` resource. Default: the network that contains the
     /// address.
-    #[key(kind = Ref("network"))]
+    #[key(setting, kind = Ref("network"))]
     pub network: Option<&'a Item>,
     /// Whether NetBT uses the address of an `ip-address` resource (EnableNetBIOS). Default: true before
     /// Server 2016, and false from then on.
+    #[key(setting)]
     pub enable_netbios: Option<bool>,
     /// The NetBIOS name of a `network-name` resource. Required for that type. Default: none.
-    #[key(kind = BareName)]
+    #[key(setting, kind = BareName)]
     pub name: Option<&'a str>,
     /// Whether a `network-name` resource also registers its offline addresses in DNS (Server 2008 R2 and
     /// later). Default: true in a group with an `availability-group`, whose listener it is; otherwise false.
+    #[key(setting)]
     pub register_all_providers_ip: Spanned<'a, Option<bool>>,
     /// The time to live of the DNS records of a `network-name` resource (Server 2008 R2 and later).
     /// Default: 20min.
+    #[key(setting)]
     pub host_record_ttl: Spanned<'a, Option<SimDuration>>,
     /// The service that a `generic-service` resource runs, as named on its hosts. Required for that
     /// type. Default: none.
+    #[key(setting)]
     pub service: Option<&'a str>,
     /// The command line that a `generic-application` resource runs. Required for that type.
     /// Default: none.
+    #[key(setting)]
     pub command: Option<&'a str>,
     /// Whether a generic service or application sees its network name as the computer name.
-    #[key(default = false)]
+    #[key(setting, default = false)]
     pub use_network_name: bool,
     /// The share name of a `file-share` resource. Required for that type. Default: none.
+    #[key(setting)]
     pub share: Option<&'a str>,
     /// The folder that a `file-share` resource shares. Required for that type. Default: none.
+    #[key(setting)]
     pub path: Option<&'a str>,
     /// The database folder of a `wins` or `dhcp` resource, such as `F:\wins\`. Required for those
     /// types. Default: none.
+    #[key(setting)]
     pub database_path: Spanned<'a, Option<&'a str>>,
     /// The backup folder of a `wins` or `dhcp` resource, such as `F:\wins\backup\`. Default: the
     /// `backup` folder in `database_path`.
+    #[key(setting)]
     pub backup_path: Spanned<'a, Option<&'a str>>,
     /// The server settings of a `wins` resource. Default: the default settings of a WINS server.
-    #[key(kind = Table(ServerKeys::SPEC))]
+    #[key(setting, kind = Table(ServerKeys::SPEC))]
     pub server: &'a Table,
     #[key(flatten)]
     pub availability: AvailabilityKeys<'a>,
@@ -324,13 +338,13 @@ pub(crate) struct SelectorKeys<'a> {
 pub(crate) struct AvailabilityKeys<'a> {
     /// The timeout of the lease between the primary of an `availability-group` and its cluster service. See
     /// also the cluster's `lease_lasts_half`.
-    #[key(default = "20s")]
+    #[key(setting, default = "20s")]
     pub lease_timeout: Spanned<'a, SimDuration>,
     /// The time without a health report after which an `availability-group` fails.
-    #[key(default = "30s")]
+    #[key(setting, default = "30s")]
     pub health_check_timeout: Spanned<'a, SimDuration>,
     /// The silence after which the primary of an `availability-group` disconnects a secondary.
-    #[key(default = "10s")]
+    #[key(setting, default = "10s")]
     pub session_timeout: Spanned<'a, SimDuration>,
     /// The time that an `availability-group` takes to come online. It depends on the installation.
     #[key(default = "5s")]
@@ -345,7 +359,7 @@ pub(crate) struct AvailabilityKeys<'a> {
     pub write_rate: Spanned<'a, Option<u64>>,
     /// The modes of the replicas of an `availability-group`, by node. Every possible owner has a replica.
     /// Default: synchronous commit and automatic failover.
-    #[key(kind = Named("host", &Table(ReplicaKeys::SPEC)))]
+    #[key(setting, kind = Named("host", &Table(ReplicaKeys::SPEC)))]
     pub replica: &'a Table,
 }
 
@@ -354,10 +368,11 @@ pub(crate) struct AvailabilityKeys<'a> {
 pub(super) struct ReplicaKeys<'a> {
     /// Whether the primary waits for this replica. Only a replica with synchronous commit is ever
     /// synchronized.
-    #[key(default = "synchronous-commit")]
+    #[key(setting, default = "synchronous-commit")]
     pub availability_mode: AvailabilityMode,
     /// Whether the cluster may fail over to and from this replica by itself. Default: "automatic" with
     /// synchronous commit, otherwise "manual".
+    #[key(setting)]
     pub failover_mode: Spanned<'a, Option<FailoverMode>>,
     /// Whether the group fails to come online on this replica, as it does if the cluster cannot log in to its
     /// SQL Server. The replica still works as a secondary.

@@ -14,7 +14,7 @@ use crate::machines::wire::{NodeId, ResourceId};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, index_type};
 use winstorm_language::document::{quoted, quoted_key};
-use winstorm_netbios::keys::wins::plan::WinsPlan;
+use winstorm_netbios::keys::servers::WinsPlan;
 use winstorm_scenario::{Boot, DurationRange, Edit, ParameterOverride, Plan, WorldPlan};
 use winstorm_sim::HostId;
 use winstorm_sim::disk::DiskParams;

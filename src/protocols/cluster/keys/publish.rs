@@ -7,7 +7,7 @@ use crate::host::sql_server::SQL_SERVICE;
 use crate::machines::config::{ResourceKind, WitnessKind};
 use crate::machines::io::ResourceState;
 use crate::machines::wire::ResourceId;
-use winstorm_netbios::keys::wins::plan::{ClusteredWins, WinsPlan};
+use winstorm_netbios::keys::servers::{ClusteredWins, WinsPlan};
 use winstorm_registry::services::dhcp;
 use winstorm_scenario::{
     CloudService, FailoverSet, NodesAndWitness, ServiceDescription, VirtualServer,

@@ -1,6 +1,5 @@
 //! The steps and the fault that act on the SQL Server service of a node. It crashes by `service_crash`.
 
-use super::faults::Effect;
 use super::plan::ClusterPlan;
 use crate::host::sql_server::{SQL_SERVICE, SqlHost, sql_server};
 use crate::machines::wire::NodeSet;
@@ -41,7 +40,7 @@ pub(super) const SQL_SERVER_HANGS: Keyword<Fault> = keyword(
                     .with(host, context.sched, |server: &mut SqlHost, cx| server.hang(begins, cx));
             }
         });
-        Some(fault.with_facts(vec![Effect::SqlServerHang]).with_no_effect_check(|hosts, world| {
+        Some(fault.with_no_effect_check(|hosts, world| {
             let is_stopped = !hosts.is_empty() && !hosts.iter().any(|&host| runs(host, world));
             off_already(hosts, world).or(is_stopped.then_some("where the service is not running"))
         }))

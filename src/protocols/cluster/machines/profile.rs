@@ -158,7 +158,7 @@ profile! {
     /// The size at which the quorum log is reset (Q225081).
     ///
     /// The unit is bytes.
-    #[key(kind = Size)]
+    #[key(setting, kind = Size)]
     quorum_log_max: u32 = 64 * 1024;
 
     /// The interval between checkpoints of the cluster hive; `0s` disables them.
@@ -180,36 +180,39 @@ profile! {
     /// The interval between quick LooksAlive polls of a resource.
     ///
     /// A resource can have its own value.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     looks_alive: SimDuration = SimDuration::from_secs(5);
 
     /// The interval between thorough IsAlive polls of a resource.
     ///
     /// A resource can have its own value.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     is_alive: SimDuration = SimDuration::from_secs(60);
 
     /// How long a resource may go without reporting its status while it is online pending or
     /// offline pending.
     ///
     /// A resource can have its own value.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     pending_timeout: SimDuration = SimDuration::from_secs(180);
 
     /// The number of restarts of a resource that are allowed within `restart_period`.
     ///
     /// The next failure affects the group.
-    #[key(range = 0..=1_000_000)]
+    #[key(setting, range = 0..=1_000_000)]
     restart_threshold: u32 = if version >= W2008R2 { 1 } else { 3 };
 
     /// The period over which the restarts of a resource are counted.
+    #[key(setting)]
     restart_period: SimDuration = SimDuration::from_secs(if version >= W2025 { 600 } else { 900 });
 
     /// The delay before a failed resource is restarted.
+    #[key(setting)]
     restart_delay: SimDuration = SimDuration::from_millis(500);
 
     /// The delay before a resource that was left in the failed state is tried again; `0s` means
     /// never.
+    #[key(setting)]
     retry_period: SimDuration = SimDuration::from_hours(1);
 
     /// The total time that resources are given to go offline at shutdown (Q252974).
@@ -243,7 +246,7 @@ profile! {
     deleted_key_ends_saving: bool = from(W2008R2, 0);
 
     /// How long a health check may hang before the resource's host process is ended.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     deadlock_timeout: SimDuration = SimDuration::from_mins(5);
 
     /// Whether a renewal of an availability group's lease lasts half of its `lease_timeout`, or all of it.
@@ -433,7 +436,7 @@ profile! {
     /// it is moved to the best possible node (KB 299631).
     ///
     /// Server 2003 does this unless DisableGroupPreferredOwnerRandomization is set.
-    #[key(advanced)]
+    #[key(setting, advanced)]
     random_owner_on_node_failure: bool = from(W2k3, 0);
 
     /// The Windows error code that is returned for requests on a group that is moving.
@@ -452,30 +455,31 @@ profile! {
 
     // The rest applies only to failover clusters. docs/protocols/failover-clusters.md has the sources.
     /// The interval between heartbeats on a route within one subnet, from 250ms to 2s.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     same_subnet_delay: SimDuration = SimDuration::from_secs(1);
     /// The number of unanswered heartbeats after which a route within one subnet is down.
     ///
     /// The default of Server 2019 was seen, and is assumed for later versions.
-    #[key(range = 3..=120)]
+    #[key(setting, range = 3..=120)]
     same_subnet_threshold: u32 = if version >= W2019 { 20 } else if version == W2016 { 10 } else { 5 };
     /// The interval between heartbeats on a route between subnets, from 250ms to 4s.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     cross_subnet_delay: SimDuration = SimDuration::from_secs(1);
     /// The number of unanswered heartbeats after which a route between subnets is down.
-    #[key(range = 3..=120)]
+    #[key(setting, range = 3..=120)]
     cross_subnet_threshold: u32 = if version >= W2016 { 20 } else { 5 };
     /// The interval between heartbeats on a route between sites, from 250ms to 4s.
     ///
     /// Within one subnet, the values for sites apply only if one of them was changed (recalled).
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     cross_site_delay: SimDuration = SimDuration::from_secs(1);
     /// The number of unanswered heartbeats after which a route between sites is down.
-    #[key(range = 3..=120)]
+    #[key(setting, range = 3..=120)]
     cross_site_threshold: u32 = 20;
     /// Whether every pair of interfaces in different subnets gets a route.
     ///
     /// Otherwise only subnets that the two nodes do not share are joined, which is a guess.
+    #[key(setting)]
     plumb_all_cross_subnet_routes: bool = false;
     /// Which nodes stay if not all can reach each other; the real order is unknown.
     #[key(advanced)]
@@ -484,33 +488,35 @@ profile! {
     #[key(advanced)]
     pruning_prefers: IdOrder = IdOrder::LowestId;
     /// The delay after which Windows restarts a cluster service that has halted or crashed.
-    #[key(advanced, kind = Interval)]
+    #[key(setting, advanced, kind = Interval)]
     service_restart_delay: SimDuration = SimDuration::from_secs(if version >= W2025 { 15 } else { 60 });
     /// The time after which a hung cluster service is ended or, up to Server 2012 R2, stops its host. The
     /// value from Server 2016 on is recalled.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     clus_svc_hang_timeout: SimDuration = SimDuration::from_secs(if version >= W2016 { 135 } else { 60 });
     /// The time for which a member whose disk has stalled may hold up an update before it leaves the cluster.
     /// The value is documented, but its effect is inferred.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     request_reply_timeout: SimDuration = SimDuration::from_secs(60);
     /// The number of unannounced exits within an hour after which a node may not join; 0 means never.
-    #[key(range = 0..=1000)]
+    #[key(setting, range = 0..=1000)]
     quarantine_threshold: u32 = if version >= W2016 { 3 } else { 0 };
     /// How long a quarantined node may not join.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     quarantine_duration: SimDuration = SimDuration::from_secs(7200);
     /// Whether a node hands its groups over when its host shuts down.
     ///
     /// Otherwise they go offline, and other nodes take them once the node has left.
+    #[key(setting)]
     drain_on_shutdown: bool = version >= W2012R2;
     /// Whether the groups of a lost, stopping or drained node stay in its site if they can (recalled).
     #[key(advanced)]
     prefers_same_site: bool = true;
     /// Whether the cluster takes the votes of lost nodes away, so that it can survive further failures.
+    #[key(setting)]
     dynamic_quorum: bool = version >= W2012;
     /// The ID of the node that loses its vote to make the total odd; 0 means none.
-    #[key(range = 0..=64)]
+    #[key(setting, range = 0..=64)]
     lower_quorum_priority_node_id: u8 = 0;
     /// The node that loses its vote to make the total odd, if no setting decides.
     ///
@@ -529,12 +535,13 @@ profile! {
     /// How long a partition tries to win the witness before it stops.
     ///
     /// A file share or cloud witness raises the default to 90s.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     quorum_arbitration_time_max: SimDuration = SimDuration::from_secs(20);
     /// How long a partition without the owner of a file share or cloud witness leaves it to that owner,
     /// up to 60s.
     ///
     /// The value for a cloud witness is unknown.
+    #[key(setting)]
     arbitration_delay: SimDuration = SimDuration::from_secs(6);
     /// Whether a failed witness is tried at once when its vote is needed (recalled).
     #[key(advanced)]
@@ -542,7 +549,7 @@ profile! {
     /// The delay before a witness that was left failed is tried again.
     ///
     /// It is unknown which versions use `retry_period` instead.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     witness_restart_interval: SimDuration = SimDuration::from_mins(15);
 }
 

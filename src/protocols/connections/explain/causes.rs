@@ -308,17 +308,6 @@ impl Case<'_> {
         let wait = self.wait;
         let Some(noticed) = self.noticed_at() else { return };
         let took = rounded(noticed.since(wait.period.start));
-        let Range { start, end } = wait.period;
-        let is_undisturbed = !inquiry.faults().any(|fault| fault.overlaps(start, end));
-        if is_undisturbed && wait.lost.is_none() && !wait.is_open {
-            let summary = format!(
-                "{} waits {took} for an answer, without any fault: its network or its server is that \
-                 slow, as when commits wait for a distant replica.",
-                self.subject(inquiry)
-            );
-            inquiry.stopped(wait.host, CauseKind::Event, "connections.slow-noticing", summary);
-            return;
-        }
         let limit = match self.plan.behavior.request_timeout {
             Some(timeout) => format!("Its request timeout is {}", amounts::time(timeout)),
             None => "It has no request timeout".into(),

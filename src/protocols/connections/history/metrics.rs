@@ -7,8 +7,8 @@ use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::definition::{metrics, slug};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::{
-    ClientKind, ClientOutage, ClusteredService, Heading, Headline, OutagePhase, Readings,
-    ServiceOutage, Subject,
+    ClientKind, ClientOutage, ClusteredService, HarmKind, HarmLog, Heading, Headline, OutagePhase,
+    Readings, ServiceOutage, Subject,
 };
 use winstorm_scenario::{FaultPlan, Plan, View};
 use winstorm_sim::HostId;
@@ -62,11 +62,14 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
         {
             longest = Some((outage, OUTAGE.named(&[&plan.metric_part()])));
         }
+        let title = format!("Programs of \"{}\" out", kind.workload);
+        let periods = kind.counted().map(ClientOutage::period).collect();
+        let log = HarmLog::of_periods(HarmKind::Connections, title, periods, end);
+        out.harm.push(log.measured_by(kind.outage_metric.clone()));
         out.clients.push(kind);
     }
     if let Some((outage, metric)) = longest {
-        let until = (!outage.is_open).then(|| outage.from + outage.length());
-        let period = Some((outage.from, until));
+        let period = Some(outage.period());
         // Users experience the clients' outage, so it comes before the downtime of the group.
         let place = if outage.is_apart { out.headlines.len() } else { 0 };
         out.headlines.insert(place, Headline { subject: Subject::Availability, metric, period });

@@ -30,7 +30,8 @@ pub(crate) const CONNECTIONS: Key = key(
     "connections",
     Table(ConnectionsKeys::SPEC),
     "Runs a program that connects to a server, keeps sending requests, and reconnects after errors.",
-);
+)
+.setting();
 
 /// What the workload [`CONNECTIONS`] stands for in a real network.
 pub(crate) const CONNECTIONS_HELP: &str = "An application uses a database or a file share. After a \
@@ -65,7 +66,7 @@ pub(crate) struct ConnectionsKeys<'a> {
     client: Option<Driver>,
     /// Whether the driver's option `MultiSubnetFailover` is set. With a named instance or a slow login, which
     /// are not simulated, it does not help SqlClient.
-    #[key(default = false)]
+    #[key(setting, default = false)]
     multi_subnet_failover: Spanned<'a, bool>,
     /// The pause between an answer and the next request.
     #[key(default = "1s", kind = Interval)]
@@ -90,16 +91,21 @@ pub(crate) struct ConnectionsKeys<'a> {
     /// Whether each round resolves the name again. Default: the preset's.
     resolves_again: Option<bool>,
     /// The limit of a whole connect call (the login timeout), or `0s` for none. Default: the preset's.
+    #[key(setting)]
     connect_timeout: Option<SimDuration>,
     /// The limit of an attempt on one address, or `0s` for that of TCP. Default: the preset's.
     address_timeout: Spanned<'a, Option<SimDuration>>,
     /// The time after which an unanswered request fails, or `0s` for never. Default: the preset's.
+    #[key(setting)]
     request_timeout: Option<SimDuration>,
     /// The silence after which TCP probes the connection, or `0s` for never. Default: the preset's.
+    #[key(setting)]
     keepalive: Option<SimDuration>,
     /// The time for which the driver reuses an answer, whatever its TTL. Default: the preset's.
+    #[key(setting)]
     cache_life: Option<SimDuration>,
     /// Whether a connection pool refuses calls for 5 to 60 s after a failed one. Default: the preset's.
+    #[key(setting)]
     pool_blocks: Option<bool>,
 }
 

@@ -22,7 +22,7 @@ pub(crate) fn describe(event: &HostEvent<'_>, view: &View<'_>) -> Option<Annotat
             return None;
         }
         let list = abbreviate_list(&lost);
-        let text = format!("starts DHCP; the leases of {list} were not saved to disk");
+        let text = format!("starts DHCP; it has lost the leases of {list}");
         return Some(Annotation::new(Decision, text, lost));
     }
     if let Some(&ClientProtocolEvent::Has(address, server, origin)) = event.kind.protocol_event() {

@@ -1,12 +1,10 @@
 //! DHCP metrics: how long hosts go without an address, and counts of server events.
 
 use super::recorder::DhcpHistory;
-use crate::keys::setup::{RelayFact, ServerFact, facts};
 use winstorm_base::SimTime;
+use winstorm_scenario::View;
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::{Heading, Readings};
-use winstorm_scenario::{Plan, View};
-use winstorm_sim::HostId;
 
 metrics! {
     ADDRESS_TIME = each "dhcp.address_time", "Time to get an address", "s", Less, always, Headline,
@@ -44,14 +42,9 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
     let servers = &history.servers.counts;
     out.steps("addresses", "hosts with a leased address", "hosts", clients.served_series.clone());
 
-    let providers = providers(view.plan);
-    let mut outages = Vec::new();
-    for wait in clients.outages.iter().chain(clients.waiting.values()) {
-        if wait.is_outage() {
-            outages.push(((wait.since, wait.until), [&[wait.client], &providers[..]].concat()));
-        }
-    }
-    out.interrupted("Host without a leased address".into(), outages);
+    let waits = clients.outages.iter().chain(clients.waiting.values());
+    let outages = waits.filter(|wait| wait.is_outage()).map(|wait| (wait.since, wait.until));
+    out.interrupted("Host without a leased address".into(), outages.collect(), end);
 
     let mut wait_times = clients.wait_times.clone();
     for wait in clients.waiting.values() {
@@ -74,11 +67,4 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
     ] {
         out.push(metric.count(&[], count as f64));
     }
-}
-
-/// Returns the hosts that run DHCP servers or relay agents.
-fn providers(plan: &Plan) -> Vec<HostId> {
-    let servers = ServerFact::of(plan).map(|(hosts, _)| hosts);
-    let relays = facts::<RelayFact>(plan).map(|(hosts, _)| hosts);
-    servers.chain(relays).flatten().copied().collect()
 }

@@ -52,7 +52,8 @@ pub(crate) const HOSTS: &[Keyword<InstalledService>] = &[
             Either(&[Switch, Table(ClientKeys::SPEC)]),
             "Whether the host gets its address, WINS servers and node type from DHCP. Default: \
              `false`.",
-        ),
+        )
+        .setting(),
         "\"Obtain an IP address automatically\" is selected in the computer's network settings.",
         client,
     ),
@@ -61,7 +62,8 @@ pub(crate) const HOSTS: &[Keyword<InstalledService>] = &[
             SERVER_KEY,
             Table(ServerKeys::SPEC),
             "Runs the DHCP service on this host, with the given scopes.",
-        ),
+        )
+        .setting(),
         "The server that assigns addresses to other computers and supplies their WINS server \
          addresses.",
         server,
@@ -73,7 +75,7 @@ pub(crate) const HOSTS: &[Keyword<InstalledService>] = &[
 #[keys(table = "a DHCP client")]
 struct ClientKeys {
     /// Whether the client releases its lease when it shuts down (Q271455).
-    #[key(default = false)]
+    #[key(setting, default = false)]
     release_at_shutdown: bool,
     /// Bugs to inject that no real version had, to test that `invariants_hold` detects them.
     /// Default: none.
@@ -120,7 +122,8 @@ const RELAY: Keyword<InstalledService> = keyword(
         RELAY_KEY,
         List(&HostOrAddress),
         "Runs a relay agent that forwards client broadcasts to these DHCP servers.",
-    ),
+    )
+    .setting(),
     "Routers do not forward broadcasts, so a relay agent (\"IP helper\") passes requests from a \
      branch office to the central server and returns the responses.",
     relay_agent,

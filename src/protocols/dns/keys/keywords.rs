@@ -24,10 +24,10 @@ keyword_enum! { DnsSoftware {
 pub struct DnsHostKeys<'a> {
     /// The host's DNS resolver settings; `true` uses the settings from DHCP. Default: no resolver,
     /// so the host resolves names only by NetBIOS.
-    #[key(kind = Either(&[Switch, Table(ResolverKeys::SPEC)]))]
+    #[key(setting, kind = Either(&[Switch, Table(ResolverKeys::SPEC)]))]
     pub dns: Option<&'a Item>,
     /// Runs the DNS service on this host, with the given zones. Default: no DNS service.
-    #[key(kind = Table(ServerKeys::SPEC))]
+    #[key(setting, kind = Table(ServerKeys::SPEC))]
     pub dns_server: Option<&'a Item>,
 }
 

@@ -21,25 +21,26 @@ use winstorm_wire::{NetbiosName, Suffix};
 pub struct ResolverKeys<'a> {
     /// The host's DNS servers, with the preferred server first; `[]` means none. Default: the
     /// servers from DHCP.
-    #[key(kind = List(&HostOrAddress))]
+    #[key(setting, kind = List(&HostOrAddress))]
     servers: Spanned<'a, &'a [Item]>,
     /// The host's primary DNS suffix. Default: the domain name from DHCP.
+    #[key(setting)]
     domain: Spanned<'a, Option<&'a str>>,
     /// The suffix search list, which replaces the primary suffix in lookups (Q162844). Default:
     /// none.
-    #[key(kind = List(&Text))]
+    #[key(setting, kind = List(&Text))]
     search: Spanned<'a, &'a [Item]>,
     /// The lines of the hosts file, each an address followed by names. Default: none.
-    #[key(kind = List(&Text))]
+    #[key(setting, kind = List(&Text))]
     hosts_file: &'a [Item],
     /// The sources that socket programs query, in order. The sources in a nested array are queried
     /// in parallel. Default: the order of the host's operating system.
-    #[key(kind = List(&STAGE))]
+    #[key(setting, kind = List(&STAGE))]
     order: Option<&'a [Item]>,
     /// The sources that file sharing queries, in order; `sockets` means all of `order`, and
     /// `lmhosts` means the lines of `nbt.lmhosts`. Default: the order of the host's operating
     /// system.
-    #[key(kind = List(&STAGE))]
+    #[key(setting, kind = List(&STAGE))]
     smb_order: Option<&'a [Item]>,
     /// The resolver library that a Samba host uses.
     #[key(default = "glibc")]

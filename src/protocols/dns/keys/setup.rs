@@ -17,8 +17,8 @@ use winstorm_language::Keys;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::Toml;
 use winstorm_language::grammar::ContributedKeys;
+use winstorm_netbios::keys::assignments::Assignee;
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
-use winstorm_netbios::keys::nbt::possible_holders::Assignee;
 use winstorm_scenario::{
     Describer, ExplainSections, MemoryUse, Plan, PlanBuilder, ReadPass, ServiceDescription,
     ServiceRole, Setup, WorldBuilder, WorldPlan,

@@ -20,7 +20,7 @@ use winstorm_base::{SimDuration, SortedMap, SortedSet, keyword_of};
 use winstorm_language::document::{Item, Span, Table};
 use winstorm_language::grammar::{Kind, key};
 use winstorm_language::{Keys, Spanned, Value};
-use winstorm_netbios::keys::nbt::possible_holders::{Assignee, NameAssignment, NetbiosAlias};
+use winstorm_netbios::keys::assignments::{Assignee, NameAssignment, NetbiosAlias};
 use winstorm_scenario::{
     Diagnostic, HostProfile, Keyword, PlanBuilder, Step, WorldPlan, table_keyword,
     unavailable_reason,
@@ -65,20 +65,21 @@ const RECORD_TTLS: Kind = Kind::Named("record", &Kind::Duration);
 pub struct ServerKeys<'a> {
     /// The zones of this server. Servers that have a zone of the same name share its updates.
     /// Default: none.
-    #[key(kind = List(&Table(ZoneKeys::SPEC)))]
+    #[key(setting, kind = List(&Table(ZoneKeys::SPEC)))]
     zones: Spanned<'a, &'a [Item]>,
     /// The servers to which queries for names outside the zones are forwarded. Default: none.
-    #[key(kind = List(&HostOrAddress))]
+    #[key(setting, kind = List(&HostOrAddress))]
     forwarders: &'a [Item],
     /// The single-label names of the GlobalNames zone (Server 2008 and later), written as in
     /// `records`. Default: none.
-    #[key(kind = RECORDS)]
+    #[key(setting, kind = RECORDS)]
     global_names: Spanned<'a, &'a Table>,
     /// The program that serves DNS. Only `windows` has GlobalNames and WINS lookup; `other` is a
     /// plain RFC 1035 server. Default: `other` on a Samba host, and otherwise `windows`.
     software: Option<DnsSoftware>,
     /// Whether an A record whose name is not a valid host name, such as one with an underscore,
     /// makes the server refuse the whole zone. Default: `true` for `bind`.
+    #[key(setting)]
     check_names: Option<bool>,
     /// Whether a server without `forwarders` can reach the root servers or its provider. If not, a
     /// query for a name outside the zones fails after 10 s.
@@ -87,16 +88,18 @@ pub struct ServerKeys<'a> {
     /// Whether the order of a name's addresses varies between answers, from the zones and from the
     /// cache. `bind` shuffles the addresses, and the others rotate them. Default: `true` for
     /// `windows`, `bind` and `dnsmasq`.
+    #[key(setting)]
     round_robin: Option<bool>,
     /// The maximum time for which a forwarder's negative response is cached. Default: `15min` for
     /// `windows` (MaxNegativeCacheTtl; not measured), `3h` for `bind`, `0s` for `samba`, and
     /// otherwise no limit.
+    #[key(setting)]
     negative_cache_life: Spanned<'a, Option<SimDuration>>,
     /// Whether GlobalNames is searched before the zone of the queried name.
-    #[key(default = true)]
+    #[key(setting, default = true)]
     global_names_first: Spanned<'a, bool>,
     /// Whether dynamic updates are refused for names that exist in GlobalNames.
-    #[key(default = true)]
+    #[key(setting, default = true)]
     block_updates: Spanned<'a, bool>,
 }
 
@@ -213,32 +216,34 @@ fn needs_global_names(
 #[keys(table = "a zone")]
 pub struct ZoneKeys<'a> {
     /// The name of the zone, such as `corp.example`.
-    #[key(required)]
+    #[key(setting, required)]
     name: Spanned<'a, Option<&'a str>>,
     /// Whether hosts may register their names by dynamic update. Default: `true` for the DNS
     /// servers of Samba and of Windows 2000 and later.
+    #[key(setting)]
     dynamic_update: Spanned<'a, Option<bool>>,
     /// How long the static records of this zone may be cached.
-    #[key(default = "1h")]
+    #[key(setting, default = "1h")]
     ttl: Spanned<'a, SimDuration>,
     /// The names in `records` that have another time to live than `ttl`. Default: none.
-    #[key(kind = RECORD_TTLS)]
+    #[key(setting, kind = RECORD_TTLS)]
     record_ttls: Spanned<'a, &'a Table>,
     /// How long the response that a name does not exist may be cached: the smaller of the SOA
     /// record's TTL and its minimum (RFC 2308). Default: `ttl`.
+    #[key(setting)]
     negative_ttl: Spanned<'a, Option<SimDuration>>,
     /// How long the server waits for each WINS server.
-    #[key(kind = Interval, default = "2s")]
+    #[key(setting, kind = Interval, default = "2s")]
     wins_timeout: Spanned<'a, SimDuration>,
     /// How long the server caches a response from WINS.
-    #[key(default = "15min")]
+    #[key(setting, default = "15min")]
     wins_cache: Spanned<'a, SimDuration>,
     /// Whether the WINS record is marked `LOCAL`, so that it is not replicated. Only the commands
     /// that `winstorm retire` writes depend on it.
-    #[key(default = false)]
+    #[key(setting, default = false)]
     wins_local: Spanned<'a, bool>,
     /// Makes the zone a conditional forwarder to these servers. Default: none.
-    #[key(kind = List(&HostOrAddress))]
+    #[key(setting, kind = List(&HostOrAddress))]
     forwarders: &'a [Item],
     #[key(flatten)]
     content: ContentKeys<'a>,
@@ -249,11 +254,11 @@ pub struct ZoneKeys<'a> {
 pub(crate) struct ContentKeys<'a> {
     /// The names in the zone, each with its addresses or the name that it is an alias of; `[]`
     /// means no record. Default: no records are added.
-    #[key(kind = RECORDS)]
+    #[key(setting, kind = RECORDS)]
     records: Spanned<'a, &'a Table>,
     /// The WINS servers that are queried for names missing from the zone (the zone's WINS record).
     /// Default: none, or unchanged in `set_zone`.
-    #[key(kind = List(&HostOrAddress))]
+    #[key(setting, kind = List(&HostOrAddress))]
     wins: Spanned<'a, &'a [Item]>,
 }
 

@@ -10,7 +10,7 @@ use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SimTime, unique_in_order};
 use winstorm_dhcp::SERVER_PORT;
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
-use winstorm_netbios::keys::wins::plan::WinsPlanExt;
+use winstorm_netbios::keys::servers::WinsPlanExt;
 use winstorm_netbios::wire::replication;
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::{

@@ -2,7 +2,7 @@
 
 use crate::keys::plan::programs;
 use winstorm_base::ActorId;
-use winstorm_netbios::keys::wins::plan::WinsPlanExt;
+use winstorm_netbios::keys::servers::WinsPlanExt;
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::Topology;
 use winstorm_sim::HostId;

@@ -17,7 +17,7 @@ struct ProgramHostKeys<'a> {
     /// An external program that runs in place of the host's simulated NetBIOS, WINS and browser
     /// services: the name of a preset, or a table. Needs `--allow-programs` and Linux on x86-64.
     /// Default: none.
-    #[key(kind = Either(&[Keyword(PRESET_NAMES), Table(ProgramKeys::SPEC)]))]
+    #[key(setting, kind = Either(&[Keyword(PRESET_NAMES), Table(ProgramKeys::SPEC)]))]
     program: Option<&'a Item>,
 }
 
@@ -32,27 +32,27 @@ pub(crate) struct ProgramKeys<'a> {
     pub preset: Option<&'a Item>,
     /// All nodes of a `ctdb` cluster, or the primary and the secondary of a `dhcpd` failover pair,
     /// in that order. Every member must have the same list. Default: none.
-    #[key(kind = Hosts)]
+    #[key(setting, kind = Hosts)]
     pub members: Spanned<'a, &'a [Item]>,
     /// The executable: an absolute path, a name in `PATH`, or one of `files`. Default: that of the
     /// preset.
     pub command: Spanned<'a, Option<&'a str>>,
     /// The arguments, after those of the preset. `{dir}`, `{run}`, `{host}`, `{computer}` and
     /// `{address}` are replaced. Default: none.
-    #[key(kind = List(&Verbatim))]
+    #[key(setting, kind = List(&Verbatim))]
     pub args: Spanned<'a, Vec<&'a str>>,
     /// Files in the scenario's folder to copy to the host's disk, which is the program's working
     /// directory. A table gives each copy a path, such as `etc/hosts`. Default: none.
     #[key(kind = Either(&[List(&Text), Named("file", &Text)]))]
     pub files: Option<&'a Item>,
     /// A file to add to the configuration of the preset. Default: none.
-    #[key(kind = Text)]
+    #[key(setting, kind = Text)]
     pub config_file: Spanned<'a, Option<&'a Item>>,
     /// Lines to add to the configuration of the preset, after `config_file`. Default: none.
-    #[key(kind = List(&Verbatim))]
+    #[key(setting, kind = List(&Verbatim))]
     pub config: Spanned<'a, Vec<&'a str>>,
     /// The environment variables to set for the program. Default: none.
-    #[key(kind = Named("variable", &Verbatim))]
+    #[key(setting, kind = Named("variable", &Verbatim))]
     pub env: &'a Table,
     /// Whether the program is unmodified, or exchanges lines of JSON with winstorm.
     #[key(default = "system-calls")]

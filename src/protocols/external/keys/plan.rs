@@ -4,7 +4,7 @@ use crate::host::program::ProgramPlan;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::SimDuration;
-use winstorm_netbios::keys::wins::plan::WinsPlanExt;
+use winstorm_netbios::keys::servers::WinsPlanExt;
 use winstorm_scenario::WorldPlan;
 use winstorm_sim::HostId;
 

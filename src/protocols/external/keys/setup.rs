@@ -20,12 +20,12 @@ use winstorm_dhcp::keys::server::SERVER_KEY;
 use winstorm_language::document::{Item, Span, Toml};
 use winstorm_language::grammar::ContributedKeys;
 use winstorm_language::tables::HostKeys;
+use winstorm_netbios::keys::assignments::{Assignee, NameAssignment};
+use winstorm_netbios::keys::host::NetbiosKeys;
 use winstorm_netbios::keys::nbt::client_config::HostNameKeys;
 use winstorm_netbios::keys::nbt::plan::{NbtPlan, NbtPlanExt};
-use winstorm_netbios::keys::nbt::possible_holders::{Assignee, NameAssignment};
-use winstorm_netbios::keys::setup::NetbiosKeys;
+use winstorm_netbios::keys::servers::{WinsPlan, WinsPlanExt};
 use winstorm_netbios::keys::wins::keywords::ServerKeys;
-use winstorm_netbios::keys::wins::plan::{WinsPlan, WinsPlanExt};
 use winstorm_netbios::nbt::NameUse;
 use winstorm_scenario::metrics::ProgramIdentity;
 use winstorm_scenario::{

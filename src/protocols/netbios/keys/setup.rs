@@ -1,18 +1,18 @@
 //! The hooks that read, describe and install NetBT and WINS, which form one service of a host.
 
+use super::host::NetbiosKeys;
 use super::nbt::client_config::{
     DomainListKeys, HostNameKeys, add_client, add_names, check_client_edit, needs_netbt,
     read_client, read_domain, read_domains,
 };
 use super::nbt::describe::{client_lines, domains, more_names};
-use super::nbt::keywords::ClientKeys;
 use super::nbt::plan::{NbtPlan, NbtPlanExt};
 use super::nbt::possible_holders::NameHoldersExt;
 use super::nbt::warnings::warn_about_clients;
+use super::servers::WinsPlanExt;
 use super::wins::describe::server_lines;
-use super::wins::keywords::ServerKeys;
 use super::wins::memory::wins_memory;
-use super::wins::plan::{WINS_SERVICE, WinsPlanExt, use_published_rates, wins_install};
+use super::wins::plan::{WINS_SERVICE, use_published_rates, wins_install};
 use super::wins::registry::check_server_edit;
 use super::wins::server_config::{add_wins_server, read_wins_server};
 use super::wins::warnings::warn_about_wins_servers;
@@ -21,7 +21,7 @@ use crate::machines::nameserver::NbtInstall;
 use crate::machines::nbt::Identity;
 use std::sync::Arc;
 use winstorm_language::Keys;
-use winstorm_language::document::{Item, Span, Table, Toml, text_node};
+use winstorm_language::document::{Span, Table, text_node};
 use winstorm_language::grammar::ContributedKeys;
 use winstorm_language::tables::{HostKeys, ScenarioKeys};
 use winstorm_registry::services::{netbt, wins};
@@ -32,51 +32,6 @@ use winstorm_scenario::{
 };
 use winstorm_sim::HostId;
 use winstorm_wire::NameError;
-
-/// The keys of a host that configure its NetBT client and its WINS server. They are read for every
-/// host, so the nested tables are read only on demand.
-#[derive(Keys)]
-pub struct NetbiosKeys<'a> {
-    /// The host's NetBIOS over TCP/IP (NetBT) settings, or `false` to disable NetBT. Default:
-    /// `true`.
-    #[key(kind = Either(&[Switch, Table(ClientKeys::SPEC)]))]
-    pub nbt: Option<&'a Item>,
-    /// Runs the WINS service on this host; a table configures the service. Default: `false`.
-    #[key(kind = Either(&[Switch, Table(ServerKeys::SPEC)]))]
-    pub wins: Option<&'a Item>,
-}
-
-impl<'a> NetbiosKeys<'a> {
-    /// Returns `false` if the host has `nbt = false`.
-    pub fn has_netbt(&self) -> bool {
-        !matches!(self.nbt, Some(Item { value: Toml::Switch(false), .. }))
-    }
-
-    /// Returns `true` if `wins` is `true` or a table.
-    pub fn runs_wins(&self) -> bool {
-        matches!(self.wins, Some(Item { value: Toml::Switch(true) | Toml::Table(_), .. }))
-    }
-
-    /// Reads the `nbt` table. If there is none, all keys have their defaults.
-    pub fn client(&self) -> ClientKeys<'a> {
-        ClientKeys::read(self.client_table())
-    }
-
-    /// Reads the `wins` table. If there is none, all keys have their defaults.
-    pub fn server(&self) -> ServerKeys<'a> {
-        ServerKeys::read(self.server_table())
-    }
-
-    /// Returns the `nbt` table as it is written, or an empty table.
-    pub fn client_table(&self) -> &'a Table {
-        self.nbt.map(Item::keys).unwrap_or_default()
-    }
-
-    /// Returns the `wins` table as it is written, or an empty table.
-    pub fn server_table(&self) -> &'a Table {
-        self.wins.map(Item::keys).unwrap_or_default()
-    }
-}
 
 const KEYS: &[ContributedKeys] = &[
     ContributedKeys { to: "a scenario", after: ScenarioKeys::ROUTER, keys: DomainListKeys::KEYS },

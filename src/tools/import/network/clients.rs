@@ -2,7 +2,7 @@
 //! in the scenario.
 
 use super::records::can_be_written;
-use super::types::{ImportedHost, ImportedNetwork, ImportedSubnet, is_usable};
+use super::types::{ImportedHost, ImportedNetwork, ImportedSubnet, ProfileSource, is_usable};
 use super::zones::is_dns_name;
 use crate::facts::{ClientFact, Export, OptionFacts, ScopeFact};
 use std::net::Ipv4Addr;
@@ -326,7 +326,10 @@ impl ImportedNetwork {
             }
             None => ("w10", ""),
         };
-        host.profile = Some(profile);
+        host.profile_source = match host.profile.replace(profile) {
+            Some(_) => ProfileSource::Substitute,
+            None => ProfileSource::Guess,
+        };
         host.guessed.insert("profile", why);
     }
 

@@ -8,7 +8,7 @@
 //! The `smb.conf` files are therefore assigned first, then the folders, and then the other files.
 //! Of two files of one kind for a host, the first is used and the second is reported.
 
-use super::types::{ImportedHost, ImportedNetwork, is_usable};
+use super::types::{ImportedHost, ImportedNetwork, ProfileSource, is_usable};
 use super::zones::is_dns_name;
 use crate::facts::{
     ClientFact, Export, HostFile, HostFileKind, LookupFact, MachineRef, OptionFacts,
@@ -357,8 +357,9 @@ impl ImportedNetwork {
     pub(super) fn explain_skipped_dns(&mut self, lookup: &LookupFact) -> bool {
         let host = self.machine(lookup.client);
         let is_samba = host.is_samba();
-        let is_windows =
-            host.is_windows || host.settings_at.is_some() || !host.guessed.contains_key("profile");
+        let is_windows = host.is_windows
+            || host.settings_at.is_some()
+            || host.profile_source == ProfileSource::Sources;
         // Samba's programs look up suffix 20, except for tools such as nmblookup.
         if lookup.name.suffix() != Suffix::SERVER || is_windows && !is_samba {
             host.guessed.insert("lookups.by", "the program may use only NetBIOS");

@@ -1,7 +1,7 @@
 //! Adapts the model to Samba's WINS servers: which of the two a host runs, what it cannot be
 //! configured to do, its static records, and the names that it takes from DNS.
 
-use super::types::{ImportedNetwork, ImportedServer};
+use super::types::{ImportedNetwork, ImportedServer, ProfileSource};
 use crate::facts::{Citation, Export, NMBD, RecordFact, SAMBA_AD, SettingValue};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
@@ -59,6 +59,7 @@ impl ImportedNetwork {
             let host = self.machine(address);
             if is_unix && host.profile.is_none() && !host.is_windows {
                 host.profile = Some("samba");
+                host.profile_source = ProfileSource::Guess;
                 host.guessed.insert("profile", "its DHCP server does not run on Windows");
             }
             if host.is_samba() && self.server(address).software.is_none() {
@@ -160,8 +161,7 @@ impl ImportedNetwork {
     /// Adds caveats about the software that the scenario replaces or simulates only in part.
     pub(super) fn add_software_caveats(&mut self) {
         let replaced = self.machines.values();
-        let replaced =
-            replaced.filter(|host| host.guessed.get("profile") == Some(&SUBSTITUTED_PROFILE));
+        let replaced = replaced.filter(|host| host.profile_source == ProfileSource::Substitute);
         let replaced = Vec::from_iter(replaced.map(|host| &host.id));
         if !replaced.is_empty() {
             let hosts = abbreviate_list(replaced);

@@ -112,6 +112,7 @@ pub(crate) struct ImportedHost {
     pub has_known_suffixes: bool,
     pub by_dhcp: Option<bool>,
     pub profile: Option<&'static str>,
+    pub profile_source: ProfileSource,
     pub is_proxy: bool,
     /// Whether the host was seen querying WINS.
     pub queries_wins: bool,
@@ -129,6 +130,16 @@ pub(crate) struct ImportedHost {
     /// The keys of the host's scenario entry whose values were guessed. Each key maps to the reason
     /// for the guess.
     pub guessed: SortedMap<&'static str, &'static str>,
+}
+
+/// The origin of a host's profile.
+#[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
+pub(crate) enum ProfileSource {
+    #[default]
+    Sources,
+    Guess,
+    /// The sources show a system that is not simulated with the host's services.
+    Substitute,
 }
 
 #[derive(Default)]

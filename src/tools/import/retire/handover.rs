@@ -16,7 +16,7 @@ use std::collections::VecDeque;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SortedMap, SortedSet};
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
-use winstorm_netbios::keys::wins::plan::WinsPlanExt;
+use winstorm_netbios::keys::servers::WinsPlanExt;
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 

@@ -21,7 +21,7 @@ const VALUES_WIDTH: f64 = 250.0;
 pub(crate) fn browse_lists(result: &RunResult) -> Option<Chart> {
     let mut shapes = Vec::new();
     let mut bottom = PANELS_TOP;
-    for update in &result.list_updates {
+    for update in &result.charts.list_updates {
         bottom = draw_panel(&mut shapes, result, update, bottom);
     }
     if shapes.is_empty() {

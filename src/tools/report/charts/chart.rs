@@ -326,7 +326,7 @@ impl Chart {
 pub(crate) fn series_charts(result: &RunResult) -> Vec<Chart> {
     let mut all = Vec::new();
     let until = result.sim_time.as_secs_f64().max(1e-9);
-    for series in &result.series {
+    for series in &result.charts.series {
         if !series.points.iter().any(|(_, value)| value.is_finite()) {
             continue;
         }
@@ -335,7 +335,7 @@ pub(crate) fn series_charts(result: &RunResult) -> Vec<Chart> {
         find_or_add_chart(&mut all, &series.chart, &series.unit, kind, result).lines.push(line);
     }
 
-    for histogram in &result.histograms {
+    for histogram in &result.charts.histograms {
         let values = ascending(histogram.values.iter().copied().filter(|value| value.is_finite()));
         if values.is_empty() {
             continue;
@@ -351,9 +351,8 @@ pub(crate) fn series_charts(result: &RunResult) -> Vec<Chart> {
             .push(line);
     }
 
-    let fault = result.main_fault();
     for chart in &mut all {
-        chart.close_up_fault = fault;
+        chart.close_up_fault = result.account.close_up;
     }
     let mut all = finish(all, result.sim_time.as_secs_f64());
     if let Some(first) = result.first_disturbance() {
@@ -412,7 +411,7 @@ fn find_or_add_chart<'a>(
 
     let (title, what) = describe(&result.catalogue, chart, unit, kind);
     let subtitle = run_subtitle(result);
-    let steps = result.notable.iter().filter(|moment| moment.by == EventOrigin::Step);
+    let steps = result.timeline.notable.iter().filter(|moment| moment.by == EventOrigin::Step);
     let steps = steps.map(|step| (step.at.as_secs_f64(), step.what.clone())).collect();
     let faults = result.faults.clone();
     let empty = Chart::strips(chart, title, what, unit);
@@ -477,23 +476,23 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_close_up_shows_the_most_damaging_fault_and_never_a_flat_line() {
+    fn the_close_up_shows_the_chosen_fault_and_never_a_flat_line() {
         let titles = |lows: [f64; 3]| {
             let (mut result, mut points) = (RunResult::default(), vec![(0.0, 100.0)]);
             for (from, low) in [3600.0, 7200.0, 10_800.0].into_iter().zip(lows) {
                 let (name, until) = (format!("cut at {from}"), from + 20.0);
-                let harmed_lookups = (100.0 - low) as u64;
+                let at = |secs: f64| SimTime(secs as u64 * 1_000_000_000);
+                let (start, end) = (at(from), at(until));
                 result.faults.push(FaultSpan {
                     name,
-                    from,
-                    until,
-                    harmed_lookups,
+                    from: start,
+                    until: end,
                     ..FaultSpan::default()
                 });
                 points.extend([(from + 1.0, low), (until, 100.0)]);
             }
             let (chart, line, unit) = ("resolution".into(), "all".into(), "%".into());
-            result.series.push(winstorm_scenario::metrics::Series {
+            result.charts.series.push(winstorm_scenario::metrics::Series {
                 chart,
                 line,
                 unit,
@@ -501,6 +500,7 @@ mod tests {
                 points,
             });
             result.sim_time = winstorm_base::SimDuration::from_secs(36_000);
+            result.account.close_up = 1;
             Vec::from_iter(series_charts(&result).into_iter().map(|chart| chart.title))
         };
         assert!(titles([90.0, 10.0, 100.0])[1].ends_with("cut at 7200"));

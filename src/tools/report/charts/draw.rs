@@ -403,7 +403,8 @@ fn visible_events(chart: &Chart) -> Vec<Event> {
     let mut events = Vec::new();
     for fault in &chart.faults {
         let name = fault.title();
-        events.push(Event { from: fault.from, until: fault.until, name, kind: EventKind::Fault });
+        let (from, until) = fault.seconds();
+        events.push(Event { from, until, name, kind: EventKind::Fault });
     }
     for (at, what) in &chart.steps {
         events.push(Event { from: *at, until: *at, name: what.clone(), kind: EventKind::Step });
@@ -661,10 +662,11 @@ mod tests {
     #[test]
     fn a_recurring_fault_is_labelled_once() {
         let mut chart = Chart::over_time(&Default::default(), "queue", "", "requests", 3600.0);
-        let fault = |i: u32, name: &str| winstorm_scenario::metrics::FaultSpan {
+        let at = |secs: u64| winstorm_base::SimTime(secs * 1_000_000_000);
+        let fault = |i: u64, name: &str| winstorm_scenario::metrics::FaultSpan {
             name: name.into(),
-            from: f64::from(i) * 100.0,
-            until: f64::from(i) * 100.0 + 20.0,
+            from: at(i * 100),
+            until: at(i * 100 + 20),
             ..Default::default()
         };
         chart.faults = (1..30).map(|i| fault(i, "storm")).collect();

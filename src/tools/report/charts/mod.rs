@@ -5,7 +5,6 @@ pub(crate) mod canvas;
 pub(crate) mod chart;
 pub(crate) mod client_outages;
 pub(crate) mod draw;
-pub(crate) mod focus;
 pub(crate) mod overview;
 pub(crate) mod panels;
 mod paths;

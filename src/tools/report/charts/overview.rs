@@ -4,8 +4,8 @@
 //! answered the clients, the outcome of lookups, and the changes that each server lacks. Panels
 //! without data are left out, and other time charts that change during the fault take their place.
 //!
-//! [`Focus`] chooses the fault and the period. [`Overview`] selects the lanes and panels,
-//! [`Layout`] gives each its area, and [`Overview::chart`] draws them. A later shape covers an
+//! The run's account has chosen the fault and the period, as a [`Focus`]. [`Overview`] selects the lanes
+//! and panels, [`Layout`] gives each its area, and [`Overview::chart`] draws them. A later shape covers an
 //! earlier one: the shade of the fault lies under the data, and the lines of the steps lie on top.
 //!
 //! Times are simulated seconds, and positions are pixels from the top left corner.
@@ -15,13 +15,12 @@ use super::chart::{Chart, ChartKind, ChartLine, Placement, WIDTH, run_subtitle};
 use super::draw::{
     self, AXIS, FAULT, GRID, INK, MARGIN, PALETTE, Plot, SOFT, TEXT, rect, shorten, stroke, text,
 };
-use super::focus::{Focus, longest_wait};
 use super::ticks;
 use crate::format::{clock, duration, pluralize};
 use crate::limits::select;
 use crate::sections::clients::longest_outages;
 use crate::sections::headline;
-use crate::sections::timeline::{entries, interruptions, overlapping_faults};
+use crate::sections::timeline::{entries, interruptions};
 use plotters::style::RGBColor;
 use std::cmp::Reverse;
 use winstorm_base::{SimTime, unique_in_order};
@@ -30,7 +29,8 @@ use winstorm_scenario::metrics::catalogue::{
     DIFFERING_RECORDS, FIRST_CHARTS, HOSTS_FOUND, STORM_CHARTS,
 };
 use winstorm_scenario::metrics::{
-    FaultSpan, LaneText, LaneTone, Recovery, RunResult, Subject, Tally, TimeLane, TrackedValue,
+    FaultSpan, Focus, LaneText, LaneTone, Recovery, RunResult, Subject, Tally, TimeLane,
+    TrackedValue,
 };
 
 /// The maximum number of lanes that show the state of a host or resource.
@@ -198,11 +198,8 @@ impl Layout {
 
 /// Returns a chart for each incident. `others` has the charts of the run's series.
 pub(crate) fn overviews(result: &RunResult, others: &[Chart]) -> Vec<Chart> {
-    if result.lanes.is_empty() {
-        return Vec::new();
-    }
-    let incidents = Focus::all(result);
-    let overviews = Vec::from_iter(incidents.iter().map(|focus| Overview::new(result, focus)));
+    let overviews =
+        Vec::from_iter(result.account.overviews.iter().map(|focus| Overview::new(result, focus)));
     // A kind of trouble has the same color in all charts, if there are enough colors.
     let troubles = unique_in_order(overviews.iter().flat_map(Overview::troubles));
     let shared = (troubles.len() <= TROUBLES.len() + 1).then_some(&troubles);
@@ -221,12 +218,11 @@ pub(crate) fn overviews(result: &RunResult, others: &[Chart]) -> Vec<Chart> {
 
 impl<'r> Overview<'r> {
     fn new(result: &'r RunResult, focus: &'r Focus) -> Self {
-        let Focus { from, until, .. } = *focus;
-        // Borrow the fault from the run instead of using the copy in `focus`, because a fault of the
-        // run is told from the others by its address.
-        let fault = focus.fault.map_or(&focus.cause, |index| &result.faults[index]);
+        let (from, until) = (focus.from.as_secs_f64(), focus.until.as_secs_f64());
+        let fault = &focus.event;
         // Widen the bars if lookups are rare, so that a bar stands for several of them.
-        let lookups = result.activity.lookups.iter().filter(|(at, _)| (from..until).contains(at));
+        let lookups =
+            result.charts.activity.lookups.iter().filter(|(at, _)| (from..until).contains(at));
         let lookups: f64 = lookups.map(|&(_, count)| f64::from(count)).sum();
         let least = (until - from) / (lookups / LOOKUPS_PER_BAR).clamp(BARS_MIN, BARS_MAX);
         let bar = BAR_SECONDS.into_iter().find(|&bar| bar >= least);
@@ -313,10 +309,10 @@ impl<'r> Overview<'r> {
     /// Returns the value that lost most changes in the period. Without one, the chart of an outage or a
     /// step shows the first value of the run.
     fn tracked_value(&self) -> Option<&'r TrackedValue> {
-        let values = &self.result.activity.tracked_values;
+        let values = &self.result.charts.activity.tracked_values;
         let with_loss = values.iter().find(|value| {
             let mut times = value.loss.iter().flat_map(|loss| [loss.first, loss.at]);
-            times.any(|at| self.focus.shows(at.as_secs_f64()))
+            times.any(|at| self.focus.shows(at))
         });
         let is_relevant = matches!(self.focus.subject, None | Some(Subject::Availability));
         with_loss.or(values.first()).filter(|_| is_relevant)
@@ -399,10 +395,10 @@ impl<'r> Overview<'r> {
         [title, subtitle + &run_subtitle(self.result)]
     }
 
-    /// Names the cause, and the longest interruption of a service by a fault.
+    /// Names the event, and the longest interruption of a service in the period.
     fn title_without_figure(&self) -> String {
         if self.fault.name.is_empty() {
-            return format!("Before and after {}", clock(self.fault.from.floor()));
+            return format!("Before and after {}", clock(self.fault.from.as_secs_f64().floor()));
         }
         if self.focus.fault.is_none() {
             return format!(
@@ -411,19 +407,15 @@ impl<'r> Overview<'r> {
             );
         }
         let name = shorten(&self.fault.title(), TEXT, 280.0);
-        if let Some(longest) = interruptions(self.result, self.fault).first() {
-            let others = match overlapping_faults(self.result, self.fault) {
-                0 => String::new(),
-                count => format!(" and {}", pluralize(count, "overlapping fault")),
-            };
-            return format!("During fault \"{name}\"{others} · {longest}");
+        if let Some(longest) = interruptions(self.result, self.focus).first() {
+            return format!("Before and after fault \"{name}\" · {longest}");
         }
-        format!("Fault \"{name}\" and its effects")
+        format!("Before and after fault \"{name}\"")
     }
 
     /// Returns whether the fault hit the host `name`.
     fn hits(&self, name: &str) -> bool {
-        let lane = self.result.lanes.iter().find(|lane| lane.name == name);
+        let lane = self.result.charts.lanes.iter().find(|lane| lane.name == name);
         let actor = lane.and_then(|lane| lane.host);
         actor.is_some_and(|actor| self.fault.hosts.iter().any(|host| host.0 == actor.0))
     }
@@ -452,7 +444,7 @@ impl<'r> Overview<'r> {
             })
         };
 
-        let mut candidates = Vec::from_iter(&self.result.lanes);
+        let mut candidates = Vec::from_iter(&self.result.charts.lanes);
         candidates.retain(|lane| is_hit(lane) || serves(lane) || ends_offline(lane));
         let mut lanes = select(&candidates, LANES_MAX, |lane| {
             let changes = self.spans(lane).len() > 1;
@@ -480,12 +472,12 @@ impl<'r> Overview<'r> {
     /// in `colored` keep the colors that their places give them in another panel.
     fn answers(&self, colored: &[String]) -> Option<Panel<'static>> {
         let mut servers = Vec::new();
-        for (service, host, tally) in &self.result.activity.answers {
+        for (service, host, tally) in &self.result.charts.activity.answers {
             servers.push(ServerAnswers { service, host, bars: self.bars(tally) });
         }
         if self.focus.subject == Some(Subject::Availability)
             && !servers.iter().any(|server| self.hits(server.host))
-            && self.result.activity.lookups.is_empty()
+            && self.result.charts.activity.lookups.is_empty()
         {
             // These servers have no part in the outage.
             return None;
@@ -521,7 +513,7 @@ impl<'r> Overview<'r> {
 
     /// Returns the panel of the outcomes of lookups, or `None` if the period has no lookups.
     fn lookups(&self) -> Option<Panel<'static>> {
-        let activity = &self.result.activity;
+        let activity = &self.result.charts.activity;
         let completed = self.bars(&activity.lookups);
         if completed.iter().all(|&count| count == 0.0) {
             return None;
@@ -562,7 +554,7 @@ impl<'r> Overview<'r> {
 
         let mut lagging = Vec::new();
         let mut colored = Vec::new();
-        for recovery in self.focus.recoveries.iter().map(|&index| &self.result.recoveries[index]) {
+        for recovery in self.focus.recoveries(self.result) {
             let lines = self.backlogs(recovery);
             if !lines.is_empty() {
                 // A single line without a name stands for no server.
@@ -624,8 +616,8 @@ impl<'r> Overview<'r> {
             // Occurrences that are less than a pixel apart share a bar.
             let mut bars: Vec<(f64, f64)> = Vec::new();
             for fault in occurrences {
-                let from = plot.x(fault.from);
-                let until = plot.x(fault.until).max(from + 3.0);
+                let from = plot.x(fault.from.as_secs_f64());
+                let until = plot.x(fault.until.as_secs_f64()).max(from + 3.0);
                 match bars.last_mut() {
                     Some((_, end)) if from < *end + 1.0 => *end = until.max(*end),
                     _ => bars.push((from, until)),
@@ -650,7 +642,9 @@ impl<'r> Overview<'r> {
     /// Returns the occurrences in the period, with a row for each fault and that of the incident first. If
     /// there are too many faults, the last ones share a row.
     fn fault_rows(&self) -> Vec<Vec<&'r FaultSpan>> {
-        let is_shown = |fault: &&FaultSpan| fault.until >= self.from && fault.from <= self.until;
+        let is_shown = |fault: &&FaultSpan| {
+            fault.until.as_secs_f64() >= self.from && fault.from <= self.focus.until
+        };
         let mut rows = Vec::new();
         let is_storm = self.focus.subject == Some(Subject::Storm) && !self.fault.name.is_empty();
         if is_storm && self.focus.fault.is_none() && is_shown(&self.fault) {
@@ -665,7 +659,7 @@ impl<'r> Overview<'r> {
         }
         if rows.len() > FAULT_ROWS_MAX {
             let mut rest = rows.split_off(FAULT_ROWS_MAX - 1).concat();
-            rest.sort_by(|a, b| a.from.total_cmp(&b.from));
+            rest.sort_by_key(|fault| fault.from);
             rows.push(rest);
         }
         rows
@@ -766,7 +760,7 @@ impl<'r> Overview<'r> {
         self.draw_lines(out, &mut plot, recovery.backlog_title, &self.backlogs(recovery), "1");
         if let (from, Some(until)) = recovery.period
             && from < until
-            && self.focus.shows(until.as_secs_f64())
+            && self.focus.shows(until)
         {
             // The heading has the legend, so the label goes into the plot, which is empty after the end.
             let x = plot.x(until.as_secs_f64());
@@ -783,7 +777,8 @@ impl<'r> Overview<'r> {
         let mut lines = chart.lines.clone();
         lines.retain(|line| self.is_ever_positive(line));
         self.draw_lines(out, &mut plot, &capitalize(&chart.title), &lines, &chart.unit);
-        if let Some((_, found_at)) = longest_wait(self.result)
+        if let Some((_, found)) = headline::of_storm(self.result).and_then(|storm| storm.period)
+            && let found_at = found.unwrap_or(self.result.end()).as_secs_f64()
             && chart.key == HOSTS_FOUND.id
             && (self.from..self.until).contains(&found_at)
         {
@@ -832,7 +827,8 @@ fn fault_label(occurrences: &[&FaultSpan], result: &RunResult) -> String {
         return label;
     }
     let lasting = occurrences.iter().filter(|fault| fault.until > fault.from);
-    let lengths = unique_in_order(lasting.map(|fault| duration(fault.until - fault.from)));
+    let lengths =
+        unique_in_order(lasting.map(|fault| duration(fault.until.since(fault.from).as_secs_f64())));
     if let [length] = &lengths[..] {
         label += &format!(", {length}");
     }
@@ -851,7 +847,7 @@ fn client_lanes(result: &RunResult, focus: &Focus) -> Vec<TimeLane> {
     let mut lanes = Vec::new();
     for longest in longest_outages(result) {
         if let Some(outage) = longest.outage
-            && focus.shows(outage.from.as_secs_f64())
+            && focus.shows(outage.from)
         {
             let mut lane = TimeLane::new(format!("clients \"{}\"", longest.kind.workload), None);
             lane.set(SimTime::ZERO, LaneTone::On, "");
@@ -988,54 +984,40 @@ fn heading_and_scale(
 mod tests {
     use super::*;
     use winstorm_base::SimDuration;
-    use winstorm_scenario::metrics::cost::{Interruptions, charge_interruptions};
+    use winstorm_scenario::metrics::{Account, HarmKind, HarmLog};
 
-    /// Returns a run of 1,000 s with the given faults and downtimes of one group, in seconds.
-    fn run(faults: &[(&str, f64, f64)], downtimes: &[(u64, u64)]) -> RunResult {
+    /// Returns a run of 1,000 s with a fault from 100 s to 400 s, and these downtimes in seconds.
+    fn run(downtimes: &[(u64, u64)]) -> RunResult {
         let at = |secs| SimTime::ZERO + SimDuration::from_secs(secs);
         let mut lane = TimeLane::new("files".into(), None);
         lane.set(at(0), LaneTone::Serving, "online");
-        let period =
-            |&(down, up): &(u64, u64)| ((at(down), (up < 1000).then(|| at(up))), Vec::new());
+        let period = |&(down, up): &(u64, u64)| (at(down), (up < 1000).then(|| at(up)));
         let periods = downtimes.iter().map(period).collect();
-        let mut interruptions = vec![Interruptions::new("Offline".into(), periods)];
-        let fault = |&(name, from, until): &(&str, _, _)| FaultSpan {
-            name: name.into(),
-            from,
-            until,
-            ..FaultSpan::default()
-        };
-        let (mut faults, sim_time) =
-            (Vec::from_iter(faults.iter().map(fault)), SimDuration::from_secs(1000));
-        charge_interruptions(&mut interruptions, &mut faults, &[], at(1000), |_, _| true);
-        RunResult { faults, interruptions, lanes: vec![lane], sim_time, ..RunResult::default() }
-    }
-
-    fn title(result: &RunResult) -> String {
-        overviews(result, &[]).remove(0).title
+        let cut =
+            FaultSpan { name: "cut".into(), from: at(100), until: at(400), ..FaultSpan::default() };
+        let sim_time = SimDuration::from_secs(1000);
+        let mut result = RunResult { faults: vec![cut], sim_time, ..RunResult::default() };
+        let log = HarmLog::of_periods(HarmKind::Downtime, "Offline".into(), periods, at(1000));
+        (result.measured.harm, result.charts.lanes) = (vec![log], vec![lane]);
+        RunResult { account: Account::without_blame(&result), ..result }
     }
 
     #[test]
-    fn the_title_states_the_longest_downtime_and_the_faults_that_share_it() {
-        let (harmless, cut) = (("harmless", 10.0, 20.0), ("cut", 100.0, 400.0));
-        let downtimes = [(110, 115), (300, 330)];
+    fn the_title_states_the_longest_downtime_of_the_period() {
+        let title = |downtimes| overviews(&run(downtimes), &[]).remove(0).title;
         assert_eq!(
-            title(&run(&[harmless, cut], &downtimes)),
-            "During fault \"cut\" · Offline: 2 times, longest 30 s"
+            title(&[(101, 105), (110, 140)]),
+            "Before and after fault \"cut\" · Offline: 2 times, longest 30 s"
         );
-        assert_eq!(
-            title(&run(&[harmless, cut, ("crash", 290.0, 350.0)], &downtimes)),
-            "During fault \"crash\" and 1 overlapping fault · Offline: 30 s"
-        );
-        assert!(title(&run(&[cut], &[(400, 1000)])).ends_with("until the end (at least 10 min)"));
+        assert!(title(&[(400, 1000)]).ends_with("until the end (at least 10 min)"));
     }
 
     #[test]
     fn a_resource_that_never_came_online_has_a_lane() {
-        let mut result = run(&[("cut", 100.0, 400.0)], &[]);
-        result.lanes.push(TimeLane::new("pay".into(), None));
-        result.lanes[1].set(SimTime::ZERO, LaneTone::Troubled, "not online");
-        assert_eq!(Overview::new(&result, &Focus::on_fault(&result, 0)).lanes().len(), 2);
+        let mut result = run(&[]);
+        result.charts.lanes.push(TimeLane::new("pay".into(), None));
+        result.charts.lanes[1].set(SimTime::ZERO, LaneTone::Troubled, "not online");
+        assert_eq!(Overview::new(&result, &result.account.overviews[0]).lanes().len(), 2);
     }
 
     #[test]

@@ -167,9 +167,7 @@ impl<W: Write> PerfettoWriter<W> {
     pub fn finish(&mut self, faults: &[FaultSpan]) -> io::Result<()> {
         self.close_transactions(SimTime::MAX)?;
         for fault in faults {
-            let [from, until] =
-                [fault.from, fault.until].map(|seconds| SimTime((seconds * 1e9).round() as u64));
-            self.on_own_thread(FAULTS_PID, "fault", &fault.title(), (from, until))?;
+            self.on_own_thread(FAULTS_PID, "fault", &fault.title(), (fault.from, fault.until))?;
         }
         writeln!(self.out, "\n]}}")
     }

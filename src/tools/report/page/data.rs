@@ -15,7 +15,7 @@ use crate::map::{Map, MapLayout, Node, SUBNETS_MAX};
 use crate::sections::headline::{self, Figure};
 use crate::sections::selection::{is_key_metric, is_single};
 use crate::sections::wording::maximum;
-use crate::sections::{causes, caveats, state};
+use crate::sections::{blame, causes, caveats, state};
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_base::SimTime;
@@ -142,7 +142,7 @@ struct ObjectEvent {
 /// Returns the `Picture` of a run: its map, lanes, markers and lead chart. The lanes of the timeline
 /// have about `spans_max` state changes at most. It opens on the incident behind `metric`, if there is one.
 pub fn picture(result: &RunResult, plan: &Plan, spans_max: usize, metric: Option<&str>) -> Picture {
-    let mut omissions = result.activity.omissions.clone();
+    let mut omissions = result.charts.activity.omissions.clone();
     for (count, limit, what) in
         [(result.faults.len(), MARKS_MAX, "faults"), (plan.subnets.len(), SUBNETS_MAX, "subnets")]
     {
@@ -174,7 +174,7 @@ pub fn outcome(result: &RunResult) -> Outcome {
         expectations.push(Expectation {
             title: expectation.title(),
             verdict: expectation.verdict,
-            detail: caveats::describe(expectation, &result.caveats),
+            detail: caveats::describe(expectation, &result.doubts.caveats),
             at: expectation.violation.as_ref().map(|violation| micros(violation.at)),
         });
     }
@@ -183,13 +183,13 @@ pub fn outcome(result: &RunResult) -> Outcome {
         events.push(TimedEvent { at: micros_of(entry.at), who: entry.who, what: entry.what });
     }
     let mut object_events = Vec::new();
-    for notable in result.notable.iter().filter(|notable| !notable.about.is_empty()) {
+    for notable in result.timeline.notable.iter().filter(|notable| !notable.about.is_empty()) {
         let metrics::NotableEvent { at, who, what, about, is_lost_edit, .. } = notable.clone();
         let event = TimedEvent { at: micros_of(at.as_secs_f64()), who, what };
         object_events.push(ObjectEvent { event, about, is_lost_edit });
     }
     let warnings = result.swarm.iter().map(|swarm| swarm.describe()).chain(result.warnings.clone());
-    let warnings = caveats::lines(&result.caveats, true).into_iter().chain(warnings);
+    let warnings = caveats::lines(&result.doubts.caveats, true).into_iter().chain(warnings);
     Outcome {
         title: title_of(result).into(),
         seed: result.seed.to_string(),
@@ -200,7 +200,7 @@ pub fn outcome(result: &RunResult) -> Outcome {
         metrics: result.metrics.iter().map(|measured| metric(result, measured)).collect(),
         events,
         object_events,
-        omitted_events: result.notable_left_out,
+        omitted_events: result.timeline.notable_left_out,
         warnings: warnings.collect(),
     }
 }
@@ -234,6 +234,7 @@ pub fn explanation(result: &RunResult, why: &metrics::Explanation) -> Explanatio
             what: reason.description.clone(),
         });
     }
+    let summaries = why.findings.causes.iter().map(|cause| cause.summary.clone());
     let no_cause = causes::missing_mechanism(why).map(String::from);
     let of_fix = why
         .findings
@@ -244,7 +245,7 @@ pub fn explanation(result: &RunResult, why: &metrics::Explanation) -> Explanatio
         title: why.failure.title(),
         detail: why.failure.describe(),
         at: micros(why.at),
-        causes: why.findings.causes.iter().map(|cause| cause.summary.clone()).collect(),
+        causes: blame::needed_briefly(result, why).into_iter().chain(summaries).collect(),
         details: causes::details(why, usize::MAX),
         fix: causes::fix_lines(result, why),
         events,

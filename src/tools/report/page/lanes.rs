@@ -98,11 +98,13 @@ pub(super) fn lanes(result: &RunResult, spans_max: usize) -> Lanes {
     let mut states = Interner::default();
     let mut lanes = Vec::new();
     let mut outages: SortedMap<u32, Vec<&ClientOutage>> = SortedMap::new();
-    for outage in result.clients.iter().flat_map(|kind| &kind.outages) {
+    for outage in result.measured.clients.iter().flat_map(|kind| &kind.outages) {
         outages.entry(outage.host.0).or_default().push(outage);
     }
     let waiting = LaneText::from("waiting for an answer");
-    for (all, is_listed) in [(&result.lanes, true), (&result.activity.other_lanes, false)] {
+    for (all, is_listed) in
+        [(&result.charts.lanes, true), (&result.charts.activity.other_lanes, false)]
+    {
         for recorded in all {
             // A program notices an outage only at its timeout, but has been without service since the start.
             let mut marked = Cow::Borrowed(recorded);
@@ -140,7 +142,7 @@ pub(super) fn lanes(result: &RunResult, spans_max: usize) -> Lanes {
 /// order of [`RunResult::faults`].
 pub(super) fn marks(result: &RunResult) -> Vec<Mark> {
     let mut marks = Vec::from_iter(result.faults.iter().take(MARKS_MAX).map(fault_mark));
-    let steps = result.notable.iter().filter(|event| event.by == EventOrigin::Step);
+    let steps = result.timeline.notable.iter().filter(|event| event.by == EventOrigin::Step);
     for step in steps.take(MARKS_MAX) {
         let at = micros(step.at);
         marks.push(Mark {
@@ -165,7 +167,7 @@ pub(super) fn marks(result: &RunResult) -> Vec<Mark> {
 /// Returns a marker for each period in which a resource was online on several hosts, in order of time.
 fn split_brains(result: &RunResult) -> Vec<Mark> {
     let mut marks = Vec::new();
-    for lane in result.lanes.iter().filter(|lane| lane.host.is_none()) {
+    for lane in result.charts.lanes.iter().filter(|lane| lane.host.is_none()) {
         for (index, (at, _, text)) in lane.spans.iter().enumerate() {
             if text.is_split_brain() {
                 let next = lane.spans.get(index + 1);
@@ -189,8 +191,8 @@ pub(super) fn fault_mark(fault: &FaultSpan) -> Mark {
     let label = if is_implied { String::new() } else { format!("{}: ", fault.name) };
     Mark {
         kind: MarkKind::Fault,
-        at: micros_of(fault.from),
-        until: micros_of(fault.until),
+        at: micros(fault.from),
+        until: micros(fault.until),
         title: label + &fault.description,
         fault: Some(fault.name.clone()),
     }
@@ -240,7 +242,7 @@ impl Bars {
 
 /// Returns the outcomes of the lookups, if there were any.
 fn lookups_panel(result: &RunResult, bars: &Bars) -> Option<ChartPanel> {
-    let activity = &result.activity;
+    let activity = &result.charts.activity;
     if activity.lookups.is_empty() {
         return None;
     }
@@ -257,7 +259,7 @@ fn lookups_panel(result: &RunResult, bars: &Bars) -> Option<ChartPanel> {
 /// Returns the answers by each server of the busiest service, which show a failover as it reaches
 /// the clients. Returns `None` unless that service has several servers.
 fn answers_panel(result: &RunResult, bars: &Bars) -> Option<ChartPanel> {
-    let answers = &result.activity.answers;
+    let answers = &result.charts.activity.answers;
     let total = |tally: &Tally| tally.iter().map(|&(_, count)| u64::from(count)).sum::<u64>();
     let (busiest, ..) = answers.iter().min_by_key(|(.., tally)| std::cmp::Reverse(total(tally)))?;
     let servers = Vec::from_iter(answers.iter().filter(|(service, ..)| service == busiest));
@@ -279,7 +281,8 @@ fn answers_panel(result: &RunResult, bars: &Bars) -> Option<ChartPanel> {
 
 /// Returns the peak number of differing records in each bar, if the run recorded that series.
 fn records_panel(result: &RunResult, bars: &Bars) -> Option<ChartPanel> {
-    let points = &result.series.iter().find(|series| series.chart == DIFFERING_RECORDS.id)?.points;
+    let points =
+        &result.charts.series.iter().find(|series| series.chart == DIFFERING_RECORDS.id)?.points;
     let ends = points[1..].iter().map(|&(at, _)| at).chain([result.sim_time.as_secs_f64()]);
     let mut peaks = vec![0; bars.count];
     for (&(from, records), until) in points.iter().zip(ends) {

@@ -47,7 +47,9 @@ pub(crate) fn page_with(
     plan: Option<&Plan>,
     charts: &[RenderedChart<'_>],
 ) -> String {
-    let mut page = summary::document(result, &SummaryExtras::default(), charts, PAGE);
+    let [lead, waits] = [Placement::Lead, Placement::Waits].map(|place| figures(charts, place));
+    let extras = SummaryExtras::default();
+    let mut page = summary::document(result, &extras, &summary::Figures { lead, waits }, PAGE);
     if let Some(plan) = plan {
         about(&mut page, plan);
         page.section("network");
@@ -97,7 +99,8 @@ fn reproduction(page: &mut Document, result: &RunResult) {
 fn messages_section(page: &mut Document, result: &RunResult, plan: &Plan) {
     let end = SimTime::ZERO + result.sim_time;
     let last = Excerpt { from: end, until: end, rows: Vec::new() };
-    let excerpts = result.excerpts.iter().chain(result.why.iter().flat_map(|why| &why.excerpts));
+    let excerpts =
+        result.charts.excerpts.iter().chain(result.why.iter().flat_map(|why| &why.excerpts));
     let (messages, first_gap) = data::messages(excerpts.chain([&last]).collect(), plan);
     page.section("messages");
     page.markup(&format!("<div id=\"diagram\"></div>{NEEDS_SCRIPT}"));
@@ -155,5 +158,5 @@ fn timeline_section(page: &mut Document, result: &RunResult) {
         page.item(row![crate::sections::wording::time(entry.at), who, &entry.what]);
     }
     page.more(entries.len(), ENTRIES_MAX, " events in timeline.txt");
-    page.more(result.notable_left_out as usize, 0, " events that only --trace shows");
+    page.more(result.timeline.notable_left_out as usize, 0, " events that only --trace shows");
 }

@@ -23,10 +23,11 @@ pub fn charts(result: &RunResult) -> Vec<Chart> {
     let leading = client_outages(result).into_iter().chain(overviews(result, &others));
     let mut charts = Vec::from_iter(leading);
     if let Some(chart) = browse_lists(result) {
-        let place = if result.subject() == Some(Subject::Browsing) { 0 } else { charts.len() };
+        let place =
+            if result.account.subject() == Some(Subject::Browsing) { 0 } else { charts.len() };
         charts.insert(place, chart);
     }
-    if result.subject() == Some(Subject::Lag)
+    if result.account.subject() == Some(Subject::Lag)
         && let Some(place) = others.iter().position(|chart| chart.key == REPLICATION_LAG.id)
     {
         charts.insert(0, others.remove(place));

@@ -69,7 +69,8 @@ pub fn when_files(result: &RunResult, curve: &Likelihood) -> Vec<(String, Vec<u8
     let (title, seed) = (title_of(result), result.seed);
     chart.subtitle = format!("{title} · seed {seed} · {} runs per branch time", curve.tries);
     chart.axis_label = "failing runs".into();
-    chart.faults = result.faults.iter().filter(|fault| fault.from <= last).cloned().collect();
+    chart.faults =
+        result.faults.iter().filter(|fault| fault.from.as_secs_f64() <= last).cloned().collect();
     let points = curve.points.iter().map(share).collect();
     chart.lines = vec![ChartLine::new("re-seeded at this time".into(), true, points)];
 

@@ -3,8 +3,8 @@
 //!
 //! Keys have a fixed order, and metrics are in the order of the run. The digest is sixteen hex
 //! digits, because a 64-bit integer does not survive parsers that read numbers as floats. A value
-//! that was never measured is `null`. `faults`, `timeline`, `notes`, `warnings`, `why` and `swarm`
-//! are omitted if empty.
+//! that was never measured is `null`. `faults`, `incidents`, `timeline`, `notes`, `warnings`, `why` and
+//! `swarm` are omitted if empty.
 
 use crate::sections::diagnosis::reason_json;
 use crate::sections::impact::{self, ImpactLine, ImpactSummary};
@@ -13,6 +13,7 @@ use crate::style::stated_verdict_name;
 use serde::Serialize;
 use serde_json::Value;
 use winstorm_results::json::{OrderedObject, compact, indented};
+use winstorm_scenario::metrics::account::Incident;
 use winstorm_scenario::metrics::{
     Caveat, ClientDowntime, ExpectationResult, FaultSpan, Findings, Metric, Note, PacketsHit,
     ProgramIdentity, RunResult, SwarmResult,
@@ -46,6 +47,12 @@ struct RunSummary<'a> {
     downtime_by_client: Option<OrderedObject<&'a [ClientDowntime]>>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     faults: Vec<FaultJson<'a>>,
+    /// The harm of the run with its blame, the worst first.
+    #[serde(skip_serializing_if = "<[Incident]>::is_empty")]
+    incidents: &'a [Incident],
+    /// The incident behind the first failure, with its blame.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    failed_incident: Option<&'a Incident>,
     #[serde(skip_serializing_if = "Vec::is_empty")]
     timeline: Vec<TimelineEntry>,
     /// The number of events of hosts that exceed the limit of `timeline`. Present only if there are any.
@@ -60,7 +67,7 @@ struct RunSummary<'a> {
     /// The causes of the first failure, what was ruled out, and the fix. Absent if nothing failed.
     #[serde(flatten)]
     findings: Option<&'a Findings>,
-    /// Whether any of the causes was found otherwise than by trial. Absent if nothing failed.
+    /// Whether an investigator has found a cause. Absent if nothing failed.
     #[serde(skip_serializing_if = "Option::is_none")]
     mechanism_found: Option<bool>,
     /// Further findings about the first failure, and the limits of its analysis.
@@ -84,12 +91,6 @@ struct FaultJson<'a> {
     from_s: f64,
     until_s: f64,
     packets: Option<PacketsHit>,
-    /// Whether another fault may have caused some of the damage. Present only if `true`.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    is_shared: bool,
-    /// Whether the fault is charged only because of its timing. Present only if `true`.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    is_inferred: bool,
 }
 
 /// Returns the summary as one line of JSON, without a trailing newline. `wall_s` is the wall time
@@ -105,7 +106,7 @@ pub(crate) fn json_pretty(result: &RunResult, wall_s: Option<f64>) -> String {
 
 fn downtime_by_client(result: &RunResult) -> Option<OrderedObject<&[ClientDowntime]>> {
     let mut groups = Vec::new();
-    for service in &result.services {
+    for service in &result.measured.services {
         if service.by_client.iter().any(|row| row.longest_ns > 0) {
             groups.push((service.downtime_metric.clone(), &service.by_client[..]));
         }
@@ -114,15 +115,15 @@ fn downtime_by_client(result: &RunResult) -> Option<OrderedObject<&[ClientDownti
 }
 
 fn fault(fault: &FaultSpan) -> FaultJson<'_> {
-    let FaultSpan { ref name, ref hit, from, until, packets, is_shared, is_inferred, .. } = *fault;
-    FaultJson { name, hit, from_s: from, until_s: until, packets, is_shared, is_inferred }
+    let (from_s, until_s) = fault.seconds();
+    FaultJson { name: &fault.name, hit: &fault.hit, from_s, until_s, packets: fault.packets }
 }
 
 fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
     RunSummary {
         version: winstorm_explore::studies::results::sweep::VERSION,
         scenario: &result.scenario,
-        headline: result.headlines.iter().map(|headline| &*headline.metric).collect(),
+        headline: result.account.headlines.iter().map(|headline| &*headline.metric).collect(),
         seed: result.seed,
         digest: format!("{:016x}", result.digest),
         programs: &result.programs,
@@ -132,14 +133,16 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         missing_ns: Some(result.missing.nanos()).filter(|&missing| missing > 0),
         wall_s,
         expectations: &result.expectations,
-        caveats: &result.caveats,
+        caveats: &result.doubts.caveats,
         metrics: OrderedObject(result.metrics.iter().map(|m| (m.name.clone(), m)).collect()),
-        metric_caveats: (!result.metric_caveats.is_empty())
-            .then(|| OrderedObject(result.metric_caveats.clone().into_iter().collect())),
+        metric_caveats: (!result.doubts.metric_caveats.is_empty())
+            .then(|| OrderedObject(result.doubts.metric_caveats.clone().into_iter().collect())),
         downtime_by_client: downtime_by_client(result),
         faults: result.faults.iter().map(fault).collect(),
+        incidents: &result.account.incidents,
+        failed_incident: result.account.failure.as_ref(),
         timeline: entries(result),
-        timeline_omitted: Some(result.notable_left_out).filter(|&count| count > 0),
+        timeline_omitted: Some(result.timeline.notable_left_out).filter(|&count| count > 0),
         impact_summary: impact::summaries(&result.impacts()),
         impact: result.impact.as_ref().map(|_| impact::lines(&result.impacts())),
         notes: &result.notes,
@@ -147,7 +150,7 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         swarm: result.swarm.as_ref(),
         why: result.why.iter().flat_map(|why| &why.brief).map(reason_json).collect(),
         findings: result.why.as_ref().map(|why| &why.findings),
-        mechanism_found: result.why.as_ref().map(|why| why.findings.has_mechanism()),
+        mechanism_found: result.why.as_ref().map(|why| !why.findings.causes.is_empty()),
         remarks: result.why.as_ref().map_or(&[], |why| &why.warnings),
     }
 }

@@ -79,19 +79,19 @@ pub(crate) fn events(out: &mut Document, events: &[Reason]) {
     out.list(events.iter().map(row).collect());
 }
 
-/// Returns the statement that no investigator has found the cause, unless one has.
+/// Returns the sentence that takes the place of the causes, if no investigator has found one.
 pub(crate) fn missing_mechanism(why: &Explanation) -> Option<&'static str> {
     let violation = why.failure.violation.as_ref();
-    if why.findings.has_mechanism() {
+    if !why.findings.causes.is_empty() {
         None
-    } else if violation.is_some_and(|violation| violation.excuse.is_some()) {
-        Some("No mechanism found other than the one that the failure names.")
-    } else if !why.findings.causes.is_empty() {
-        Some("No mechanism found: a trial shows what the failure depends on, but not how.")
-    } else if !why.brief.is_empty() {
-        Some("No mechanism found: the events are clues, not a confirmed cause.")
-    } else {
+    } else if why.findings.critical_path.is_some() {
+        Some("The waits show where the time went.")
+    } else if why.brief.is_empty() {
         Some("No mechanism found.")
+    } else if violation.is_some_and(|own| own.invariant.is_some() || own.excuse.is_some()) {
+        Some("These events led to it, the latest first:")
+    } else {
+        Some("No mechanism found: the events are clues, not a confirmed cause.")
     }
 }
 
@@ -100,7 +100,8 @@ pub(crate) fn missing_mechanism(why: &Explanation) -> Option<&'static str> {
 pub(crate) fn details(why: &Explanation, hops_max: usize) -> Vec<(&'static str, String)> {
     let causes = &why.findings.causes;
     let settings = causes.iter().flat_map(|cause| &cause.settings);
-    let mut lines = Vec::from_iter(settings.map(|setting| ("setting", setting.to_string())));
+    let label = |can_be_set| if can_be_set { "setting" } else { "given" };
+    let mut lines = Vec::from_iter(settings.map(|own| (label(own.can_be_set), own.to_string())));
     for note in why.notes.iter().take(hops_max) {
         lines.push(("warning", format!("{} ({}:{})", note.message, note.file, note.line)));
     }

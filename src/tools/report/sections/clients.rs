@@ -24,7 +24,7 @@ pub(crate) struct LongestOutage<'a> {
 /// had an outage.
 pub(crate) fn longest_outages(result: &RunResult) -> Vec<LongestOutage<'_>> {
     let mut all = Vec::new();
-    for kind in &result.clients {
+    for kind in &result.measured.clients {
         all.push(LongestOutage { kind, outage: kind.longest_outage(SimTime::ZERO) });
     }
     if all.iter().all(|row| row.outage.is_none()) {
@@ -63,7 +63,8 @@ pub(crate) fn phases_of(rows: &[LongestOutage<'_>]) -> Vec<OutagePhase> {
 /// Returns the words that follow the value of `metric` if it is the downtime of a group, such as
 /// `for office and annex; none for lab`.
 pub(crate) fn who_was_out(result: &RunResult, metric: &str) -> Option<String> {
-    let service = result.services.iter().find(|service| service.downtime_metric == metric)?;
+    let service =
+        result.measured.services.iter().find(|service| service.downtime_metric == metric)?;
     let (worst, others) = service.by_client.split_first()?;
     let mut phrases = vec![format!("for {}", worst.who())];
     for rows in others.chunk_by(|one, next| one.is_apart == next.is_apart) {

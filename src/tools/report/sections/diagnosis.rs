@@ -5,7 +5,7 @@
 //! `full` stands for `--verbose`.
 
 use super::wording::brief;
-use super::{causes, waits};
+use super::{blame, causes, waits};
 use crate::document::{Column, Document, Row, Text, row};
 use crate::format::{metric_label_in, title_of};
 use crate::style::{Paint, Style};
@@ -41,11 +41,20 @@ fn opening(result: &RunResult, failure: &ExpectationResult) -> Document {
 /// the chain.
 pub fn why_text(result: &RunResult, why: &Explanation, full: bool, style: Style) -> String {
     let mut out = opening(result, &why.failure);
+    out.section("needed");
+    blame::needed(&mut out, result, why);
     causes_and_events(&mut out, why, full);
     out.gap();
     further_commands(&mut out, result, &why.failure);
     out.section("fix");
     causes::fix(&mut out, result, why, full);
+    // No fix is sought for a single lookup, which has no verdict.
+    let has_verdict = result.expectations.iter().any(|own| own.name == why.failure.name);
+    if why.findings.fix.is_empty() && has_verdict {
+        out.paragraph(
+            "No setting was found that fixes this safely, also on other seeds and fault times.",
+        );
+    }
     out.terminal(style)
 }
 
@@ -59,13 +68,12 @@ pub fn why_metric_text(
 ) -> String {
     let mut out = Document::new(None, title_of(result), vec![format!("seed {}", result.seed)]);
     out.headline(format!("{}: {}", metric_label_in(result, &metric.name), brief(metric)));
-    super::caveats::paragraphs(&mut out, &result.caveats, full);
+    super::caveats::paragraphs(&mut out, &result.doubts.caveats, full);
     if let Some(why) = why {
         // The events are ranked for the moment of a failure, and say less about a figure than its mechanism.
-        let shows_events = full || !why.findings.has_mechanism();
-        if shows_events || why.findings.causes.iter().any(|cause| cause.is_found_by_trial()) {
-            out.paragraph(format!("Below, a run counts as a failure unless {}.", why.failure.name));
-        }
+        let shows_events = full || why.findings.causes.is_empty();
+        out.section("needed");
+        blame::needed(&mut out, result, why);
         if shows_events {
             causes_and_events(&mut out, why, full);
         } else {
@@ -76,11 +84,11 @@ pub fn why_metric_text(
         out.section("improvement");
         causes::fix(&mut out, result, why, full);
         if why.findings.fix.is_empty() {
-            out.paragraph("No safe change was found that improves the figure by a tenth.");
+            out.paragraph("No setting was found that safely gains a tenth, also on other seeds and fault times.");
             for remark in why.warnings.iter().filter(|_| !shows_events) {
                 out.paragraph(format!("({remark})"));
             }
-            if !result.services.is_empty() {
+            if !result.measured.services.is_empty() {
                 out.paragraph("`winstorm survive` also tries changes to the design.");
             }
         }
@@ -137,7 +145,9 @@ pub fn why_json(result: &RunResult, why: &Explanation, full: bool) -> Value {
         "seed": result.seed,
         "failure": why.failure,
         "time_ns": why.at.0,
-        "mechanism_found": why.findings.has_mechanism(),
+        "failed_incident": why.incident,
+        "needed_steps": Value::from_iter(why.needed_steps.iter().map(|(step, _)| reason_json(step))),
+        "mechanism_found": !why.findings.causes.is_empty(),
         "causes": why.findings.causes,
         "critical_path": why.findings.critical_path,
         "ruled_out": why.findings.ruled_out,
@@ -198,8 +208,7 @@ fn describe_other_run(result: &RunResult, other: &ComparisonRun) -> String {
         ComparisonRun::WithoutFaults => "the same seed without any fault".into(),
         ComparisonRun::WithoutFault(index) => {
             let fault = &result.faults[*index];
-            let at = SimTime((fault.from * 1e9).round() as u64);
-            format!("the same seed without this fault: {} at {at}", fault.title())
+            format!("the same seed without this fault: {} at {}", fault.title(), fault.from)
         }
     }
 }

@@ -1,7 +1,8 @@
 //! States the headline figures of a run.
 
+use super::blame;
 use super::wording::{brief, maximum};
-use crate::format::{caveat_mark, clock, duration, metric_title_in, pluralize};
+use crate::format::{caveat_mark, clock, duration, grouped, metric_title_in, pluralize};
 use serde::Serialize;
 use ts_rs::TS;
 use winstorm_scenario::metrics::{Headline, Metric, RunResult, Subject};
@@ -20,12 +21,12 @@ pub(crate) struct Figure {
 
 /// Returns the headline of the storm, if the run has one.
 pub(crate) fn of_storm(result: &RunResult) -> Option<&Headline> {
-    result.headlines.iter().find(|headline| headline.subject == Subject::Storm)
+    result.account.headlines.iter().find(|headline| headline.subject == Subject::Storm)
 }
 
 /// Returns a figure for each of [`RunResult::headlines`].
 pub(crate) fn figures(result: &RunResult) -> Vec<Figure> {
-    result.headlines.iter().map(|headline| figure(result, headline)).collect()
+    result.account.headlines.iter().map(|headline| figure(result, headline)).collect()
 }
 
 /// Returns a line such as `Failover time: 4.5 s` for each of the [`figures`].
@@ -39,11 +40,11 @@ pub(crate) fn lines(result: &RunResult) -> Vec<String> {
 
 /// Returns what the figure of a storm counts, which its title leaves open.
 pub(crate) fn explanation(result: &RunResult) -> Option<String> {
-    if result.subject() == Some(Subject::Overload) {
+    if result.account.subject() == Some(Subject::Overload) {
         return Some("The overload counts until its last wave of requests is worked off.".into());
     }
     let storm = of_storm(result)?;
-    let opening = if result.headlines.len() > 1 {
+    let opening = if result.account.headlines.len() > 1 {
         "The time until a host can be found counts"
     } else {
         "Counted for each host"
@@ -57,7 +58,7 @@ pub(crate) fn explanation(result: &RunResult) -> Option<String> {
 
 /// Names the server and the subnet that gave a figure of the browse lists its value.
 fn slowest_list(result: &RunResult, metric: &Metric) -> Option<String> {
-    let update = result.list_updates.iter().find(|update| update.metric == metric.name)?;
+    let update = result.charts.list_updates.iter().find(|update| update.metric == metric.name)?;
     let (subnet, delay) = update.subnets.last()?;
     let (_, until) = update.period;
     let outcome = match (delay, until, update.is_start) {
@@ -98,6 +99,7 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
         Subject::Storm => STORM_TITLE.to_string(),
         _ => metric_title_in(result, &metric.name),
     };
+    let incident = result.account.incident_of(headline);
     let longest = maximum(metric);
     let who = super::clients::who_was_out(result, &metric.name);
     let spread =
@@ -117,6 +119,14 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
         // The catch-up of a replica has a period of its own, which need not follow a fault.
         Subject::Convergence if headline.period.is_some() => (longest, None),
         Subject::Convergence => (longest, Some("after the fault ended".into())),
+        Subject::Failover if metric.unit != "s" => {
+            let (from, until) = headline.period.expect("failed lookups have a period");
+            let part =
+                incident.map(|own| own.amount.value()).filter(|&part| part < metric.max as u64);
+            let part = part.map_or(String::new(), |part| format!("{} of them ", grouped(part)));
+            let until = until.map_or("the end".into(), |until| clock(until.as_secs_f64()));
+            (longest, Some(format!("({part}from {} to {until})", clock(from.as_secs_f64()))))
+        }
         Subject::Failover if metric.n > 2 => (longest, Some(spread("failover"))),
         // Lost data has a value for each failover, and is no period of the run.
         Subject::Availability if metric.n > 2 && headline.period.is_none() => {
@@ -126,7 +136,19 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
         Subject::Failover | Subject::Availability => (brief(metric), None),
     };
     // The answer comes first, and its caveat last.
-    let remark = remark.unwrap_or_default() + &caveat_mark(result, &metric.name);
+    let mut remark = remark.unwrap_or_default();
+    let recovery = result.measured.recoveries.iter().find(|own| own.metric.name == metric.name);
+    match (incident, recovery) {
+        (Some(incident), Some(own)) if !incident.charges(&own.fault) => {
+            remark += &blame::remark(incident, &own.fault);
+        }
+        // Nobody takes a planned storm or the start of a server for the work of a fault.
+        (Some(incident), None) if headline.subject <= Subject::Convergence => {
+            remark.extend(blame::without_faults(result, incident).map(|text| format!(" ({text})")));
+        }
+        _ => {}
+    }
+    remark += &caveat_mark(result, &metric.name);
     let remark = (!remark.is_empty()).then(|| remark.trim_start().to_string());
     Figure { title, value, remark }
 }

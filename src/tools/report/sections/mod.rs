@@ -1,5 +1,6 @@
 //! The reports for people on a run and on its diagnosis.
 
+pub(crate) mod blame;
 pub(crate) mod causes;
 pub(crate) mod caveats;
 pub(crate) mod certainty;

@@ -6,14 +6,11 @@
 use crate::format::seconds_per;
 use crate::limits::{Limits, lines_shown, select};
 use std::cmp::Reverse;
-use winstorm_base::SortedSet;
-use winstorm_scenario::metrics::cost::FaultCost;
-use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
-use winstorm_scenario::metrics::faults::{
-    FAILED_LOOKUPS, FAILOVER, FAILOVER_TIME, NOT_RECOVERED, RECOVERY_TIME, STALE_ANSWERS,
-};
+use winstorm_base::{SortedMap, SortedSet};
+use winstorm_scenario::metrics::definition::{Better, Prominence};
+use winstorm_scenario::metrics::faults::FAILOVER;
 use winstorm_scenario::metrics::{
-    Catalogue, ExpectationResult, Metric, Rank, RunResult, Subject, Verdict, lookups,
+    Blame, Catalogue, ExpectationResult, Metric, Rank, RunResult, Subject, Verdict, lookups,
 };
 
 /// The faults that a report lists.
@@ -90,38 +87,38 @@ pub(super) fn faults(result: &RunResult, metrics: &[Vec<&Metric>], limits: Limit
     assert_eq!(metrics.len(), result.faults.len(), "each fault has a list of metrics");
     let all = result.occurrences_by_fault();
     let total = all.len();
-    let mut fault_of = vec![0; result.faults.len()];
-    for (fault, occurrences) in all.iter().enumerate() {
-        for &index in occurrences {
-            fault_of[index] = fault;
+    let account = &result.account;
+    // A fault ranks as the worst incident does with which it is charged, or which is measured from it.
+    let recoveries =
+        result.measured.recoveries.iter().map(|own| (&own.metric.name, own.fault.as_str()));
+    let measured_from = SortedMap::from_iter(recoveries);
+    let mut ranks: SortedMap<&str, usize> = SortedMap::new();
+    for (rank, incident) in account.incidents.iter().enumerate() {
+        let own = || Vec::from_iter(measured_from.get(&&incident.title).copied());
+        for name in incident.blame.as_ref().map_or_else(own, Blame::charged) {
+            ranks.entry(name).or_insert(rank);
         }
     }
-    // A fault ranks as its costliest occurrence does.
-    let mut seen = SortedSet::new();
-    let mut ranking = result.faults_by_cost();
-    ranking.retain_mut(|(index, _)| {
-        *index = fault_of[*index];
-        seen.insert(*index)
-    });
-    let mut shown = if limits.verbose {
-        Vec::from_iter(0..total.min(limits.faults))
-    } else {
-        ranking.iter().take(limits.faults).map(|&(index, _)| index).collect()
-    };
-    // If the run has just two faults and both did harm, one alone would seem to be the whole cause.
-    if let [_, (second, cost)] = ranking[..]
-        && cost != FaultCost::default()
-    {
-        shown.push(second);
+    let mut shown = Vec::from_iter(0..total);
+    if !limits.verbose {
+        winstorm_base::sort_by_key(&mut shown, |&fault| {
+            let first = &result.faults[all[fault][0]];
+            let packets = first.packets.map_or(u64::from(!first.had_no_effect), |hit| hit.count);
+            (ranks.get(&*first.name).copied().unwrap_or(usize::MAX), Reverse(packets))
+        });
     }
-    // The reader must be able to find the fault that a headline figure names, whatever the limit.
+    shown.truncate(limits.faults);
+    let news = account.headlines.first().and_then(|headline| account.incident_of(headline));
+    // The reader must be able to find the faults that the news names or needed, whatever the limit.
     for (fault, occurrences) in all.iter().enumerate() {
-        if metrics[occurrences[0]].iter().any(|metric| is_headline(result, metric)) {
+        if metrics[occurrences[0]].iter().any(|metric| is_headline(result, metric))
+            || news.is_some_and(|news| news.charges(&result.faults[occurrences[0]].name))
+        {
             shown.push(fault);
         }
     }
 
-    let has_cost = ranking.first().is_some_and(|(_, cost)| *cost > FaultCost::default());
+    let has_cost = !ranks.is_empty();
     let listed = SortedSet::from_iter(shown.into_iter().map(|fault| all[fault][0]));
     let (shown, omitted): (Vec<_>, Vec<_>) =
         all.into_iter().partition(|occurrences| listed.contains(&occurrences[0]));
@@ -166,32 +163,18 @@ pub(super) fn all_metrics(result: &RunResult, limits: Limits) -> ShownMetrics<'_
 
 /// Returns whether the short summary shows `metric`.
 pub(crate) fn is_key_metric(result: &RunResult, metric: &Metric) -> bool {
-    let is_failover_time =
-        metric.name == FAILOVER.name || FAILOVER_TIME.parts(&metric.name).is_some();
+    let is_failover_time = metric.name == FAILOVER.name;
     let is_prominent = match result.catalogue.prominence(&metric.name) {
         // The downtimes of a cluster are its failover times, and also name the groups.
-        Prominence::Headline if is_failover_time => result.subject() != Some(Subject::Availability),
+        Prominence::Headline if is_failover_time => {
+            result.account.subject() != Some(Subject::Availability)
+        }
         Prominence::Headline => true,
         Prominence::Unfinished => metric.is_lower_bound,
         Prominence::Cost => metric.max > 0.0 || metric.is_lower_bound,
         _ => false,
     };
     is_prominent || result.expected_metrics.contains(&metric.name)
-}
-
-/// Returns whether the short summary shows `metric`, which is one of `all` the metrics of a fault.
-pub(super) fn is_key_fault_metric(result: &RunResult, metric: &Metric, all: &[&Metric]) -> bool {
-    let is_nonzero = |definition: &MetricDefinition| {
-        all.iter().any(|other| other.max > 0.0 && definition.parts(&other.name).is_some())
-    };
-    // If lookups were only slow, the recovery time would read like the length of an outage.
-    let is_misleading = RECOVERY_TIME.parts(&metric.name).is_some()
-        && ![&FAILED_LOOKUPS, &STALE_ANSWERS, &NOT_RECOVERED].into_iter().any(is_nonzero);
-    if is_misleading {
-        result.expected_metrics.contains(&metric.name)
-    } else {
-        is_key_metric(result, metric)
-    }
 }
 
 /// Returns whether a single number fully describes a metric.
@@ -205,7 +188,7 @@ fn is_key_run_metric(result: &RunResult, metric: &Metric) -> bool {
 }
 
 fn is_headline(result: &RunResult, metric: &Metric) -> bool {
-    result.headlines.iter().any(|headline| headline.metric == metric.name)
+    result.account.headlines.iter().any(|headline| headline.metric == metric.name)
 }
 
 fn importance(result: &RunResult, metric: &Metric) -> Importance {
@@ -241,15 +224,19 @@ fn most_informative<'a>(
 #[cfg(test)]
 mod tests {
     use super::*;
-    use winstorm_scenario::metrics::{FaultSpan, Headline};
+    use winstorm_scenario::metrics::faults::PACKETS_SENT;
+    use winstorm_scenario::metrics::{Account, FaultSpan, Headline};
 
     #[test]
     fn the_metrics_of_a_fault_beyond_the_limit_are_listed_once() {
-        let metric = FAILED_LOOKUPS.count(&["second"], 1.0);
+        let metric = PACKETS_SENT.count(&["second"], 1.0);
         let fault = |name: &str| FaultSpan { name: name.into(), ..FaultSpan::default() };
         let result = RunResult {
             faults: vec![fault("first"), fault("second")],
-            headlines: vec![Headline::new(Subject::Failover, metric.name.clone())],
+            account: Account {
+                headlines: vec![Headline::new(Subject::Failover, metric.name.clone())],
+                ..Account::default()
+            },
             metrics: vec![metric],
             ..RunResult::default()
         };

@@ -35,7 +35,7 @@ pub fn state_text(
     let mut out = opening(result);
     out.section("active faults");
     for fault in faults {
-        out.paragraph(format!("{} since {}", fault.title(), clock(fault.from)));
+        out.paragraph(format!("{} since {}", fault.title(), clock(fault.from.as_secs_f64())));
     }
     for table in tables {
         out.section(table.head.0);

@@ -50,11 +50,11 @@ pub fn suite_text(cases: &[SuiteCase], extras: &SummaryExtras, style: Style) -> 
                 format!(
                     "{}: {}",
                     expectation.title(),
-                    caveats::describe(expectation, &result.caveats)
+                    caveats::describe(expectation, &result.doubts.caveats)
                 )
             ]);
         }
-        caveats::items(&mut out, &result.caveats, extras.verbose);
+        caveats::items(&mut out, &result.doubts.caveats, extras.verbose);
         for cause in result.why.iter().flat_map(|why| &why.findings.causes) {
             out.item(row!["", Paint::Dim.text("cause"), &cause.summary]);
         }

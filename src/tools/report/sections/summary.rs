@@ -7,11 +7,10 @@
 //! one without knowing whether it has content.
 
 use super::selection::{self, ShownFaults, ShownMetrics};
-use super::timeline::{self, describe_cost, fault_figures};
+use super::timeline::{self, fault_figures};
 use super::wording::{brief, count_verdicts, fault_time, mark, maximum, time};
-use super::{causes, caveats, clients, headline, impact, waits};
-use crate::charts::chart::{Placement, RenderedChart, figures};
-use crate::document::{Column, Document, Row, Text, TextKind, row};
+use super::{blame, causes, caveats, clients, headline, impact, waits};
+use crate::document::{Column, Document, Figure, Row, Text, TextKind, row};
 use crate::format::{clock, duration, grouped, metric_label_in, pluralize, title_of, value};
 use crate::limits::{Limits, fit, lines_shown};
 use crate::style::{Paint, Style};
@@ -48,10 +47,19 @@ impl SummaryExtras {
     }
 }
 
+/// The pictures that a page shows among the sections of the summary.
+#[derive(Default)]
+pub(crate) struct Figures<'a> {
+    /// The charts that follow the headline figures.
+    pub lead: Vec<Figure<'a>>,
+    /// The bar of the waits.
+    pub waits: Vec<Figure<'a>>,
+}
+
 /// Returns the summary of a run, with a trailing newline.
 pub fn text(result: &RunResult, extras: &SummaryExtras, style: Style) -> String {
     let document = fit(extras.verbose, style, |limits| {
-        let mut out = document(result, extras, &[], limits);
+        let mut out = document(result, extras, &Figures::default(), limits);
         footer(&mut out, result, extras);
         out
     });
@@ -70,11 +78,11 @@ pub fn impact_text(result: &RunResult, verbose: bool, style: Style) -> String {
     document.terminal_body(style)
 }
 
-/// Returns the sections that the summaries and the page of a run have in common. Only a page has `charts`.
+/// Returns the sections that the summaries and the page of a run have in common. Only a page has `figures`.
 pub(crate) fn document(
     result: &RunResult,
     extras: &SummaryExtras,
-    charts: &[RenderedChart<'_>],
+    figures: &Figures<'_>,
     limits: Limits,
 ) -> Document {
     let facts = vec![
@@ -93,10 +101,10 @@ pub(crate) fn document(
         out.paragraph(explanation);
     }
     // Whatever limits the headline figures follows them at once, before a chart can push it out of sight.
-    caveats::paragraphs(&mut out, &result.caveats, limits.verbose);
+    caveats::paragraphs(&mut out, &result.doubts.caveats, limits.verbose);
     impact::health(&mut out, &impacts);
     interruption_warning(&mut out, result);
-    out.figures(&figures(charts, Placement::Lead));
+    out.figures(&figures.lead);
     if let Some(swarm) = &result.swarm {
         out.paragraph(swarm.describe());
     }
@@ -112,8 +120,7 @@ pub(crate) fn document(
     if limits.is_page {
         if let Some(path) = result.critical_path() {
             let causes = result.why.as_ref().map_or(&[][..], |why| &why.findings.causes);
-            let bar = figures(charts, Placement::Waits);
-            waits::section(&mut out, path, causes, &bar, limits.verbose);
+            waits::section(&mut out, path, causes, &figures.waits, limits.verbose);
         }
         if let Some(why) = &result.why {
             causes::relevant_events(&mut out, why);
@@ -154,6 +161,9 @@ fn interruption_warning(out: &mut Document, result: &RunResult) {
 fn failure_causes(out: &mut Document, result: &RunResult, limits: Limits) {
     let Some(why) = &result.why else { return };
     out.section_with("why", &why.failure.title());
+    if let Some(needed) = blame::needed_briefly(result, why) {
+        out.paragraph(needed);
+    }
     causes::describe(out, why, limits.is_page);
     causes::fix(out, result, why, limits.verbose);
 }
@@ -209,7 +219,7 @@ fn expectation_row(result: &RunResult, expectation: &ExpectationResult, limits: 
         title.kind = TextKind::Time(violation.at.as_secs_f64());
     }
     let is_detailed = selection::has_detail(expectation, limits);
-    let detail = Some(caveats::describe(expectation, &result.caveats))
+    let detail = Some(caveats::describe(expectation, &result.doubts.caveats))
         .filter(|detail| is_detailed && !detail.is_empty());
     row![mark(expectation.verdict), title].and(detail)
 }
@@ -220,7 +230,7 @@ fn storms(out: &mut Document, result: &RunResult, limits: Limits) {
         return;
     }
     out.section("storms");
-    for storm in result.storms.iter().take(limits.faults) {
+    for storm in result.timeline.storms.iter().take(limits.faults) {
         let hosts = pluralize(storm.hosts as u64, "host");
         let within = duration(storm.within.as_secs_f64());
         out.item(row![
@@ -228,7 +238,7 @@ fn storms(out: &mut Document, result: &RunResult, limits: Limits) {
             format!("{}: {hosts} powered on within {within}", storm.name)
         ]);
     }
-    out.more(result.storms.len(), limits.faults, "");
+    out.more(result.timeline.storms.len(), limits.faults, "");
 }
 
 fn faults(out: &mut Document, result: &RunResult, limits: Limits) {
@@ -248,6 +258,7 @@ fn faults(out: &mut Document, result: &RunResult, limits: Limits) {
         count => format!(", of which {count} had no effect"),
     };
     out.more(shown.len() + omitted.len(), shown.len(), &rest);
+    blame::omission(out, result);
 }
 
 /// Returns the row of a fault with these `occurrences`.
@@ -257,21 +268,9 @@ fn fault_row(
     metrics: &[&Metric],
     limits: Limits,
 ) -> Row {
-    let figures = if limits.verbose {
-        fault_figures(result, occurrences, metrics)
-    } else {
-        describe_cost(result, occurrences, metrics, |metric| {
-            selection::is_key_fault_metric(result, metric, metrics)
-        })
-    };
-    let mut fault = occurrences[0].clone();
-    for other in &occurrences[1..] {
-        fault.until = fault.until.max(other.until);
-        fault.had_no_effect &= other.had_no_effect;
-        if other.hit != fault.hit {
-            fault.hit.clear();
-        }
-    }
+    let is_shown = |metric: &&Metric| limits.verbose || selection::is_key_metric(result, metric);
+    let figures = fault_figures(result, occurrences, metrics.iter().copied().filter(is_shown));
+    let fault = blame::whole_fault(occurrences.iter().copied());
     let mut title = fault.title();
     if occurrences.len() > 1 {
         title += &format!(", {}", pluralize(occurrences.len() as u64, "time"));
@@ -280,8 +279,9 @@ fn fault_row(
     const LINKED_HOSTS_MAX: usize = 64;
     let hosts = fault.hosts.iter().take(LINKED_HOSTS_MAX).map(|host| host.0).collect();
     // A fault without effect has dropped nothing, so its period for the link is empty.
-    let until = if fault.had_no_effect { fault.from } else { fault.until };
-    let period = TextKind::Fault { from: fault.from, until, hosts };
+    let (from, until) = fault.seconds();
+    let until = if fault.had_no_effect { from } else { until };
+    let period = TextKind::Fault { from, until, hosts };
     row![Text::of_kind(period, fault_time(&fault, result)), title].with_notes(figures)
 }
 

@@ -1,18 +1,18 @@
 //! The timeline of a run: faults, steps and notable events, one per line, in chronological order.
 //! The text file, the page, the summary and the JSON all use these entries.
 
+use super::blame;
 use super::wording::brief;
 use crate::format::{clock, date, duration, grouped, pluralize, sorted_by_key};
 use serde::Serialize;
 use std::cmp::Reverse;
-use winstorm_base::keyword_of;
 use winstorm_base::text::one_line;
-use winstorm_scenario::metrics::cost::Interruptions;
-use winstorm_scenario::metrics::distribution::Period;
-use winstorm_scenario::metrics::faults::{NOT_RECOVERED, RECOVERY_TIME, UNCONFIRMED};
-use winstorm_scenario::metrics::{EventOrigin, FaultSpan, Metric, PacketsHit, RunResult};
+use winstorm_base::{SimTime, keyword_of};
+use winstorm_scenario::metrics::{
+    EventOrigin, FaultSpan, Focus, HarmKind, Metric, PacketsHit, RunResult,
+};
 
-/// The maximum number of interrupted services that are named for one fault.
+/// The maximum number of interrupted services that are named for one period.
 const INTERRUPTIONS_MAX: usize = 3;
 
 /// An entry of the timeline.
@@ -31,37 +31,23 @@ pub(crate) struct TimelineEntry {
     pub(crate) step: bool,
 }
 
-/// Formats the cost of a fault with these `occurrences`, with all its `metrics`.
-pub(crate) fn fault_figures(
+/// Formats what is known of a fault with these `occurrences`: the harm with which it is charged, its
+/// `metrics`, and its packet count.
+pub(crate) fn fault_figures<'a>(
     result: &RunResult,
     occurrences: &[&FaultSpan],
-    metrics: &[&Metric],
-) -> Vec<String> {
-    let is_shown =
-        |metric: &Metric| metric.max > 0.0 || NOT_RECOVERED.parts(&metric.name).is_none();
-    describe_cost(result, occurrences, metrics, is_shown)
-}
-
-/// Formats the cost of a fault with these `occurrences`: the interruptions that it caused, those of its
-/// `metrics` that `is_shown` accepts, and its packet count.
-pub(crate) fn describe_cost(
-    result: &RunResult,
-    occurrences: &[&FaultSpan],
-    metrics: &[&Metric],
-    is_shown: impl Fn(&Metric) -> bool,
+    metrics: impl Iterator<Item = &'a Metric>,
 ) -> Vec<String> {
     let unfinished = |time| format!("not reached by the end (at least {})", duration(time));
-    let mut figures = describe_interruptions(result, &|all| {
-        all.caused_by_any(occurrences.iter().copied(), &result.faults)
-    });
+    let name = &occurrences[0].name;
+    let mut figures = blame::charges(result, name);
     let end = if occurrences.len() > 1 { "last end" } else { "end" };
-    for metric in metrics.iter().filter(|metric| is_shown(metric)) {
+    for metric in metrics {
         let definition = result.catalogue.find(&metric.name);
-        let recovery = result.recoveries.iter().find(|own| own.metric.name == metric.name);
+        let recovery = result.measured.recoveries.iter().find(|own| own.metric.name == metric.name);
         let figure = match definition {
             Some(known) if metric.is_lower_bound && !known.each => unfinished(metric.max),
             _ if metric.max == 0.0 || metric.n == 0 => brief(metric),
-            Some(known) if *known == RECOVERY_TIME => brief(metric) + " from the fault's start",
             _ if recovery.is_some_and(|recovery| recovery.is_mostly_boot) => {
                 format!("{} from the fault's {end}, mostly while a server boots", brief(metric))
             }
@@ -69,50 +55,26 @@ pub(crate) fn describe_cost(
             _ => brief(metric),
         };
         let title = definition.map_or(&*metric.name, |known| known.title);
-        // That the cause is inferred is said once, below.
-        let is_inferred =
-            result.metric_caveats.get(&metric.name).is_some_and(|caveat| caveat == UNCONFIRMED);
-        let caveat = if is_inferred {
-            String::new()
-        } else {
-            crate::format::caveat_mark(result, &metric.name)
-        };
-        figures.push(format!("{title}{caveat}: {figure}"));
+        let caveat = crate::format::caveat_mark(result, &metric.name);
+        let incident = result.account.incidents.iter().find(|own| own.title == metric.name);
+        let remark = incident.map(|incident| blame::remark(incident, name)).unwrap_or_default();
+        figures.push(format!("{title}{caveat}: {figure}{remark}"));
     }
     let affected =
         |hit: PacketsHit| format!("Packets {}: {}", keyword_of(hit.how), grouped(hit.count));
     let hits = occurrences.iter().filter_map(|fault| fault.packets);
     figures.extend(hits.reduce(|a, b| PacketsHit { count: a.count + b.count, ..a }).map(affected));
-    let has_others = result.faults.len() > occurrences.len();
-    if has_others && occurrences.iter().any(|fault| fault.is_shared) {
-        figures.push("Shared with other faults".into());
-    }
-    if occurrences.iter().any(|fault| fault.is_inferred) {
-        figures.push("Cause inferred from timing".into());
-    }
     figures
 }
 
-/// Returns the number of other faults that overlap `fault`.
-pub(crate) fn overlapping_faults(result: &RunResult, fault: &FaultSpan) -> u64 {
-    let overlaps = |other: &&FaultSpan| other.from < fault.until && fault.from < other.until;
-    let others = result.faults.iter().filter(overlaps).filter(|other| !std::ptr::eq(*other, fault));
-    others.filter(|other| !other.had_no_effect).count() as u64
-}
-
-/// Describes the interruptions of the services that were down longest during `fault`, longest first.
-pub(crate) fn interruptions(result: &RunResult, fault: &FaultSpan) -> Vec<String> {
-    describe_interruptions(result, &|all| all.caused_by(fault, &result.faults))
-}
-
-/// Like [`interruptions`], for the periods that `select` returns of each service.
-pub(crate) fn describe_interruptions(
-    result: &RunResult,
-    select: &dyn Fn(&Interruptions) -> Vec<Period>,
-) -> Vec<String> {
+/// Describes the interruptions of services in the period of `focus`, the longest first.
+pub(crate) fn interruptions(result: &RunResult, focus: &Focus) -> Vec<String> {
     let mut services = Vec::new();
-    for service in &result.interruptions {
-        let periods = select(service);
+    for log in &result.measured.harm {
+        let is_service = matches!(log.kind, HarmKind::Downtime | HarmKind::Interruption);
+        let periods = Vec::from_iter(log.periods.iter().filter(|&&(from, until)| {
+            is_service && from <= focus.until && until.is_none_or(|until| focus.event.from < until)
+        }));
         let Some(longest) = periods.iter().max_by_key(|period| result.length_of(period)) else {
             continue;
         };
@@ -128,7 +90,7 @@ pub(crate) fn describe_interruptions(
         if periods.len() > 1 {
             text = format!("{} times, longest {text}", grouped(periods.len() as u64));
         }
-        services.push((length, format!("{}: {text}", one_line(&service.title))));
+        services.push((length, format!("{}: {text}", one_line(&log.title))));
     }
 
     let longest_first = sorted_by_key(services, |&(length, _)| Reverse(length));
@@ -149,11 +111,10 @@ fn packets(fault: &FaultSpan) -> Option<String> {
 /// Returns the faults and notable events in chronological order. Simultaneous entries keep the
 /// order of the run, with faults first.
 pub(crate) fn entries(result: &RunResult) -> Vec<TimelineEntry> {
-    let end = result.sim_time.as_secs_f64();
-    let mut all = Vec::with_capacity(result.faults.len() * 2 + result.notable.len());
+    let mut all = Vec::with_capacity(result.faults.len() * 2 + result.timeline.notable.len());
     for fault in &result.faults {
-        let entry = |at, what| TimelineEntry {
-            at,
+        let entry = |at: SimTime, what| TimelineEntry {
+            at: at.as_secs_f64(),
             who: "fault".to_string(),
             what,
             fault: true,
@@ -166,11 +127,11 @@ pub(crate) fn entries(result: &RunResult) -> Vec<TimelineEntry> {
             continue;
         }
         all.push(entry(fault.from, fault.start_text()));
-        if fault.until < end {
+        if fault.until < result.end() {
             all.push(entry(fault.until, fault.end_text() + &figures));
         }
     }
-    all.extend(result.notable.iter().map(|event| TimelineEntry {
+    all.extend(result.timeline.notable.iter().map(|event| TimelineEntry {
         at: event.at.as_secs_f64(),
         who: event.who.clone(),
         what: event.what.clone(),
@@ -198,8 +159,8 @@ pub fn timeline(result: &RunResult) -> String {
         let line = format!("{time:<time_column$}  {:<who_column$}  {}", entry.who, entry.what);
         out.extend([line.replace(char::is_control, " ").trim_end(), "\n"]);
     }
-    if result.notable_left_out > 0 {
-        let more = grouped(result.notable_left_out);
+    if result.timeline.notable_left_out > 0 {
+        let more = grouped(result.timeline.notable_left_out);
         out.push_str(&format!("and {more} more host events (use --trace)\n"));
     }
     out

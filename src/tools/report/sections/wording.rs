@@ -39,13 +39,14 @@ pub(crate) fn time(seconds: f64) -> Text {
 /// Formats the time of a fault as `09:00:00 to 09:30:00`, `09:00:00 to the end`, or a single time
 /// if it was instantaneous.
 pub(crate) fn fault_time(fault: &FaultSpan, result: &RunResult) -> String {
-    let from = clock(fault.from);
+    let (from, until) = fault.seconds();
+    let from = clock(from);
     if fault.until <= fault.from {
         from
-    } else if fault.until >= result.sim_time.as_secs_f64() {
+    } else if fault.until >= result.end() {
         format!("{from} to the end")
     } else {
-        format!("{from} to {}", clock(fault.until))
+        format!("{from} to {}", clock(until))
     }
 }
 

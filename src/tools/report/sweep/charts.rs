@@ -44,7 +44,6 @@ const CORRECT_LOOKUPS_CHART: &str = catalogue::FIRST_CHARTS[0].id;
 /// What does not vary has no chart, unless it was chosen with `--metric` and all files are written.
 pub(super) fn charts(report: &SweepReport<'_>, files: FileSet) -> Vec<Chart> {
     let SweepReport { sweep, metrics, .. } = report;
-    let metrics = &Vec::from_iter(metrics.iter().filter(|metric| !metric.is_unconfirmed).cloned());
     let is_compared = sweep.combinations.len() > 1;
     let varies = |metric: &&ComparedMetric| {
         if is_compared { differs_visibly(sweep, metric) } else { !metric.is_constant() }
@@ -450,7 +449,14 @@ mod tests {
 
     /// Returns a sweep with the given series, and one run for each list of faults.
     fn with_faults(series: &[Series], runs: &[Vec<FaultSpan>], secs: u64) -> Sweep {
-        let run = |faults| RunResult { faults, series: series.to_vec(), ..RunResult::default() };
+        let run = |faults| {
+            let mut result = RunResult { faults, ..RunResult::default() };
+            result.charts.series = series.to_vec();
+            RunResult {
+                account: winstorm_scenario::metrics::Account::without_blame(&result),
+                ..result
+            }
+        };
         crate::sweep::tests::sweep_of(
             runs.iter().cloned().map(run).collect(),
             SimDuration::from_secs(secs),
@@ -464,21 +470,21 @@ mod tests {
 
     #[test]
     fn a_chart_close_to_a_fault_shows_that_fault() {
-        let fault = |from: f64, count| FaultSpan {
+        let at = |secs: u64| winstorm_base::SimTime(secs * 1_000_000_000);
+        let fault = |from: u64, count| FaultSpan {
             name: format!("cut at {from}"),
-            from,
-            until: from + 20.0,
+            from: at(from),
+            until: at(from + 20),
             packets: Some(PacketsHit {
                 how: winstorm_scenario::metrics::PacketEffect::Dropped,
                 count,
             }),
-            harmed_lookups: count,
             ..FaultSpan::default()
         };
         // A fault that lasts half of the run needs no close-up.
-        let long = FaultSpan { until: 36_000.0, harmed_lookups: 0, ..fault(18_000.0, 1) };
+        let long = FaultSpan { until: at(36_000), ..fault(18_000, 1) };
         let run = |stopped: [u64; 2]| {
-            vec![fault(3600.0, stopped[0]), fault(7200.0, stopped[1]), long.clone()]
+            vec![fault(3600, stopped[0]), fault(7200, stopped[1]), long.clone()]
         };
         let points =
             vec![(0.0, 100.0), (3605.0, 50.0), (3610.0, 100.0), (7201.0, 0.0), (7219.0, 100.0)];
@@ -492,7 +498,6 @@ mod tests {
         assert_eq!(close(&[run([0, 5])]), second, "the first one stopped nothing");
         assert_eq!(close(&[run([0, 5]), run([0, 7])]), second);
         assert_eq!(close(&[run([0, 5]), run([3, 0])]), first, "all runs have values around it");
-        assert_eq!(close(&[run([3, 5])]), second, "the second fault did more damage");
     }
 
     #[test]
@@ -503,7 +508,8 @@ mod tests {
         let names = |charts: &[Chart]| -> Vec<Vec<String>> {
             charts.iter().map(|c| c.lines.iter().map(|l| l.name.clone()).collect()).collect()
         };
-        let run = RunResult { series: series.clone(), ..RunResult::default() };
+        let mut run = RunResult::default();
+        run.charts.series = series.clone();
         let of_run = crate::charts(&run);
         let of_sweep = over_time(&with_faults(&series, &[vec![], vec![]], 240));
         assert_eq!(names(&of_run), [vec!["wins-b", "wins-a"], vec!["billing"]]);

@@ -66,7 +66,7 @@ fn failed_runs(page: &mut Document, sweep: &Sweep) {
     page.section("failed runs");
     for run in failed.iter().take(FAILED_MAX) {
         let command = Text::code(replay_command(sweep, run.combination as usize, run.seed));
-        page.item(row![command].with_notes(vec![describe_failures(sweep, run)]));
+        page.item(row![command].with_notes(vec![describe_failures(run)]));
     }
     page.more(failed.len(), FAILED_MAX, " in failures.csv");
 }

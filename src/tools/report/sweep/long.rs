@@ -181,7 +181,7 @@ fn histograms(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_, '_>) -> io::Resul
 
 fn runs(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_, '_>) -> io::Result<()> {
     let combination = &sweep.combinations[row.combination as usize];
-    let failed = describe_failures(sweep, row);
+    let failed = describe_failures(row);
     let digest = format!("{:016x}", row.digest);
     let digest = if row.panicked() { Empty } else { Text(&digest) };
     let events = if row.panicked() { Empty } else { Plain(&row.events) };
@@ -194,16 +194,19 @@ fn expectations(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_, '_>) -> io::Res
     /// The texts about one expectation.
     #[derive(Default)]
     struct Texts<'a> {
-        details: Vec<&'a str>,
+        details: Vec<String>,
         caveats: Vec<&'a str>,
     }
 
     let mut texts: SortedMap<Option<u32>, Texts<'_>> = SortedMap::new();
     for failure in &row.failures {
-        texts.entry(failure.expectation).or_default().details.push(&failure.detail);
+        // The invariants of a group share a row.
+        let is_named = sweep.expectation_name(failure.expectation) == failure.name;
+        let label = if is_named { String::new() } else { format!("{}: ", failure.name) };
+        texts.entry(failure.expectation).or_default().details.push(label + &failure.detail);
     }
     for (id, reason) in &row.inconclusive {
-        texts.entry(Some(*id)).or_default().details.push(reason);
+        texts.entry(Some(*id)).or_default().details.push(reason.clone());
     }
     for (id, caveat) in &row.caveats {
         texts.entry(Some(*id)).or_default().caveats.push(caveat);

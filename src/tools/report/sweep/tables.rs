@@ -103,11 +103,9 @@ pub(crate) fn verdict_of(row: &Row) -> &'static str {
 }
 
 /// Describes the failures of a run: each failed expectation and what was observed.
-pub(crate) fn describe_failures(sweep: &Sweep, row: &Row) -> String {
-    let one = |failure: &RowFailure| {
-        let cause = row.cause_of(failure.expectation);
-        let observed = cause.map_or(&failure.detail, |cause| &cause.signature);
-        format!("{}: {observed}", sweep.expectation_name(failure.expectation))
+pub(crate) fn describe_failures(row: &Row) -> String {
+    let one = |RowFailure { name, detail, signature, cause, .. }: &RowFailure| {
+        format!("{name}: {}", if cause.is_some() { signature } else { detail })
     };
     row.failures.iter().map(one).collect::<Vec<_>>().join("; ")
 }
@@ -135,7 +133,7 @@ fn write_runs(sweep: &Sweep, table: &mut CsvTable<'_>) -> io::Result<()> {
             verdict_of(row).to_string(),
             format!("{:016x}", row.digest),
             row.events.to_string(),
-            describe_failures(sweep, row),
+            describe_failures(row),
         ]);
         let mut verdicts = vec![String::new(); sweep.expectations.len()];
         for (id, verdict) in &row.verdicts {
@@ -162,16 +160,16 @@ fn write_failures(sweep: &Sweep, table: &mut CsvTable<'_>) -> io::Result<()> {
     table.text_row(head)?;
     for row in &sweep.rows {
         let failed = row.failures.iter().map(|failure| {
-            (failure.expectation, row.signature_of(failure), &failure.detail, Verdict::Fail)
+            let cause = failure.cause.as_deref().unwrap_or_default();
+            (&*failure.name, &*failure.signature, &failure.detail, Verdict::Fail, cause)
         });
-        let open =
-            row.inconclusive.iter().map(|(id, why)| (Some(*id), "", why, Verdict::Inconclusive));
-        for (expectation, what, detail, verdict) in failed.chain(open) {
+        let open = row.inconclusive.iter().map(|(id, why)| {
+            (sweep.expectation_name(Some(*id)), "", why, Verdict::Inconclusive, "")
+        });
+        for (name, what, detail, verdict, cause) in failed.chain(open) {
             let (c, seed) = (row.combination as usize, row.seed);
-            let name = sweep.expectation_name(expectation);
             let (number, again) = ((c + 1).to_string(), replay_command(sweep, c, seed));
             let verdict = verdict_name(verdict);
-            let cause = row.cause_of(expectation).map_or("", |cause| &cause.summary);
             table.text_row([
                 &number,
                 &seed.to_string(),

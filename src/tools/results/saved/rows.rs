@@ -23,7 +23,7 @@ use winstorm_explore::studies::results::sampled::{CELLS, SampledSeries};
 use winstorm_explore::studies::results::sweep::{MetricValues, Row, Sweep, VERSION};
 use winstorm_scenario::metrics::distribution::BIN_MAX;
 use winstorm_scenario::metrics::impact::Impact;
-use winstorm_scenario::metrics::{Catalogue, Dispersion, FailureCause, FaultSpan, Verdict};
+use winstorm_scenario::metrics::{Catalogue, Dispersion, FaultSpan, Verdict};
 
 /// Name of the file that holds all rows of a finished sweep or run.
 pub const ROWS: &str = "rows.jsonl";
@@ -53,13 +53,7 @@ struct RowJson {
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     metrics: Vec<(String, String)>,
     verdicts: Vec<(u32, Verdict)>,
-    /// The expectation index and the detail of each failure.
-    failures: Vec<(Option<u32>, String)>,
-    /// The signature of each item of `failures`, in the same order.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    signatures: Vec<String>,
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    causes: Vec<FailureCause>,
+    failures: Vec<RowFailure>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     inconclusive: Vec<(u32, String)>,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
@@ -257,13 +251,7 @@ fn encode_row(row: &Row, metrics: Vec<(String, String)>, faults: &[FaultSpan]) -
         events: row.events,
         metrics,
         verdicts: row.verdicts.clone(),
-        failures: row
-            .failures
-            .iter()
-            .map(|failure| (failure.expectation, failure.detail.clone()))
-            .collect(),
-        signatures: row.failures.iter().map(|failure| failure.signature.clone()).collect(),
-        causes: row.causes.clone(),
+        failures: row.failures.clone(),
         inconclusive: row.inconclusive.clone(),
         caveats: row.caveats.clone(),
         assumptions: row.assumptions.clone(),
@@ -306,12 +294,6 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         return None;
     }
     let figures = line.take_figures(named + line.metrics.len())?;
-    let mut signatures = line.signatures.into_iter();
-    let failures = line.failures.into_iter().map(|(expectation, detail)| RowFailure {
-        expectation,
-        detail,
-        signature: signatures.next().unwrap_or_default(),
-    });
     let row = Row {
         combination: line.combination,
         seed: line.seed,
@@ -322,8 +304,7 @@ fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
         digest: u64::from_str_radix(&line.digest, 16).ok()?,
         events: line.events,
         verdicts: line.verdicts,
-        failures: failures.collect(),
-        causes: line.causes,
+        failures: line.failures,
         inconclusive: line.inconclusive,
         caveats: line.caveats,
         assumptions: line.assumptions,
@@ -345,10 +326,9 @@ impl RowJson {
         let is_known = |expectation: u32| (expectation as usize) < sweep.expectations.len();
         (self.combination as usize) < sweep.combinations.len()
             && self.verdicts.iter().all(|&(id, _)| is_known(id))
-            && self.failures.iter().all(|(id, _)| id.is_none_or(is_known))
+            && self.failures.iter().all(|failure| failure.expectation.is_none_or(is_known))
             && self.inconclusive.iter().chain(&self.caveats).all(|&(id, _)| is_known(id))
             && self.for_some_run.iter().all(|&id| is_known(id))
-            && self.causes.iter().all(|cause| is_known(cause.expectation))
     }
 
     /// Moves the values of the metrics out of the row, sorted by metric index. Returns `None` if an

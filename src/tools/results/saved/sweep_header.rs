@@ -134,18 +134,17 @@ impl SweepHeader {
 
 impl StoredFault {
     pub(super) fn of(span: &FaultSpan) -> StoredFault {
-        let ns = |seconds: f64| (seconds * 1e9).round() as u64;
         StoredFault {
             name: span.name.clone(),
-            from_ns: ns(span.from),
-            until_ns: ns(span.until),
+            from_ns: span.from.0,
+            until_ns: span.until.0,
             hit: span.hit.clone(),
             is_named_after_hosts: span.is_named_after_hosts,
         }
     }
 
     pub(super) fn span(self) -> FaultSpan {
-        let [from, until] = [self.from_ns, self.until_ns].map(|ns| SimTime(ns).as_secs_f64());
+        let [from, until] = [self.from_ns, self.until_ns].map(SimTime);
         let StoredFault { name, hit, is_named_after_hosts, .. } = self;
         FaultSpan { name, from, until, hit, is_named_after_hosts, ..FaultSpan::default() }
     }

@@ -1,11 +1,9 @@
 //! Combines several sweeps or runs into one comparison.
 
-use winstorm_base::{SimDuration, unique_in_order};
+use winstorm_base::{SimDuration, SortedMap, unique_in_order};
 use winstorm_explore::studies::results::merge::MergeError;
 use winstorm_explore::studies::results::sampled::sampled_series;
-use winstorm_explore::studies::results::sweep::{
-    Combination, CommonFaults, Sweep, VERSION, distinct,
-};
+use winstorm_explore::studies::results::sweep::{Combination, CommonFaults, Sweep, VERSION};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// The name of the axis that distinguishes the sweeps in a comparison. The axis comes first, and
@@ -101,9 +99,6 @@ fn append_sweep(whole: &mut Sweep, name: &str, sweep: Sweep) {
         for failure in &mut row.failures {
             failure.expectation = failure.expectation.map(place);
         }
-        for cause in &mut row.causes {
-            cause.expectation = place(cause.expectation);
-        }
         for (id, _) in row.caveats.iter_mut().chain(&mut row.inconclusive) {
             *id = place(*id);
         }
@@ -140,8 +135,7 @@ pub fn whole_run(result: &RunResult) -> Sweep {
         programs: result.programs.clone(),
         ..plain_combination(result.sim_time)
     };
-    let titles: Vec<String> = result.expectations.iter().map(ExpectationResult::title).collect();
-    let expectations = distinct(titles.iter().map(String::as_str));
+    let expectations = result.expectations.iter().map(ExpectationResult::title).collect();
     let seeds = result.seed..=result.seed;
     let (catalogue, title) = (result.catalogue.clone(), result.title.clone());
     let mut sweep = Sweep::new(catalogue, title, seeds, vec![], vec![combination], expectations);
@@ -150,4 +144,16 @@ pub fn whole_run(result: &RunResult) -> Sweep {
     sweep.add_result(0, result.seed, result, lines);
     sweep.finish();
     sweep
+}
+
+/// Makes names unique by appending a number to repeated ones, as in `a (2)`.
+fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
+    let mut seen: SortedMap<&str, usize> = SortedMap::new();
+    names
+        .map(|name| {
+            let count = seen.entry(name).or_default();
+            *count += 1;
+            if *count == 1 { name.to_string() } else { format!("{name} ({count})") }
+        })
+        .collect()
 }

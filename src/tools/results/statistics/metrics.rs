@@ -16,7 +16,6 @@ use winstorm_base::figures::{grouped, metric_value as value, pluralize};
 use winstorm_base::sorted_by_key;
 use winstorm_explore::studies::results::sweep::{MetricValues, Sweep};
 use winstorm_scenario::metrics::definition::Better;
-use winstorm_scenario::metrics::faults::UNCONFIRMED;
 use winstorm_scenario::metrics::{Catalogue, Rank, Verdict, faults};
 
 /// The label of a row or line that stands for all settings, because their values are equal.
@@ -44,8 +43,6 @@ pub struct ComparedMetric {
     pub better: Better,
     /// Whether the metric measures incidents, so that zero stands for a run without any.
     pub of_incidents: bool,
-    /// Whether some run charges this cost to a fault only because of its timing.
-    pub is_unconfirmed: bool,
     /// The values under each combination of the sweep. Clones share what has been computed.
     settings: Rc<[SettingValues]>,
 }
@@ -135,8 +132,6 @@ pub fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
         let title = metric_label(&sweep.catalogue, key);
         let better = preferred_direction(&sweep.catalogue, key);
         let of_incidents = sweep.catalogue.find(key).is_some_and(|own| own.of_incidents);
-        let is_unconfirmed =
-            figures.iter().any(|(_, values)| values.caveat.as_deref() == Some(UNCONFIRMED));
         for &statistic in statistics(figures, better) {
             compared.push(ComparedMetric {
                 id,
@@ -147,7 +142,6 @@ pub fn compared_metrics(sweep: &Sweep) -> Vec<ComparedMetric> {
                 unit: unit.to_string(),
                 better,
                 of_incidents,
-                is_unconfirmed,
                 settings: values_by_setting(sweep, figures, statistic.quantile(better), &caveats),
             });
         }
@@ -370,8 +364,7 @@ impl ComparedMetric {
 
     /// Returns whether the metric is the time until an event, which a run may end without reaching.
     pub fn is_time_until_event(&self) -> bool {
-        let definitions =
-            [&faults::CONVERGENCE_TIME, &faults::RECOVERY_TIME, &faults::DETECTION_TIME];
+        let definitions = [&faults::CONVERGENCE_TIME, &faults::DETECTION_TIME];
         definitions.iter().any(|definition| definition.parts(&self.key).is_some())
     }
 

@@ -111,7 +111,7 @@ fn chosen_metrics(
 }
 
 fn is_key_metric(sweep: &Sweep, metric: &ComparedMetric, headlines: &[String]) -> bool {
-    if metric.statistic == Statistic::Median || metric.is_unconfirmed {
+    if metric.statistic == Statistic::Median {
         return false;
     }
     let is_prominent = match sweep.catalogue.prominence(&metric.key) {

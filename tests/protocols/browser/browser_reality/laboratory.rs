@@ -95,7 +95,8 @@ impl LabScenario {
         let capture: Box<dyn Capture> = Box::new(Tap(packets.clone()));
         let options =
             RunOptions { seed: Some(self.seed), capture: Some(capture), ..RunOptions::default() };
-        let series = winstorm_explore::run("laboratory", &plan, options).expect("a world").series;
+        let series =
+            winstorm_explore::run("laboratory", &plan, options).expect("a world").charts.series;
         Recording { packets: std::mem::take(&mut packets.lock().unwrap()), series }
     }
 }

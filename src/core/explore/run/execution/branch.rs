@@ -118,8 +118,8 @@ impl Simulation {
         own.seed == course.seed
             && !own.is_forked()
             && course.first_forked_time() >= self.paused_at
-            && own.without.is_none()
-            && course.without.is_none_or(is_still_to_come)
+            && own.without.is_empty()
+            && course.without.iter().copied().all(is_still_to_come)
             && own.skipped.iter().filter(is_released).eq(course.skipped.iter().filter(is_released))
     }
 

@@ -24,8 +24,8 @@ use winstorm_scenario::metrics::IncidentKind;
 use winstorm_scenario::observation::isolation::update_isolation;
 use winstorm_scenario::observation::serving::{BootAborted, Reachability, endpoint};
 use winstorm_scenario::{
-    ActionContext, ActionState, Boot, DrawnFault, EntryRef, FaultRef, Occurrence, Plan, PlanActors,
-    ProbeSource, ServiceRole, StepRef, WorkloadRef,
+    ActionContext, ActionState, Boot, DrawnFault, EntryRef, FaultRef, Occurrence, PerformsLookups,
+    Plan, PlanActors, ProbeSource, ServiceRole, StepRef, WorkloadRef,
 };
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{Cloner, Handle, HostId, HostState, World, kind};
@@ -42,8 +42,8 @@ pub(crate) struct Driver {
     stopping: Vec<usize>,
     /// The ends that [can be moved](Driver::late_end), by the fault and the start of their occurrence.
     late_ends: SortedMap<(FaultRef, SimTime), LateEnd>,
-    /// The steps that were executed, in order and each with its time.
-    pub(crate) steps: Vec<(StepRef, SimTime)>,
+    /// See [`Timeline::change_times`](winstorm_scenario::metrics::Timeline::change_times).
+    pub(crate) change_times: Vec<SimTime>,
     pub(crate) budgets: Budgets,
     /// For each workload, the random number stream of each of its hosts, in the workload's order.
     workload_rngs: Vec<RngStreamPool>,
@@ -135,7 +135,7 @@ impl Driver {
             occurrences: Vec::new(),
             stopping: Vec::new(),
             late_ends: SortedMap::new(),
-            steps: Vec::new(),
+            change_times: Vec::new(),
             workload_rngs,
             course,
             agenda,
@@ -231,7 +231,9 @@ impl Driver {
             }
             kind::STEP => {
                 let step = StepRef(index as u32);
-                self.steps.push((step, now));
+                if !self.plan.steps[index].action.facts.has::<PerformsLookups>() {
+                    self.change_times.push(now);
+                }
                 timeline.record_step(now, step, self.plan.steps[index].execute(step, &mut context));
             }
             kind::WORK => self.work(index, event, world, sched),
@@ -435,9 +437,11 @@ impl Driver {
         {
             return true;
         }
-        let Some(without) = self.course.without else { return false };
-        self.entry_of(event)
-            .is_some_and(|entry| [entry, self.plan.enclosing_entry(entry)].contains(&without))
+        let without = &self.course.without;
+        !without.is_empty()
+            && self.entry_of(event).is_some_and(|entry| {
+                without.contains(&entry) || without.contains(&self.plan.enclosing_entry(entry))
+            })
     }
 
     /// Returns the scenario entry (fault, step or workload) that `event` executes.

@@ -7,7 +7,6 @@ use crate::run::recording::histories::Histories;
 use crate::run::recording::lanes::LaneRecorder;
 use crate::run::recording::lookup_history::LookupHistory;
 use crate::run::recording::probes::Probes;
-use crate::run::recording::suspects::FaultView;
 use crate::run::recording::timeline::Timeline;
 use crate::run::results::fault_metrics::EndedRun;
 use crate::run::results::investigation::Investigation;
@@ -21,8 +20,8 @@ use winstorm_base::{ActorId, SimTime};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{ExpectationResult, FaultSpan, LaneTone, Readings};
 use winstorm_scenario::{
-    CompletedLookup, Detail, History, HistorySink, HostHistory, Occurrence, Plan, Recording,
-    RecordingOutputs, View,
+    CompletedLookup, Detail, History, HistorySink, HostHistory, Plan, Recording, RecordingOutputs,
+    View,
 };
 use winstorm_sim::disk::DiskWrite;
 use winstorm_sim::trace::Dispatched;
@@ -117,16 +116,9 @@ impl RunObservers {
     }
 
     /// Adapts the observers to faults and steps that differ from the earlier ones from `now` on.
-    pub(crate) fn reschedule(
-        &mut self,
-        plan: &Arc<Plan>,
-        schedule: &Schedule,
-        occurrences: &[Occurrence],
-        now: SimTime,
-    ) {
+    pub(crate) fn reschedule(&mut self, plan: &Arc<Plan>, schedule: &Schedule, now: SimTime) {
         self.plan = plan.clone();
         self.timeline.plan = plan.clone();
-        self.histories.lookups.episodes.reschedule(plan, occurrences);
         self.lanes.choose_timeline(plan, schedule);
         self.evaluator.reschedule(plan, &Moments::new(plan, schedule), now);
     }
@@ -141,12 +133,13 @@ impl RunObservers {
     }
 
     /// Returns the metrics and chart data of a run that has [ended](RunObservers::end) at `end`, and
-    /// the faults that occurred in it.
+    /// the faults that occurred in it. See [`crate::InternalOptions`] for `imposed_ends`.
     pub(crate) fn readings(
         &mut self,
         end: SimTime,
         driver: &Driver,
         world: &World,
+        imposed_ends: &[(String, SimTime)],
     ) -> (Readings, Vec<FaultSpan>) {
         let impact = self.histories.lookups.impact.take();
         let impact =
@@ -162,10 +155,14 @@ impl RunObservers {
         let actions = &driver.action_state;
         let mut spans =
             self.timeline.spans(end, occurrences, |fault| fault.packets_hit(actions, world));
-        let faults = FaultView { occurrences, actions, world, steps: &driver.steps };
+        for (span, occurrence) in spans.iter_mut().zip(occurrences) {
+            span.separates_servers = occurrence.separates_servers(actions, world);
+        }
         let (name_servers, draws_charts) = (&driver.name_servers[..], self.recorded.charts);
-        let run = EndedRun { end, view, faults, lookups, name_servers, draws_charts };
-        run.charge_faults(&mut spans, &mut readings);
+        let occurrences = &occurrences[..spans.len()];
+        let run = EndedRun { end, view, occurrences, actions, lookups, name_servers, draws_charts };
+        run.measure_failovers(&mut readings);
+        run.measure_faults(imposed_ends, &mut readings);
         readings.warnings.extend(failures_without_fault(&readings.failed_attempts, &run));
         (readings, spans)
     }
@@ -186,6 +183,7 @@ impl RunObservers {
     /// Tells the histories that a fault has ended.
     #[cold]
     pub(crate) fn fault_ended(&mut self, now: SimTime, driver: &mut Driver, world: &World) {
+        self.histories.lookups.episodes.last_repair = now;
         self.for_each_history(now, driver, world, |history, run| history.on_fault_end(run));
     }
 
@@ -269,7 +267,6 @@ impl RunObservers {
         world: &World,
     ) -> Vec<ExpectationResult> {
         self.for_each_history(end, driver, world, |history, run| history.end(run));
-        self.histories.lookups.episodes.end(end, &self.histories.hosts);
         self.histories.invariants.failures()
     }
 
@@ -363,7 +360,6 @@ impl HistorySink for ObserverSink<'_> {
     }
 
     fn lookup_completed(&mut self, ended: &CompletedLookup<'_>) {
-        let occurrences = &self.driver.occurrences[..];
         let actions = &self.driver.action_state;
         if ended.lookup.answer == LookupResult::ClientDown
             && !actions.is_down_by_fault(HostId(ended.lookup.client), self.world)
@@ -371,12 +367,7 @@ impl HistorySink for ObserverSink<'_> {
             // The client was shut down on purpose, so it no longer needs the answer.
             return;
         }
-        let ended_loss = self.lookups.record(
-            ended,
-            self.plan,
-            self.hosts,
-            FaultView { occurrences, actions, world: self.world, steps: &self.driver.steps },
-        );
+        let ended_loss = self.lookups.record(ended, self.plan, self.hosts, self.world);
         self.timeline.trace(self.at, ActorId(ended.lookup.client), || describe_lookup(ended));
         self.probes.looked_up(ended);
         self.lanes.looked_up(ended, ended_loss);

@@ -23,7 +23,7 @@ pub(crate) struct Simulation {
     pub actor_names: Arc<Vec<String>>,
     /// The time of the current or latest pause.
     pub paused_at: SimTime,
-    /// See [`RunResult::events_by_time`](winstorm_scenario::metrics::RunResult::events_by_time).
+    /// See [`Work::events_by_time`](winstorm_scenario::metrics::Work::events_by_time).
     pub events_by_time: Vec<(SimTime, u64)>,
     pub stalls: StallDetector,
 }
@@ -140,7 +140,7 @@ impl RunState {
     /// Makes the driver and the observers follow `plan` and the current schedule from `now` on.
     pub(super) fn apply_schedule(&mut self, plan: &Arc<Plan>, now: SimTime, kernel: &mut Kernel) {
         self.driver.reschedule(plan, &self.schedule, kernel);
-        self.observers.reschedule(plan, &self.schedule, &self.driver.occurrences, now);
+        self.observers.reschedule(plan, &self.schedule, now);
     }
 
     /// Passes on the host events that the world has emitted, and clears them. `worked` is the host

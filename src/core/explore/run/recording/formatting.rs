@@ -160,19 +160,20 @@ pub(crate) fn describe_lookup(ended: &CompletedLookup<'_>) -> Annotation {
     let CompletedLookup { lookup, name, found, .. } = ended;
     let took = lookup.duration();
     let flaw = match lookup.answer {
-        LookupResult::Stale => " (stale: the name is no longer at that address)",
-        LookupResult::Wrong => " (wrong address)",
-        LookupResult::Ghost => " (that host is down)",
-        _ => "",
+        LookupResult::Stale => Some(" (stale: the name is no longer at that address)"),
+        LookupResult::Wrong => Some(" (wrong address)"),
+        LookupResult::Ghost => Some(" (that host is down)"),
+        _ => None,
     };
+    let remark = flaw.unwrap_or_default();
     let description = match found {
         [] if lookup.answer == LookupResult::ClientDown => {
             format!("fails to resolve {name} because the client itself is down")
         }
         [] => format!("fails to resolve {name} after {took}"),
-        all => format!("resolves {name} to {} in {took}{flaw}", abbreviate_list(all.iter())),
+        all => format!("resolves {name} to {} in {took}{remark}", abbreviate_list(all.iter())),
     };
-    let kind = if found.is_empty() || !flaw.is_empty() { Decision } else { Routine };
+    let kind = if found.is_empty() || flaw.is_some() { Decision } else { Routine };
     let topic = Some(if found.is_empty() { Topic::NotResolved } else { Topic::Resolved });
     Annotation { topic, ..Annotation::new(kind, description, vec![name.to_string()]) }
 }

@@ -2,21 +2,29 @@
 
 use super::episodes::Episodes;
 use super::impact::ImpactHistory;
-use super::suspects::FaultView;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
-use winstorm_scenario::metrics::LostName;
 use winstorm_scenario::metrics::distribution::Distribution;
-use winstorm_scenario::metrics::lookups::{Lookup, LookupCounts, LookupResult};
-use winstorm_scenario::metrics::losses::Losses;
+use winstorm_scenario::metrics::lookups::{FAILED, Harm, Lookup, LookupCounts, LookupResult, SLOW};
+use winstorm_scenario::metrics::losses::{Losses, STALE_ANSWERS};
+use winstorm_scenario::metrics::{HarmKind, HarmLog, LostName};
 use winstorm_scenario::{CompletedLookup, HostHistory, Occurrence, Plan};
 use winstorm_sim::{HostId, World};
+
+/// The kinds of harm to lookups that have a log, with its title.
+const LOGGED: [(HarmKind, &str); 3] = [
+    (HarmKind::FailedLookups, FAILED.title),
+    (HarmKind::StaleAnswers, STALE_ANSWERS.title),
+    (HarmKind::SlowLookups, SLOW.title),
+];
 
 /// The history of the lookups of a run.
 #[derive(Clone)]
 pub(crate) struct LookupHistory {
     pub(crate) counts: LookupCounts,
     pub(crate) episodes: Episodes,
+    /// For each of [`LOGGED`], the seconds in which such lookups began, in order and with their number.
+    harmed: [Vec<(u64, u64)>; LOGGED.len()],
     /// The time that clients have lost.
     pub(crate) losses: Losses,
     /// The lookups before and after a change; `None` unless the scenario analyzes one.
@@ -35,7 +43,8 @@ impl LookupHistory {
         let sites = plan.subnets.iter().map(|subnet| subnet.name.clone()).collect();
         LookupHistory {
             counts: LookupCounts::new(sites, window_of(plan.duration)),
-            episodes: Episodes::new(plan.clone()),
+            episodes: Episodes::default(),
+            harmed: Default::default(),
             losses: Losses::default(),
             impact: ImpactHistory::new(plan),
             detection_times: SortedMap::new(),
@@ -50,11 +59,12 @@ impl LookupHistory {
         completed: &CompletedLookup<'_>,
         plan: &Plan,
         hosts: &HostHistory,
-        faults: FaultView<'_>,
+        world: &World,
     ) -> Option<LostName> {
         let lookup = &completed.lookup;
         self.counts.record(lookup);
-        let ended_loss = self.episodes.record(completed, faults);
+        self.log_harm(lookup);
+        let ended_loss = self.episodes.record(completed);
         self.losses.record_lookup(lookup);
         if let Some(impact) = &mut self.impact
             && lookup.answer != LookupResult::ClientDown
@@ -62,11 +72,33 @@ impl LookupHistory {
             impact.looked_up(plan, completed);
             // The target of a lookup need not be a host.
             let is_up = |host: HostId| host.index() < plan.hosts.len() && hosts.is_up(host);
-            impact.check_addresses(completed, |host| {
-                is_up(host) && !has_routed_address(host, faults.world)
-            });
+            impact
+                .check_addresses(completed, |host| is_up(host) && !has_routed_address(host, world));
         }
         ended_loss
+    }
+
+    /// Returns the logs of the failed, misleading and slow lookups.
+    pub(crate) fn harm(&self) -> impl Iterator<Item = HarmLog> {
+        let all = LOGGED.into_iter().zip(&self.harmed);
+        all.map(|((kind, title), counts)| HarmLog::of_lookups(kind, title, counts))
+    }
+
+    /// Counts a harmed lookup at its start, which is the same in a rerun.
+    #[inline]
+    fn log_harm(&mut self, lookup: &Lookup) {
+        let [failed, stale, slow] = &mut self.harmed;
+        let counts = match (lookup.harm(), lookup.answer) {
+            (Some(Harm::Failed), _) => failed,
+            (Some(Harm::WrongAddress), _) | (_, LookupResult::Ghost) => stale,
+            (Some(Harm::Slow), _) => slow,
+            _ => return,
+        };
+        let second = lookup.started.since(SimTime::ZERO).secs();
+        match counts.binary_search_by_key(&second, |&(second, _)| second) {
+            Ok(place) => counts[place].1 += 1,
+            Err(place) => counts.insert(place, (second, 1)),
+        }
     }
 
     /// Records a lookup that is in progress at the end of the run, and returns whether it is

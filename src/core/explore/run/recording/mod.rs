@@ -2,7 +2,6 @@
 
 pub(crate) mod active_intervals;
 pub(crate) mod activity;
-pub(crate) mod damage;
 pub(crate) mod episodes;
 pub(crate) mod formatting;
 pub(crate) mod histories;
@@ -13,7 +12,6 @@ pub(crate) mod members;
 pub(crate) mod name_history;
 pub(crate) mod probes;
 pub(crate) mod subscribers;
-pub(crate) mod suspects;
 pub(crate) mod timeline;
 pub(crate) mod tracer;
 pub(crate) mod wire_watch;

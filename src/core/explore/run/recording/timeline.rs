@@ -158,8 +158,8 @@ impl Timeline {
             name: fault.label.clone(),
             description: if is_implied { action.clone() } else { format!("{action} ({hit})") },
             has_default_name: !fault.has_own_label,
-            from: occurrence.from.as_secs_f64(),
-            until: until.as_secs_f64(),
+            from: occurrence.from,
+            until,
             hit,
             is_named_after_hosts,
             hosts: occurrence.hosts.clone(),
@@ -167,7 +167,6 @@ impl Timeline {
             acts_on_network: occurrence.acts_on_network()
                 && (!occurrence.stops_hosts || occurrence.hosts.is_empty()),
             effective_from: occurrence.effective_from,
-            begins_with_message: fault.what.trigger.is_some(),
             ..FaultSpan::default()
         }
     }

@@ -3,7 +3,6 @@
 //! Each host draws its lookups from its own random stream, so an added fault leaves their start times
 //! alone. Two runs can therefore be compared lookup by lookup.
 
-use crate::run::recording::episodes::LookupId;
 use winstorm_base::{SimTime, SortedMap, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::metrics::lookups::Harm;
@@ -70,7 +69,7 @@ enum Severity {
 impl<'a> Lookups<'a> {
     /// Indexes the lookups of a run. Returns `None` if the run had too many lookups to record.
     pub fn of(plan: &'a Plan, result: &'a RunResult) -> Option<Lookups<'a>> {
-        let log = result.activity.lookup_log.as_deref()?;
+        let log = result.charts.activity.lookup_log.as_deref()?;
         let mut indices_by_host = vec![Vec::new(); plan.hosts.len()];
         for (index, (_, lookup)) in log.iter().enumerate() {
             indices_by_host[lookup.client.index()].push(index);
@@ -85,7 +84,7 @@ impl<'a> Lookups<'a> {
         let by_host =
             host_names.zip(indices_by_host).filter(|(_, indices)| !indices.is_empty()).collect();
 
-        let open = result.activity.lost_names.iter().filter(|loss| loss.until.is_none());
+        let open = result.charts.activity.lost_names.iter().filter(|loss| loss.until.is_none());
         let still_lost = open.map(|loss| (loss.client, loss.name)).collect();
         Some(Lookups { plan, log, by_host, still_lost })
     }
@@ -114,18 +113,6 @@ impl<'a> Lookups<'a> {
         self.rows(&|index| {
             counts(self.lookup(index).name, self.effect(index)) && self.is_lost_since(before, index)
         })
-    }
-
-    /// Like [`Lookups::lost_since`], but lists each lookup.
-    pub(crate) fn each_lost_since(&self, before: &Lookups<'_>) -> Vec<LookupId> {
-        let mut lost = Vec::new();
-        for (index, &(_, FailedLookup { started, client, name, .. })) in self.log.iter().enumerate()
-        {
-            if self.effect(index).is_some() && self.is_lost_since(before, index) {
-                lost.push(LookupId { started, client, name });
-            }
-        }
-        lost
     }
 
     fn is_lost_since(&self, before: &Lookups<'_>, index: usize) -> bool {

@@ -32,6 +32,7 @@ pub(crate) fn common_readings(
     }
     mark_lookup_metrics(&mut out.metric_caveats, &of_lookups, view.plan);
     out.under(Heading::NAMES).extend(of_lookups);
+    out.harm.extend(lookups.harm());
     lookups.counts.charts(&mut out.series, &mut out.histograms);
 
     for (id, logged) in view.hosts.logged_events() {

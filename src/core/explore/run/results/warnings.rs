@@ -2,13 +2,12 @@
 //! and operations that fail by themselves.
 
 use super::fault_metrics::EndedRun;
-use crate::run::recording::suspects::{FaultView, end_of};
 use winstorm_base::SortedMap;
 use winstorm_base::figures::pluralize;
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::FailedAttempt;
 use winstorm_scenario::observation::serving::endpoint;
-use winstorm_scenario::{HostHistory, Occurrence, Plan, describe_hosts};
+use winstorm_scenario::{HostHistory, Occurrence, Plan, View, describe_hosts};
 
 /// Returns one warning for each limit that has taken effect on any host.
 pub(crate) fn limit_warnings(plan: &Plan, hosts: &HostHistory) -> Vec<String> {
@@ -55,11 +54,10 @@ pub(crate) fn failures_without_fault(
 
 /// Returns whether a fault acted on the hosts of `attempt`, or on the network between them, in its time.
 fn may_be_due_to_fault(attempt: &FailedAttempt, run: &EndedRun<'_>) -> bool {
-    let FaultView { occurrences, actions, world, .. } = run.faults;
-    let plan = run.view.plan;
+    let EndedRun { occurrences, actions, view: View { plan, world, .. }, .. } = *run;
     let (since, until) = attempt.period;
     let ends = Vec::from_iter(attempt.hosts.iter().map(|&host| endpoint(host, world)));
-    let overlaps = |fault: &&Occurrence| fault.from <= until && since <= end_of(fault, plan);
+    let overlaps = |fault: &&Occurrence| fault.from <= until && since <= run.end_of(fault);
     // A mere delay interrupts nothing by itself, but it can make a timeout expire.
     occurrences.iter().filter(overlaps).any(|fault| {
         fault.may_interrupt(&attempt.hosts, run.end, plan, actions, world)

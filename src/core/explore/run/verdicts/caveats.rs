@@ -2,7 +2,6 @@
 
 use winstorm_base::SortedMap;
 use winstorm_base::figures::pluralize;
-use winstorm_scenario::metrics::faults::UNCONFIRMED;
 use winstorm_scenario::metrics::{ExpectationResult, Metric};
 use winstorm_scenario::{Approximation, ConditionEvaluation, ExpectPlan, Plan};
 
@@ -57,9 +56,6 @@ pub(crate) fn mark_assumed_metrics(
 /// Adds `reason` to the caveat of the metric `name`.
 pub(crate) fn mark_metric(caveats: &mut SortedMap<String, String>, name: &str, reason: &str) {
     let caveat = caveats.entry(name.into()).or_default();
-    if caveat == UNCONFIRMED {
-        return;
-    }
     if !caveat.is_empty() {
         caveat.push_str(", ");
     }

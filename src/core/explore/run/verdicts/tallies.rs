@@ -404,7 +404,8 @@ mod tests {
         for grows in ["loss.unresolved_time", "lookup.time", "lookup.failed"] {
             assert!(is_final(grows), "{grows}");
         }
-        for may_fall in ["lookup.success", "fault.outage.recovery_time", "name.still_unresolved"] {
+        for may_fall in ["lookup.success", "fault.outage.convergence_time", "name.still_unresolved"]
+        {
             assert!(!is_final(may_fall), "{may_fall}");
         }
     }

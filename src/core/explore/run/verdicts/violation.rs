@@ -8,7 +8,10 @@ use super::tracking::{Aggregate, Evidence, Tracking};
 use crate::run::recording::formatting::describe_lookup;
 use winstorm_base::SimTime;
 use winstorm_scenario::metrics::Violation;
-use winstorm_scenario::{CompletedLookup, FailedLookup, MetricCondition, Offenders, Plan, View};
+use winstorm_scenario::{
+    CompletedLookup, CoversIncidents, ExpectKind, FailedLookup, MetricCondition, Moment, Offenders,
+    Plan, View,
+};
 use winstorm_sim::HostId;
 
 impl Expectation {
@@ -29,6 +32,13 @@ impl Expectation {
         });
 
         violation.condition = Some(self.plan.keyword);
+        violation.metric = self.plan.limited_metric();
+        if let ExpectKind::Always(period) = &self.plan.kind
+            && self.plan.condition.facts.has::<CoversIncidents>()
+        {
+            let until = if let Moment::At(until) = period.until { until.min(end) } else { end };
+            violation.covers_until = Some(until);
+        }
         if violation.objects.is_empty() {
             violation.objects.clone_from(&self.plan.condition.objects);
         }

@@ -3,14 +3,11 @@
 use super::{Effects, choice_of};
 use crate::run::verdicts::caveats::mark_metric;
 use crate::studies::comparison::{Difference, Figure, Figures, Outage, compare};
-use crate::studies::results::sweep::distinct;
 use crate::studies::weighing::Weighed;
 use std::cmp::Reverse;
 use winstorm_base::figures::{metric_value, pluralize};
 use winstorm_base::{SimDuration, SortedMap, SortedSet, sort_by_key, sorted_by_key};
-use winstorm_scenario::metrics::{
-    Caveat, CaveatKind, ExpectationResult, Metric, RunResult, Verdict,
-};
+use winstorm_scenario::metrics::{Caveat, CaveatKind, Metric, RunResult, Verdict};
 use winstorm_scenario::{Assumption, Plan};
 
 /// A verdict or figure that an alternative changes.
@@ -124,7 +121,7 @@ pub(super) fn mark<Kept>(
         let Subject::Metric(name) = subject else { continue };
         // A mark is repeated in headings and charts, so it must be short.
         let mark = format!("depends on {}", pluralize(doubts.len() as u64, "assumption"));
-        mark_metric(&mut result.metric_caveats, name, &mark);
+        mark_metric(&mut result.doubts.metric_caveats, name, &mark);
     }
     sort_by_key(&mut ranked, |(caveat, figure)| (caveat.kind, Reverse(*figure)));
     ranked.into_iter().map(|(caveat, _)| caveat).collect()
@@ -165,10 +162,14 @@ fn figures(run: &RunResult, counterpart: &RunResult) -> Figures<Subject> {
         figures.insert(title, Figure::Verdict(outcome.verdict));
     }
 
-    let headlines =
-        run.headlines.iter().chain(&counterpart.headlines).map(|headline| &headline.metric);
-    let downtimes = run.services.iter().map(|service| &service.downtime_metric);
-    let outages = run.clients.iter().map(|kind| &kind.outage_metric);
+    let headlines = run
+        .account
+        .headlines
+        .iter()
+        .chain(&counterpart.account.headlines)
+        .map(|headline| &headline.metric);
+    let downtimes = run.measured.services.iter().map(|service| &service.downtime_metric);
+    let outages = run.measured.clients.iter().map(|kind| &kind.outage_metric);
     for name in headlines.chain(downtimes).chain(outages) {
         if let Some(metric) =
             run.metrics.iter().chain(&run.zeros).find(|metric| metric.name == *name)
@@ -176,9 +177,10 @@ fn figures(run: &RunResult, counterpart: &RunResult) -> Figures<Subject> {
             figures.insert(Subject::Metric(name.clone()), figure_of(metric));
         }
     }
-    for service in &run.services {
+    for service in &run.measured.services {
         let subject = Subject::Metric(service.downtime_metric.clone());
-        let mut of_cluster = run.services.iter().filter(|other| other.cluster == service.cluster);
+        let mut of_cluster =
+            run.measured.services.iter().filter(|other| other.cluster == service.cluster);
         if service.is_built_in && of_cluster.any(|other| !other.is_built_in) {
             // Clients do not use the cluster's own group.
             figures.remove(&subject);
@@ -199,8 +201,7 @@ fn figure_of(metric: &Metric) -> Figure {
 
 /// Returns the subject of each expectation of `run`. An alternative may add or remove expectations.
 fn titles(run: &RunResult) -> Vec<Subject> {
-    let titles = Vec::from_iter(run.expectations.iter().map(ExpectationResult::title));
-    distinct(titles.iter().map(String::as_str)).into_iter().map(Subject::Verdict).collect()
+    run.expectations.iter().map(|outcome| Subject::Verdict(outcome.title())).collect()
 }
 
 fn metric_title(run: &RunResult, name: &str) -> String {

@@ -185,7 +185,7 @@ fn mark_rows(plan: &Plan, impact: &mut Impact, hosts: &SortedMap<&str, HostId>) 
 /// Adds a caveat to the number of hosts that lose a name, and to the expectations about it.
 fn mark_metric(plan: &Plan, result: &mut RunResult) {
     if result.metrics.iter().any(|metric| metric.name == CUT_OFF.name) {
-        result.metric_caveats.entry(CUT_OFF.name.into()).or_insert(INCONCLUSIVE.into());
+        result.doubts.metric_caveats.entry(CUT_OFF.name.into()).or_insert(INCONCLUSIVE.into());
     }
     for (expect, outcome) in plan.expects.iter().zip(&mut result.expectations) {
         if expect.metric_name().is_some_and(|name| name == CUT_OFF.name) {

@@ -93,17 +93,6 @@ impl CausalTrace {
         }
     }
 
-    /// Returns the hosts that perform `step`.
-    pub(super) fn performers(&self, step: StepRef) -> impl Iterator<Item = ActorId> {
-        self.plan.steps[step.index()].action.performed_by.iter().map(|host| ActorId(host.0))
-    }
-
-    /// Returns the actions at the instant `at`.
-    pub(super) fn actions_at(&self, at: SimTime) -> impl Iterator<Item = &TracedAction> {
-        let first = self.actions.partition_point(|action| action.incident.at < at);
-        self.actions[first..].iter().take_while(move |action| action.incident.at == at)
-    }
-
     /// Returns the name of `actor`.
     pub(super) fn name(&self, actor: ActorId) -> &str {
         &self.actors[actor.0 as usize]

@@ -59,8 +59,7 @@ impl Diagnosis<'_> {
     /// Returns a [`TrialError`] if a replay is interrupted or cannot be built.
     pub fn nearest(&self) -> Result<Result<ComparisonRun, NoPassingRun>, TrialError> {
         let runs = self.runs_within(SEARCH_EVENTS).clamp(2, SEARCH_RUNS_MAX);
-        let begun =
-            self.result.faults.partition_point(|span| span.from <= self.violation.at.as_secs_f64());
+        let begun = self.result.faults.partition_point(|span| span.from <= self.violation.at);
         let faults = (0..begun).rev().take(runs).map(ComparisonRun::WithoutFault);
         let plan = self.timed_plan();
         let mut steps = Vec::from_iter((0..).map(StepRef).zip(&plan.steps));
@@ -73,9 +72,9 @@ impl Diagnosis<'_> {
             return Ok(Ok(other));
         }
 
-        let fix = self.why()?.findings.fix;
-        if !fix.is_empty() {
-            return Ok(Ok(ComparisonRun::WithSettings(fix)));
+        let control = self.why()?.findings.control;
+        if !control.is_empty() {
+            return Ok(Ok(ComparisonRun::WithSettings(control)));
         }
 
         // Each of several faults, or of the occurrences of one, may cause the failure by itself.
@@ -148,8 +147,7 @@ impl Diagnosis<'_> {
     fn distance(&self, other: &RunResult) -> u32 {
         let mut balance: SortedMap<_, i32> = SortedMap::new();
         for (run, sign) in [(self.result, 1), (other, -1)] {
-            let before =
-                run.faults.iter().filter(|span| span.from <= self.violation.at.as_secs_f64());
+            let before = run.faults.iter().filter(|span| span.from <= self.violation.at);
             for span in before {
                 *balance.entry((&span.name, &span.hosts)).or_default() += sign;
             }
@@ -209,10 +207,8 @@ impl Diagnosis<'_> {
     ) -> Result<[CausalTrace; 2], TrialError> {
         let same_until = match *other {
             _ if self.runner.snapshots_max(self.plan) == 0 => None,
-            ComparisonRun::WithoutFault(index) => {
-                Some(SimTime::ZERO + SimDuration::from_secs(self.result.faults[index].from as u64))
-            }
-            ComparisonRun::WithoutStep(step, _) => self.result.step_times[step.index()],
+            ComparisonRun::WithoutFault(index) => Some(self.result.faults[index].from),
+            ComparisonRun::WithoutStep(step, _) => self.result.timeline.step_times[step.index()],
             ComparisonRun::WithoutFaults
             | ComparisonRun::WithSettings(_)
             | ComparisonRun::Seed(_) => None,
@@ -232,7 +228,7 @@ impl Diagnosis<'_> {
             let mut options =
                 RunOptions { resumes_from: Some(&snapshots), ..self.options_of(other).shortened() };
             options.internal.has_traced_past = true;
-            if theirs.replay_with(&mut copy, until, options)?.inherited_events > 0 {
+            if theirs.replay_with(&mut copy, until, options)?.work.inherited_events > 0 {
                 return Ok([ours.trace, copy]);
             }
         }

@@ -9,6 +9,7 @@ use crate::studies::assumptions::weigh_assumptions_within;
 use crate::studies::runner::{TrialError, TrialRunner, runs_within};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_scenario::metrics::account::Incident;
 use winstorm_scenario::metrics::{ExpectationResult, RunResult, Violation};
 use winstorm_scenario::{EntryRef, ExpectPlan, Plan};
 
@@ -27,10 +28,6 @@ const QUICK_TRIAL_EVENTS: u64 = 400_000;
 const QUICK_EVENTS_MAX: u64 = 50_000;
 const QUICK_TRACED_SHARE: u64 = 40;
 
-/// How much later than the original failure a replay may fail and still count as having the same
-/// failure.
-const SAME_WITHIN: SimDuration = SimDuration::from_secs(30);
-
 /// The largest number of snapshots of a failed run. Few of its trials would gain from more.
 const SNAPSHOTS_MAX: usize = 8;
 
@@ -42,8 +39,10 @@ pub struct Diagnosis<'a> {
     pub(super) violation: &'a Violation,
     /// Whether the diagnosis keeps to the smaller budget of [`Diagnosis::quick`].
     pub(super) is_quick: bool,
-    /// The fault occurrences that were disabled in the run.
-    pub(super) skipped: Vec<usize>,
+    /// The incident behind the failure, unless that is a single lookup.
+    pub(super) incident: Option<Incident>,
+    /// The faults that were disabled in the run.
+    pub(super) without: Vec<EntryRef>,
     pub(super) runner: &'a TrialRunner<'a>,
     /// The snapshots of the failed run.
     pub(super) snapshots: Option<&'a Snapshots>,
@@ -60,14 +59,16 @@ impl<'a> Diagnosis<'a> {
         runner: &'a TrialRunner<'a>,
     ) -> Option<Diagnosis<'a>> {
         let violation = failure.violation.as_ref()?;
-        let skipped = Vec::new();
+        let index = result.expectations.iter().position(|one| one == failure);
+        let decided = result.account.failure.clone().filter(|own| own.expectation == index);
         Some(Diagnosis {
             plan,
             result,
             failure,
             violation,
             is_quick: false,
-            skipped,
+            incident: decided.or_else(|| result.incident_of_failure(index?)),
+            without: Vec::new(),
             runner,
             snapshots: None,
         })
@@ -97,7 +98,7 @@ impl<'a> Diagnosis<'a> {
 
     /// Returns a diagnosis whose replays run `plan` instead.
     pub(super) fn with_plan<'o>(&'o self, plan: &'o Arc<Plan>) -> Diagnosis<'o> {
-        Diagnosis { plan, skipped: self.skipped.clone(), ..*self }
+        Diagnosis { plan, incident: None, without: self.without.clone(), ..*self }
     }
 
     /// Returns a diagnosis of the same expectation in a run of another plan, if it fails there too.
@@ -129,7 +130,7 @@ impl<'a> Diagnosis<'a> {
 
     /// Returns the plan with the times that its steps have in the failed run.
     pub(super) fn timed_plan(&self) -> Arc<Plan> {
-        self.plan.with_step_times(&self.result.step_times)
+        self.plan.with_step_times(&self.result.timeline.step_times)
     }
 
     /// Like [`Diagnosis::rerun`], but for a variation of the plan.
@@ -144,9 +145,7 @@ impl<'a> Diagnosis<'a> {
             resumes_from: options.resumes_from.or(self.snapshots),
             ..options.shortened()
         };
-        if !self.skipped.is_empty() {
-            options.skipped.clone_from(&self.skipped);
-        }
+        options.without.extend(&self.without);
         self.runner.run_once(&self.result.scenario, plan, options)
     }
 
@@ -172,18 +171,10 @@ impl<'a> Diagnosis<'a> {
         violation.filter(|violation| violation.invariant == self.violation.invariant)
     }
 
-    /// Returns whether the violation `other` occurs early enough to be the one being diagnosed.
-    pub(super) fn is_as_soon(&self, other: &Violation) -> bool {
-        other.at <= self.violation.at + SAME_WITHIN
-    }
-
     /// Returns the result that the run `other` has for the expectation or invariant being
     /// diagnosed.
     pub(super) fn outcome_in<'r>(&self, other: &'r RunResult) -> Option<&'r ExpectationResult> {
-        match self.violation.invariant {
-            None => other.expectations.get(self.failure_index()?),
-            Some(_) => other.expectations.iter().rfind(|one| one.name == self.failure.name),
-        }
+        self.result.counterpart(self.failure_index()?, other)
     }
 
     /// Returns how many replays of the failing run fit in a budget of `events` simulation events.
@@ -248,7 +239,7 @@ impl<'a> Diagnosis<'a> {
     /// Creates a trace for as many of the events before `until` as the budget allows.
     pub(super) fn empty_trace(&self, until: SimTime) -> CausalTrace {
         let events = self.result.events;
-        let slices = &self.result.events_by_time;
+        let slices = &self.result.work.events_by_time;
         let traced = if self.is_quick && events > QUICK_EVENTS_MAX {
             TRACED_EVENTS.min(events / QUICK_TRACED_SHARE)
         } else {
@@ -270,6 +261,6 @@ pub(super) fn without(suspect: Suspect) -> RunOptions<'static> {
     let unchanged = RunOptions::default();
     match suspect {
         Suspect::Fault(occurrence) => RunOptions { skipped: vec![occurrence], ..unchanged },
-        Suspect::Step(step) => RunOptions { without: Some(EntryRef::Step(step)), ..unchanged },
+        Suspect::Step(step) => RunOptions { without: vec![EntryRef::Step(step)], ..unchanged },
     }
 }

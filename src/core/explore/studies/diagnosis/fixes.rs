@@ -6,26 +6,25 @@
 //!
 //! All trials share one budget of runs, so their order decides what is found in a large scenario. A
 //! change counts as a fix only if [`Diagnosis::effect_of`] accepts it, because a run can also pass
-//! by testing less. A setting is named by a path such as `host.NAME.KEY`, whose first two keys
-//! select the host or object.
+//! by testing less. It must change nothing but settings, and must hold in the [`Variations`] of the run.
 //!
 //! [`Safety`] rules out the changes that take a safeguard away or make a single failure fatal. A change
 //! that forces something is put off until all others have failed.
 
 use super::failure::Diagnosis;
-use super::safety::{Cost, Safety};
+use super::safety::{Cost, Safety, changes_only_settings};
+use super::variations::{Confirmation, Variations};
 use crate::run::RunOptions;
 use crate::studies::runner::TrialError;
 use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, pluralize};
-use winstorm_base::{SortedSet, sort_by_key};
-use winstorm_language::document::{Item, Toml, write_value};
-use winstorm_language::tables::{HostKeys, ScenarioKeys, ServiceKeys};
+use winstorm_base::{sort_by_key, unique_in_order};
+use winstorm_language::document::{Toml, write_value};
+use winstorm_language::tables::{HostKeys, ScenarioKeys};
 use winstorm_scenario::metrics::definition::{Better, MetricDefinition, Prominence};
 use winstorm_scenario::metrics::lookups::{FAILED, SUCCESS};
 use winstorm_scenario::metrics::{
-    BlamedSetting, Cause, CauseKind, Caveat, CriticalPath, ExpectationResult, Findings, Origin,
-    RunResult, Verdict,
+    BlamedSetting, Cause, CauseKind, Caveat, ExpectationResult, Findings, RunResult, Verdict,
 };
 use winstorm_scenario::{Plan, is_replaced, keys_of, path_of};
 
@@ -35,58 +34,11 @@ const TRIALS_MAX: usize = 150;
 const TRIALS_MIN: usize = 2;
 /// The maximum number of causes that are uncovered one behind the other.
 const DEPTH_MAX: usize = 3;
-/// The maximum number of faults that are uncovered one behind the other.
-const HIDDEN_FAULTS_MAX: usize = 5;
-/// The number of other seeds with which a setting that was found by trial is confirmed.
-const OTHER_SEEDS: u64 = 2;
-/// The number of runs needed to run a changed scenario and then investigate its failure.
-const RUNS_PER_INVESTIGATION: usize = 2;
-/// The length in bytes of the longest value that the summary of a cause repeats.
-const VALUE_MAX: usize = 60;
 
-/// The top-level keys that define the experiment rather than the network. No trial removes them.
-const EXPERIMENT: [&str; 16] = [
-    ScenarioKeys::TITLE,
-    ScenarioKeys::DURATION,
-    ScenarioKeys::SEED,
-    ScenarioKeys::EPOCH,
-    ScenarioKeys::CODE_PAGE,
-    ScenarioKeys::PLUGINS,
-    ScenarioKeys::FAULT,
-    ScenarioKeys::STEP,
-    ScenarioKeys::WORKLOAD,
-    ScenarioKeys::EXPECT,
-    ScenarioKeys::PROBE,
-    ScenarioKeys::IMPACT,
-    ScenarioKeys::RELIABILITY,
-    ScenarioKeys::SWARM,
-    ScenarioKeys::VARY,
-    ScenarioKeys::SMALL,
-];
-/// The keys that the search leaves alone wherever they occur. They define the hosts and their
-/// activity, or would give away a bug that the diagnosis must find by itself.
-const PROTECTED: [&str; 5] =
-    [HostKeys::ON, HostKeys::COUNT, ServiceKeys::WRITES, ScenarioKeys::KB, "injected_bugs"];
-/// The keys that make a host what it is, or that supply what an expectation tests. A run without
-/// one of them passes only because it tests something else, so no trial removes them.
-const FIXTURES: [&str; 7] = [
-    HostKeys::COMPUTER,
-    "names",
-    "domain",
-    "role",
-    HostKeys::REGISTRY,
-    ServiceKeys::NEEDS,
-    HostKeys::CPU,
-];
-
-/// A change that the search tries.
-struct Change {
-    overrides: Vec<String>,
-    /// The words that complete "the failure does not occur".
-    description: String,
-    /// The paths of the settings that the change concerns.
-    paths: Vec<String>,
-}
+/// The settings that make a host what it is. A run without one of them passes only because it tests
+/// something else, so no trial removes them.
+const IDENTITY: [&str; 6] =
+    [HostKeys::COMPUTER, HostKeys::PROFILE, HostKeys::REGISTRY, "names", "domain", "role"];
 
 /// A change that makes the failed expectation pass.
 struct Fix {
@@ -120,15 +72,6 @@ struct Repair {
     fix: Option<Fix>,
 }
 
-/// A `--set` option that can be undone.
-struct ReversibleOption<'a> {
-    /// The option's argument, as in `path=value`.
-    text: &'a str,
-    path: &'a str,
-    /// The override that undoes the option.
-    inverse: String,
-}
-
 /// The search for a fix, with its budget.
 pub(super) struct Trials<'a> {
     diagnosis: &'a Diagnosis<'a>,
@@ -137,6 +80,9 @@ pub(super) struct Trials<'a> {
     /// The number of changes that were not tried for lack of budget.
     untried: usize,
     safety: Safety<'a>,
+    variations: Variations<'a>,
+    /// The first change with which the run has passed, even if it is no fix.
+    control: Option<Vec<String>>,
     /// The overrides that force something, each with its plan. The budget has paid for their runs.
     forcing: Vec<(Vec<String>, Arc<Plan>)>,
     /// A clause about each change that helps, but is not offered because of the harm that it does.
@@ -151,6 +97,8 @@ impl<'a> Trials<'a> {
             left: diagnosis.trial_runs().clamp(least, TRIALS_MAX),
             untried: 0,
             safety: Safety::new(diagnosis),
+            variations: Variations::new(diagnosis),
+            control: None,
             forcing: Vec::new(),
             refusals: Vec::new(),
         }
@@ -165,44 +113,40 @@ impl<'a> Trials<'a> {
     ) -> Result<Vec<String>, TrialError> {
         let diagnosis = self.diagnosis;
         let causes = &mut findings.causes;
-        let mut remarks = Vec::new();
         let Repair { uncovered, mut fix } = self.repair(causes, &[], 1)?;
         if let Some(fix) = &fix {
             diagnosis.promote_corrected_cause(causes, fix);
         }
         // The waits show all that an outage consists of. Shortening one merely makes another the longest.
-        let outage = findings.critical_path.as_ref();
-        if outage.is_none() {
+        if findings.critical_path.is_none() {
             causes.extend(uncovered);
         }
+        let mut is_found_by_trial = false;
         // An invariant must hold with any settings, so changing one only hides the violation.
-        if diagnosis.violation.invariant.is_none() {
-            // A fix merely shortens an outage, so it does not show that the causes are complete.
-            if fix.is_none() || outage.is_some() {
-                self.look_behind_faults(causes, outage)?;
-            }
-            if fix.is_none() {
-                let mut changes = diagnosis.reversals();
-                changes.extend(diagnosis.removals(causes, is_involved));
-                fix = self.search(changes, causes, &mut remarks)?;
-            } else if fix.as_ref().is_some_and(|fix| is_workaround(fix, causes)) {
-                fix = self.search(diagnosis.reversals(), causes, &mut Vec::new())?.or(fix);
-            }
+        if fix.is_none() && diagnosis.violation.invariant.is_none() {
+            let mut changes = diagnosis.reversals();
+            changes.extend(diagnosis.removals(is_involved));
+            fix = self.search(changes)?;
+            is_found_by_trial = fix.is_some();
         }
         if fix.is_none() {
             fix = self.force()?;
         }
         if let Some(Fix { overrides, mut effect, costs, attempt }) = fix {
-            if evades(&overrides, causes, diagnosis.plan) {
+            if evades(&overrides, is_found_by_trial, causes, diagnosis.plan) {
                 effect += " (a workaround, which does not correct the cause at its origin)";
             }
+            findings.control.clone_from(&overrides);
             findings.fix = overrides;
             findings.fix_effect = effect;
             findings.fix_caveats = costs;
-            findings.fix_caveats.extend(diagnosis.weighed(&attempt.plan, &attempt.result)?.caveats);
-            return Ok(remarks);
+            findings
+                .fix_caveats
+                .extend(diagnosis.weighed(&attempt.plan, &attempt.result)?.doubts.caveats);
+            return Ok(Vec::new());
         }
-        remarks.extend(self.refusals.into_iter().next());
+        findings.control = self.control.unwrap_or_default();
+        let mut remarks = Vec::from_iter(self.refusals.into_iter().next());
         if self.untried > 0 {
             let count = pluralize(self.untried as u64, "change");
             let more = if self.diagnosis.is_quick { "; `why` tries more" } else { "" };
@@ -254,7 +198,7 @@ impl<'a> Trials<'a> {
     ) -> Result<Repair, TrialError> {
         let diagnosis = self.diagnosis;
         let is_same = |a: &Cause, b: &Cause| (a.code, &a.host) == (b.code, &b.host);
-        let mut unconfirmed = Vec::new();
+        let mut unconfirmed = None;
         for Insufficient { cause, candidate, overrides, attempt } in insufficient {
             let Attempt { plan, result } = attempt;
             let Some(next_diagnosis) = diagnosis.of_other_run(&plan, &result) else { continue };
@@ -285,164 +229,28 @@ impl<'a> Trials<'a> {
                 }
                 return Ok(Repair { uncovered: revealed, fix: Some(fix) });
             }
-            revealed.retain(|other| causes.iter().all(|known| known.code != other.code));
-            if unconfirmed.is_empty() {
-                unconfirmed.extend(revealed.into_iter().next());
-            }
+            // Behind any change, something waits for its next turn. That says nothing about this failure.
+            unconfirmed = unconfirmed.or(revealed.into_iter().find(|other| {
+                other.kind != CauseKind::Timer
+                    && causes.iter().all(|known| known.code != other.code)
+            }));
         }
-        Ok(Repair { uncovered: unconfirmed, fix: None })
+        Ok(Repair { uncovered: Vec::from_iter(unconfirmed), fix: None })
     }
 
-    /// Adds the causes that a fault hides: those for which the expectation fails just as soon
-    /// without the faults that `causes` blame for stopping a host or a packet. All other faults
-    /// remain, because the expectation may presuppose them, as that of a failover does.
-    ///
-    /// For an `outage`, only the faults behind an outage at the same time are added, and not its waits. If no
-    /// further fault is behind that outage, its main cause is added.
-    fn look_behind_faults(
-        &mut self,
-        causes: &mut Vec<Cause>,
-        outage: Option<&CriticalPath>,
-    ) -> Result<(), TrialError> {
+    /// Returns the first of `changes` that is a fix.
+    fn search(&mut self, changes: Vec<Vec<String>>) -> Result<Option<Fix>, TrialError> {
         let diagnosis = self.diagnosis;
-        let faults = &diagnosis.result.faults;
-        let mut skipped_before = 0;
-        for round in 0..HIDDEN_FAULTS_MAX {
-            // Beside those of an outage, the causes without a role are those of other outages.
-            let counts = |cause: &&Cause| {
-                outage.is_none()
-                    || cause.role.is_some()
-                    || cause.is_hypothetical
-                    || cause.is_found_by_trial()
-            };
-            let is_blamed = |&index: &usize| {
-                causes
-                    .iter()
-                    .filter(counts)
-                    .any(|cause| cause.fault.as_ref() == Some(&faults[index].name))
-            };
-            let skipped = Vec::from_iter((0..faults.len()).filter(is_blamed));
-            // The causes of an outage are checked once, even if the search for a fix has spent the budget.
-            let is_owed = round == 0 && outage.is_some() && !diagnosis.is_quick;
-            if skipped.len() == skipped_before || self.left < RUNS_PER_INVESTIGATION && !is_owed {
-                break;
-            }
-            skipped_before = skipped.len();
-            self.left = self.left.saturating_sub(RUNS_PER_INVESTIGATION);
-            let labels = SortedSet::from_iter(skipped.iter().map(|&index| &faults[index].name));
-            let condition = format!(
-                "without {}",
-                abbreviate_list(labels.iter().map(|label| format!("`{label}`")))
-            );
-            let options = RunOptions { skipped: skipped.clone(), ..RunOptions::default() };
-            let result = diagnosis.trial(diagnosis.plan, options)?;
-            let other = diagnosis.of_other_run(diagnosis.plan, &result);
-            let Some(mut other) = other.filter(|other| diagnosis.is_as_soon(other.violation))
-            else {
-                break;
-            };
-            other.skipped = skipped;
-            let Findings { causes: mut hidden, critical_path, .. } = other.causes()?;
-            if let Some(outage) = outage {
-                if !critical_path.is_some_and(|other| overlap(outage, &other)) {
-                    break;
-                }
-                let main = hidden.first().cloned();
-                let mut named =
-                    SortedSet::from_iter(causes.iter().map(|known| known.fault.clone()));
-                hidden.retain(|cause| {
-                    cause.role.is_some()
-                        && cause.fault.is_some()
-                        && named.insert(cause.fault.clone())
-                });
-                if hidden.is_empty() {
-                    let unknown = "no mechanism was found there.".into();
-                    let main = main.unwrap_or(Cause::new(
-                        "trial.fault",
-                        CauseKind::Event,
-                        String::new(),
-                        unknown,
-                    ));
-                    let summary = format!("A second run {condition} still fails: {}", main.summary);
-                    causes.push(hypothetical(main, summary));
-                }
-            }
-            for mut cause in hidden {
-                let is_known = |known: &Cause| {
-                    (known.code, &known.host, &known.fault)
-                        == (cause.code, &cause.host, &cause.fault)
-                };
-                if !causes.iter().any(is_known) {
-                    mark_as_hypothetical(&mut cause, &condition, causes);
-                    causes.push(cause);
-                }
-            }
-        }
-        Ok(())
-    }
-
-    /// Returns the first of `changes` that helps, and adds it to `causes` unless one of them already
-    /// blames the setting.
-    fn search(
-        &mut self,
-        changes: Vec<Change>,
-        causes: &mut Vec<Cause>,
-        remarks: &mut Vec<String>,
-    ) -> Result<Option<Fix>, TrialError> {
-        let diagnosis = self.diagnosis;
-        // A result takes one trial, and the other seeds both without and with the change.
-        if changes.is_empty() || self.left <= 2 * OTHER_SEEDS as usize {
-            self.untried += changes.len();
-            return Ok(None);
-        }
-        // Any change can avert a race, so a setting is to blame only if the seed is not.
-        if !self.with_other_seeds(diagnosis.plan, |run| diagnosis.violation_in(run).is_some())? {
-            remarks.push("the failure does not occur with every seed".into());
-            return Ok(None);
-        }
-        let mut tried = 0;
-        for Change { overrides, description, paths } in changes {
-            let Some(Attempt { plan, result }) = self.attempt(&overrides)? else { continue };
-            tried += 1;
-            let Some(effect) = diagnosis.effect_of(&plan, &result) else { continue };
-            if !diagnosis.is_as_active(&result)
-                || !self.with_other_seeds(&plan, |run| diagnosis.passes_in(run))?
+        for overrides in changes {
+            if let Some(attempt) = self.attempt(&overrides)?
+                && let Some(effect) = diagnosis.effect_of(&attempt.plan, &attempt.result)
+                && diagnosis.is_as_active(&attempt.result)
+                && let Some(fix) = self.offer(overrides, effect, attempt)?
             {
-                continue;
+                return Ok(Some(fix));
             }
-            let Some(fix) = self.offer(overrides, effect, Attempt { plan, result })? else {
-                continue;
-            };
-            let mut blamed = causes.iter().flat_map(|cause| &cause.settings);
-            if !blamed.any(|setting| paths.contains(&setting.path)) {
-                let cause = cause_found_by_trial(diagnosis.plan, paths, &description);
-                // A fault or step that is merely necessary is often just the occasion of a failure.
-                let diagnosed = causes.iter().take_while(|cause| !cause.is_found_by_trial());
-                causes.insert(diagnosed.count(), cause);
-            }
-            return Ok(Some(fix));
-        }
-        if tried > 0 && causes.is_empty() && self.refusals.is_empty() {
-            let count = pluralize(tried, "setting");
-            remarks.push(format!("removed or inverted {count}, one at a time; none of them helps"));
         }
         Ok(None)
-    }
-
-    /// Returns whether `holds` is true for the runs of `plan` with the next few seeds.
-    fn with_other_seeds(
-        &mut self,
-        plan: &Arc<Plan>,
-        holds: impl Fn(&RunResult) -> bool,
-    ) -> Result<bool, TrialError> {
-        for offset in 1..=OTHER_SEEDS {
-            self.left = self.left.saturating_sub(1);
-            let seed = Some(self.diagnosis.result.seed.wrapping_add(offset));
-            if !holds(&*self.diagnosis.trial(plan, RunOptions { seed, ..Default::default() })?) {
-                return Ok(false);
-            }
-        }
-        Ok(true)
     }
 
     /// Returns the first of the changes that force something and that is a fix, once all others have failed.
@@ -465,14 +273,31 @@ impl<'a> Trials<'a> {
     }
 
     /// Returns the change by `overrides`, which has had `effect` in `attempt`, as a fix with its costs.
-    /// Returns `None` if the change does lasting harm, or makes a single failure fatal.
+    /// Returns `None` if no administrator can make the change, or if it helps only by chance, does lasting
+    /// harm, or makes a single failure fatal.
     fn offer(
         &mut self,
         overrides: Vec<String>,
         effect: String,
         attempt: Attempt,
     ) -> Result<Option<Fix>, TrialError> {
-        let is_reversal = self.diagnosis.reversals().iter().any(|own| own.overrides == overrides);
+        self.control.get_or_insert_with(|| overrides.clone());
+        if !changes_only_settings(self.diagnosis.plan, &attempt.plan) {
+            return Ok(None);
+        }
+        match self.variations.confirm(&attempt.plan)? {
+            Confirmation::Holds => {}
+            Confirmation::Fails => return Ok(None),
+            Confirmation::FailureTooRare => {
+                self.refusals.push("too few other seeds fail to tell a fix from luck".into());
+                return Ok(None);
+            }
+            Confirmation::OverBudget => {
+                self.untried += 1;
+                return Ok(None);
+            }
+        }
+        let is_reversal = self.diagnosis.reversals().contains(&overrides);
         let harm = match self.safety.cost_in(&attempt.result, is_reversal) {
             Cost::Fatal(harm) => harm,
             Cost::Bearable(in_own_run) => match self.safety.cost_of(&overrides)? {
@@ -524,66 +349,29 @@ impl<'a> Trials<'a> {
     }
 }
 
-/// Returns a cause that blames the settings at `paths`; see [`Change`] for the arguments.
-fn cause_found_by_trial(plan: &Plan, paths: Vec<String>, description: &str) -> Cause {
-    let host = match &keys_of(&paths[0])[..] {
-        [top, name, ..] if top == ScenarioKeys::HOST => name.clone(),
-        _ => String::new(),
-    };
-    let summary = format!("Found by trial: the failure does not occur {description}.");
-    let mut cause = Cause::new("trial.setting", CauseKind::Setting, host, summary);
-    for path in paths {
-        if let Some(item) = plan.source.get(&path)
-            && let Some(origin) = plan.source.origin_of(&path)
-        {
-            let value = Some(write_value(item));
-            cause.settings.push(BlamedSetting { path, value, origin: vec![origin] });
-        }
-    }
-    cause
-}
-
-/// Returns the path of each of `overrides`, which have the form `path=value`.
-fn changed_paths(overrides: &[String]) -> impl Iterator<Item = &str> {
-    overrides.iter().filter_map(|change| change.split_once('=')).map(|(path, _)| path)
-}
-
-/// Returns whether undoing an option would be better than `fix`: if a profile from the command line
-/// is to blame, or if `fix` changes the identity of a host that is not to blame.
-fn is_workaround(fix: &Fix, causes: &[Cause]) -> bool {
-    let blamed = || causes.iter().flat_map(|cause| &cause.settings);
-    let blames_profile_option = blamed()
-        .any(|setting| matches!(setting.origin[..], [Origin::Profile { .. }, Origin::CommandLine]));
-    let is_unblamed_fixture =
-        |path: &str| has_any(path, &FIXTURES) && blamed().all(|setting| setting.path != path);
-    blames_profile_option || changed_paths(&fix.overrides).any(is_unblamed_fixture)
-}
-
 /// Returns whether the fix `overrides` leaves the origin of the diagnosed causes alone: if it
-/// reconfigures a whole template of hosts at which no cause lies, or if it removes a setting of the
-/// file that only a trial blames.
-fn evades(overrides: &[String], causes: &[Cause], plan: &Plan) -> bool {
-    let (by_trial, diagnosed): (Vec<_>, Vec<_>) =
-        causes.iter().partition(|cause| cause.is_found_by_trial());
-    let changed = Vec::from_iter(changed_paths(overrides).map(keys_of));
+/// reconfigures a whole template of hosts at which no cause lies, or if only a trial has found it.
+fn evades(overrides: &[String], is_found_by_trial: bool, causes: &[Cause], plan: &Plan) -> bool {
+    let assignments = overrides.iter().filter_map(|change| change.split_once('='));
+    let changed = Vec::from_iter(assignments.map(|(path, _)| keys_of(path)));
     // The same key counts as changed on whichever host or object the fix sets it.
-    let is_changed = |cause: &&Cause| {
+    let is_changed = |cause: &Cause| {
         let mut blamed = cause.settings.iter().map(|setting| keys_of(&setting.path));
         blamed.any(|keys| changed.iter().any(|changed| changed.get(2..) == keys.get(2..)))
     };
     let is_bystander = |keys: &Vec<String>| {
         let [top, name, ..] = &keys[..] else { return false };
         let is_member = |host| plan.group_of(host).template == *name;
-        let mut origins = diagnosed.iter().filter_map(|cause| plan.host(&cause.host));
+        let mut origins = causes.iter().filter_map(|cause| plan.host(&cause.host));
         top == ScenarioKeys::HOST && plan.host(name).is_none() && !origins.any(is_member)
     };
-    let are_all_faults = diagnosed.iter().all(|cause| cause.fault.is_some());
-    let corrects_cause = diagnosed.iter().any(is_changed);
+    let are_all_faults = causes.iter().all(|cause| cause.fault.is_some());
+    let corrects_cause = causes.iter().any(is_changed);
     let undoes_option = plan.source.overrides().iter().any(|old| is_replaced(old, overrides));
     if are_all_faults || corrects_cause || undoes_option {
         return false;
     }
-    by_trial.iter().any(is_changed) || changed.iter().all(is_bystander)
+    is_found_by_trial || changed.iter().all(is_bystander)
 }
 
 /// Returns `true` if `value`, in scenario syntax, is the name `host` or a list that contains it.
@@ -593,44 +381,17 @@ fn lists(value: &str, host: &str) -> bool {
 
 /// Marks `cause` as a finding of a run that differs by `condition` from the one with the `known`
 /// causes.
-fn mark_as_hypothetical(cause: &mut Cause, condition: &str, known: &[Cause]) {
+pub(super) fn mark_as_hypothetical(cause: &mut Cause, condition: &str, known: &[Cause]) {
     let is_new = known.iter().all(|other| other.code != cause.code);
     let finding = if is_new { "another cause" } else { "the same kind of cause elsewhere" };
     let summary = format!("A second run {condition} reveals {finding}: {}", cause.summary);
-    *cause = hypothetical(cause.clone(), summary);
+    (cause.summary, cause.path, cause.role) = (summary, Vec::new(), None);
+    (cause.is_also_trigger, cause.is_hypothetical) = (false, true);
 }
 
-/// Returns `cause` as a finding of a second run, with a `summary` that says so.
-fn hypothetical(cause: Cause, summary: String) -> Cause {
-    Cause {
-        summary,
-        path: Vec::new(),
-        role: None,
-        is_also_trigger: false,
-        is_hypothetical: true,
-        ..cause
-    }
-}
-
-/// Returns whether two paths have waits at the same time.
-fn overlap(one: &CriticalPath, other: &CriticalPath) -> bool {
-    one.waits().iter().any(|own| {
-        other
-            .waits()
-            .iter()
-            .any(|wait| wait.from < own.period().end && own.from < wait.period().end)
-    })
-}
-
-/// Returns whether one of the keys in `path`, other than the name of a host or object, is in `list`.
-fn has_any(path: &str, list: &[&str]) -> bool {
-    keys_of(path).iter().skip(2).any(|key| list.contains(&&**key))
-}
-
-/// Returns whether the setting at `path` belongs to the experiment rather than the network.
-fn is_experiment(path: &str) -> bool {
-    let top = &keys_of(path)[0];
-    EXPERIMENT.contains(&&**top) || PROTECTED.contains(&&**top) || has_any(path, &PROTECTED)
+/// Returns whether the last of `keys` is one of [`IDENTITY`].
+fn is_identity(keys: &[String]) -> bool {
+    keys.last().is_some_and(|key| IDENTITY.contains(&&**key))
 }
 
 /// Returns the changes that might remove `cause`, best first.
@@ -641,45 +402,18 @@ fn candidates(cause: &Cause, plan: &Plan) -> Vec<Vec<String>> {
         let template = &plan.group_of(plan.host(name)?).template;
         Some(format!("{}.{rest}", path_of(&[ScenarioKeys::HOST.into(), template.clone()])))
     };
-    let mut distinct = Vec::new();
-    let mut add = |candidate: Vec<String>| {
-        if !distinct.contains(&candidate) {
-            distinct.push(candidate);
-        }
-    };
-    for candidate in &cause.candidates {
-        add(candidate.clone());
-    }
+    let mut all = cause.candidates.clone();
     for candidate in &cause.candidates {
         let widened =
             candidate.iter().map(|change| for_template(change).unwrap_or_else(|| change.clone()));
-        add(widened.collect());
+        all.push(widened.collect());
     }
     for BlamedSetting { path, .. } in &cause.settings {
-        if !is_experiment(path)
-            && !has_any(path, &FIXTURES)
-            && let Some(removal) = plan.source.removal_of(path)
-        {
-            add(vec![removal]);
+        if !is_identity(&keys_of(path)) {
+            all.extend(plan.source.removal_of(path).map(|removal| vec![removal]));
         }
     }
-    distinct
-}
-
-/// Returns the change that undoes all of `options`.
-fn reversal_of(options: &[ReversibleOption<'_>]) -> Change {
-    let shown = options.iter().map(|ReversibleOption { text, path, .. }| {
-        if text.len() - path.len() <= VALUE_MAX {
-            format!("--set {text}")
-        } else {
-            format!("--set {path}=...")
-        }
-    });
-    Change {
-        overrides: options.iter().map(|option| option.inverse.clone()).collect(),
-        description: format!("without {}", abbreviate_list(shown)),
-        paths: options.iter().map(|option| option.path.into()).collect(),
-    }
+    unique_in_order(all.into_iter())
 }
 
 impl Diagnosis<'_> {
@@ -692,7 +426,8 @@ impl Diagnosis<'_> {
             after.verdict <= earlier.map(|before| before.verdict).max().unwrap_or(Verdict::Pass)
         };
         let is_sound = self.keeps_subjects(plan)
-            && self.keeps_lookups(plan, result)
+            // A change may shift the lookups of a workload, and with them their number.
+            && result.measured.evaluated_lookups * 10 >= self.result.measured.evaluated_lookups * 9
             && result.expectations.iter().all(is_no_worse);
         if !is_sound || !self.passes_in(result) {
             return None;
@@ -748,17 +483,6 @@ impl Diagnosis<'_> {
             && self.plan.hosts.len() <= changed.hosts.len()
     }
 
-    /// Returns whether the `result` of the plan `changed` has at least nine tenths of the lookups.
-    /// A change may shift the lookups of a workload, and with them their number.
-    fn keeps_lookups(&self, changed: &Plan, result: &RunResult) -> bool {
-        let mut expected = self.result.evaluated_lookups;
-        // If the change restores the workload of the file, that workload sets the number.
-        if self.differs_in(changed, ScenarioKeys::WORKLOAD) {
-            expected = expected.min(1);
-        }
-        result.evaluated_lookups * 10 >= expected * 9
-    }
-
     /// Returns `false` if a headline activity of the failed run is missing from `other`, or if
     /// lookups work less well there. Such a run passes because the change has switched off the
     /// subject.
@@ -784,77 +508,39 @@ impl Diagnosis<'_> {
             })
     }
 
-    /// Returns the changes that undo each `--set` option, latest first, and then all of them.
-    fn reversals(&self) -> Vec<Change> {
-        let mut options = Vec::new();
-        for text in self.plan.source.overrides() {
-            let Some((path, _)) = text.split_once('=') else { continue };
-            // An option that changes the load is as likely a cause as one that changes a host.
-            let is_suspect = path.starts_with("workload.") || !is_experiment(path);
-            if is_suspect && let Some(inverse) = self.plan.inverse_of(text) {
-                options.push(ReversibleOption { text, path, inverse });
+    /// Returns the changes that undo each `--set` option of a setting, latest first, and then all of them.
+    fn reversals(&self) -> Vec<Vec<String>> {
+        let mut inverses = Vec::new();
+        for option in self.plan.source.overrides() {
+            if option.split_once('=').is_some_and(|(path, _)| self.plan.is_setting(&keys_of(path)))
+            {
+                inverses.extend(self.plan.inverse_of(option));
             }
         }
-        let mut changes = Vec::from_iter(options.chunks(1).rev().map(reversal_of));
-        if options.len() > 1 {
-            changes.push(reversal_of(&options));
+        let mut changes = Vec::from_iter(inverses.chunks(1).rev().map(<[String]>::to_vec));
+        if inverses.len() > 1 {
+            changes.push(inverses);
         }
         changes
     }
 
     /// Returns the changes that each remove or invert one setting, starting with the settings of
     /// the hosts and objects for which `is_involved` holds.
-    fn removals(&self, causes: &[Cause], is_involved: &dyn Fn(&str) -> bool) -> Vec<Change> {
-        let is_diagnosed = causes.iter().any(|cause| !cause.is_found_by_trial());
+    fn removals(&self, is_involved: &dyn Fn(&str) -> bool) -> Vec<Vec<String>> {
         let mut settings = self.plan.source.settings();
-        settings.retain(|(keys, item)| self.may_change(keys, item, is_diagnosed));
+        settings.retain(|(keys, _)| self.plan.is_setting(keys) && !is_identity(keys));
         sort_by_key(&mut settings, |(keys, _)| !keys.iter().skip(1).any(|key| is_involved(key)));
-        let change = |(keys, item): (Vec<String>, &Item)| {
-            let path = path_of(&keys);
-            let old = write_value(item);
-            let (value, description) = match item.value {
-                Toml::Switch(on) => ((!on).to_string(), format!("with {path} = {}", !on)),
-                _ if old.len() > VALUE_MAX => (String::new(), format!("without {path}")),
-                _ => (String::new(), format!("without {path} = {old}")),
+        let mut changes = Vec::new();
+        for (keys, item) in settings {
+            let value = match (&keys[..], &item.value) {
+                // Losing a whole list, or a service of a host, would only evade the failure.
+                (_, Toml::List(_)) => continue,
+                ([top, _, _], Toml::Switch(true)) if top == ScenarioKeys::HOST => continue,
+                (_, Toml::Switch(on)) => (!on).to_string(),
+                _ => String::new(),
             };
-            Change { overrides: vec![format!("{path}={value}")], description, paths: vec![path] }
-        };
-        settings.into_iter().map(change).collect()
-    }
-
-    /// Returns whether the search may remove or invert the setting at `keys`. `is_diagnosed` tells
-    /// whether an investigator has found a cause.
-    fn may_change(&self, keys: &[String], item: &Item, is_diagnosed: bool) -> bool {
-        let path = path_of(keys);
-        if is_experiment(&path) || has_any(&path, &FIXTURES) {
-            return false;
+            changes.push(vec![format!("{}={value}", path_of(&keys))]);
         }
-        match (keys, &item.value) {
-            // This would uninstall a service.
-            ([_, _, _], Toml::Switch(true)) => keys[0] != ScenarioKeys::HOST,
-            // A boot time is usually the occasion of a failure, like the time of a step.
-            ([_, _, key], _) if key == HostKeys::BOOT => item.text() == Some("off"),
-            // The length of a boot only shifts the faults and steps against the start of the services.
-            ([_, _, key], _) if key == HostKeys::BOOT_TAKES && is_diagnosed => false,
-            // No setting makes a real line faster. An investigator blames a line that is the cause.
-            ([top, ..], _)
-                if is_diagnosed && [ScenarioKeys::LINK, ScenarioKeys::SUBNET].contains(&&**top) =>
-            {
-                false
-            }
-            // Another product version or the loss of a whole list would only evade a known cause.
-            ([.., key], value)
-                if is_diagnosed && (key == HostKeys::PROFILE || matches!(value, Toml::List(_))) =>
-            {
-                false
-            }
-            // A list may name the subjects of the condition. Only lookups can be counted to show
-            // that the subjects remain.
-            (_, Toml::List(_)) => {
-                self.expectation().is_some_and(|expect| expect.condition.is_about_lookups())
-            }
-            // A key directly in a top-level table is the whole definition of something.
-            _ => keys.len() > 2,
-        }
+        changes
     }
 }

@@ -3,7 +3,7 @@
 //! The subject is the hosts and objects of the violation. An action concerns the objects in its
 //! [`about`](winstorm_scenario::metrics::Incident::about) list.
 
-use super::causal_trace::{CausalTrace, Suspect, TracedAction};
+use super::causal_trace::{CausalTrace, TracedAction};
 use super::failure::Diagnosis;
 use winstorm_base::{ActorId, SimTime, SortedSet};
 use winstorm_scenario::metrics::{Findings, IncidentKind, MessageDelivery, Topic};
@@ -154,31 +154,6 @@ impl Focus {
         let is_involved = may_matter && hosts.contains(&incident.actor);
         (survives || is_involved).then_some(Relevance::Involved)
     }
-
-    /// Returns `true` if the fault or step in `action` directly targets the subject of the failure.
-    /// A fault does so if it targets a host of the violation. Both do so if a host acts on an object
-    /// of the violation at the same instant.
-    pub(crate) fn is_hit_by(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
-        let mut effects = trace.actions_at(action.incident.at).filter(|other| is_by_host(other));
-        self.subject.hosts.iter().any(|&host| is_victim(host, action, trace))
-            || effects.any(|effect| self.is_about_object(effect))
-    }
-
-    /// Returns `true` if the fault or step in `action` may affect the hosts or objects involved in
-    /// the failure. This is always assumed for a fault without target hosts, because such a fault
-    /// affects the network.
-    pub(crate) fn is_touched_by(&self, action: &TracedAction, trace: &CausalTrace) -> bool {
-        let touches_host = match action.suspect {
-            Some(Suspect::Step(step)) => {
-                trace.performers(step).any(|host| self.parties().any(|party| party == host))
-            }
-            _ => {
-                action.incident.about.is_empty()
-                    || self.parties().any(|host| is_victim(host, action, trace))
-            }
-        };
-        touches_host || self.is_hit_by(action, trace)
-    }
 }
 
 impl Subject {
@@ -301,11 +276,6 @@ fn is_by_host(action: &TracedAction) -> bool {
 /// whatever it is about.
 fn concerns_whole_host(action: &TracedAction) -> bool {
     action.incident.about.is_empty() || action.incident.kind == IncidentKind::Notable
-}
-
-/// Returns `true` if `action` is a fault that targets `host`.
-fn is_victim(host: ActorId, action: &TracedAction, trace: &CausalTrace) -> bool {
-    action.incident.about.iter().any(|victim| victim == trace.name(host))
 }
 
 /// Returns the actor of an action, and its actual and intended recipients.

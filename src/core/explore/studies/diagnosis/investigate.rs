@@ -6,7 +6,7 @@ use crate::run::results::investigation::{Investigation, LookupSelector};
 use crate::studies::runner::TrialError;
 use std::cmp::Reverse;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime, sort_by_key};
+use winstorm_base::{SimDuration, sort_by_key};
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::lookups::Harm;
 use winstorm_scenario::metrics::lookups::LookupResult::{
@@ -14,8 +14,8 @@ use winstorm_scenario::metrics::lookups::LookupResult::{
 };
 use winstorm_scenario::metrics::{Cause, CauseKind, ExpectationKind, Findings, Violation};
 use winstorm_scenario::{
-    CompletedLookup, ConditionEvaluation, CoversIncidents, ExpectKind, ExpectPlan, FailedInvariant,
-    FailedMetric, HostUnavailable, Inquiry, MetricCondition, Moment, Period, Plan, UnexpectedEvent,
+    CompletedLookup, ConditionEvaluation, ExpectPlan, FailedInvariant, FailedMetric,
+    HostUnavailable, Inquiry, MetricCondition, Plan, UnexpectedEvent,
 };
 use winstorm_sim::HostId;
 
@@ -52,17 +52,17 @@ impl Diagnosis<'_> {
         let is_wanted = self.failure.kind != ExpectationKind::Never;
         let needs_lookup = violation.lookup.is_none() && violation.invariant.is_none();
         let select = if needs_lookup { expect.clone().map(representative_lookup) } else { None };
-        let longest_failovers = self.result.longest_failovers.clone();
+        let longest_failover = self.result.measured.longest_failover;
         let mut investigation = Investigation::new(select);
         investigation.last_questions = Some(Box::new(move |inquiry| {
             inquiry.is_wanted = is_wanted;
-            inquiry.longest_failovers = longest_failovers;
+            inquiry.longest_failover = longest_failover;
             inquiry.violation = Some(violation.clone());
             ask_first_questions(&violation, expect.as_deref(), inquiry);
         }));
 
         let value = replay(RunOptions {
-            until: Some(self.time_of_inquiry()),
+            until: Some(self.violation.covers_until.unwrap_or(self.violation.at)),
             investigation: Some(&mut investigation),
             ..RunOptions::default()
         })?;
@@ -84,33 +84,19 @@ impl Diagnosis<'_> {
         Ok((value, findings))
     }
 
-    /// Returns the time at which the failure is investigated; see [`CoversIncidents`].
-    fn time_of_inquiry(&self) -> SimTime {
-        let covering =
-            self.expectation().filter(|expect| expect.condition.facts.has::<CoversIncidents>());
-        let end_of_run = SimTime::ZERO + self.result.sim_time;
-        match covering.map(|expect| &expect.kind) {
-            Some(ExpectKind::Always(Period { until: Moment::At(until), .. })) => {
-                end_of_run.min(*until)
-            }
-            Some(ExpectKind::Always(_)) => end_of_run,
-            _ => self.violation.at,
-        }
-    }
-
     /// Puts `causes` into the order that [`Findings::causes`] documents.
     pub(super) fn sort_causes(&self, causes: &mut [Cause]) {
         // Within one role, the investigator's order leads from the effect to the fault behind it.
         sort_by_key(causes, |cause| {
             let is_standing = cause.role.is_none() && !self.is_change_in_period(cause);
-            (Reverse(cause.role), cause.is_found_by_trial(), is_standing)
+            (Reverse(cause.role), is_standing)
         });
     }
 
     /// Returns `true` if `cause` is something that happened in the period that failed, rather than a
     /// standing setting, a timer, or a fault that was over by then.
     fn is_change_in_period(&self, cause: &Cause) -> bool {
-        let [since, at] = [self.violation.since, self.violation.at].map(|time| time.as_secs_f64());
+        let [since, at] = [self.violation.since, self.violation.at];
         let is_active = |label: &String| {
             let mut spans = self.result.faults.iter().filter(|span| span.name == *label);
             spans.any(|span| span.from <= at && since <= span.until)
@@ -221,20 +207,19 @@ fn severity_for(
             return Some(ended.lookup.duration());
         }
         "lookup.slow" | "impact.slowed" => harm == Some(Harm::Slow),
-        "lookup.failed" | "fault.LABEL.failed_lookups" => is(&[Failed]),
+        "lookup.failed" => is(&[Failed]),
         "lookup.stale" => is(&[Stale, Ghost]),
         "lookup.wrong" => is(&[Wrong]),
         "lookup.host_down" => is(&[Ghost]),
-        "loss.stale_answers" | "fault.LABEL.stale_answers" => is(&[Stale, Wrong, Ghost]),
+        "loss.stale_answers" => is(&[Stale, Wrong, Ghost]),
         "lookup.absent" => is(&[RightlyAbsent]),
-        "lookup.client_down" | "fault.LABEL.missed_lookups" => is(&[ClientDown]),
+        "lookup.client_down" => is(&[ClientDown]),
         "lookup.success" => !is(&[Right]),
         "lookup.within_1s" => harm.is_some(),
         "impact.cut_off" => is(&[Failed, Stale, Wrong]),
-        "name.still_unresolved"
-        | "loss.unresolved_time"
-        | "fault.LABEL.recovery_time"
-        | "fault.LABEL.not_recovered" => is(&[Failed, Stale, Wrong]) || harm == Some(Harm::Slow),
+        "name.still_unresolved" | "loss.unresolved_time" => {
+            is(&[Failed, Stale, Wrong]) || harm == Some(Harm::Slow)
+        }
         _ => false,
     };
     worsens.then_some(SimDuration::ZERO)

@@ -85,7 +85,7 @@ impl<'a> MetricDiagnosis<'a> {
     /// convergence time, and if the run is small enough to be replayed for a chart.
     pub fn of_headline(plan: &'a Plan, result: &'a RunResult) -> Option<MetricDiagnosis<'a>> {
         use Subject::{Availability, Convergence, Failover};
-        let headline = result.headlines.first()?;
+        let headline = result.account.headlines.first()?;
         let metric = result.metric(&headline.metric)?;
         let is_wait = matches!(headline.subject, Availability | Failover | Convergence);
         if !is_wait || metric.unit != "s" || runs_within(HEADLINE_EVENTS_MAX, plan, result) == 0 {
@@ -114,7 +114,9 @@ impl<'a> MetricDiagnosis<'a> {
         let Some(diagnosis) = Diagnosis::new(limited, &failed, failure, runner) else {
             return Ok(None);
         };
-        let diagnosis = diagnosis.resuming_from(&snapshots);
+        // The limit only serves the investigators and the fixes. Blame has its own threshold.
+        let incident = result.incident_of_metric(&metric.name).or(diagnosis.incident.clone());
+        let diagnosis = Diagnosis { incident, ..diagnosis.resuming_from(&snapshots) };
         let mut why = diagnosis.why()?;
         if !why.findings.fix.is_empty() {
             let fixed = plan.with_overrides(&why.findings.fix).expect("the fix has been run");

@@ -14,6 +14,7 @@ mod investigate;
 mod metric;
 mod reasons;
 mod safety;
+mod variations;
 mod when;
 mod why;
 mod window;

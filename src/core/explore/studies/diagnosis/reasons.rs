@@ -224,7 +224,7 @@ fn is_lost_or_late(action: &TracedAction) -> bool {
 }
 
 /// Returns whether the action is a lost message other than a routine one, such as a heartbeat.
-pub(super) fn is_lost(action: &TracedAction) -> bool {
+fn is_lost(action: &TracedAction) -> bool {
     action.incident.kind != IncidentKind::Routine
         && action.message.as_ref().is_some_and(|delivery| !delivery.lost.is_empty())
 }

@@ -12,7 +12,7 @@ use winstorm_base::{ActorId, SimDuration, SortedMap, SortedSet};
 use winstorm_language::document::write_value;
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::{Caveat, CaveatKind, RunResult};
-use winstorm_scenario::{Boot, Edit, FaultPlan, Plan, keys_of};
+use winstorm_scenario::{Boot, Edit, Plan};
 
 /// The number of simulation events to spend on trying fixes against the single failures. One failure is
 /// reckoned as one replay of the failed run.
@@ -50,15 +50,11 @@ impl<'a> Safety<'a> {
         }
     }
 
-    /// Returns whether the plan `changed` has the same expectations, and no fewer safeguards of any kind.
-    /// Replacing one, such as a misspelled checkpoint or the wrong partner, takes nothing away. The
-    /// change must not merely [evade](evades_fault) a fault either.
+    /// Returns whether the plan `changed` has no fewer safeguards of any kind. Replacing one, such as a
+    /// misspelled checkpoint or the wrong partner, takes nothing away.
     pub(super) fn is_kept_by(&self, changed: &Plan) -> bool {
-        let expectations = |plan: &Plan| plan.source.get(ScenarioKeys::EXPECT).map(write_value);
         let left = safeguards(changed);
-        expectations(self.diagnosis.plan) == expectations(changed)
-            && self.safeguards.iter().all(|(kind, count)| left.get(kind) >= Some(count))
-            && !evades_fault(self.diagnosis.plan, changed)
+        self.safeguards.iter().all(|(kind, count)| left.get(kind) >= Some(count))
     }
 
     /// Returns a caveat for each thing that only the plan `changed` forces.
@@ -124,8 +120,7 @@ impl<'a> Safety<'a> {
     /// Tries the change by `overrides` against the single failures, if the scenario has a cluster.
     pub(super) fn cost_of(&mut self, overrides: &[String]) -> Result<Cost, TrialError> {
         let diagnosis = self.diagnosis;
-        let edits = lasting_edits(overrides);
-        if diagnosis.plan.failover_sets().is_empty() || edits.is_empty() {
+        if diagnosis.plan.failover_sets().is_empty() {
             return Ok(Cost::Bearable(Vec::new()));
         }
         if diagnosis.is_quick {
@@ -142,7 +137,7 @@ impl<'a> Safety<'a> {
         let singles =
             self.singles.get_or_insert_with(|| SingleFailures::of(plan, result.seed, runner));
         let side_effects = match singles {
-            Ok(Some(singles)) => singles.side_effects(&edits, runner),
+            Ok(Some(singles)) => singles.side_effects(&edits_of(overrides), runner),
             Ok(None) => return Ok(unchecked("no service runs without it")),
             Err(error) => Err(error.clone()),
         };
@@ -155,6 +150,17 @@ impl<'a> Safety<'a> {
             Err(error) => Err(error),
         }
     }
+}
+
+/// Returns whether `plan` and `changed` differ in nothing but settings.
+pub(super) fn changes_only_settings(plan: &Plan, changed: &Plan) -> bool {
+    let world = |plan: &Plan| {
+        let mut values = plan.source.settings();
+        // An override takes its path out of `vary`, which has no effect on a single run.
+        values.retain(|(keys, _)| keys[0] != ScenarioKeys::VARY && !plan.is_setting(keys));
+        SortedMap::from_iter(values.into_iter().map(|(keys, item)| (keys, write_value(item))))
+    };
+    world(plan) == world(changed)
 }
 
 /// Counts by kind what `plan` has to keep its services available: networks, servers, replication partners,
@@ -176,30 +182,6 @@ fn safeguards(plan: &Plan) -> SortedMap<String, usize> {
     counts(all)
 }
 
-/// Returns whether the same fault misses a host in `changed` that it hits in `plan`, as when the host is no
-/// longer said to be in the site that loses power. The real host would still be hit.
-fn evades_fault(plan: &Plan, changed: &Plan) -> bool {
-    let targets = |plan: &Plan, fault: &FaultPlan| {
-        let hosts = fault.what.hosts.iter().flat_map(|target| &target.hosts);
-        SortedSet::from_iter(hosts.map(|host| plan.hosts[host.index()].name.to_string()))
-    };
-    for fault in &plan.faults {
-        let Some(same) = changed
-            .faults
-            .iter()
-            .find(|own| own.what.source == fault.what.source && own.lasts == fault.lasts)
-        else {
-            continue;
-        };
-        let (before, after) = (targets(plan, fault), targets(changed, same));
-        let mut remaining = changed.hosts.iter().map(|host| &*host.name);
-        if remaining.any(|name| before.contains(name) && !after.contains(name)) {
-            return true;
-        }
-    }
-    false
-}
-
 /// Returns the shortest margin of `plan` for each subject and scope.
 fn shortest_margins(plan: &Plan) -> SortedMap<(String, String), SimDuration> {
     let mut margins = SortedMap::new();
@@ -211,9 +193,7 @@ fn shortest_margins(plan: &Plan) -> SortedMap<(String, String), SimDuration> {
 }
 
 fn risks(plan: &Plan) -> SortedMap<&'static str, usize> {
-    let of_settings = contributions(plan).into_iter().flat_map(|plugin| plugin.risks);
-    let of_steps = plan.steps.iter().flat_map(|step| step.action.risks.iter().copied());
-    counts(of_settings.chain(of_steps))
+    counts(contributions(plan).into_iter().flat_map(|plugin| plugin.risks))
 }
 
 fn counts<T: Ord>(items: impl IntoIterator<Item = T>) -> SortedMap<T, usize> {
@@ -224,13 +204,10 @@ fn counts<T: Ord>(items: impl IntoIterator<Item = T>) -> SortedMap<T, usize> {
     counts
 }
 
-/// Returns `overrides` as edits, without those of faults and steps, which a single failure replaces.
-fn lasting_edits(overrides: &[String]) -> Vec<Edit> {
+fn edits_of(overrides: &[String]) -> Vec<Edit> {
     let mut edits = Vec::new();
     for (path, value) in overrides.iter().filter_map(|change| change.split_once('=')) {
-        if ![ScenarioKeys::FAULT, ScenarioKeys::STEP].contains(&&*keys_of(path)[0]) {
-            edits.push(if value.is_empty() { Edit::remove(path) } else { Edit::set(path, value) });
-        }
+        edits.push(if value.is_empty() { Edit::remove(path) } else { Edit::set(path, value) });
     }
     edits
 }

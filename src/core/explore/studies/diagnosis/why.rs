@@ -1,96 +1,43 @@
 //! Explains what led to a failure.
 //!
-//! The run is replayed with tracing, and the host actions that concern the failure's hosts and
-//! objects are kept. They are ranked heuristically by kind, relevance and age. Whether a fault or
-//! step is to blame is tested rather than guessed: the run is replayed without it. The same replay
-//! serves the investigators, whose causes are shown above the ranked actions.
+//! Reruns show which faults and steps were needed. A replay with tracing then serves the investigators, who
+//! say how those did the harm. It also keeps the host actions that concern the failure's hosts and objects,
+//! which are ranked heuristically by kind, relevance and age.
 //!
 //! A [`Clue`] refers to its action by the index in the trace, so a higher index is a later action.
-//! Clues are chosen by weight, and reported latest first. The faults and steps (the *suspects*) are
-//! ranked apart from them, by their [`Blame`].
+//! Clues are chosen by weight, and reported latest first.
 
 use super::causal_trace::{CausalTrace, Suspect, TracedAction};
-use super::failure::{Diagnosis, without};
-use super::fixes::Trials;
+use super::failure::Diagnosis;
+use super::fixes::{Trials, mark_as_hypothetical};
 use super::focus::Focus;
-use super::reasons::{Clue, clues, is_lost};
+use super::reasons::{Clue, clues};
 use crate::run::RunOptions;
+use crate::studies::blame::Reruns;
 use crate::studies::runner::TrialError;
 use std::cmp::Reverse;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
 use winstorm_language::tables::ScenarioKeys;
+use winstorm_scenario::metrics::account::Incident;
 use winstorm_scenario::metrics::{
-    Cause, CauseKind, Explanation, Findings, IncidentKind, Note, Origin, Reason, RunResult,
-    Verdict, Violation,
+    Amount, Cause, Explanation, Findings, HarmKind, Note, Origin, Reason,
 };
-use winstorm_scenario::{ConditionEvaluation, PerformsLookups, amounts, path_of};
+use winstorm_scenario::{ConditionEvaluation, EntryRef, PerformsLookups, path_of};
 
 /// The number of reasons listed in the short explanation of a failure.
 const BRIEF: usize = 3;
 /// The approximate number of reasons listed in the long explanation.
 const CHAIN: usize = 14;
 
-/// The maximum number of replays that test whether a fault or step caused the failure. Each such
-/// replay omits one fault or step.
+/// The maximum number of steps whose removal is tested, and of replays that date a failure.
 const TRIALS_MAX: usize = 16;
 
 /// The number of rows that the message diagram shows before the failure.
 const ROWS_BEFORE: usize = 3_000;
 /// The number of rows that the message diagram shows before and after each reason.
 const ROWS_AROUND: usize = 60;
-
-/// How strongly the evidence points at a suspect, weakest first.
-#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord)]
-enum Blame {
-    /// Nothing links the suspect to the failure, so it is never the root cause.
-    Unrelated,
-    /// The suspect affects the failure's subject, but its trial did not incriminate it.
-    Unconfirmed,
-    /// The suspect affects the failure's subject, and has had no trial.
-    Untested,
-    /// A different failure occurs without the suspect.
-    Shaping,
-    /// The failure occurs later or never without the suspect. Holds the sum of the bonuses below.
-    Necessary(u8),
-}
-
-/// The bonus for a necessary fault that directly targets the subject of the failure.
-const DIRECT_FAULT_BONUS: u8 = 2;
-/// The bonus for a fault whose removal prevents the failure, rather than delays it.
-const DECISIVE_FAULT_BONUS: u8 = 3;
-/// The bonus for a step whose removal prevents the failure, rather than delays it.
-const DECISIVE_STEP_BONUS: u8 = 1;
-
-/// A fault or step that preceded the failure.
-struct Accused {
-    /// The line about it. Its weight is not used.
-    clue: Clue,
-    blame: Blame,
-}
-
-impl Accused {
-    fn is_necessary(&self) -> bool {
-        matches!(self.blame, Blame::Necessary(_))
-    }
-}
-
-/// The faults and steps that preceded the failure, and what the trials without them have shown.
-struct Suspects {
-    accused: Vec<Accused>,
-    /// The index in the trace of each suspect without which the expectation passes.
-    sufficient: SortedSet<usize>,
-    warnings: Vec<String>,
-}
-
-/// The evidence about a suspect before its trial.
-#[derive(Copy, Clone)]
-struct Suspicion {
-    guess: Blame,
-    is_fault: bool,
-    /// Whether the suspect directly targets the subject of the failure.
-    is_direct: bool,
-}
 
 impl Diagnosis<'_> {
     /// Explains what led to the failure.
@@ -103,7 +50,11 @@ impl Diagnosis<'_> {
         let (trace, mut findings) = self.investigating(|options| self.causal_trace(at, options))?;
         let focus = Focus::of(self, at, &trace, &findings);
         let mut clues = clues(&trace, &focus);
-        let Suspects { accused, sufficient, mut warnings } = self.suspects(&trace, &focus)?;
+        let mut warnings = Vec::new();
+        if self.violation.at == SimTime::ZERO {
+            warnings
+                .push("the failure is present from the start, before any host has acted".into());
+        }
         if trace.from > SimTime::ZERO {
             let only = "only faults and steps were analyzed";
             warnings.push(format!(
@@ -112,47 +63,42 @@ impl Diagnosis<'_> {
             ));
         }
 
-        // The short explanation ends with the root cause.
-        let root = root_cause(&accused, &trace);
-        if let Some(lost) = root.and_then(|root| self.message_lost_to(root, &mut clues, &trace)) {
-            lost.weight = i32::MAX;
+        let mut reruns = Reruns::new(self.plan, self.result, self.runner, self.snapshots);
+        let mut incident = self.incident.clone();
+        let mut steps = Vec::new();
+        if let Some(incident) = &mut incident {
+            if incident.blame.is_none() {
+                reruns = if self.is_quick { reruns } else { reruns.thorough() };
+                incident.blame = reruns.blame(incident)?;
+            }
+            steps = self.needed_steps(incident, &trace, &mut reruns, &mut warnings)?;
+            self.keep_causes_of_needed_faults(incident, &mut findings, &reruns)?;
         }
-        let root = root.map(|root| &root.clue);
 
-        let room = BRIEF - usize::from(root.is_some());
+        // The lists of events have the last occurrence of each fault that was needed.
+        let suspects = self.suspects(&trace);
+        let mut seen = SortedSet::new();
+        let is_needed = |clue: &&Clue| match trace.actions[clue.index].suspect {
+            Some(Suspect::Fault(index)) => {
+                let name = &self.result.faults[index].name;
+                incident.as_ref().is_some_and(|own| own.charges(name)) && seen.insert(name)
+            }
+            _ => steps.iter().any(|&(index, _)| index == clue.index),
+        };
+        let needed = Vec::from_iter(suspects.iter().rev().filter(is_needed).take(BRIEF));
         sort_by_key(&mut clues, |clue| {
             Reverse((clue.weight, clue.reason.at, clue.reason.description.len()))
         });
-        let brief = latest_first(top_clues(&clues, room).chain(root).collect());
-        let necessary = accused.iter().filter(|suspect| suspect.is_necessary());
-        let needed = necessary.map(|suspect| &suspect.clue).take(BRIEF).chain(root);
+        let brief = latest_first(top_clues(&clues, BRIEF).collect());
         let chain = latest_first(top_clues(&clues, CHAIN - BRIEF).chain(needed).collect());
-        let all =
-            latest_first(clues.iter().chain(accused.iter().map(|suspect| &suspect.clue)).collect());
+        let all = latest_first(clues.iter().chain(&suspects).collect());
+        let needed_steps =
+            steps.into_iter().map(|(index, rest)| (self.reason_of(index, &trace), rest)).collect();
         let around = top_clues(&clues, CHAIN - BRIEF)
             .map(|clue| trace.excerpt(clue.index, ROWS_AROUND, ROWS_AROUND));
         let excerpts =
             around.chain([trace.excerpt(trace.actions.len(), ROWS_BEFORE, 0)]).flatten().collect();
 
-        // The ranked actions explain a violated invariant better than the fault that exposed it.
-        if findings.causes.is_empty()
-            && self.violation.invariant.is_none()
-            && let Some(root) = root
-            && sufficient.contains(&root.index)
-        {
-            findings.causes.push(self.cause_from(&trace.actions[root.index]));
-        }
-        // An outage may have needed further faults, whose part in it no investigator has seen.
-        if findings.critical_path.is_some() {
-            let faults = sufficient.iter().map(|&index| &trace.actions[index]);
-            for cause in
-                faults.filter(|action| is_fault(action)).map(|action| self.cause_from(action))
-            {
-                if findings.causes.iter().all(|known| known.fault != cause.fault) {
-                    findings.causes.push(cause);
-                }
-            }
-        }
         let hosts = self.hosts_involved(&findings, &focus, &trace);
         drop(trace);
         let is_involved = |name: &str| {
@@ -162,13 +108,15 @@ impl Diagnosis<'_> {
         let mut failure = self.failure.clone();
         if let Some(index) = self.failure_index() {
             warnings.extend(Trials::new(self).complete(&mut findings, &is_involved)?);
-            if !self.is_quick && self.result.weighed.is_empty() {
+            if !self.is_quick && self.result.doubts.weighed.is_empty() {
                 failure = self.weighed(self.plan, self.result)?.expectations.swap_remove(index);
             }
         }
         Ok(Explanation {
             failure,
             at,
+            incident,
+            needed_steps,
             findings,
             notes: self.notes_about(&hosts),
             brief,
@@ -179,21 +127,81 @@ impl Diagnosis<'_> {
         })
     }
 
-    /// Returns the fault or step in `action`, without which the run passes, as a cause.
-    fn cause_from(&self, action: &TracedAction) -> Cause {
-        let suspect = action.suspect.expect("the action is a fault or step");
-        let (code, noun, label) = match suspect {
-            Suspect::Fault(index) => ("trial.fault", "fault", &self.result.faults[index].name),
-            Suspect::Step(step) => ("trial.step", "step", &self.plan.steps[step.index()].label),
+    /// Returns the steps that `incident` needed, by their indices in `trace` and in order, each with the harm
+    /// that remains without it. Only the latest steps are tried if there are many.
+    fn needed_steps(
+        &self,
+        incident: &Incident,
+        trace: &CausalTrace,
+        reruns: &mut Reruns<'_>,
+        warnings: &mut Vec<String>,
+    ) -> Result<Vec<(usize, Amount)>, TrialError> {
+        let mut steps = Vec::new();
+        for (index, action) in trace.actions.iter().enumerate() {
+            // A step that performs a lookup reveals a failure, but does not cause it.
+            if let Some(suspect @ Suspect::Step(step)) = action.suspect
+                && !self.is_lookup_step(suspect)
+                && action.incident.at <= incident.end()
+                && steps.iter().all(|&(_, known)| known != EntryRef::Step(step))
+            {
+                steps.push((index, EntryRef::Step(step)));
+            }
+        }
+        let (all, tried) = (steps.len(), steps.len().min(self.trial_runs()).min(TRIALS_MAX));
+        if tried < all {
+            warnings.push(format!("tested the removal of the last {tried} of {all} steps"));
+        }
+        let (indices, entries): (Vec<_>, Vec<_>) = steps.split_off(all - tried).into_iter().unzip();
+        let rests = reruns.rest_without_each(&entries, incident)?;
+        Ok(indices
+            .into_iter()
+            .zip(rests)
+            .filter_map(|(index, rest)| Some((index, rest?)))
+            .collect())
+    }
+
+    /// Drops the causes that name a fault which reruns have cleared of `incident`. If that leaves no cause,
+    /// the run without those faults is investigated instead.
+    fn keep_causes_of_needed_faults(
+        &self,
+        incident: &Incident,
+        findings: &mut Findings,
+        reruns: &Reruns<'_>,
+    ) -> Result<(), TrialError> {
+        let Some(blame) = &incident.blame else { return Ok(()) };
+        let mut without = reruns.begun_by(incident.end());
+        without.retain(|&fault| {
+            let name = self.plan.label_of(fault);
+            // A fault that prevents worse harm may still be how this harm came about.
+            let may_explain =
+                blame.needed.is_empty() && blame.helpful.iter().any(|own| own == name);
+            !incident.charges(name) && !may_explain
+        });
+        let is_cleared = |name: &String| without.iter().any(|&own| self.plan.label_of(own) == name);
+        let is_kept = |cause: &Cause| !cause.fault.as_ref().is_some_and(is_cleared);
+        if findings.causes.is_empty() || findings.causes.iter().any(is_kept) {
+            findings.causes.retain(is_kept);
+            return Ok(());
+        }
+        let options = RunOptions { without: without.clone(), ..RunOptions::default() };
+        let result = self.run_plan(self.plan, options)?;
+        let is_later = |other: &Diagnosis<'_>| {
+            incident.kind == HarmKind::Failure && other.violation.at > self.violation.at
         };
-        let summary = format!(
-            "Found by trial: the failure does not occur without the {noun} `{label}` at {} ({}).",
-            amounts::clock(action.incident.at),
-            self.describe_suspect(action, suspect)
-        );
-        let host = action.incident.about.first().cloned().unwrap_or_default();
-        let fault = is_fault(action).then(|| label.clone());
-        Cause { fault, ..Cause::new(code, CauseKind::Event, host, summary) }
+        match self.of_other_run(self.plan, &result) {
+            // The faults have at least brought the failure forward, and no other explains it.
+            Some(other) if blame.needed.is_empty() && is_later(&other) => {}
+            Some(other) => {
+                let names = without.iter().map(|&own| format!("`{}`", self.plan.label_of(own)));
+                let condition = format!("without {}", abbreviate_list(names));
+                findings.causes = Diagnosis { without, ..other }.causes()?.causes;
+                for cause in &mut findings.causes {
+                    mark_as_hypothetical(cause, &condition, &[]);
+                }
+            }
+            None => findings.causes.clear(),
+        }
+        Ok(())
     }
 
     /// Returns the names of the hosts that the failure involves, and of their templates.
@@ -241,31 +249,6 @@ impl Diagnosis<'_> {
         self.plan.notes.iter().filter(concerns).cloned().collect()
     }
 
-    /// Returns the clue for the last message lost while the fault `root` was active. That message
-    /// shows how a network fault led to the failure.
-    ///
-    /// Returns `None` unless `root` is a network fault that is necessary for the failure. Also
-    /// returns `None` if the failure is an invariant violation, which lost messages never excuse.
-    fn message_lost_to<'c>(
-        &self,
-        root: &Accused,
-        clues: &'c mut [Clue],
-        trace: &CausalTrace,
-    ) -> Option<&'c mut Clue> {
-        let Suspect::Fault(occurrence) = trace.actions[root.clue.index].suspect? else {
-            return None;
-        };
-        let span = &self.result.faults[occurrence];
-        if !root.is_necessary() || !span.hit.is_empty() || self.violation.invariant.is_some() {
-            return None;
-        }
-        let is_during =
-            |clue: &Clue| (span.from..=span.until).contains(&clue.reason.at.as_secs_f64());
-        let lost =
-            clues.iter_mut().filter(|clue| is_during(clue) && is_lost(&trace.actions[clue.index]));
-        lost.max_by_key(|clue| clue.index)
-    }
-
     /// Returns the time at which the failure occurred.
     ///
     /// A limit on a metric is checked only at the end of the run. If the metric cannot decrease,
@@ -277,7 +260,12 @@ impl Diagnosis<'_> {
         let mut broken = self.violation.at.0;
         let fails_by = |until| -> Result<bool, TrialError> {
             let options = RunOptions { until: Some(SimTime(until)), ..RunOptions::default() };
-            Ok(self.violation_in(&*self.rerun(options)?).is_some())
+            let shorter = self.rerun(options)?;
+            // An earlier and shorter wait may miss the limit too, but the verdict names the longest.
+            let longest =
+                self.incident.as_ref().filter(|own| matches!(own.amount, Amount::Time(_)));
+            let is_less = longest.is_some_and(|own| self.result.relief_in(&shorter, own).is_some());
+            Ok(self.violation_in(&shorter).is_some() && !is_less)
         };
         let evaluation = self.expectation().map(|expect| &expect.condition.evaluation);
         let is_metric = matches!(evaluation, Some(ConditionEvaluation::Metric(_)));
@@ -294,101 +282,14 @@ impl Diagnosis<'_> {
         Ok(SimTime(broken))
     }
 
-    /// Returns a clue for each fault and step that preceded the failure. As far as the budget
-    /// allows, the run is replayed without each of them, and the clue states whether the failure
-    /// still occurred.
-    fn suspects(&self, trace: &CausalTrace, focus: &Focus) -> Result<Suspects, TrialError> {
-        // The trials go first to the suspects that touch the subject, and among them to the latest.
-        let actions = trace.actions.iter().enumerate().rev();
-        let mut ranked: Vec<_> =
-            actions.filter_map(|(index, action)| Some((index, action, action.suspect?))).collect();
-        sort_by_key(&mut ranked, |(_, action, _)| !focus.is_touched_by(action, trace));
-        let trials = self.trial_runs().min(TRIALS_MAX);
-        let has_faults = ranked.iter().any(|(_, action, _)| is_fault(action));
-        let fails_without_faults = has_faults && trials > 0 && self.recurs_without_faults()?;
-
-        let mut results = Vec::new();
-        let try_without = |rank: u64| {
-            let (.., suspect) = ranked[rank as usize];
-            self.trial(self.plan, without(suspect))
+    /// Returns a clue for each fault occurrence and step in `trace`, in order.
+    fn suspects(&self, trace: &CausalTrace) -> Vec<Clue> {
+        let indices = (0..trace.actions.len()).filter(|&own| trace.actions[own].suspect.is_some());
+        let clue = |index| {
+            let reason = self.reason_of(index, trace);
+            Clue { reason, index, role_shape: Default::default(), weight: 0 }
         };
-        self.runner.try_each(trials.min(ranked.len()) as u64, try_without, |_, trial| {
-            results.push(trial)
-        })?;
-
-        let mut accused = Vec::new();
-        let mut sufficient = SortedSet::new();
-        for (rank, &(index, action, suspect)) in ranked.iter().enumerate() {
-            let is_fault = is_fault(action);
-            let is_direct = focus.is_hit_by(action, trace);
-            let may_be_cause = if is_fault {
-                focus.is_touched_by(action, trace) && !fails_without_faults
-            } else {
-                is_direct
-            };
-            let guess = if may_be_cause && !self.is_ineffective(suspect) {
-                Blame::Untested
-            } else {
-                Blame::Unrelated
-            };
-
-            let (mut blame, outcome) = if let Some(trial) = results.get(rank) {
-                if self.is_cured_in(trial, action, suspect) {
-                    sufficient.insert(index);
-                }
-                self.weigh_trial(trial, Suspicion { guess, is_fault, is_direct })
-            } else {
-                (guess, String::new())
-            };
-            // A step that performs a lookup reveals a failure, but does not cause it.
-            if self.is_lookup_step(suspect) && self.violation.lookup.is_some() {
-                blame = Blame::Unrelated;
-            }
-
-            let description = self.describe_suspect(action, suspect) + &outcome;
-            let who = trace.actor_label(action).into();
-            let reason = Reason { at: action.incident.at, who, description };
-            let clue = Clue { reason, index, role_shape: Default::default(), weight: 0 };
-            accused.push(Accused { clue, blame });
-        }
-
-        let mut warnings = Vec::new();
-        if self.violation.at == SimTime::ZERO {
-            warnings
-                .push("the failure is present from the start, before any host has acted".into());
-        } else if !has_faults && !self.result.faults.is_empty() {
-            warnings.push("no fault had started when the failure occurred".into());
-        } else if fails_without_faults {
-            warnings.push(
-                "the run also fails this check without any faults, possibly for another reason"
-                    .into(),
-            );
-        }
-        if ranked.len() > trials && self.failure_index().is_some() {
-            let n = ranked.len();
-            warnings.push(format!(
-                "tested the removal of {trials} of the {n} faults and steps before the failure"
-            ));
-        }
-        Ok(Suspects { accused, sufficient, warnings })
-    }
-
-    /// Replays the run without any faults, and returns whether the same failure occurs as soon.
-    fn recurs_without_faults(&self) -> Result<bool, TrialError> {
-        let trial = self.trial(self.plan, self.without_faults())?;
-        Ok(self
-            .violation_in(&trial)
-            .is_some_and(|other| self.is_as_soon(other) && self.is_alike(other)))
-    }
-
-    /// Returns whether the `trial` without `suspect` shows that its removal is a sufficient cure.
-    fn is_cured_in(&self, trial: &RunResult, action: &TracedAction, suspect: Suspect) -> bool {
-        if is_fault(action) {
-            // Other expectations may rely on a fault. That makes it no less the cause of this one.
-            self.passes_in(trial)
-        } else {
-            !self.is_lookup_step(suspect) && self.effect_of(self.plan, trial).is_some()
-        }
+        indices.map(clue).collect()
     }
 
     pub(super) fn is_lookup_step(&self, suspect: Suspect) -> bool {
@@ -396,78 +297,22 @@ impl Diagnosis<'_> {
         self.plan.steps[step.index()].action.facts.has::<PerformsLookups>()
     }
 
-    /// Returns the blame of a suspect, and a clause that describes the `trial` without it.
-    fn weigh_trial(&self, trial: &RunResult, suspicion: Suspicion) -> (Blame, String) {
-        let Suspicion { guess, is_fault, is_direct } = suspicion;
-        let is_open =
-            self.outcome_in(trial).is_some_and(|outcome| outcome.verdict == Verdict::Inconclusive);
-        let direct = if is_fault && is_direct { DIRECT_FAULT_BONUS } else { 0 };
-        let unconfirmed = guess.min(Blame::Unconfirmed);
-        let this = if is_fault { "this fault" } else { "this step" };
-        match self.violation_in(trial) {
-            None if is_open => {
-                (unconfirmed, format!("; without {this}, the check is inconclusive"))
+    /// Describes the step at `index` in `trace`, or the fault with its targets and duration.
+    fn reason_of(&self, index: usize, trace: &CausalTrace) -> Reason {
+        let action @ TracedAction { incident, suspect, .. } = &trace.actions[index];
+        let mut description = incident.description.clone();
+        if let Some(Suspect::Fault(occurrence)) = *suspect {
+            let span = &self.result.faults[occurrence];
+            description.clone_from(&span.description);
+            if span.until >= self.result.end() {
+                description += ", until the end of the run";
+            } else if span.from < span.until {
+                description +=
+                    &format!(", for {}", duration(span.until.since(span.from).as_secs_f64()));
             }
-            None => {
-                let bonus = if is_fault { DECISIVE_FAULT_BONUS } else { DECISIVE_STEP_BONUS };
-                (
-                    Blame::Necessary(direct + bonus),
-                    format!("; without {this}, the failure does not occur"),
-                )
-            }
-            Some(other) if !self.is_as_soon(other) => {
-                let delayed =
-                    format!("; without {this}, the failure is delayed until {}", other.at);
-                (Blame::Necessary(direct), delayed)
-            }
-            Some(other) if !self.is_alike(other) => {
-                (Blame::Shaping, format!("; without {this}, a different failure occurs"))
-            }
-            Some(_) => (unconfirmed, format!("; the failure also occurs without {this}")),
         }
+        Reason { at: incident.at, who: trace.actor_label(action).into(), description }
     }
-
-    /// Returns whether `other` has the same first host and signature as the failure.
-    fn is_alike(&self, other: &Violation) -> bool {
-        other.hosts.first() == self.violation.hosts.first()
-            && other.signature() == self.violation.signature()
-    }
-
-    /// Returns whether `suspect` is a fault that had had no effect by the time of the failure.
-    fn is_ineffective(&self, suspect: Suspect) -> bool {
-        let Suspect::Fault(index) = suspect else { return false };
-        let span = &self.result.faults[index];
-        span.had_no_effect || span.effective_from > Some(self.violation.at)
-    }
-
-    /// Describes a step, or a fault with its targets and duration.
-    fn describe_suspect(&self, action: &TracedAction, suspect: Suspect) -> String {
-        let Suspect::Fault(occurrence) = suspect else {
-            return action.incident.description.clone();
-        };
-        let span = &self.result.faults[occurrence];
-        let length = match span.until - span.from {
-            _ if span.until >= self.result.sim_time.as_secs_f64() => {
-                ", until the end of the run".into()
-            }
-            0.0 => String::new(),
-            length => format!(", for {}", duration(length)),
-        };
-        format!("{}{length}", span.description)
-    }
-}
-
-/// Returns the suspect with the most blame. Among equals, a fault is preferred to a step, and
-/// then the latest, which is the nearest to the period that failed.
-fn root_cause<'a>(accused: &'a [Accused], trace: &CausalTrace) -> Option<&'a Accused> {
-    let related = accused.iter().filter(|suspect| suspect.blame != Blame::Unrelated);
-    related.max_by_key(|Accused { clue, blame }| {
-        (*blame, is_fault(&trace.actions[clue.index]), clue.index)
-    })
-}
-
-fn is_fault(action: &TracedAction) -> bool {
-    action.incident.kind == IncidentKind::Fault
 }
 
 /// Returns the reasons of `clues`, one per action, with the latest action first.

@@ -10,21 +10,21 @@ use winstorm_scenario::metrics::{Caveat, CaveatKind, RunResult};
 /// The assumptions of one run.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct RowAssumptions {
-    /// See [`RunResult::caveats`].
+    /// See [`Doubts::caveats`].
     pub caveats: Vec<Caveat>,
-    /// See [`RunResult::weighed`].
+    /// See [`Doubts::weighed`].
     weighed: Vec<String>,
-    /// The kind and subject of each of [`RunResult::assumptions`].
+    /// The kind and subject of each of [`Doubts::assumptions`].
     consulted: Vec<(AssumptionKind, String)>,
 }
 
 impl RowAssumptions {
     pub(super) fn of(result: &RunResult) -> RowAssumptions {
         let consulted =
-            result.assumptions.iter().map(|own| (own.kind, own.subject.clone())).collect();
+            result.doubts.assumptions.iter().map(|own| (own.kind, own.subject.clone())).collect();
         RowAssumptions {
-            caveats: result.caveats.clone(),
-            weighed: result.weighed.clone(),
+            caveats: result.doubts.caveats.clone(),
+            weighed: result.doubts.weighed.clone(),
             consulted,
         }
     }
@@ -67,7 +67,7 @@ impl Sweep {
                 }
             }
             if !untried.is_empty() {
-                let reason = format!("`winstorm run --seed {}` tries them", row.seed);
+                let reason = format!("a single run of seed {} tries them", row.seed);
                 caveats.push(not_tried(untried.into_iter(), &reason));
             }
         }

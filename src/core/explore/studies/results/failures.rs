@@ -1,41 +1,33 @@
 //! Groups the failures of a sweep. Runs that fail the same expectation for the same cause count as
 //! one finding. If the cause is unknown, the code, roles and objects of the violations are compared.
 
-use super::sweep::{INTERNAL_EXPECTATION, Row, Sweep};
-use winstorm_base::{SortedMap, SortedSet, sort_by_key};
-use winstorm_scenario::metrics::FailureCause;
+use super::sweep::{INTERNAL_EXPECTATION, Sweep};
+use serde::{Deserialize, Serialize};
+use winstorm_base::{SortedMap, sort_by_key};
 use winstorm_scenario::metrics::signature::signature_of_abort;
 
 /// A failure in one run of a sweep.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RowFailure {
-    /// The index of the expectation, or `None` for a panic in winstorm.
+    /// The index of the expectation or group of invariants, or `None` for a panic in winstorm.
     pub expectation: Option<u32>,
+    /// The [title](winstorm_scenario::metrics::ExpectationResult::title) that the failure has in its
+    /// run, or [`INTERNAL_EXPECTATION`] for a panic.
+    pub name: String,
     /// The description of the failure.
     pub detail: String,
-    /// The key that the failure shares with others of its kind; see
-    /// [`Violation::signature`](winstorm_scenario::metrics::Violation::signature).
+    /// The key that the failure shares with others of its kind: the signature of its cause, or else
+    /// [that of its violation](winstorm_scenario::metrics::Violation::signature).
     pub signature: String,
+    /// The summary of the cause, if it is known.
+    pub cause: Option<String>,
 }
 
 impl RowFailure {
     /// Creates the failure of a run that panicked or stalled. Its message is all that is known.
-    pub(crate) fn aborted(message: String) -> RowFailure {
-        let signature = signature_of_abort(&message);
-        RowFailure { expectation: None, detail: message, signature }
-    }
-}
-
-impl Row {
-    /// Returns the cause of this run's failure of an expectation, if it is known.
-    pub fn cause_of(&self, expectation: Option<u32>) -> Option<&FailureCause> {
-        self.causes.iter().find(|cause| Some(cause.expectation) == expectation)
-    }
-
-    /// Returns the signature by which a failure of this run is grouped: that of its cause, or else
-    /// its own.
-    pub fn signature_of<'a>(&'a self, failure: &'a RowFailure) -> &'a str {
-        self.cause_of(failure.expectation).map_or(&failure.signature, |cause| &cause.signature)
+    pub(crate) fn aborted(detail: String) -> RowFailure {
+        let (name, signature) = (INTERNAL_EXPECTATION.into(), signature_of_abort(&detail));
+        RowFailure { expectation: None, name, detail, signature, cause: None }
     }
 }
 
@@ -45,9 +37,9 @@ impl Row {
 pub struct FailureGroup {
     /// The index of the sweep's combination of settings that these runs used.
     pub combination: u32,
-    /// The expectation's name, or [`INTERNAL_EXPECTATION`] for a panic.
+    /// The [name](RowFailure::name) of the failures.
     pub expectation: String,
-    /// The signature that the failures share; see [`Row::signature_of`].
+    /// The [signature](RowFailure::signature) that the failures share.
     pub signature: String,
     /// The cause of the first occurrence, if it is known.
     pub cause: Option<String>,
@@ -78,7 +70,7 @@ impl Sweep {
         id.map_or(INTERNAL_EXPECTATION, |id| self.expectations[id as usize].as_str())
     }
 
-    /// Groups the failures by combination, expectation and signature. Within a combination, the
+    /// Groups the failures by combination, name and signature. Within a combination, the
     /// most frequent group comes first.
     pub fn failure_groups(&self) -> Vec<FailureGroup> {
         let mut groups = Vec::new();
@@ -86,22 +78,19 @@ impl Sweep {
             let rows = self.rows_of(combination);
             let mut found = SortedMap::new();
             for row in rows {
-                // A run counts once per group, however often it fails in that way.
-                let mut counted = SortedSet::new();
-                for failure @ RowFailure { expectation: id, detail, .. } in &row.failures {
-                    let signature = row.signature_of(failure);
-                    let key = (*id, signature);
+                for RowFailure { expectation, name, detail, signature, cause } in &row.failures {
+                    let key = (expectation, name, signature);
                     let group = found.entry(key).or_insert_with(|| FailureGroup {
                         combination: combination as u32,
-                        expectation: self.expectation_name(*id).to_string(),
-                        signature: signature.to_string(),
-                        cause: row.cause_of(*id).map(|cause| cause.summary.clone()),
+                        expectation: name.clone(),
+                        signature: signature.clone(),
+                        cause: cause.clone(),
                         detail: detail.clone(),
                         count: 0,
                         runs: rows.len() as u64,
                         first_seed: row.seed,
                     });
-                    group.count += u64::from(counted.insert(key));
+                    group.count += 1;
                 }
             }
             let first = groups.len();

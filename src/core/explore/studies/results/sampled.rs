@@ -65,10 +65,10 @@ impl SampledSeries {
 }
 
 /// Samples the time series of `run`, whose planned length is `duration`. The close-ups cover the first
-/// fault, which all runs of a sweep have in common, and the [main fault](RunResult::main_fault).
+/// fault, which all runs of a sweep have in common, and the one of the worst incident.
 pub fn sampled_series(run: &RunResult, duration: SimDuration) -> Vec<SampledSeries> {
-    let faults = [0, run.main_fault()].map(|index| run.faults.get(index).cloned());
-    sample(&run.series, &Vec::from_iter(faults.into_iter().flatten()), duration)
+    let faults = [0, run.account.close_up].map(|index| run.faults.get(index).cloned());
+    sample(&run.charts.series, &Vec::from_iter(faults.into_iter().flatten()), duration)
 }
 
 /// Samples time series at equal intervals. `duration` is the length of the run.
@@ -103,9 +103,10 @@ pub fn close_up(chart: &str, fault: &FaultSpan, end: f64) -> Option<(f64, f64)> 
     if !CLOSE_UP_CHARTS.contains(&chart) {
         return None;
     }
-    let long = (fault.until - fault.from).max(end / 400.0);
-    let from = (fault.from - long / 3.0).max(0.0);
-    let until = (fault.until + long).min(end);
+    let (began, ended) = fault.seconds();
+    let long = (ended - began).max(end / 400.0);
+    let from = (began - long / 3.0).max(0.0);
+    let until = (ended + long).min(end);
     (until - from <= end * CLOSE_UP_FRACTION_MAX).then_some((from, until))
 }
 
@@ -174,7 +175,8 @@ mod tests {
     #[test]
     fn around_a_short_fault_the_moments_lie_closer_together() {
         let duration = SimDuration::from_secs(86_400);
-        let outage = FaultSpan { from: 32_400.0, until: 34_200.0, ..FaultSpan::default() };
+        let at = |secs| winstorm_base::SimTime::ZERO + SimDuration::from_secs(secs);
+        let outage = FaultSpan { from: at(32_400), until: at(34_200), ..FaultSpan::default() };
         let known =
             series("names-known", true, vec![(0.0, 800.0), (32_400.0, 0.0), (34_230.0, 850.0)]);
         let lines = sample(&[known], &[outage], duration);

@@ -14,7 +14,6 @@ use super::failures::RowFailure;
 use super::sampled::SampledSeries;
 use std::ops::RangeInclusive;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
-use winstorm_scenario::metrics::FailureCause;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::metrics::Violation;
 use winstorm_scenario::metrics::catalogue::{Catalogue, InvariantGroup};
@@ -122,8 +121,6 @@ pub struct Row {
     pub verdicts: Vec<(u32, Verdict)>,
     /// The failures.
     pub failures: Vec<RowFailure>,
-    /// The causes of the failures, as far as they are known.
-    pub causes: Vec<FailureCause>,
     /// The inconclusive expectations, as `(index, reason)`.
     pub inconclusive: Vec<(u32, String)>,
     /// The caveats of the verdicts, as `(expectation index, caveat)`.
@@ -164,7 +161,6 @@ impl Row {
             events: 0,
             verdicts: Vec::new(),
             failures: Vec::new(),
-            causes: Vec::new(),
             inconclusive: Vec::new(),
             caveats: Vec::new(),
             assumptions: RowAssumptions::default(),
@@ -204,7 +200,7 @@ pub struct MetricValues {
     pub dispersion: Option<Box<Dispersion>>,
     /// See [`Metric::is_lower_bound`].
     pub is_lower_bound: bool,
-    /// See [`RunResult::metric_caveats`].
+    /// See [`Doubts::metric_caveats`].
     pub caveat: Option<Box<str>>,
 }
 
@@ -325,7 +321,12 @@ impl Sweep {
             digest: result.digest,
             events: result.events,
             figures: Vec::with_capacity(result.metrics.len() + result.zeros.len()),
-            headlines: result.headlines.iter().map(|headline| headline.metric.clone()).collect(),
+            headlines: result
+                .account
+                .headlines
+                .iter()
+                .map(|headline| headline.metric.clone())
+                .collect(),
             is_done: result.stated_verdict().is_none(),
             first_disturbance: result.first_disturbance(),
             lines,
@@ -346,7 +347,8 @@ impl Sweep {
             result.metrics.iter().filter(|metric| metric.n > 0 && metric.max.is_finite());
         for metric in measured.chain(&result.zeros) {
             let Metric { ref name, n, min, p50, p90, p99, max, is_lower_bound, .. } = *metric;
-            let caveat = result.metric_caveats.get(name).map(|caveat| caveat.as_str().into());
+            let caveat =
+                result.doubts.metric_caveats.get(name).map(|caveat| caveat.as_str().into());
             let dispersion = metric.dispersion.clone();
             let figures =
                 MetricValues { n, min, p50, p90, p99, max, dispersion, is_lower_bound, caveat };
@@ -386,9 +388,7 @@ impl Sweep {
         let is_sweep = self.combinations[row.combination as usize].plan.is_some();
         row.verdict = if is_sweep { result.verdict_in_sweep() } else { result.verdict() };
 
-        // In reverse, so that the first of several expectations with one name is kept.
-        let ids = (0..self.expectations.len() as u32).rev();
-        let ids = SortedMap::from_iter(ids.map(|id| (&*self.expectations[id as usize], id)));
+        let ids = SortedMap::from_iter(self.expectations.iter().map(String::as_str).zip(0..));
         let groups = self.checked_groups(result, &ids);
         // The position of each expectation in `row.verdicts`.
         let mut places = vec![None; self.expectations.len()];
@@ -398,15 +398,14 @@ impl Sweep {
             places[group.id as usize] = Some(place);
         }
 
-        let titles = Vec::from_iter(result.expectations.iter().map(|outcome| outcome.title()));
-        let names = distinct(titles.iter().map(String::as_str));
-        for (index, (name, outcome)) in names.iter().zip(&result.expectations).enumerate() {
+        for (index, outcome) in (0..).zip(&result.expectations) {
+            let name = outcome.title();
             let rule = outcome.violation.as_ref().and_then(|violation| violation.invariant);
             let group =
                 rule.and_then(|rule| groups.iter().find(|group| group.invariants.contains(rule)));
-            let (id, detail) = match (ids.get(name.as_str()), group) {
-                (Some(&id), _) => (id, outcome.describe()),
-                (None, Some(group)) => (group.id, format!("{name}: {}", outcome.describe())),
+            let id = match (ids.get(name.as_str()), group) {
+                (Some(&id), _) => id,
+                (None, Some(group)) => group.id,
                 // A history may report a violation that belongs to no group of invariants.
                 (None, None) => continue,
             };
@@ -417,20 +416,24 @@ impl Sweep {
             let (_, worst) = &mut row.verdicts[place];
             *worst = outcome.verdict.max(*worst);
 
-            let causes = result.causes.iter().filter(|cause| cause.expectation as usize == index);
-            row.causes
-                .extend(causes.map(|cause| FailureCause { expectation: id, ..cause.clone() }));
             row.caveats.extend(outcome.caveats.iter().map(|caveat| (id, caveat.clone())));
             match outcome.verdict {
                 _ if is_sweep && outcome.kind == ExpectationKind::ReachInSomeRun => {
                     row.for_some_run.push(id)
                 }
                 Verdict::Fail => {
-                    let signature =
-                        outcome.violation.as_ref().map(Violation::signature).unwrap_or_default();
-                    row.failures.push(RowFailure { expectation: Some(id), detail, signature });
+                    let cause = result.causes.iter().find(|cause| cause.expectation == index);
+                    let signature = cause.map(|cause| cause.signature.clone());
+                    let own = || outcome.violation.as_ref().map(Violation::signature);
+                    row.failures.push(RowFailure {
+                        expectation: Some(id),
+                        name,
+                        detail: outcome.describe(),
+                        signature: signature.or_else(own).unwrap_or_default(),
+                        cause: cause.map(|cause| cause.summary.clone()),
+                    });
                 }
-                Verdict::Inconclusive => row.inconclusive.push((id, detail)),
+                Verdict::Inconclusive => row.inconclusive.push((id, outcome.describe())),
                 Verdict::Pass => {}
             }
         }
@@ -677,18 +680,6 @@ fn counter_stem<'a>(name: &'a str, definition: &MetricDefinition) -> &'a str {
     name.find(&format!("{second_last}.")).map_or("", |end| &name[..end])
 }
 
-/// Makes names unique by appending a number to repeated ones, as in `a (2)`.
-pub fn distinct<'a>(names: impl Iterator<Item = &'a str>) -> Vec<String> {
-    let mut seen: SortedMap<&str, usize> = SortedMap::new();
-    names
-        .map(|name| {
-            let count = seen.entry(name).or_default();
-            *count += 1;
-            if *count == 1 { name.to_string() } else { format!("{name} ({count})") }
-        })
-        .collect()
-}
-
 #[cfg(test)]
 pub(crate) mod tests {
     use super::*;
@@ -781,10 +772,5 @@ pub(crate) mod tests {
         assert_eq!(events, [Some(1.0), Some(0.0), Some(0.0)]);
         let broken = [0, 1, 2].map(|row| figure(row, "cluster.violated.one-owner"));
         assert_eq!(broken, [None, Some(1.0), Some(0.0)], "the first run has no cluster");
-    }
-
-    #[test]
-    fn repeated_names_are_numbered() {
-        assert_eq!(distinct(["a", "b", "a"].into_iter()), ["a", "b", "a (2)"]);
     }
 }

@@ -2,7 +2,7 @@
 
 use super::baseline::SearchError;
 use super::jobs::{BaselineRun, Search, outcome_of};
-use super::trial::{Finding, Trial, failures, first_of, reached, titles_of};
+use super::trial::{Finding, Trial, failures, first_of, reached};
 use super::verdict::{has_changed_course, is_bug};
 use crate::run::RunOptions;
 use crate::studies::results::search::{Reproduction, SearchResults};
@@ -36,7 +36,8 @@ impl Search {
         }
         let results = self.judge(job, baseline, &trial, runner)?;
 
-        let has_resumed = trial.outcome.as_ref().is_ok_and(|result| result.inherited_events > 0);
+        let has_resumed =
+            trial.outcome.as_ref().is_ok_and(|result| result.work.inherited_events > 0);
         if has_resumed && !results.findings.is_empty() {
             trial.outcome = outcome_of(&trial.plan, RunOptions::default(), runner)?;
             // The runs can differ if a plugin's clones share state.
@@ -63,7 +64,7 @@ impl Search {
             |other: &RunResult| failed_titles(other).iter().any(|title| !known.contains(title));
         let change = "the scenario fails without an added fault";
         self.outline.caveats = self.caveats(plan, result, change, &fails, runner)?;
-        if !self.guesses.is_empty() || !result.assumptions.is_empty() {
+        if !self.guesses.is_empty() || !result.doubts.assumptions.is_empty() {
             let note = "Guesses and other assumptions are varied only in the run without an added \
                         fault, and in the findings.";
             self.outline.notes.push(note.into());
@@ -79,7 +80,7 @@ impl Search {
         index: usize,
         runner: &TrialRunner<'_>,
     ) -> Result<Vec<String>, SearchError> {
-        let title = titles_of(result).swap_remove(index);
+        let title = result.expectations[index].title();
         let is_absent = |other: &RunResult| !failed_titles(other).contains(&title);
         self.caveats(plan, result, "does not occur", &is_absent, runner)
     }
@@ -141,7 +142,7 @@ impl Search {
             }
             let reproduction = trial.reproduction(job, baseline, failure.title(), &detail);
             results.impact.insert(
-                titles_of(result).swap_remove(index),
+                failure.title(),
                 Reproduction { excused: trial.other_failures(index), ..reproduction },
             );
         }
@@ -152,7 +153,6 @@ impl Search {
     /// title, because the index of a violated invariant differs from run to run.
     fn new_failures(&self, baseline: usize, trial: &Trial, result: &RunResult) -> Vec<NewFailure> {
         let before = &self.baselines[baseline].result;
-        let trial_titles = titles_of(result);
         let known = failed_titles(before);
         let healed = if has_changed_course(before, result, &trial.plan) {
             SimTime::MAX
@@ -161,7 +161,7 @@ impl Search {
         };
         let mut new = Vec::new();
         for index in failures(result) {
-            if !known.contains(&trial_titles[index]) {
+            if !known.contains(&result.expectations[index].title()) {
                 let expect = trial.plan.expects.get(index).map(|expect| &**expect);
                 let is_bug = is_bug(&result.expectations[index], expect, healed, &trial.plan);
                 new.push(NewFailure { index, is_bug });
@@ -180,7 +180,7 @@ impl Search {
         has_changed: &(dyn Fn(&RunResult) -> bool + Sync),
         runner: &TrialRunner<'_>,
     ) -> Result<Vec<String>, SearchError> {
-        let assumptions = [&result.assumptions[..], &self.guesses].concat();
+        let assumptions = [&result.doubts.assumptions[..], &self.guesses].concat();
         let weighing = weigh(&assumptions, runner, |variation| {
             let varied = Arc::new(plan.varied(&variation.edits)?);
             Ok(has_changed(&runner.run("", &varied, RunOptions::default())?))
@@ -192,6 +192,5 @@ impl Search {
 }
 
 fn failed_titles(result: &RunResult) -> SortedSet<String> {
-    let titles = titles_of(result);
-    failures(result).map(|index| titles[index].clone()).collect()
+    failures(result).map(|index| result.expectations[index].title()).collect()
 }

@@ -7,7 +7,7 @@ use super::jobs::{BaselineRun, Job, SECOND_FAULTS, Search, SearchOptions};
 use super::outages::{add_long_outages, add_permanent_failures, add_repeated_steps, round_down};
 use super::point::PointFault;
 use super::recorder::{Recorder, Scope};
-use super::trial::{Finding, Trial, distinct_titles, failures, first_of, reached};
+use super::trial::{Finding, Trial, failures, first_of, reached};
 use super::verdict::is_bug;
 use crate::run::snapshots::Snapshots;
 use crate::run::{InternalOptions, RunOptions};
@@ -121,11 +121,10 @@ impl Search {
                 options.outage
             ));
         }
-        let expect_titles = distinct_titles(expects.iter().map(|expect| expect.title()));
         let mut unreached = Vec::new();
-        for (expect, title) in expects.iter().zip(expect_titles) {
+        for expect in expects {
             if expect.is_for_some_run() {
-                unreached.push(title);
+                unreached.push(expect.title());
             }
         }
         Ok(Search {

@@ -8,7 +8,6 @@ use super::verdict::is_documented;
 use crate::pool::catch_panic;
 use crate::studies::diagnosis::Diagnosis;
 use crate::studies::results::search::{AddedFault, Reproduction};
-use crate::studies::results::sweep::distinct;
 use crate::studies::runner::{TrialError, TrialRunner};
 use crate::studies::sweep::summarize;
 use std::sync::Arc;
@@ -111,20 +110,8 @@ pub(super) fn first_of(failures: impl Iterator<Item = usize>, result: &RunResult
 /// Returns the titles of the expectations that only some run has to reach, and that `result` has
 /// reached.
 pub(super) fn reached(plan: &Plan, result: &RunResult) -> impl Iterator<Item = String> {
-    let titled = plan.expects.iter().zip(&result.expectations).zip(titles_of(result));
-    titled
-        .filter(|((expect, outcome), _)| {
-            expect.is_for_some_run() && outcome.verdict == Verdict::Pass
-        })
-        .map(|(_, title)| title)
-}
-
-/// Returns a distinct title for each expectation of `result`.
-pub(super) fn titles_of(result: &RunResult) -> Vec<String> {
-    distinct_titles(result.expectations.iter().map(|outcome| outcome.title()))
-}
-
-/// Returns `titles`, with a number added to each title that repeats an earlier one.
-pub(super) fn distinct_titles(titles: impl Iterator<Item = String>) -> Vec<String> {
-    distinct(Vec::from_iter(titles).iter().map(String::as_str))
+    let outcomes = plan.expects.iter().zip(&result.expectations);
+    outcomes
+        .filter(|(expect, outcome)| expect.is_for_some_run() && outcome.verdict == Verdict::Pass)
+        .map(|(expect, _)| expect.title())
 }

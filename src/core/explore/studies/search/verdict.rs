@@ -71,8 +71,8 @@ pub(super) fn has_changed_course(baseline: &RunResult, trial: &RunResult, plan: 
             trial.faults.iter().filter(|span| span.name == usual.name && span.from == usual.from);
         same.any(|span| span.hit == usual.hit || !targets_role(&usual.name))
     };
-    let mut steps = baseline.notable.iter().filter(|event| event.by == EventOrigin::Step);
-    trial.step_times != baseline.step_times
+    let mut steps = baseline.timeline.notable.iter().filter(|event| event.by == EventOrigin::Step);
+    trial.timeline.step_times != baseline.timeline.step_times
         || !baseline.faults.iter().all(recurs)
-        || !steps.all(|step| trial.notable.contains(step))
+        || !steps.all(|step| trial.timeline.notable.contains(step))
 }

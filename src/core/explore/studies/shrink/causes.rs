@@ -60,11 +60,9 @@ pub(super) fn is_same_reason(a: &Cause, b: &Cause) -> bool {
 }
 
 /// Returns the causes that `why` has `explained` only by changing the scenario, because the
-/// `visible` causes hide them. A setting that was merely found by trial is no further cause.
+/// `visible` causes hide them.
 pub(super) fn hidden_causes(explained: &Findings, visible: &[Cause]) -> Vec<Cause> {
-    let is_hidden = |cause: &&Cause| {
-        !cause.is_found_by_trial() && !visible.iter().any(|other| is_same_reason(cause, other))
-    };
+    let is_hidden = |cause: &&Cause| !visible.iter().any(|other| is_same_reason(cause, other));
     explained.causes.iter().filter(is_hidden).cloned().collect()
 }
 

@@ -71,7 +71,7 @@ pub(super) fn fewer_observers(best: &Counterexample) -> Vec<Candidate> {
 
 fn observer_paths(best: &Counterexample) -> Vec<NodePath> {
     let mut paths = entries_of(&best.scenario, ScenarioKeys::EXPECT);
-    paths.retain(|path| best.plan.expects[path[1]].title() != best.fingerprint.violated);
+    paths.retain(|path| best.plan.expects[path[1]].title() != best.fingerprint.name);
     paths.extend(entries_of(&best.scenario, ScenarioKeys::PROBE));
     // `lookups_min` would make a smaller scenario fail just for being small. Removing it only
     // weakens an expectation.

@@ -18,8 +18,8 @@ use winstorm_scenario::{DrawnActions, ExpectKind, Plan, SMALL};
 
 /// The key under which every protocol lists the bugs that can be injected into it.
 const INJECTED_BUGS_KEY: &str = "injected_bugs";
-/// The description of the control that applies the fix of `why`.
-const FIXED: &str = "with the change that `why` suggests for the original";
+/// The description of the control that applies the change that `why` has found.
+const FIXED: &str = "with a change that makes the original pass";
 /// The least extra time that a goal is given to test whether it was merely reached late. A goal
 /// with a long deadline gets three times that deadline instead.
 const MORE_TIME_MIN: SimDuration = SimDuration::from_hours(1);
@@ -182,11 +182,8 @@ pub(super) fn controls_of(
         others.push(ControlRun::NoSteps);
     }
     if controls.is_empty() {
-        let expect = example
-            .plan
-            .expects
-            .iter()
-            .find(|expect| expect.title() == example.fingerprint.violated);
+        let expect =
+            example.plan.expects.iter().find(|expect| expect.title() == example.fingerprint.name);
         if let Some(ExpectKind::Goal { within, .. }) = expect.map(|expect| &expect.kind) {
             others.push(ControlRun::MoreTime((within.0 * 3).max(MORE_TIME_MIN.0)));
         }

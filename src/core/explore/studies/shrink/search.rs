@@ -16,6 +16,18 @@ use winstorm_base::{RngFactory, SortedSet};
 /// search runs to measure how much a failure depends on the seed.
 pub(super) const PANEL: u64 = 24;
 
+/// The number of candidates of one kind that must be rejected in a row before the search gives them up.
+///
+/// A failure that needs a crowd, such as an overload, has hundreds of candidates that differ only by
+/// chance. Trying them again after every other change takes most of the time, and gains a host or two.
+const PATIENCE: u64 = 64;
+/// The most variants that are tried in search of one that fails with every seed. A race between a few
+/// hosts can need several hundred.
+const VARIANTS_MAX: u64 = 1000;
+/// The number of hosts that the variants may have in total without one being kept. Each takes dozens of
+/// runs, so a large scenario gets few.
+const VARIANT_HOSTS_MAX: u64 = 5 * VARIANTS_MAX;
+
 /// A function that generates one class of candidates.
 pub(super) type Reduction = fn(&Counterexample) -> Vec<Candidate>;
 
@@ -31,6 +43,9 @@ pub(super) struct Shrinker<'a> {
     /// The candidates already rejected since `best` last changed. Each is identified by its
     /// description, its index in the candidate list, and the number of tries it was given.
     pub rejected: SortedSet<(String, u64, u64)>,
+    /// The descriptions of the candidates that are not tried again, whatever else changes; see
+    /// [`PATIENCE`].
+    pub abandoned: SortedSet<String>,
     /// Whether the budget has interrupted any part of the search.
     pub is_cut_short: bool,
 }
@@ -101,16 +116,18 @@ impl Shrinker<'_> {
 
     /// Changes the scenario so that it fails with more of the seeds `1..=PANEL`.
     ///
-    /// Tries fixed timer phases, and then up to `variants` variations of the scenario's values and
-    /// times. Keeps each change that makes more seeds fail, and stops once all of the seeds fail.
-    pub(crate) fn improve_reproducibility(&mut self, variants: u64) {
+    /// Tries fixed timer phases, and then variations of the scenario's values and times. Keeps each
+    /// change that makes more seeds fail, and stops once all of the seeds fail or no variant helps.
+    pub(crate) fn improve_reproducibility(&mut self) {
         if self.best.failing_seeds < PANEL {
             self.keep_first(&timer_phases_as_drawn(&self.best), 0, 1, self.best.failing_seeds + 1);
         }
         let first = Arc::new(self.best.clone());
         // Derive half of the variants from the starting point, because `best` has no ranges left to
         // vary.
-        let all = |best: &Counterexample| {
+        let patience = VARIANT_HOSTS_MAX / first.plan.host_count().max(1) as u64;
+        let all = |best: &Counterexample, from: u64| {
+            let variants = (from + patience).min(VARIANTS_MAX);
             let both = [first.clone(), Arc::new(best.clone())];
             let bases = (1..=variants).zip(both.iter().cycle());
             Vec::from_iter(bases.map(|(n, of)| variant(of.clone(), n)))
@@ -118,7 +135,7 @@ impl Shrinker<'_> {
         let mut from = 0;
         while self.best.failing_seeds < PANEL
             && let Some(kept) =
-                self.keep_first(&all(&self.best), from, 1, self.best.failing_seeds + 1)
+                self.keep_first(&all(&self.best, from), from, 1, self.best.failing_seeds + 1)
         {
             from = kept + 1;
         }
@@ -151,9 +168,11 @@ impl Shrinker<'_> {
     /// A candidate must fail with at least `needed` of the fixed test seeds `1..=PANEL`.
     fn keep_first(&mut self, all: &[Candidate], from: u64, tries: u64, needed: u64) -> Option<u64> {
         let mark = |place: u64| (all[place as usize].description.clone(), place, tries);
-        let places =
-            (from..all.len() as u64).filter(|&place| !self.rejected.contains(&mark(place)));
-        let places = Vec::from_iter(places);
+        let mut places = Vec::from_iter(from..all.len() as u64);
+        places.retain(|&place| {
+            let mark = mark(place);
+            !self.rejected.contains(&mark) && !self.abandoned.contains(&mark.0)
+        });
         let trial = &self.trial;
         let best = &self.best;
         let found = AtomicU64::new(u64::MAX);
@@ -177,6 +196,9 @@ impl Shrinker<'_> {
             kept = outcome.ok().map(|counterexample| (place, counterexample));
         });
         self.is_cut_short |= self.trial.is_over() && !places.is_empty();
+        if kept.is_none() && places.len() as u64 >= PATIENCE && !self.trial.is_over() {
+            self.abandoned.extend(places.iter().map(|&place| mark(place).0));
+        }
         let (place, counterexample) = kept?;
         self.best = counterexample;
         self.rejected.clear();

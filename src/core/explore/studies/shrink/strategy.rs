@@ -50,9 +50,6 @@ const MANY_TRIES: u64 = 64;
 /// The largest number of faults that is still easy to understand at a glance. The shrinker spends
 /// extra effort on a scenario that has more.
 const FEW_FAULTS: usize = 3;
-/// The number of scenario variants that the shrinker tries while looking for a variant that fails
-/// with every seed.
-const VARIANTS: u64 = 1000;
 /// The seeds for the final test of the result. The search uses none of them.
 const FRESH_SEEDS: std::ops::Range<u64> = 10_001..10_051;
 
@@ -107,7 +104,7 @@ pub fn shrink(
     let diagnosis = Diagnosis::new(plan, result, failure, runner);
     // `why` takes many runs, so it is asked only if its findings are needed.
     let explained = LazyCell::new(|| Some(diagnosis?.why().ok()?.findings));
-    let fix = || explained.as_ref().map_or(Vec::new(), |findings| findings.fix.clone());
+    let fix = || explained.as_ref().map_or(Vec::new(), |findings| findings.control.clone());
     let controls = controls_of(&trial, &mut first, &result.overrides, fix)?;
     trial.controls = controls.passing;
     let mut hidden = Vec::new();
@@ -130,6 +127,7 @@ pub fn shrink(
         },
         is_tentative: false,
         rejected: Default::default(),
+        abandoned: Default::default(),
         is_cut_short: false,
     };
     if choose_sample_and_witnesses(&mut search)? {
@@ -261,7 +259,7 @@ fn make_reproducible(search: &mut Shrinker<'_>, first: &Counterexample, details:
     search.reduce_speculatively(details, if failing == PANEL { PANEL } else { failing / 3 });
     search.trial.budget.stop_at(REPRODUCIBLE_UNTIL);
     search.reduce(&[losses_as_faults], 1);
-    search.improve_reproducibility(VARIANTS);
+    search.improve_reproducibility();
     search.trial.budget.stop_at(TIDY_UNTIL);
     search.make_longer(first.plan.duration.0);
 }
@@ -353,8 +351,13 @@ fn with_seed_and_title(best: &Counterexample) -> ScenarioNode {
     // The original title no longer describes the scenario.
     let is_descriptive = best.property == PropertyKind::Invariant
         && format!("title = ''{}", best.found).len() <= COLUMNS_MAX;
-    let title = if is_descriptive { &best.found } else { &best.fingerprint.violated };
-    scenario.set(ScenarioKeys::TITLE, NodeForm::Text(title.clone()));
+    let mut invariants = best.plan.plugins.invariant_sets().flat_map(|set| set.invariants);
+    let title = match invariants.find(|known| Some(known.name) == best.fingerprint.invariant) {
+        _ if is_descriptive => &best.found,
+        Some(invariant) => invariant.description,
+        None => &best.fingerprint.name,
+    };
+    scenario.set(ScenarioKeys::TITLE, NodeForm::Text(title.into()));
     scenario
 }
 

@@ -211,7 +211,7 @@ impl Trial<'_> {
         let has_fewer = faults_due < like.faults_due;
         let is_in_phase =
             fingerprint.phase == wanted.phase || has_fewer && fingerprint.phase < wanted.phase;
-        let is_same = fingerprint.violated == wanted.violated && fingerprint.roles == wanted.roles;
+        let is_same = Fingerprint { phase: wanted.phase, ..fingerprint.clone() } == *wanted;
         if !is_same || !is_in_phase {
             return Err(Rejection::Another(fingerprint.to_string()));
         }
@@ -530,9 +530,9 @@ fn fails_while_settling(example: &Counterexample) -> bool {
 
 /// Returns whether `outcome` is that of the property that `counterexample` violates.
 fn is_about(outcome: &ExpectationResult, counterexample: &Counterexample) -> bool {
-    let rule =
-        outcome.violation.as_ref().and_then(|violation| violation.invariant).map(String::from);
-    rule.unwrap_or_else(|| outcome.title()) == counterexample.fingerprint.violated
+    let Fingerprint { name, invariant, .. } = &counterexample.fingerprint;
+    let violated = outcome.violation.as_ref().and_then(|violation| violation.invariant);
+    outcome.title() == *name && violated == *invariant
 }
 
 fn with_more_time(mut scenario: ScenarioNode, more: u64) -> ScenarioNode {

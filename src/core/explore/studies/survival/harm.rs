@@ -12,7 +12,7 @@ use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, grouped, pluralize};
 use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::lookups::{Harm, NOTICEABLE};
-use winstorm_scenario::metrics::{Interruptions, RunResult};
+use winstorm_scenario::metrics::{HarmKind, HarmLog, RunResult};
 use winstorm_scenario::{Plan, describe_hosts};
 
 /// A failure is said to slow lookups only if it slows over this many times as many as it speeds up.
@@ -44,7 +44,7 @@ impl Reference {
 
     /// Returns the columns for what can be measured after the time `since`, and warns of the rest.
     pub(super) fn columns(&self, since: SimTime, remarks: &mut Remarks) -> Vec<Column> {
-        let log = self.result.activity.lookup_log.as_deref();
+        let log = self.result.charts.activity.lookup_log.as_deref();
         let later = Vec::from_iter(
             log.unwrap_or_default().iter().filter(|(_, lookup)| lookup.started >= since),
         );
@@ -168,8 +168,8 @@ fn slow_lookups(all: &[HarmedLookups]) -> usize {
     all.iter().filter(|harmed| harmed.effect == Harm::Slow).map(|harmed| harmed.count).sum()
 }
 
-fn other_services(result: &RunResult) -> impl Iterator<Item = &Interruptions> {
-    result.interruptions.iter().filter(|service| !service.is_clustered)
+fn other_services(result: &RunResult) -> impl Iterator<Item = &HarmLog> {
+    result.measured.harm.iter().filter(|log| log.kind == HarmKind::Interruption)
 }
 
 /// Enters the clauses of `losses` in `outcome`, and returns the longest outage.
@@ -190,9 +190,9 @@ struct Downtime {
 }
 
 impl Downtime {
-    fn of(service: &Interruptions, since: SimTime, end: SimTime) -> Downtime {
+    fn of(service: &HarmLog, since: SimTime, end: SimTime) -> Downtime {
         let mut downtime = Downtime::default();
-        for &((from, until), _) in &service.periods {
+        for &(from, until) in &service.periods {
             let length = until.unwrap_or(end).min(end).since(from.max(since));
             downtime.total += length;
             downtime.longest = downtime.longest.max(length);

@@ -120,14 +120,14 @@ fn leased_address(host: HostId, world: &World) -> Option<Ipv4Addr> {
 /// Returns [`Renewal::unserved`] for the time from `since` on.
 fn unserved(result: &RunResult, since: SimTime) -> SortedSet<HostId> {
     let mut always_fails = SortedMap::new();
-    for entry @ (_, lookup) in result.activity.lookup_log.iter().flatten() {
+    for entry @ (_, lookup) in result.charts.activity.lookup_log.iter().flatten() {
         if lookup.started >= since {
             *always_fails.entry(lookup.client).or_insert(true) &=
                 effect_of(entry) == Some(Harm::Failed);
         }
     }
     always_fails.retain(|_, fails| *fails);
-    let outages = result.clients.iter().flat_map(|kind| &kind.outages);
+    let outages = result.measured.clients.iter().flat_map(|kind| &kind.outages);
     let lasting = outages.filter(|outage| outage.is_open && outage.from < since);
     lasting.map(|outage| outage.host).chain(always_fails.into_keys()).collect()
 }

@@ -175,7 +175,7 @@ pub(super) fn observe(
         running: running.keys().copied().collect(),
         memory,
         events: result.events,
-        assumptions: result.assumptions,
+        assumptions: result.doubts.assumptions,
     })
 }
 
@@ -214,7 +214,7 @@ fn add_violations(outcome: &mut Outcome, result: &RunResult, setting: &Setting) 
     let mut violations = Vec::from_iter(invariant_violations(result));
     violations.retain(|violation| !setting.known_violations.contains(&violation.code()));
     let mut caveats = describe(&violations);
-    if result.services.iter().any(|service| service.ran_twice) {
+    if result.measured.services.iter().any(|service| service.ran_twice) {
         caveats.insert(0, "A group runs on two nodes at once for a while (split brain).".into());
     }
     outcome
@@ -402,7 +402,7 @@ fn describe(violations: &[&Violation]) -> Vec<String> {
 fn last_recovery(services: &[&ClusteredService], result: &RunResult) -> SimTime {
     let of_services =
         services.iter().flat_map(|service| &service.outages).filter_map(|outage| outage.until);
-    let of_clients = result.clients.iter().flat_map(|kind| &kind.outages);
+    let of_clients = result.measured.clients.iter().flat_map(|kind| &kind.outages);
     let of_clients =
         of_clients.filter(|outage| !outage.is_open).map(|outage| outage.from + outage.length());
     of_services.chain(of_clients).max().unwrap_or(SimTime::ZERO)

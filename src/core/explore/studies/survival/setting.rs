@@ -96,10 +96,11 @@ impl Setting {
             started = hosts_up.max(quarter_of_lookups(plan, planned, runner)?);
         }
         let mut result = run_until(plan, started + reaction_time, runner)?;
-        if result.services.iter().any(is_missing) {
+        if result.measured.services.iter().any(is_missing) {
             result = run_until(plan, started + START_MAX, runner)?;
         }
-        let first_served = result.services.iter().filter_map(|service| service.first_served);
+        let first_served =
+            result.measured.services.iter().filter_map(|service| service.first_served);
         let all_served = first_served.max().unwrap_or(SimTime::ZERO);
         let replication_time =
             plugins.iter().map(|plugin| plugin.replication_time).max().unwrap_or_default();
@@ -109,7 +110,7 @@ impl Setting {
 
         let services = services_to_judge(&healthy);
         remarks.warnings.extend(describe_missing(plan, &healthy, started + START_MAX, runner)?);
-        let missing = healthy.services.iter().filter(|service| is_missing(service));
+        let missing = healthy.measured.services.iter().filter(|service| is_missing(service));
         remarks.already_out.extend(missing.map(|service| service.name.clone()));
         let clients = clients_to_judge(&healthy, &services, remarks);
         let known_violations = unique_in_order(invariant_violations(&healthy).map(Violation::code));
@@ -207,7 +208,11 @@ pub(super) fn same_service<'a>(
     judged: &ClusteredService,
     result: &'a RunResult,
 ) -> Option<&'a ClusteredService> {
-    result.services.iter().find(|own| own.cluster == judged.cluster && own.name == judged.name)
+    result
+        .measured
+        .services
+        .iter()
+        .find(|own| own.cluster == judged.cluster && own.name == judged.name)
 }
 
 /// Returns the counterpart in `result` of the clients of another run.
@@ -215,7 +220,7 @@ pub(super) fn same_clients<'a>(
     judged: &ClientKind,
     result: &'a RunResult,
 ) -> Option<&'a ClientKind> {
-    result.clients.iter().find(|own| own.workload == judged.workload)
+    result.measured.clients.iter().find(|own| own.workload == judged.workload)
 }
 
 /// Returns the violations of invariants in `result`.
@@ -265,7 +270,7 @@ fn quarter_of_lookups(
     runner: &TrialRunner<'_>,
 ) -> Result<SimTime, TrialError> {
     let options = RunOptions { until: Some(SimTime::ZERO + planned), ..with_lookups(true) };
-    let log = runner.run("", plan, options)?.activity.lookup_log.unwrap_or_default();
+    let log = runner.run("", plan, options)?.charts.activity.lookup_log.unwrap_or_default();
     Ok(log.get(log.len() / 4).map_or(SimTime::ZERO + planned / 4, |(_, lookup)| lookup.started))
 }
 
@@ -280,12 +285,12 @@ fn wait_for_clients(
     let is_waiting = |kind: &ClientKind| {
         !kind.has_had_answer || kind.outages.iter().any(|outage| outage.is_open)
     };
-    if !result.clients.iter().any(is_waiting) {
+    if !result.measured.clients.iter().any(is_waiting) {
         return Ok((earliest, result));
     }
     let later = run_until(plan, earliest + START_MAX, runner)?;
     let mut connected = earliest;
-    for outage in later.clients.iter().flat_map(|kind| &kind.outages) {
+    for outage in later.measured.clients.iter().flat_map(|kind| &kind.outages) {
         if outage.from < earliest && !outage.is_open {
             connected = connected.max(next_minute(outage.from + outage.length() + STAGE_MIN));
         }
@@ -296,7 +301,7 @@ fn wait_for_clients(
 /// Returns a sentence about each judged kind of client that has to wait in the run `healthy`.
 pub(super) fn slow_clients(healthy: &RunResult, setting: &Setting) -> Vec<String> {
     let mut sentences = Vec::new();
-    for kind in &healthy.clients {
+    for kind in &healthy.measured.clients {
         let name = &kind.workload;
         let Some(judged) = setting.clients.iter().find(|judged| judged.kind.workload == *name)
         else {
@@ -329,11 +334,11 @@ fn run_until(
 /// clients, or if the cluster has no other.
 fn services_to_judge(healthy: &RunResult) -> Vec<ClusteredService> {
     let mut judged = Vec::new();
-    for service in &healthy.services {
+    for service in &healthy.measured.services {
         let is_application =
             |other: &ClusteredService| other.cluster == service.cluster && !other.is_built_in;
-        let has_applications = healthy.services.iter().any(is_application);
-        let has_clients = healthy.clients.iter().any(|kind| is_client_of(kind, service));
+        let has_applications = healthy.measured.services.iter().any(is_application);
+        let has_clients = healthy.measured.clients.iter().any(|kind| is_client_of(kind, service));
         if service.served_by.is_some() && (!service.is_built_in || !has_applications || has_clients)
         {
             judged.push(service.clone());
@@ -350,7 +355,8 @@ fn describe_missing(
     end: SimTime,
     runner: &TrialRunner<'_>,
 ) -> Result<Vec<String>, TrialError> {
-    let missing = Vec::from_iter(healthy.services.iter().filter(|service| is_missing(service)));
+    let missing =
+        Vec::from_iter(healthy.measured.services.iter().filter(|service| is_missing(service)));
     if missing.is_empty() {
         return Ok(Vec::new());
     }
@@ -386,7 +392,7 @@ fn clients_to_judge(
     remarks: &mut Remarks,
 ) -> Vec<JudgedKind> {
     let mut judged = Vec::new();
-    for kind in &healthy.clients {
+    for kind in &healthy.measured.clients {
         let name = &kind.workload;
         match services.iter().position(|service| is_client_of(kind, service)) {
             None if kind.virtual_server.is_some() => {

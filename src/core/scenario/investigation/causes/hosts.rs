@@ -253,10 +253,8 @@ fn is_slowed(host: HostId, (since, until): (SimTime, SimTime), inquiry: &mut Inq
     };
     let Some(fault) = inquiry.faults().rfind(slows) else { return false };
 
-    let name = inquiry.name(host);
-    let fault_text = inquiry.describe_fault(fault);
-    let summary = format!("{name} responds too late because of {fault_text}.");
-    inquiry.stopped(host, CauseKind::Event, "host.slow", summary).fault = Some(fault.label.clone());
+    let effect = format!("{} responds too late", inquiry.name(host));
+    inquiry.stopped_by(fault, host, "host.slow", &effect);
     true
 }
 

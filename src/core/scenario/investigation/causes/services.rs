@@ -102,12 +102,11 @@ fn explain(host: HostId, service: &str, starter: Starter, inquiry: &mut Inquiry<
     } else {
         inquiry.view.hosts.latest_program_stop(host, index)
     };
-    // A protocol's own fault can stop a program too, so any fault of that instant is a candidate.
-    let candidates =
-        inquiry.faults().filter(|fault| Some(fault.from) == stopped && fault.hosts.contains(&host));
-    let fault = candidates.max_by_key(|fault| {
+    let fault = inquiry.faults().rfind(|fault| {
         let crashed = plan.faults[fault.fault.index()].what.crashed_service.as_ref();
-        fault.prevents_boot || crashed.is_some_and(|name| same_program(name, &spec.name))
+        let ends_it =
+            fault.prevents_boot || crashed.is_some_and(|name| same_program(name, &spec.name));
+        ends_it && Some(fault.from) == stopped && fault.hosts.contains(&host)
     });
     let missing = ValueTest::needed_by(spec).find(|need| !need.holds(system.registry()));
 
@@ -116,9 +115,7 @@ fn explain(host: HostId, service: &str, starter: Starter, inquiry: &mut Inquiry<
         let reason = format!("is still starting, which takes {}", between(spec.starts_in));
         ("service.starting", ServiceKeys::STARTS_IN, reason, None)
     } else if let Some(fault) = fault {
-        let summary = format!("{subject} was stopped by {}.", inquiry.describe_fault(fault));
-        inquiry.stopped(host, CauseKind::Event, "service.crashed", summary);
-        return;
+        return inquiry.stopped_by(fault, host, "service.crashed", &format!("{subject} stopped"));
     } else if let Some((at, mean)) = stopped.zip(spec.crashes_every) {
         let reason =
             format!("crashed at {}; it crashes every {} on average", clock(at), time(mean));

@@ -8,10 +8,12 @@
 //!
 //! Hops that worked must be noted before the cause is reported, or they are not part of its path.
 
-use super::case::{Browser, Case, Entry, Reported, earlier_by};
+use super::case::{Browser, Case, Entry, Reported, before, earlier_by};
 use crate::history::describe::describe_role;
+use crate::history::details::Means;
 use crate::host::events::Electorate;
 use crate::keys::plan::{BrowserPlanExt, ElectorateFilter};
+use crate::machines::fetch::SESSION_PORT;
 use crate::machines::io::ListKind;
 use crate::machines::list::{BrowseEntry, EntrySource};
 use crate::machines::profile::BrowserProfile;
@@ -21,13 +23,70 @@ use winstorm_language::document::quoted;
 use winstorm_netbios::history::nbt::questions::UnresolvedName;
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
 use winstorm_scenario::metrics::CauseKind::{Setting, Timer};
-use winstorm_scenario::{MissingName, Port, Suspect, unavailable_reason};
+use winstorm_scenario::metrics::CauseRole;
+use winstorm_scenario::{HostStopped, MissingName, Port, Suspect, unavailable_reason};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
 
 impl<'a> Case<'a, '_> {
     /// Explains why the list of `browser` lacks an entry.
     pub(super) fn missing(&mut self, browser: Browser<'a>, entry: Entry) -> Option<Reported> {
+        let first = self.inquiry.causes_mut().len();
+        let reported = self.not_arrived(browser, entry);
+        // If the entry only has to wait, the larger question is why it has to come again.
+        if self.inquiry.causes_mut().get(first).is_some_and(|cause| cause.kind == Timer) {
+            let role = self.inquiry.role.replace(CauseRole::Trigger);
+            self.lost(browser, entry.name);
+            self.inquiry.role = role;
+        }
+        reported
+    }
+
+    /// Explains why the list of `browser` has lost the server `name`, if it has had it. The loss is followed
+    /// back through the fetches that passed it on.
+    fn lost(&mut self, browser: Browser<'a>, name: NetbiosName) -> Option<Reported> {
+        let (mut host, mut until) = (browser.host, self.now);
+        let change = loop {
+            let changes = self.history.details.get(&host)?.list_changes.iter();
+            let mut earlier = changes.filter(|change| change.at < until);
+            let change = earlier.rfind(|own| own.names.iter().any(|&(other, _)| other == name))?;
+            let outage = self.inquiry.view.hosts.outage_within(host, (change.at, until));
+            let is_gain = change.names.contains(&(name, true));
+            if let Some(outage) = outage.filter(|outage| outage.stop.is_some())
+                && (is_gain || change.means == Means::RoleChange)
+            {
+                let cause = self.inquiry.ask(&HostStopped(host, outage))?;
+                cause.summary += " It came back with an empty browse list.";
+                return Some(Reported);
+            }
+            match change.means {
+                _ if is_gain => return None,
+                Means::Fetch(source) => {
+                    (host, until) = (self.plan.host_listed_as(source)?, change.at)
+                }
+                Means::Own => break change,
+                Means::Departure | Means::RoleChange => return None,
+            }
+        };
+
+        let is_heard = change.heard.contains(&name);
+        // The domain master gets the entry from the server's subnet, and other masters from the domain
+        // master.
+        let source = if is_heard || change.is_domain_master {
+            let server = self.plan.host_listed_as(name)?;
+            self.browsers().find(|other| other.host == server)?
+        } else {
+            self.domain_master(&browser.status.electorate).filter(|_| change.is_master)?
+        };
+        let port = if is_heard { Port::Udp(PORT) } else { Port::Tcp(SESSION_PORT) };
+        let period = before(change.at, self.profile(host).master_periodicity);
+        let (name, keeper) = (name.text(), self.inquiry.name(host));
+        let expired = format!("The entry of {name} expired on {keeper} at {}.", change.at);
+        self.unreachable(host, source, port, period, &expired)
+    }
+
+    /// Explains the next hop that an entry has to make on its way to the list of `browser`.
+    fn not_arrived(&mut self, browser: Browser<'a>, entry: Entry) -> Option<Reported> {
         let electorate = &browser.status.electorate;
         let name = entry.name.text();
         let Some(master) = self.master_of(electorate) else { return self.no_master(electorate) };

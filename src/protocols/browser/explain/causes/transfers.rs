@@ -16,7 +16,7 @@ use winstorm_base::SimTime;
 use winstorm_netbios::history::nbt::questions::UnresolvedName;
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::{Port, Suspect};
+use winstorm_scenario::{Port, Suspect, Unreachable};
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix, name_service};
 
@@ -126,7 +126,13 @@ impl<'a> Case<'a, '_> {
             return None;
         }
         let summary = format!("{lost}: its lookup of {name} failed at {at}.");
-        self.report(host, Event, "browser.domain-master-not-found", summary, [])
+        let reported = self.report(host, Event, "browser.domain-master-not-found", summary, []);
+        // The WINS server may be back by now.
+        if let Some(&to) = self.plan.nbt_of(host).and_then(|nbt| nbt.server_addresses.first()) {
+            let (port, (since, until)) = (Port::Udp(name_service::PORT), before(at, ATTEMPT));
+            self.inquiry.ask(&Unreachable { from: host, to, port, since, until });
+        }
+        reported
     }
 
     /// Asks the network why `hub` has not answered the node status query of `master`.

@@ -41,7 +41,7 @@ impl Case<'_, '_> {
         let mut path =
             CriticalPath::new(format!("the time without a master browser of {place}"), false);
         let cut = self.inquiry.faults().rfind(|fault| {
-            fault.from == from && (fault.acts_on_network() || fault.unplugs_from.is_some())
+            fault.from == from && former.is_some_and(|host| fault.cut_off.contains(&host))
         });
         // No election has made a difference to a vacancy that lasts exactly as long as a fault.
         if let Some(former) = former

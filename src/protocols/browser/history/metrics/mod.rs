@@ -65,10 +65,9 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
     draw(plan, &all, out);
     for ElectorateState { electorate, mastership, .. } in &all {
         let of = describe_electorate(plan, electorate);
-        let vacant = mastership.vacant.0.iter().copied().zip(mastership.vacated_by.clone());
-        out.interrupted(format!("No master browser for {of}"), vacant.collect());
-        let contested = mastership.contested.0.iter().copied().zip(mastership.rivals.clone());
-        out.interrupted(format!("Several master browsers for {of}"), contested.collect());
+        out.interrupted(format!("No master browser for {of}"), mastership.vacant.0.clone(), end);
+        let contested = mastership.contested.0.clone();
+        out.interrupted(format!("Several master browsers for {of}"), contested, end);
     }
     headlines(&history.census, end, plan, out);
     overall(history, &all, end, view, out.under(Heading::NAMES));

@@ -1,21 +1,22 @@
 //! The context of one question about one cluster, with the names and settings that answers quote.
 
-use crate::history::{Downtime, NodeEvent, NodeEvents, ObservedCluster, Outage, Readiness};
+use crate::history::{Downtime, NodeEvents, ObservedCluster, Outage, Readiness};
 use crate::host::admin::ClusterWorld;
 use crate::host::current::{name_of, resource, service, state_of};
 use crate::host::resources::program_of;
 use crate::host::site::ClusterSite;
 use crate::keys::describe::{describe_profile, group_phrase};
-use crate::keys::faults::{AffectedDisk, Effect};
+use crate::keys::faults::AffectedDisk;
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt, ClusterRef, group_key};
 use crate::machines::config::{GroupConfig, ResourceConfig};
 use crate::machines::io::ResourceState;
-use crate::machines::wire::{DiskId, GroupId, NodeId, NodeSet, ResourceId};
+use crate::machines::wire::{GroupId, NodeId, NodeSet, ResourceId};
 use std::fmt::Display;
+use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_language::document::{quoted_key, quoted_list};
 use winstorm_scenario::metrics::{CauseKind, Origin};
-use winstorm_scenario::{Inquiry, Occurrence, Suspect, View};
+use winstorm_scenario::{Inquiry, Suspect, View};
 use winstorm_sim::{HostId, ProgramSpec, World, same_program};
 
 /// Marks that a cause has been added to the inquiry.
@@ -118,70 +119,30 @@ impl<'a, 'i> Case<'a, 'i> {
         self.report(node, CauseKind::Event, code, summary, [])
     }
 
-    /// Reports an event as the cause, and names the faults behind it if it is an `effect`.
-    pub(super) fn effect_of_faults(
+    /// Reports that `effect`, a sentence without a period, is due to each fault that has slowed or filled the
+    /// quorum or witness disk, or the own disks of `nodes`, in the middle of `period`.
+    pub(super) fn slow_disks(
         &mut self,
-        event: NodeEvent,
-        effect: Option<Effect>,
-        code: &'static str,
-        summary: String,
+        node: NodeId,
+        period: &Range<SimTime>,
+        nodes: NodeSet,
+        effect: &str,
     ) -> Option<Reported> {
-        let reported = self.event(event.node, code, summary);
-        if let Some(effect) = effect {
-            self.name_faults(event, effect);
+        let at = period.start + period.end.since(period.start) / 2;
+        let shared = self.plan.config.quorum_disk().or(self.plan.config.witness_disk());
+        let host = self.plan.host(node);
+        let mut reported = None;
+        for fault in self.inquiry.faults().filter(|fault| fault.overlaps(at, at)) {
+            let facts = &self.inquiry.view.plan.faults[fault.fault.index()].what.facts;
+            let is_shared = |own: &AffectedDisk| own.0 == self.cluster && Some(own.1) == shared;
+            let hits = facts.of().any(is_shared)
+                || nodes.iter().any(|own| fault.hosts.contains(&self.plan.host(own)));
+            if hits && fault.has_impaired_disk() {
+                self.inquiry.stopped_by(fault, host, "cluster.slow-storage", effect);
+                reported = Some(Reported);
+            }
         }
         reported
-    }
-
-    /// Attributes the last cause to the faults that had `effect` on the node or the disk of `event`. Of
-    /// instantaneous faults, that is the last one before the event.
-    pub(super) fn name_faults(&mut self, event: NodeEvent, effect: Effect) {
-        let host = self.plan.host(event.node);
-        let (mut lasting, mut last_instant) = (Vec::new(), None);
-        for fault in self.inquiry.faults().filter(|fault| fault.from <= event.at) {
-            let what = &self.inquiry.view.plan.faults[fault.fault.index()].what;
-            let hits = if what.facts.has::<AffectedDisk>() {
-                self.is_on_disk(fault, event.disk)
-            } else {
-                fault.hosts.is_empty() || fault.hosts.contains(&host)
-            };
-            if !hits || what.facts.of::<Effect>().all(|&own| own != effect) {
-                continue;
-            }
-            if what.is_instantaneous {
-                last_instant = Some(fault);
-            } else if fault.overlaps(event.at, event.at) {
-                lasting.push(fault);
-            }
-        }
-        self.inquiry.attribute_last_cause(if lasting.is_empty() {
-            Vec::from_iter(last_instant)
-        } else {
-            lasting
-        });
-    }
-
-    /// Returns the faults that, at the time `at`, had slowed or filled the own disks of `nodes`, or `shared`.
-    pub(super) fn disk_faults(
-        &self,
-        at: SimTime,
-        nodes: NodeSet,
-        shared: Option<DiskId>,
-    ) -> Vec<&'a Occurrence> {
-        let hits = |fault: &Occurrence| {
-            self.is_on_disk(fault, shared)
-                || nodes.iter().any(|node| fault.hosts.contains(&self.plan.host(node)))
-        };
-        let active = self.inquiry.faults().filter(|fault| fault.overlaps(at, at));
-        active.filter(|fault| fault.has_impaired_disk() && hits(fault)).collect()
-    }
-
-    /// Returns `true` if `fault` acts on the shared disk `disk`.
-    pub(super) fn is_on_disk(&self, fault: &Occurrence, disk: Option<DiskId>) -> bool {
-        let facts = &self.inquiry.view.plan.faults[fault.fault.index()].what.facts;
-        disk.is_some_and(|disk| {
-            facts.of::<AffectedDisk>().any(|own| *own == AffectedDisk(self.cluster, disk))
-        })
     }
 
     pub(super) fn passed(&mut self, node: NodeId, code: &'static str, description: String) {

@@ -22,6 +22,7 @@ use crate::machines::io::{ClusterObservation, ResourceState};
 use crate::machines::profile::ClusterProfile;
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::SimTime;
+use winstorm_base::figures::duration;
 use winstorm_language::document::quoted_list;
 use winstorm_language::tables::ServiceKeys;
 use winstorm_registry::{KeyPath, Rights};
@@ -37,6 +38,8 @@ const WRITE_FAILED: u16 = 1080;
 struct Change<'c> {
     node: NodeId,
     at: SimTime,
+    /// The time of the first of several changes that shared the fate of this one, or else `at`.
+    since: SimTime,
     /// A noun phrase for what was changed.
     what: &'c str,
     resource: ResourceId,
@@ -94,7 +97,8 @@ impl Case<'_, '_> {
         );
 
         if let Some(at) = value.written_at {
-            if self.unsaved(&Change { node: source, at, what, resource: id, key }).is_some() {
+            let change = Change { node: source, at, since: at, what, resource: id, key };
+            if self.unsaved(&change).is_some() {
                 return Some(Reported);
             }
             self.passed(
@@ -212,7 +216,7 @@ impl Case<'_, '_> {
 
     /// Reports why a change was not saved to its checkpoint, or returns `None` if it was.
     fn unsaved(&mut self, change: &Change<'_>) -> Option<Reported> {
-        let Change { node, at, what, resource: id, key } = *change;
+        let Change { node, at, since, what, resource: id, key } = *change;
         let name = self.name(node);
         let config = resource(id, self.site, self.world)?;
         let changed = format!("{what} was changed on {name} at {at}");
@@ -222,11 +226,16 @@ impl Case<'_, '_> {
             } else {
                 ("cluster.edit-on-standby", format!("was not on {name}"))
             };
-            let summary = format!(
+            let mut summary = format!(
                 "{changed}, while {} {state}. Only changes made where the resource is online are \
                  saved; its checkpoint overwrites all others (Q174070).",
                 config.name
             );
+            let mut later = self.history.since(at);
+            if later.any(|event| event.is_failed_start() && event.failed() == Some(id)) {
+                summary += " While it cannot come online, no edit is saved: remove the checkpoint, \
+                            edit, and add it again.";
+            }
             return self.event(node, code, summary);
         }
 
@@ -269,9 +278,13 @@ impl Case<'_, '_> {
             Some(end) => format!("the node went down at {} before the save", end.at),
             None => "the save has not finished".to_string(),
         };
-        let waited = end.map_or(self.now, |end| end.at).since(at);
+        let period = since..end.map_or(self.now, |end| end.at);
+        let waited = period.end.since(since);
         // The delay is the cause only if it accounts for at least half of the wait.
         if waited >= delay * 2 {
+            let waited = duration(waited.as_secs_f64());
+            let effect = format!("Saving the checkpoint of {key} took at least {waited}");
+            self.slow_checkpoint(node, &period, &effect);
             let summary = format!("{changed}, but {outcome}: writing the checkpoint takes time.");
             self.event(node, "cluster.checkpoint-not-saved", summary);
         } else {
@@ -419,10 +432,11 @@ impl Case<'_, '_> {
         let observed = self.observed;
         let first = self.inquiry.causes_mut().len();
         for loss in observed.keys.lost(of, (since, self.now)) {
-            let (_, last_changed) = loss.changed;
+            let (since, last_changed) = loss.changed;
             let change = Change {
                 node: loss.node,
                 at: last_changed,
+                since,
                 what: &loss.subject(),
                 resource: loss.resource,
                 key: &loss.key,
@@ -471,8 +485,9 @@ impl Case<'_, '_> {
 
         for key in &keys {
             let is_change = |event: &NodeEvent| event.key_event(key) == Some(KeyEvent::Changed);
-            let Some(changed) = self.history.on(node).rfind(is_change) else { continue };
-            let change = Change { node, at: changed.at, what: key.as_str(), resource: id, key };
+            let Some(last) = self.history.on(node).rfind(is_change) else { continue };
+            let (at, what) = (last.at, key.as_str());
+            let change = Change { node, at, since: at, what, resource: id, key };
             if self.unsaved(&change).is_some() {
                 return Some(Reported);
             }

@@ -9,7 +9,6 @@ use crate::history::{NodeEvent, NodeEventKind, describe_give_up};
 use crate::host::current::resource;
 use crate::host::events::ClusterProtocolEvent::{ResourceError, ResourceRuns};
 use crate::host::resources::codes;
-use crate::keys::faults::Effect;
 use crate::keys::grammar::{GroupKeys, ResourceKeys};
 use crate::machines::availability::RefusedReplica;
 use crate::machines::config::ResourceKind;
@@ -62,8 +61,7 @@ impl Case<'_, '_> {
             FailureReason::Disk => match event.defect {
                 Some(defect) => {
                     let summary = format!("{failed}: the disk {}.", defect.description());
-                    let effect = Some(Effect::Disk(defect));
-                    return self.effect_of_faults(event, effect, "cluster.disk-failed", summary);
+                    return self.event(node, "cluster.disk-failed", summary);
                 }
                 None if was_starting => {
                     ("cluster.disk-lost", "the node could not reserve or mount the disk")
@@ -74,12 +72,7 @@ impl Case<'_, '_> {
                 return self.reported_failure(id, event, was_starting, &failed);
             }
         };
-        let effect = match why {
-            FailureReason::MonitorDied => Some(Effect::MonitorDies),
-            FailureReason::Deadlock => Some(Effect::HealthCheckHangs),
-            _ => None,
-        };
-        self.effect_of_faults(event, effect, code, format!("{failed}: {reason}."))
+        self.event(node, code, format!("{failed}: {reason}."))
     }
 
     /// Explains the failure `event` that the resource `id` has reported, or that a poll has found. `failed`
@@ -97,8 +90,7 @@ impl Case<'_, '_> {
         if self.was_aborted(id, event) {
             let problem = if was_starting { "cannot start" } else { "has crashed" };
             let summary = format!("{failed}: its application {problem}.");
-            let effect = Some(Effect::Application(id));
-            return self.effect_of_faults(event, effect, "cluster.application-failed", summary);
+            return self.event(node, "cluster.application-failed", summary);
         }
         if let ResourceKind::Witness(_) = config.kind {
             let is_start =
@@ -125,14 +117,6 @@ impl Case<'_, '_> {
         }
         if let Some(Diagnosis { code, reason }) = self.diagnose(id, node, &config.kind, error) {
             self.event(node, code, format!("{failed}: {reason}."));
-            if let ResourceKind::IpAddress { network, .. } = config.kind {
-                let (host, subnet) =
-                    (self.plan.host(node), self.site.spec().subnets[usize::from(network.0)]);
-                let active = self.inquiry.faults().filter(|fault| fault.overlaps(at, at));
-                self.inquiry.attribute_last_cause(active.filter(|fault| {
-                    fault.unplugs_from == Some(subnet) && fault.hosts.contains(&host)
-                }));
-            }
             if matches!(error, Some(codes::SERVICE_NOT_ACTIVE | codes::LEASE_EXPIRED)) {
                 self.sql_server_down(node, at);
             }

@@ -9,7 +9,6 @@ use super::waits::{IMPAIRED, Part};
 use crate::history::{Holdup, NodeEvent, Outage, OutageCause, Readiness, describe_outage_cause};
 use crate::host::access::Client;
 use crate::host::current::service;
-use crate::keys::faults::Effect;
 use crate::machines::io::{ClusterObservation, Inaction, MoveReason, ResourceState};
 use crate::machines::wire::{GroupId, NodeId, ResourceId, SHARE_PORT};
 use std::cmp::Reverse;
@@ -17,7 +16,6 @@ use std::ops::Range;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, sort_by_key};
 use winstorm_scenario::amounts::clock;
-use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::{Cause, CauseKind, CauseRole, CriticalPath, Wait, WaitReason};
 use winstorm_scenario::{Port, Unreachable};
 use winstorm_sim::HostId;
@@ -30,8 +28,6 @@ const INCIDENTS_MAX: usize = 20;
 pub(super) enum Asked {
     /// Why the outage is as long as it is.
     Length,
-    /// Why this part of the outage, with which one fault is charged, is as long as it is.
-    Part(Period),
     /// Why the group is not online now. If a resource is given, only it and its dependencies matter.
     State(Option<ResourceId>),
 }
@@ -147,22 +143,15 @@ impl Case<'_, '_> {
             _ => "total downtime",
         };
         let mut subject = format!("the {noun} of {}", self.group_name(last.group));
-        let mut counted = outages.to_vec();
-        if let Asked::Part((from, until)) = asked
-            && (from, until) != (last.from, last.until)
-        {
-            subject =
-                format!("the fault's part of {subject}, which began at {},", clock(last.from));
-            counted = vec![Outage { from, until, ..*last }];
-        } else if last.until.is_none() && self.now < self.inquiry.view.planned_end() {
+        if last.until.is_none() && self.now < self.inquiry.view.planned_end() {
             subject += &format!(", followed until {},", clock(self.now));
         }
-        let is_open = counted.iter().any(|outage| outage.until.is_none());
+        let is_open = outages.iter().any(|outage| outage.until.is_none());
         let mut path = CriticalPath::new(subject, is_open);
         let mut explained = Vec::new();
-        for (whole, outage) in outages.iter().zip(&counted) {
+        for outage in outages {
             let (known, end) = (explained.len(), outage.until.unwrap_or(self.now));
-            for part in self.parts(whole, asked) {
+            for part in self.parts(outage, asked) {
                 let period = part.period.start.max(outage.from)..part.period.end.min(end);
                 if !period.is_empty()
                     && let Some(reason) = self.reason_for(&part)
@@ -185,6 +174,7 @@ impl Case<'_, '_> {
             self.trigger(outage);
         }
         self.drop_repeated_causes(first);
+        let after_triggers = self.inquiry.causes_mut().len();
         let last_resource = explained.last().and_then(|(part, _)| Some(part.work?.resource));
         let is_blocker = |delay: &Delay<'_>| {
             let is_stuck = delay.is_ongoing && delay.part.is_standstill();
@@ -194,7 +184,8 @@ impl Case<'_, '_> {
         };
         let mut delays = main_delays(&explained, &path, self.now);
         // Beside what keeps the group down, waits that are over do not matter. The path still has them.
-        if delays.iter().any(is_blocker) {
+        let is_blocked = delays.iter().any(is_blocker);
+        if is_blocked {
             delays.retain(|delay| is_blocker(delay) || delay.part.failed_start().is_some());
         }
         for delay in delays {
@@ -203,7 +194,19 @@ impl Case<'_, '_> {
             } else {
                 CauseRole::Delay(delay.total)
             });
-            self.explain_delay(&delay, first);
+            // The defect behind a failed start may remain, but the time that the attempt took is over.
+            let is_over = is_blocked && !delay.is_ongoing;
+            if (!self.causes_of_delay(&delay, first) || self.is_awaited_restart(delay.part))
+                && !is_over
+            {
+                self.report_delay(&delay, first);
+            }
+        }
+        // If what keeps the group down has a beginning of its own, the restart only brought it to light.
+        let causes = self.inquiry.causes_mut();
+        let is_trigger = |cause: &Cause| cause.role == Some(CauseRole::Trigger);
+        if causes[after_triggers..].iter().any(is_trigger) {
+            causes.extract_if(first..after_triggers, |cause| is_trigger(cause)).for_each(drop);
         }
         self.later_moves(last, &explained);
         self.failures_after_pauses(&explained);
@@ -334,26 +337,22 @@ impl Case<'_, '_> {
         }
     }
 
-    /// Reports the causes behind `delay`, or else its reason. The outage's causes begin at the index `first`.
-    fn explain_delay(&mut self, delay: &Delay<'_>, first: usize) {
+    /// Reports the causes behind `delay`, and returns whether it has any of its own. The outage's causes
+    /// begin at the index `first`.
+    fn causes_of_delay(&mut self, delay: &Delay<'_>, first: usize) -> bool {
         let known = self.inquiry.causes_mut().len();
         self.cause_behind(delay.part);
         self.drop_repeated_causes(known);
-        let ended = self.faults_that_end(&delay.part.period);
         let causes = self.inquiry.causes_mut();
         let mut has_own_cause = false;
         for (index, cause) in causes.split_off(known).into_iter().enumerate() {
             let earlier = &mut causes[first..];
             let is_trigger = |old: &Cause| old.role == Some(CauseRole::Trigger);
             // The first cause is an effect, which says more as the reason for the length. The faults behind
-            // it stay what began the outage, and so does an effect that alone names a fault. Of several
-            // faults, one for whose end the recovery has waited has made it last.
+            // it stay what began the outage, and so does an effect that alone names a fault.
             let faults =
                 earlier.iter().filter(|old| is_trigger(old) && old.fault.is_some()).count();
-            let has_ended_wait =
-                faults > 1 && cause.fault.as_ref().is_some_and(|label| ended.contains(label));
-            let stays_trigger =
-                cause.fault.is_some() && (index > 0 || faults == 1) && !has_ended_wait;
+            let stays_trigger = cause.fault.is_some() && (index > 0 || faults == 1);
             let is_same = |old: &&mut Cause| {
                 // One defect may defeat many attempts, of which the first stands for all.
                 let is_repeated = delay.part.failed_start().is_some()
@@ -376,21 +375,21 @@ impl Case<'_, '_> {
             }
             has_own_cause = true;
         }
-        if !has_own_cause || self.is_awaited_restart(delay.part) {
-            let bound = if delay.is_ongoing { "at least " } else { "" };
-            let in_all = if delay.recurs { " in all" } else { "" };
-            let length = format!("{bound}{}{in_all}", duration(delay.total.as_secs_f64()));
-            let reason = self.reason_for(delay.part).expect("a delay has a reason");
-            self.report_wait(reason, &length);
-            if let Some(work) = delay.part.work.filter(|work| self.runs_chkdsk(work)) {
-                self.name_faults(work.start, Effect::DirtyVolume);
-            }
-            self.interruption(delay.part, first);
-            if let Holdup::Stalled(node) = delay.part.holdup
-                && delay.part.outage.cause != OutageCause::CommitsStalled
-            {
-                self.stall_cause(delay.part.outage.group, node, delay.part.period.start);
-            }
+        has_own_cause
+    }
+
+    /// Reports the reason for `delay` as a cause. `first` is as in [`Self::causes_of_delay`].
+    fn report_delay(&mut self, delay: &Delay<'_>, first: usize) {
+        let bound = if delay.is_ongoing { "at least " } else { "" };
+        let in_all = if delay.recurs { " in all" } else { "" };
+        let length = format!("{bound}{}{in_all}", duration(delay.total.as_secs_f64()));
+        let reason = self.reason_for(delay.part).expect("a delay has a reason");
+        self.report_wait(reason, &length);
+        self.interruption(delay.part, first);
+        if let Holdup::Stalled(node) = delay.part.holdup
+            && delay.part.outage.cause != OutageCause::CommitsStalled
+        {
+            self.stall_cause(delay.part.outage.group, node, delay.part.period.start);
         }
     }
 
@@ -415,25 +414,7 @@ impl Case<'_, '_> {
 
     /// Explains why an outage began.
     pub(super) fn trigger(&mut self, outage: Outage) -> Option<Reported> {
-        let first = self.inquiry.causes_mut().len();
-        let reported = self.at(outage.from, |case| case.beginning(outage));
-
-        // A fault that struck the node at that very instant is no coincidence.
-        let host = self.plan.host(outage.node);
-        let is_running =
-            !matches!(outage.cause, OutageCause::HostStopped(_) | OutageCause::HostPaused);
-        let mut faults = Vec::from_iter(self.inquiry.faults().filter(|fault| {
-            let hits_node = fault.hosts.contains(&host) || fault.cut_off.contains(&host);
-            fault.from == outage.from && (hits_node || is_running && fault.acts_on_network())
-        }));
-        let causes = &self.inquiry.causes_mut()[first..];
-        faults.retain(|fault| {
-            causes.iter().all(|cause| cause.fault.as_deref() != Some(fault.label()))
-        });
-        if !causes.is_empty() {
-            self.inquiry.attribute_last_cause(faults);
-        }
-        reported
+        self.at(outage.from, |case| case.beginning(outage))
     }
 
     fn beginning(&mut self, outage: Outage) -> Option<Reported> {
@@ -525,19 +506,11 @@ impl Case<'_, '_> {
         consequence: &str,
     ) {
         self.inquiry.cut_off(self.plan.host(node), at, "cluster.owner-unreachable", consequence);
-        let causes = self.inquiry.causes_mut();
-        let index = causes.len() - 1;
-        // Of several faults, the route of a client shows the one that is in its way.
-        if causes[index].fault.is_none()
-            && let Some(from) = client
-        {
-            self.inquiry.ask(&self.route_of(from, node, at));
-            let causes = self.inquiry.causes_mut();
-            if let Some(route) =
-                causes.split_off(index + 1).into_iter().find(|own| own.fault.is_some())
-            {
-                causes[index].summary += &format!(" {}", route.summary);
-                causes[index].fault = route.fault;
+        if self.inquiry.causes_mut().last().is_some_and(|cause| cause.fault.is_none()) {
+            // An assumed client has no route of its own, but joins one side of a partition.
+            match client {
+                Some(from) => _ = self.inquiry.ask(&self.route_of(from, node, at)),
+                None => _ = self.lost_routes(node, self.plan.config.node_ids().collect(), at),
             }
         }
     }

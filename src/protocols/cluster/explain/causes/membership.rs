@@ -42,8 +42,8 @@ impl Case<'_, '_> {
         match why {
             HaltReason::Evicted | HaltReason::CannotStart => {}
             HaltReason::DatabaseNotWritten | HaltReason::DatabaseStalled => {
-                let faults = self.disk_faults(end.at, NodeSet::only(end.node), None);
-                self.inquiry.attribute_last_cause(faults);
+                let effect = format!("{} cannot write to a disk in time", self.name(end.node));
+                self.slow_disks(end.node, &(end.at..end.at), NodeSet::only(end.node), &effect);
             }
             _ => _ = self.lost_routes(end.node, self.plan.config.node_ids().collect(), end.at),
         }

@@ -283,7 +283,7 @@ impl Case<'_, '_> {
         } else if is(&catalogue::ONLINE) {
             self.slowest_start()
         } else if let Some(failover) = self.worst_failover(name) {
-            self.explain(&[failover], Asked::Part(self.inquiry.longest_failovers[name].counted))
+            self.explain(&[failover], Asked::Length)
         } else {
             let mut outages = Vec::new();
             for (group, config) in (0..).map(GroupId).zip(&self.plan.config.groups) {

@@ -11,7 +11,6 @@ use crate::host::current;
 use crate::host::events::ClusterProtocolEvent::{StopRequested, Up};
 use crate::host::events::{ENDED_WITH_ERROR, ExitReason};
 use crate::host::service::SERVICE;
-use crate::keys::faults::Effect;
 use crate::keys::grammar::ClusterKeys;
 use crate::machines::config::NetworkRole;
 use crate::machines::io::{ClusterObservation, HaltReason};
@@ -355,8 +354,7 @@ impl Case<'_, '_> {
             && why != HaltReason::Evicted
         {
             let summary = format!("{halted}, because the quorum disk {}.", defect.description());
-            let effect = Some(Effect::Disk(defect));
-            return self.effect_of_faults(event, effect, "cluster.quorum-disk", summary);
+            return self.event(node, "cluster.quorum-disk", summary);
         }
         if self.logged_halt(event, &halted).is_some() {
             return Some(Reported);

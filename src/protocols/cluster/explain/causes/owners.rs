@@ -16,6 +16,9 @@ use crate::machines::membership::HeartbeatTiming;
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
 
+/// The event that reports the failure of a network interface.
+const INTERFACE_FAILED: u16 = 1127;
+
 impl Case<'_, '_> {
     /// Explains why a group is not online, on the node `on` if one is given.
     pub(super) fn group_online(&mut self, group: GroupId, on: Option<NodeId>) -> Option<Reported> {
@@ -314,9 +317,12 @@ impl Case<'_, '_> {
             Some(ClusterObservation::Silent(lost)) => lost.contains(former.node),
             _ => false,
         };
-        let missed = tenure.rfind(is_missed).map(|event| event.at);
+        let missed = tenure.rfind(is_missed);
+        // A node whose own adapter is disconnected waits for no heartbeats.
+        let has_waited =
+            missed.is_some_and(|own| !self.history.logged_with(own, &[INTERFACE_FAILED]));
         let timing = HeartbeatTiming::slowest(&self.plan.config, former.node);
-        match timing.filter(|_| missed.is_some()) {
+        match timing.filter(|_| has_waited) {
             Some(HeartbeatTiming { delay, threshold, scope }) => {
                 let (_, key) = self.heartbeat_keys(scope);
                 let summary = format!(
@@ -326,13 +332,14 @@ impl Case<'_, '_> {
                 let patience = self.parameter(key, threshold, &(threshold * 3).to_string());
                 self.report(new.node, Event, "cluster.taken-over", summary, [patience])
             }
-            None => self.event(
-                new.node,
-                "cluster.taken-over",
-                format!("{took}, because {name} had left the cluster."),
-            ),
+            None => {
+                let why =
+                    if missed.is_some() { "was out of its reach" } else { "had left the cluster" };
+                self.event(new.node, "cluster.taken-over", format!("{took}, because {name} {why}."))
+            }
         };
-        self.silence(new.node, former.node, missed.unwrap_or(new.since));
+        self.outvoted(new.node, former.node, new.since);
+        self.silence(new.node, former.node, missed.map_or(new.since, |event| event.at));
         Some(Reported)
     }
 

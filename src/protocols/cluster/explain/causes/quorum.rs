@@ -9,7 +9,6 @@ use crate::host::events::ClusterProtocolEvent::Up;
 use crate::host::events::ExitReason;
 use crate::host::storage::own_path;
 use crate::keys::describe::{describe_vote_rule, describe_votes};
-use crate::keys::faults::Effect;
 use crate::keys::grammar::VotingKeys;
 use crate::machines::config::QuorumSettings;
 use crate::machines::events::ClusterEvent;
@@ -28,7 +27,6 @@ use winstorm_base::figures::abbreviate_list;
 use winstorm_language::document::quoted;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting};
 use winstorm_scenario::{Port, Suspect, Unreachable};
-use winstorm_sim::HostId;
 
 /// A count of the votes of one view.
 #[derive(Copy, Clone)]
@@ -76,6 +74,13 @@ impl Case<'_, '_> {
     #[expect(clippy::unnecessary_wraps, reason = "callers return the result as their own")]
     fn absent_voters(&mut self, node: NodeId, count: Count) -> Option<Reported> {
         self.lost_routes(node, count.absent(), count.event.at);
+        // A voter that was out of contact when it went down had been lost before.
+        for voter in count.absent().iter() {
+            let last = self.last_start_or_stop(voter, count.event.at);
+            if let Some(end) = last.filter(|end| end.is_departure() && !end.is_halt()) {
+                self.lost_routes(node, NodeSet::only(voter), SimTime(end.at.0.saturating_sub(1)));
+            }
+        }
         self.at(count.event.at, |case| case.departures(count.absent()));
         Some(Reported)
     }
@@ -89,9 +94,7 @@ impl Case<'_, '_> {
                  cluster, but has no vote until then.",
                 self.name(node)
             );
-            self.event(node, "cluster.no-database", summary);
-            self.name_wipe(self.plan.host(node), event.at);
-            return Some(Reported);
+            return self.event(node, "cluster.no-database", summary);
         }
         let why = match event.kind.observed() {
             Some(FormingFailed(
@@ -131,14 +134,25 @@ impl Case<'_, '_> {
         self.absent_voters(node, count)
     }
 
-    /// Attributes the last cause to the fault that wiped `host` last, if that was by the time `at`.
-    fn name_wipe(&mut self, host: HostId, at: SimTime) {
-        let wiped = self.inquiry.view.hosts.latest_wipe(host).filter(|&wiped| wiped <= at);
-        let mut faults = self.inquiry.faults();
-        let fault = faults.rfind(|fault| {
-            Some(fault.from) == wiped && fault.prevents_boot && fault.hosts.contains(&host)
-        });
-        self.inquiry.attribute_last_cause(fault);
+    /// Reports that `node` took a group at the time `at` from the running `former`, which had no vote, if
+    /// that is so.
+    pub(super) fn outvoted(
+        &mut self,
+        node: NodeId,
+        former: NodeId,
+        at: SimTime,
+    ) -> Option<Reported> {
+        let count = self.count_before(self.history.until(at).on(node).next_back()?)?;
+        let is_running = self.observed.stages.at(former, at).stage().sends_heartbeats();
+        if !is_running || count.weights.nodes.contains(former) {
+            return None;
+        }
+        let summary = format!(
+            "{} was still running, but had no vote. {}",
+            self.name(former),
+            self.describe_view(count)
+        );
+        self.report(former, Setting, "cluster.odd-vote", summary, self.missing_witness())
     }
 
     /// Returns `true` if `event` is the start of a failover cluster's service that has found no database.
@@ -193,8 +207,7 @@ impl Case<'_, '_> {
             let problem =
                 event.defect.map_or("cannot be reserved or mounted", |defect| defect.description());
             let summary = format!("{effect} The witness disk {problem}.");
-            let defect = event.defect.map(Effect::Disk);
-            return self.effect_of_faults(event, defect, "cluster.witness-failed", summary);
+            return self.event(node, "cluster.witness-failed", summary);
         };
         let question = Unreachable {
             from: self.plan.host(node),
@@ -213,9 +226,7 @@ impl Case<'_, '_> {
                 "{witness} lost its file at {wiped}, and has no vote until a cluster with quorum \
                  writes a new one."
             );
-            self.event(node, "cluster.witness-empty", summary);
-            self.name_wipe(server.host, event.at);
-            return Some(Reported);
+            return self.event(node, "cluster.witness-empty", summary);
         }
         if self.inquiry.has_cause(&question) {
             self.event(

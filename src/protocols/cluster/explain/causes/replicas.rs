@@ -7,7 +7,6 @@ use crate::host::current::{group_online, resource};
 use crate::host::events::ClusterProtocolEvent::{Replica, SqlServer};
 use crate::host::events::SqlServerChange;
 use crate::host::sql_server::SQL_SERVICE;
-use crate::keys::faults::Effect;
 use crate::keys::grammar::AvailabilityKeys;
 use crate::machines::availability::{
     Disconnection, ReplicaEvent, ReplicaRefusal, ReplicaState, SessionStage,
@@ -114,6 +113,31 @@ impl Case<'_, '_> {
         self.disconnection(event, id, node, why)
     }
 
+    /// Reports that the latest session with the replica of `id` on `node` has timed out, if it has.
+    fn session_timed_out(&mut self, id: ResourceId, node: NodeId) -> Option<Reported> {
+        let (event, stage) =
+            self.history.events().rev().find_map(|event| match event.of_replica()? {
+                (own, ReplicaEvent::Session { node: on, stage, .. }) if (own, on) == (id, node) => {
+                    Some((event, stage))
+                }
+                _ => None,
+            })?;
+        if stage != SessionStage::Disconnected(Disconnection::TimedOut) {
+            return None;
+        }
+        let key = AvailabilityKeys::SESSION_TIMEOUT;
+        let timeout = resource(id, self.site, self.world)?.availability_group()?.session_timeout;
+        let summary = format!(
+            "The replica on {} has been disconnected since {}, when it had not answered for {timeout} \
+             (`{key}`).",
+            self.name(node),
+            event.at
+        );
+        let longer = (timeout * 3).to_exact_string();
+        let suspect = self.resource_key(id, key, timeout.to_exact_string(), longer);
+        self.report(node, Event, "cluster.replica-not-synchronized", summary, suspect)
+    }
+
     /// Explains why the primary of `id` disconnected `secondary` in `event`.
     pub(super) fn disconnection(
         &mut self,
@@ -169,12 +193,7 @@ impl Case<'_, '_> {
             ),
             Some((event, SqlServerChange::Hung)) => {
                 let summary = format!("{server} stopped responding at {}.", event.at);
-                self.effect_of_faults(
-                    event,
-                    Some(Effect::SqlServerHang),
-                    "cluster.sql-server-down",
-                    summary,
-                )
+                self.event(node, "cluster.sql-server-down", summary)
             }
             Some((event, SqlServerChange::Crashed)) => {
                 let is_fault = self
@@ -262,7 +281,7 @@ impl Case<'_, '_> {
     /// Explains why the replica of `id` on `node` is neither the primary nor synchronized.
     pub(super) fn lagging_replica(&mut self, id: ResourceId, node: NodeId) -> Option<Reported> {
         if !self.is_member(node) {
-            return self.missing_members(&[node]);
+            return self.missing_members(&[node]).or(self.session_timed_out(id, node));
         }
         if self.resource_offline(id).is_some() {
             return Some(Reported);
@@ -283,7 +302,9 @@ impl Case<'_, '_> {
                         keyword_of(state),
                         event.at
                     );
-                    let reported = self.event(node, "cluster.replica-not-synchronized", summary);
+                    let reported = self
+                        .session_timed_out(id, node)
+                        .or_else(|| self.event(node, "cluster.replica-not-synchronized", summary));
                     return self.last_disconnection(id, node).or(reported);
                 }
             }

@@ -478,7 +478,7 @@ impl Case<'_, '_> {
     }
 
     /// Returns `true` if `work` is the start of a disk whose volume is dirty.
-    pub(super) fn runs_chkdsk(&self, work: &Work) -> bool {
+    fn runs_chkdsk(&self, work: &Work) -> bool {
         let kind = resource(work.resource, self.site, self.world).map(|config| &config.kind);
         let is_disk = matches!(kind, Some(ResourceKind::PhysicalDisk { .. }));
         is_disk && work.activity == Activity::Starting && work.start.needs_check
@@ -580,7 +580,7 @@ impl Case<'_, '_> {
         // The events at the end of a part belong to the next one.
         let last = if end == self.now { end } else { SimTime(end.0 - 1) };
         let timers = self.plan.config.profile.regroup_stage_timeout * REGROUP_TIMEOUTS;
-        let all = self.plan.config.node_ids().collect();
+        let all: NodeSet = self.plan.config.node_ids().collect();
         match (part.holdup, part.work) {
             (_, Some(work)) => self.cause_behind_work(work, &part.period),
             // After a halt, the reason for that says more than the delay of the restart.
@@ -591,9 +591,10 @@ impl Case<'_, '_> {
                 None
             }
             (Holdup::Node(node, Readiness::Down), _) => {
-                let nodes = self.down_apart_from(node, &part.period);
-                // A running node says only why it needs the one for which it waits.
                 let formation = self.observed.stages.formation_awaiting(node, end);
+                // A cluster that has waited for `node` has done without those that did not take part.
+                let nodes = Vec::from_iter(formation.map_or(all, |own| own.nodes).iter());
+                // A running node says only why it needs the one for which it waits.
                 let awaited = formation.and_then(|_| self.at(last, |case| case.unavailable(node)));
                 let reported = self.at(last, |case| case.missing_members(&nodes));
                 // A survivor that has halted for lack of votes would otherwise have taken over.
@@ -658,7 +659,6 @@ impl Case<'_, '_> {
                 // Faults may follow each other.
                 self.cut_off(node, self.client_in(&part.outage), start, "");
                 self.cut_off(node, self.client_in(&part.outage), last, "");
-                self.inquiry.causes_mut().pop_if(|cause| cause.fault.is_none());
                 self.failed_takeover(node, part, first);
                 Some(Reported)
             }
@@ -686,10 +686,7 @@ impl Case<'_, '_> {
                     "{} waits for its registry checkpoint",
                     self.resource_name(work.resource)
                 );
-                let config = &self.plan.config;
-                let with_copy =
-                    config.node_ids().filter(|_| config.quorum_disk().is_none()).collect();
-                self.slow_disks(work.start.node, period, with_copy, &effect)
+                self.slow_checkpoint(work.start.node, period, &effect)
             }
             _ => None,
         }
@@ -757,62 +754,15 @@ impl Case<'_, '_> {
         Some((node, before.without(left).iter().filter(is_later).collect(), regroup.at..next.at))
     }
 
-    /// Returns `node`, and the nodes that no fault kept off together with it until it booted at the end of
-    /// `period`. Any further fault on the others has cost no time.
-    fn down_apart_from(&self, node: NodeId, period: &Range<SimTime>) -> Vec<NodeId> {
-        let host = self.plan.host(node);
-        let since = SimTime(
-            period
-                .end
-                .0
-                .saturating_sub(self.inquiry.view.plan.group_of(host).boot_takes.high.0 + 1),
-        );
-        let mut nodes = Vec::from_iter(self.plan.config.node_ids());
-        // A cluster that has waited for `node` has done without those that did not take part.
-        if let Some(formation) = self.observed.stages.formation_awaiting(node, period.end) {
-            nodes.retain(|&other| formation.nodes.contains(other));
-        }
-        for fault in self.inquiry.faults() {
-            if fault.prevents_boot
-                && fault.overlaps(since, period.end)
-                && fault.hosts.contains(&host)
-            {
-                nodes.retain(|&other| {
-                    other == node || !fault.hosts.contains(&self.plan.host(other))
-                });
-            }
-        }
-        nodes
-    }
-
-    /// Returns the labels of the network faults that ended just before `period` did, which may have waited
-    /// for that.
-    pub(super) fn faults_that_end(&self, period: &Range<SimTime>) -> Vec<String> {
-        let since = period.start.max(SimTime(period.end.0.saturating_sub(self.forming_time().0)));
-        let ending = self.inquiry.faults().filter(|fault| {
-            fault.acts_on_network()
-                && fault.until.is_some_and(|until| (since..=period.end).contains(&until))
-        });
-        ending.map(|fault| fault.label().into()).collect()
-    }
-
-    /// Reports the faults that slowed the quorum or witness disk, or the own disks of `nodes`, in the
-    /// middle of `period`. `effect` is a sentence without a period.
-    fn slow_disks(
+    /// Reports the faults that slowed the disks with the checkpoints, while `node` used them in `period`.
+    pub(super) fn slow_checkpoint(
         &mut self,
         node: NodeId,
         period: &Range<SimTime>,
-        nodes: NodeSet,
         effect: &str,
     ) -> Option<Reported> {
-        let middle = period.start + period.end.since(period.start) / 2;
-        let shared = self.plan.config.quorum_disk().or(self.plan.config.witness_disk());
-        let faults = self.disk_faults(middle, nodes, shared);
-        if faults.is_empty() {
-            return None;
-        }
-        self.event(node, "cluster.slow-storage", format!("{effect}."));
-        self.inquiry.attribute_last_cause(faults);
-        Some(Reported)
+        let config = &self.plan.config;
+        let with_copy = config.node_ids().filter(|_| config.quorum_disk().is_none()).collect();
+        self.slow_disks(node, period, with_copy, effect)
     }
 }

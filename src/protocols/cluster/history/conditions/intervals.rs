@@ -1,7 +1,9 @@
 //! The conditions on what happened to a cluster during an interval: downtime, lost registry changes
 //! and violations of invariants.
 
+use crate::history::catalogue::{GROUP_DOWNTIME, LOST_CHANGES};
 use crate::history::invariants::violations_in;
+use crate::history::metrics::name_in_metrics;
 use crate::history::questions::{ClusterCheck, Subject};
 use crate::history::recorder::observed;
 use crate::history::{Downtime, KeyLoss, describe_give_up, describe_outage_cause};
@@ -18,6 +20,7 @@ use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::{Item, Span, Table};
 use winstorm_language::{Keys, Spanned};
+use winstorm_scenario::metrics::values::slug;
 use winstorm_scenario::metrics::{Excuse, Violation};
 use winstorm_scenario::{
     Bounds, Condition, ConditionEvaluation, CountRange, CoversIncidents, IntervalCondition,
@@ -54,10 +57,14 @@ pub(crate) fn downtime(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<C
     let description = format!("the longest downtime of {who} is {long}");
     let condition =
         condition(builder, cluster, description, DowntimeLimit { cluster, group, range });
+    let own = builder.plan.cluster(cluster);
+    let parts =
+        [name_in_metrics(&builder.plan, own), &slug(&own.config.groups[usize::from(group.0)].name)];
+    let metric = range.at_least.is_none().then(|| GROUP_DOWNTIME.named(&parts));
     Some(
         condition
             .with_fact(ClusterCheck(cluster, Subject::Downtime(group, range)))
-            .with_fact(CoversIncidents),
+            .with_fact(CoversIncidents { metric }),
     )
 }
 
@@ -100,10 +107,14 @@ pub(crate) fn lost_changes(
     let description = format!("the checkpointed keys of {of} lose {many}");
     let check = LostChanges { cluster, resource, range };
     let condition = condition(builder, cluster, description, check);
+    let part = name_in_metrics(&builder.plan, builder.plan.cluster(cluster));
+    // The metric counts the changes of all resources.
+    let metric =
+        (range.at_least.is_none() && resource.is_none()).then(|| LOST_CHANGES.named(&[part]));
     Some(
         condition
             .with_fact(ClusterCheck(cluster, Subject::LostChanges(resource, range)))
-            .with_fact(CoversIncidents),
+            .with_fact(CoversIncidents { metric }),
     )
 }
 

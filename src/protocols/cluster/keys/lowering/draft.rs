@@ -6,7 +6,7 @@ use crate::machines::config::{ClusterConfig, ResourceConfig, WitnessKind};
 use crate::machines::wire::{DiskId, GroupId, ResourceId};
 use winstorm_base::SortedMap;
 use winstorm_language::document::{Span, Table};
-use winstorm_netbios::keys::wins::plan::WinsPlan;
+use winstorm_netbios::keys::servers::WinsPlan;
 
 /// A cluster definition that is still being read from the scenario file. The draft keeps the file's
 /// tables so that errors can point to their source.

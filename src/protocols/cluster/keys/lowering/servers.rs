@@ -5,9 +5,8 @@ use crate::keys::plan::{ClusterPlan, ClusterPlanExt, group_key};
 use crate::machines::config::ResourceKind;
 use crate::machines::resource_type::ResourceType;
 use winstorm_language::Keys;
-use winstorm_netbios::keys::wins::plan::{
-    ClusteredWins, WINS_SERVICE, WinsPlanExt, use_published_rates,
-};
+use winstorm_netbios::keys::servers::{ClusteredWins, WinsPlanExt};
+use winstorm_netbios::keys::wins::plan::{WINS_SERVICE, use_published_rates};
 use winstorm_netbios::keys::wins::server_config::read_wins_server;
 use winstorm_netbios::keys::wins::warnings::warn_unused_partner_settings;
 use winstorm_scenario::{NameServer, PlanBuilder, WorldPlan};

@@ -386,16 +386,13 @@ fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         control = Control::ForceFailover { group, to: to? };
         what += ", allowing data loss";
     }
-    let mut step = recipient.step(what, control, move |view| {
+    let step = recipient.step(what, control, move |view| {
         let is_there = to.is_some() && view.site.owner(group) == to;
         // An availability group may be waiting there for the administrator's decision.
         let may_start = has_replicas && !group_online(group, view.site, view.world);
         (is_there && !may_start)
             .then_some(format!("{} is already on that node", view.group(group)?))
     });
-    if keys.allow_data_loss.value {
-        step.risks.push("a forced failover loses the transactions that the new primary lacks");
-    }
     Some(step.with_change_check(move |world| -> EffectCheck {
         let now = move |world: &World| {
             let site = &world.clusters()[cluster.index()];

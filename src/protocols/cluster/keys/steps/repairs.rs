@@ -247,7 +247,7 @@ fn start_service(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Step> {
         }
         reason => reason,
     };
-    let mut step = at_services(builder, nodes, &how, why_not, move |host, context| {
+    let step = at_services(builder, nodes, &how, why_not, move |host, context| {
         let must_restart = must_restart(host, context.world);
         at_service(context.world, host, context.sched, |service, cx| {
             if must_restart {
@@ -256,7 +256,6 @@ fn start_service(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Step> {
             service.start_with(switches, cx)
         });
     });
-    step.risks = crate::keys::describe::risks_of(&switches);
     Some(step)
 }
 

@@ -29,7 +29,7 @@ use winstorm_netbios::history::nbt::details::Success;
 use winstorm_netbios::history::nbt::questions::{UnresolvedName, latest_success};
 use winstorm_netbios::host::operations::NetbiosHostExt;
 use winstorm_netbios::keys::nbt::plan::NbtPlanExt;
-use winstorm_netbios::keys::wins::plan::WinsPlanExt;
+use winstorm_netbios::keys::servers::WinsPlanExt;
 use winstorm_scenario::amounts::clock;
 use winstorm_scenario::metrics::CauseKind;
 use winstorm_scenario::metrics::lookups::LookupResult;

@@ -20,7 +20,7 @@ use winstorm_base::SimTime;
 use winstorm_language::document::quoted_list;
 use winstorm_netbios::history::nbt::questions::MissingRecord;
 use winstorm_netbios::host::operations::NetbiosHostExt;
-use winstorm_netbios::keys::wins::plan::WinsPlanExt;
+use winstorm_netbios::keys::servers::WinsPlanExt;
 use winstorm_scenario::{CrashedService, Port, Unreachable};
 use winstorm_sim::HostId;
 use winstorm_wire::{ScopeId, name_service};

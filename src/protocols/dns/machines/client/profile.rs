@@ -82,15 +82,19 @@ impl RetrySchedule {
 #[profile(feature = "simulator")]
 pub struct ResolverProfile {
     /// Whether the host registers its addresses by dynamic update, as Windows 2000 and later do.
+    #[key(setting)]
     pub register: bool,
 
     /// Whether the host sends and answers LLMNR queries, as Windows Vista and later do.
+    #[key(setting)]
     pub llmnr: bool,
 
     /// Whether the host sends and answers mDNS queries, as Windows 10 and later do.
+    #[key(setting)]
     pub mdns: bool,
 
     /// Whether NetBIOS is queried only after all other sources have failed ("learning mode").
+    #[key(setting)]
     pub netbios_last: bool,
 
     /// Whether NetBIOS is queried for names that contain a dot.
@@ -112,6 +116,7 @@ pub struct ResolverProfile {
     ///
     /// The suffix always keeps at least two labels. This applies only if the host has no suffix
     /// search list.
+    #[key(setting)]
     pub devolution: u8,
 
     /// Whether DNS is also queried for a single-label name without any suffix.
@@ -121,18 +126,22 @@ pub struct ResolverProfile {
     pub asks_bare_name: bool,
 
     /// The maximum time for which a positive response is cached (MaxCacheTtl).
+    #[key(setting)]
     pub cache_life: SimDuration,
 
     /// The maximum time for which a negative response is cached (MaxNegativeCacheTtl).
+    #[key(setting)]
     pub negative_cache_life: SimDuration,
 
     /// How long file sharing keeps an answer from DNS, WINS or a broadcast, whatever its TTL
     /// (Samba's `name cache timeout`). On a Samba host, `nbt.cache_life` also sets this.
+    #[key(setting)]
     pub smb_cache_life: SimDuration,
 
     /// How long queries begin at an alternate DNS server after it has answered in place of the
     /// first one (ServerPriorityTimeLimit). KB 320760 gives the value for XP; the values for other
     /// Windows versions are assumed.
+    #[key(setting)]
     pub server_priority_life: SimDuration,
 
     /// The number of times that an LLMNR or mDNS query is sent.

@@ -19,7 +19,7 @@ use crate::keys::plan::{describe, program_of, pull_partners};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, WallTime};
 use winstorm_netbios::host::wins_events::{DatabaseEdited, WinsProtocolEvent};
-use winstorm_netbios::keys::wins::plan::WinsPlanExt;
+use winstorm_netbios::keys::servers::WinsPlanExt;
 use winstorm_scenario::metrics::Violation;
 use winstorm_scenario::{Checking, History, Invariant, InvariantSet, Plan, Recording, host_at};
 use winstorm_sim::{HostEvent, HostEventKind, HostId, ObservedPacket, PacketStage};

@@ -12,7 +12,7 @@ use super::lookup::{Attempt, maps_name};
 use crate::history::nbt::questions::ExpectedAnswer;
 use crate::host::operations::connects;
 use crate::keys::nbt::keywords::ClientKeys;
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::machines::nbt::{NameState, NbtProfile};
 use crate::machines::wins::{NameKind, NameRecord, WinsProfile};
 use crate::machines::wire::lmhosts::{LmhostsLine, read_lines};

@@ -19,16 +19,14 @@ use crate::history::wins::lag::LAG;
 use crate::history::wins::overload::OVERLOAD_TIME;
 use crate::host::operations::NetbiosHostExt;
 use crate::keys::nbt::keywords::ClientKeys;
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::machines::nbt::{NameState, NameUse, Registrar, ReturnRule};
 use crate::machines::wins::{NameKind, NameRecord, Owner, RecordState};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, keyword_of};
 use winstorm_scenario::CountRange;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::metrics::faults::{
-    CONVERGENCE_TIME, DETECTION_TIME, FAILOVER, FAILOVER_TIME,
-};
+use winstorm_scenario::metrics::faults::{CONVERGENCE_TIME, DETECTION_TIME, FAILOVER};
 use winstorm_scenario::metrics::losses::LOST_REGISTRATIONS;
 use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
@@ -95,14 +93,7 @@ impl<'a> Case<'a, '_> {
                 .any(|&server| self.unexpected_record(server, *name, scope, fits, addresses)),
             // The arms below explain only why a condition does not hold.
             _ if !self.inquiry.is_wanted => false,
-            NameCondition::DatabasesAgree(servers) => {
-                let is_explained = self.databases_differ(servers);
-                // The history has the agreements of all servers only.
-                if is_explained && servers.len() == self.plan.wins_servers().count() {
-                    self.current_divergence();
-                }
-                is_explained
-            }
+            NameCondition::DatabasesAgree(servers) => self.databases_differ(servers),
             NameCondition::RecordCount { servers, owner, state, within } => {
                 servers.iter().any(|&server| self.wrong_count(server, *owner, *state, within))
             }
@@ -130,7 +121,7 @@ impl<'a> Case<'a, '_> {
     pub(super) fn failed_metric(&mut self, metric: &str) -> bool {
         if let Some(parts) = DETECTION_TIME.parts(metric) {
             self.late_detection(parts[0])
-        } else if metric == FAILOVER.name || FAILOVER_TIME.parts(metric).is_some() {
+        } else if metric == FAILOVER.name {
             self.slow_failover(metric)
         } else if metric == TIME_UNTIL_FOUND.name {
             self.found_late()

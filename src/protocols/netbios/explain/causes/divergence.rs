@@ -8,11 +8,9 @@ use super::conditions::Difference;
 use super::critical_path::MainWait;
 use super::replication::BarredReplica;
 use crate::history::phases::Phases;
-use crate::history::wins::details::{
-    Availability, PullState, ServerDetails, UnansweredChallenge, Wait,
-};
-use crate::keys::wins::plan::WinsPlanExt;
-use crate::machines::wins::WinsProfile;
+use crate::history::wins::details::{Availability, PullState, UnansweredChallenge, Wait};
+use crate::keys::servers::WinsPlanExt;
+use crate::machines::wins::{NameRecord, WinsProfile};
 use std::ops::{Range, RangeInclusive};
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_language::tables::HostKeys;
@@ -20,9 +18,7 @@ use winstorm_registry::services::wins::SERVICE;
 use winstorm_scenario::metrics::CauseKind::{Event, Timer};
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::{CauseRole, Recovery, WaitReason};
-use winstorm_scenario::{
-    CrashedService, HostOutage, HostStopped, Occurrence, Unreachable, amounts,
-};
+use winstorm_scenario::{CrashedService, HostOutage, HostStopped, Unreachable, amounts};
 use winstorm_sim::{HostId, StopKind};
 
 /// The consequence of an outage.
@@ -72,28 +68,67 @@ impl Case<'_, '_> {
         let (_, until) = period;
         let is_disputed = history.convergence.has_dispute_until(until);
         let goal = if is_disputed { Goal::Agreement } else { Goal::Delivery };
-        let mut latest_first = fault.occurrences.iter().copied().rev();
-        let trigger = latest_first.find(|own| self.has_disturbed_servers(own));
-        self.divergence("the convergence time", &[period], goal, trigger.or(Some(fault.last())))
+        self.divergence("the convergence time", &[period], goal)
     }
 
     /// Reports why the servers disagreed for so long in all.
     pub(super) fn long_divergence(&mut self) -> bool {
         let all = self.divergences();
-        let Some(&(start, _)) = all.iter().max_by_key(|&&period| self.length_of(period)) else {
-            return false;
-        };
-        let mut starting = self.inquiry.faults().filter(|fault| fault.from == start);
-        let trigger = starting.next().filter(|_| starting.next().is_none());
-        self.divergence("the time in which the servers disagreed", &all, Goal::Agreement, trigger)
+        !all.is_empty()
+            && self.divergence("the time in which the servers disagreed", &all, Goal::Agreement)
     }
 
-    /// Records the waits since the servers last agreed, if they do not agree now.
-    pub(super) fn current_divergence(&mut self) {
-        if let Some(&period @ (_, None)) = self.divergences().last() {
-            let subject = "the time since the servers last agreed";
-            self.divergence_path(subject, &[period], Goal::Agreement, false);
+    /// Records the waits of `record` from its owner on. It has yet to make the hop `last`, whose causes begin
+    /// at the index `first`. Longer waits at earlier hops become causes too. `subject` is a noun phrase.
+    pub(super) fn waits_on_route(
+        &mut self,
+        record: &NameRecord,
+        last: Wait,
+        subject: &str,
+        first: usize,
+    ) {
+        let mut delays = Delays::default();
+        let mut hop = Some(last);
+        let mut start = self.at;
+        while let Some(wait) = hop.filter(|wait| wait.since < start) {
+            self.set_hop(wait, wait.since..start, &mut delays);
+            start = wait.since;
+            hop = self.hop_to(wait.from, record);
         }
+        // A single wait adds nothing to its cause, and an enclosing question may have waits of its own.
+        if delays.within(start..self.at).len() < 2 || self.inquiry.role.is_some() {
+            return;
+        }
+        let title = format!(
+            "the time that {subject} has taken to reach {}",
+            self.plan.server_name(last.to)
+        );
+        let present = CauseRole::Delay(self.at.since(last.since));
+        let mut main = self.record_path(title, &[(start, None)], &delays, Self::divergence_wait);
+        main.retain(|wait| wait.period.end <= last.since && wait.role > present);
+        if !main.is_empty() {
+            for cause in &mut self.inquiry.causes_mut()[first..] {
+                cause.role.get_or_insert(present);
+            }
+        }
+        for MainWait { period, delay, role } in main {
+            self.inquiry.role = Some(role);
+            self.report_divergence(delay, period, subject, "");
+        }
+        self.inquiry.role = None;
+    }
+
+    /// Returns the hop by which `record` reached `to`, unless `to` has created it.
+    fn hop_to(&self, to: HostId, record: &NameRecord) -> Option<Wait> {
+        let pull = self.past(to)?.advance_to(record.owner, record.version)?;
+        let from = self.server_at(pull.partner?)?;
+        Some(Wait {
+            from,
+            to,
+            since: self.had_since(from, record)?,
+            until: Some(pull.at),
+            failure: None,
+        })
     }
 
     /// Reports the route of the record that took longest to arrive, or why one that is older has not.
@@ -111,7 +146,7 @@ impl Case<'_, '_> {
                 return true;
             }
         }
-        self.divergence("the longest replication lag", &[period], Goal::Delivery, None)
+        self.divergence("the longest replication lag", &[period], Goal::Delivery)
     }
 
     /// Reports why `server` gave no answers at some time in `period`, if that is so. `consequence` is
@@ -163,44 +198,26 @@ impl Case<'_, '_> {
     }
 
     /// Reports the waits and the causes of `subject`, which is the sum of `periods`.
-    fn divergence(
-        &mut self,
-        subject: &str,
-        periods: &[Period],
-        goal: Goal,
-        fault: Option<&Occurrence>,
-    ) -> bool {
-        let (main, delays) = self.divergence_path(subject, periods, goal, true);
+    fn divergence(&mut self, subject: &str, periods: &[Period], goal: Goal) -> bool {
+        let (main, delays) = self.divergence_path(subject, periods, goal);
         if main.is_empty() {
-            // The fault alone is no mechanism.
             let servers = Vec::from_iter(self.plan.wins_servers());
             let is_open = periods.last().is_some_and(|(_, until)| until.is_none());
             return is_open && self.databases_differ(&servers);
         }
         for MainWait { period, delay, role } in main {
             self.inquiry.role = Some(role);
-            self.report_divergence(delay, period);
+            self.report_divergence(delay, period, "a record", NO_AGREEMENT);
         }
         let longest = periods.iter().max_by_key(|&&period| self.length_of(period));
-        let &(start, end) = longest.expect("waits have a period");
+        let &(start, _) = longest.expect("waits have a period");
         let instant = start..start + SimDuration(1);
         self.inquiry.role = Some(CauseRole::Trigger);
-        match (delays.before(instant.end), fault.filter(|fault| self.has_disturbed_servers(fault)))
+        if let (_, &Some(Delay::Outage(server, _) | Delay::Start(server))) =
+            delays.before(instant.end)
+            && !self.stopped_before_host(server, instant.end)
         {
-            ((_, &Some(Delay::Outage(server, _) | Delay::Start(server))), _) => {
-                _ = self.stopped_before_host(server, instant.end)
-                    || self.was_out(server, instant, NO_AGREEMENT);
-            }
-            (_, Some(fault)) => self.disturbance(fault),
-            ((_, &Some(Delay::Pull(hop, _))), None) => _ = self.record_change(hop, fault),
-            _ => {}
-        }
-        // After a brief agreement, another change has begun the rest of the time.
-        let parts = delays.within(start..end.unwrap_or(self.at));
-        if let Some(index) = parts.iter().rposition(|(_, own)| **own == Some(Delay::BriefAgreement))
-            && let Some(&(_, &Some(Delay::Pull(hop, _)))) = parts.get(index + 1)
-        {
-            self.record_change(hop, None);
+            self.was_out(server, instant, NO_AGREEMENT);
         }
         true
     }
@@ -230,75 +247,13 @@ impl Case<'_, '_> {
         self.report(reason(node, Event, "wins.service-stopped", summary))
     }
 
-    /// Reports that the servers disagreed after `fault`.
-    fn disturbance(&mut self, fault: &Occurrence) {
-        let hit = fault.hosts.iter().chain(&fault.cut_off).copied();
-        let mut servers = hit.filter(|&host| self.plan.server_on(host).is_some());
-        let host = servers.next().or(self.plan.wins_servers().next());
-        let host = host.expect("servers have disagreed");
-        let summary =
-            format!("The servers disagreed after {}.", self.inquiry.describe_fault(fault));
-        self.inquiry.stopped(host, Event, "wins.replication-disturbed", summary).fault =
-            Some(fault.label().into());
-    }
-
-    /// Reports the change of the record that waited to make `hop`. `fault` is the one from whose end the
-    /// time counts, although it has disturbed no server.
-    fn record_change(&mut self, hop: Wait, fault: Option<&Occurrence>) -> Option<bool> {
-        let (owner, version) = self.past(hop.from)?.gained_at(hop.since)?;
-        let server = self.server_at(owner.0)?;
-        let (at, name) = self.past(server)?.assignment_of(owner, version)?;
-        let mut summary = format!(
-            "{} added or changed the record of {name} at {}.",
-            self.plan.server_name(server),
-            clock(at)
-        );
-        if let Some(step) = self.plan.steps.iter().find(|step| step.at == at) {
-            summary += &format!(" That is the time of the step `{}`.", step.label);
-        }
-        if let Some(fault) = fault {
-            summary += &format!(
-                " The time counts from the end of `{}`, which made no pull fail.",
-                fault.label()
-            );
-        }
-        Some(self.report(reason(server, Event, "wins.record-changed", summary)))
-    }
-
-    /// Returns `true` if `fault` has kept a server from answering, or can have made a pull fail.
-    fn has_disturbed_servers(&self, fault: &Occurrence) -> bool {
-        if fault.why_no_effect().is_some() {
-            return false;
-        }
-        let period = fault.from..fault.until.unwrap_or(self.at).max(fault.from + SimDuration(1));
-        let hit = fault.hosts.iter().chain(&fault.cut_off);
-        let servers = Vec::from_iter(hit.filter_map(|&host| self.past(self.plan.server_on(host)?)));
-        let was_out = |past: &&ServerDetails| {
-            past.availability
-                .within(period.clone())
-                .iter()
-                .any(|(_, own)| **own != Availability::Serving)
-        };
-        let is_new_failure = |state: PullState| match state {
-            PullState::Failed(failure) => failure.at >= period.start,
-            PullState::Idle | PullState::Running => false,
-        };
-        let has_failed = |pulls: &Phases<PullState>| {
-            pulls.within(period.clone()).iter().any(|&(_, &state)| is_new_failure(state))
-        };
-        let mut pulls = self.pasts().flat_map(|(_, past)| past.pulls.values());
-        servers.iter().any(was_out)
-            || (fault.acts_on_network() || !servers.is_empty()) && pulls.any(has_failed)
-    }
-
     /// Records the critical path of `subject`, and returns its main waits and all its delays. The cause of a
-    /// barrier is reported here, with a role if `has_roles`.
+    /// barrier is reported here.
     fn divergence_path(
         &mut self,
         subject: &str,
         periods: &[Period],
         goal: Goal,
-        has_roles: bool,
     ) -> (Vec<MainWait<Delay>>, Delays) {
         let mut delays = Delays::default();
         for &(from, until) in periods {
@@ -311,7 +266,7 @@ impl Case<'_, '_> {
             }
             if until.is_none() {
                 hops.extend(self.pending_hops());
-                if let Some((since, barrier)) = self.barrier(from, has_roles) {
+                if let Some((since, barrier)) = self.barrier(from) {
                     delays.set(since..end, Some(Delay::Barrier(barrier)));
                     end = since;
                 }
@@ -346,7 +301,7 @@ impl Case<'_, '_> {
 
     /// Reports why no pull will remove a difference between the servers, if there is such a difference.
     /// Returns since when, but not before `from`, it has kept them apart.
-    fn barrier(&mut self, from: SimTime, has_role: bool) -> Option<(SimTime, WaitReason)> {
+    fn barrier(&mut self, from: SimTime) -> Option<(SimTime, WaitReason)> {
         let (disagreement, _) = self.wins_details()?.agreement.before(self.at);
         let servers = Vec::from_iter(self.plan.wins_servers());
         let mut names = SortedSet::new();
@@ -356,7 +311,7 @@ impl Case<'_, '_> {
                 continue;
             }
             let since = since.unwrap_or(from).max(from).max(disagreement.start);
-            let role = has_role.then_some(CauseRole::Delay(self.at.since(since)));
+            let role = Some(CauseRole::Delay(self.at.since(since)));
             let description =
                 format!("no pull brings {} to {}", record.name, self.plan.server_name(to));
             if let Some(cause) = self.inquiry.ask(&BarredReplica { record, target: to }) {
@@ -558,19 +513,27 @@ impl Case<'_, '_> {
         }
     }
 
-    fn report_divergence(&mut self, delay: Delay, period: Range<SimTime>) -> bool {
+    /// Reports the cause of `delay`. `subject` is a noun phrase for the record that waited, and
+    /// `consequence` is what an outage means for the question, as in [`Self::was_out`].
+    fn report_divergence(
+        &mut self,
+        delay: Delay,
+        period: Range<SimTime>,
+        subject: &str,
+        consequence: &str,
+    ) -> bool {
         match delay {
-            Delay::Outage(server, _) => self.was_out(server, period, NO_AGREEMENT),
+            Delay::Outage(server, _) => self.was_out(server, period, consequence),
             Delay::Start(server) => {
                 self.report(self.start_reason(server, period.clone()));
-                self.was_out(server, period, NO_AGREEMENT)
+                self.was_out(server, period, consequence)
             }
             Delay::Pull(hop, state) => {
                 let wait = self.cut_at(hop, period.end);
                 match state {
-                    PullState::Idle => self.report(self.schedule_reason(wait, "a record")),
+                    PullState::Idle => self.not_due(wait, subject),
                     PullState::Failed(failure) => {
-                        self.not_pulled(Wait { failure: Some(failure), ..wait }, "a record")
+                        self.not_pulled(Wait { failure: Some(failure), ..wait }, subject)
                     }
                     PullState::Running => {
                         let summary = format!(

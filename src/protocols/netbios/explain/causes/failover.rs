@@ -53,7 +53,7 @@ impl Case<'_, '_> {
         let subject = Subject { failover, profile };
         self.inquiry.concerns(client);
 
-        let counted = self.inquiry.longest_failovers[metric].counted;
+        let counted = (from, failover.successor.map(|_| failover.until));
         let who = self.inquiry.name(client);
         let title = format!("the failover time of {who} from {}", self.server_label(server));
         let delays = self.failover_delays(failover);

@@ -19,13 +19,14 @@ use super::settings::OPTION_VENDOR;
 use crate::history::wins::backlogs::Queue;
 use crate::host::NetbiosNameService;
 use crate::host::operations::NetbiosHostExt;
+use crate::keys::assignments::{Assignee, NameAssignment};
+use crate::keys::host::NetbiosKeys;
 use crate::keys::nbt::client_config::HostNameKeys;
 use crate::keys::nbt::keywords::ClientKeys;
 use crate::keys::nbt::plan::NbtPlanExt;
-use crate::keys::nbt::possible_holders::{Assignee, NameAssignment, NameHoldersExt};
+use crate::keys::nbt::possible_holders::NameHoldersExt;
 use crate::keys::nbt::targets::nearest_held_name;
-use crate::keys::setup::NetbiosKeys;
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::machines::nbt::{Identity, NameState, NameUse, NbtProfile, Registrar};
 use crate::machines::wins::WinsProfile;
 use std::net::Ipv4Addr;
@@ -294,9 +295,17 @@ impl Case<'_, '_> {
             .into_iter()
             .filter(|rival| rival.host == host || rival.kind == NameUse::Unique);
         let settings = Vec::from_iter(rivals.filter_map(|rival| self.name_setting(rival)));
+        let is_computer = self.plan.hosts[host.index()].computer.eq_ignore_ascii_case(&name.text());
+        let is_group = |rival: &Holder<'_>| rival.kind != NameUse::Unique;
+        let note = if is_computer && self.holders(name).iter().any(is_group) {
+            " The computer has the name of a workgroup or domain, which every member holds as a group name."
+        } else {
+            ""
+        };
         let (Some(record), Some(server)) = (&conflict.record, self.server_at(conflict.by)) else {
             let by = self.describe([conflict.by]);
-            let summary = format!("{who} lost {name} at {at}, because {by} objected to its claim.");
+            let summary =
+                format!("{who} lost {name} at {at}, because {by} objected to its claim.{note}");
             let cause = reason(host, Event, "nbt.name-conflict", summary);
             return self.report(cause.blame_all(settings));
         };
@@ -322,7 +331,7 @@ impl Case<'_, '_> {
         let kind = keyword_of(record.kind);
         let addresses = self.describe(record.addresses());
         let summary = if record.kind.is_group() {
-            format!("{refusal}, because the name is registered as a group ({kind}).")
+            format!("{refusal}, because the name is registered as a group ({kind}).{note}")
         } else {
             format!("{refusal}, because {addresses} holds the name as a {kind} record.")
         };

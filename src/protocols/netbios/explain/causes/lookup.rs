@@ -22,7 +22,7 @@ use crate::host::operations::{NetbiosHostExt, connects};
 use crate::keys::nbt::keywords::ClientKeys;
 use crate::keys::nbt::plan::NbtPlanExt;
 use crate::keys::nbt::resolver::ResolverHook;
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::machines::nbt::{NameState, NbtClient, NbtProfile};
 use crate::machines::wins::NameRecord;
 use crate::machines::wire::lmhosts::LmhostsMapping;

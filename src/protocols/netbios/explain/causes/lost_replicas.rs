@@ -2,7 +2,7 @@
 //! will bring it.
 
 use super::case::{Case, Reason, clock, reason};
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::machines::wins::{NameKind, NameRecord, RecordState};
 use winstorm_base::keyword_of;
 use winstorm_scenario::metrics::CauseKind::Event;

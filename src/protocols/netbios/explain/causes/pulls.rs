@@ -14,8 +14,8 @@
 
 use super::case::{Case, Reason, clock, reason};
 use crate::history::wins::details::{PullFailure, PullState, Wait};
+use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::keywords::{PartnerDefaultKeys, PullKeys, PushKeys, ServerKeys};
-use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::wins::replication::{PullError, REQUEST_TIMEOUT};
 use crate::machines::wins::{PullKind, UPDATE_COUNT, WinsProfile};
 use std::net::Ipv4Addr;
@@ -23,7 +23,7 @@ use winstorm_base::figures::grouped;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::document::quoted;
 use winstorm_scenario::metrics::CauseKind::{Event, Setting, Timer};
-use winstorm_scenario::metrics::{BlamedSetting, WaitReason};
+use winstorm_scenario::metrics::{BlamedSetting, CauseRole, WaitReason};
 use winstorm_scenario::{Port, Unreachable};
 use winstorm_sim::HostId;
 
@@ -95,7 +95,32 @@ impl Case<'_, '_> {
         {
             return true;
         }
-        self.puller_started_late(wait, subject) || self.report(self.schedule_reason(wait, subject))
+        self.puller_started_late(wait, subject) || self.not_due(wait, subject)
+    }
+
+    /// Reports that `subject` had to wait for the schedule, and the loss of a notification that would have
+    /// spared it that.
+    pub(super) fn not_due(&mut self, wait: Wait, subject: &str) -> bool {
+        let Wait { from, to, since, until, .. } = wait;
+        let (address, end) = (self.plan.server_address(to), until.unwrap_or(self.at));
+        let sent = self.past(from).and_then(|past| past.notifications.get(&address));
+        // A notification that arrives, if only slowly, ends the wait.
+        let is_in_vain = |&&at: &&SimTime| since <= at && at + REQUEST_TIMEOUT < end;
+        for &at in sent.into_iter().flatten().filter(is_in_vain) {
+            let question = self.pull_question(Wait { from: to, to: from, ..wait }, at);
+            let question = Unreachable { since: at, ..question };
+            if self.inquiry.has_cause(&question) {
+                let summary = format!(
+                    "The notification from {} at {} did not arrive, so {subject} had to wait for a pull{}.",
+                    self.plan.server_name(from),
+                    clock(at),
+                    until_clause(self.pull_progress(wait).next_pull)
+                );
+                let cause = self.shorten(reason(to, Timer, "wins.pull-not-due", summary), wait);
+                return self.ask_or_report(&question, cause);
+            }
+        }
+        self.report(self.schedule_reason(wait, subject))
     }
 
     /// Returns the reason for a part of `wait` in which the pulls were in `state`.
@@ -143,7 +168,7 @@ impl Case<'_, '_> {
     }
 
     /// Returns why the schedule of the puller had no pull that delivered `subject` during `wait`.
-    pub(super) fn schedule_reason(&self, wait: Wait, subject: &str) -> Reason {
+    fn schedule_reason(&self, wait: Wait, subject: &str) -> Reason {
         let Wait { from, to, .. } = wait;
         let PullProgress { next_pull, is_pulling, .. } = self.pull_progress(wait);
         let arrival = self.arrival_clause(wait, subject);
@@ -229,7 +254,14 @@ impl Case<'_, '_> {
             );
             let cause = reason(to, Timer, "wins.pulls-suspended", summary);
             let setting = self.wins_setting(to, WinsProfile::PULL_RETRIES, Some(&retries));
-            return self.report(self.shorten(cause.fix(setting, [1000]), wait));
+            self.report(self.shorten(cause.fix(setting, [1000]), wait));
+            let role = self.inquiry.role.map(|_| CauseRole::Trigger);
+            if self.inquiry.has_cause(&question)
+                && let Some(obstacle) = self.inquiry.ask(&question)
+            {
+                obstacle.role = role;
+            }
+            return true;
         }
 
         if let PullError::Unfinished { length, .. } = error {

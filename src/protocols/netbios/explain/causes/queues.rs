@@ -2,7 +2,7 @@
 
 use super::case::{Case, Reason, clock, reason};
 use crate::history::wins::backlogs::Queue;
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use std::net::Ipv4Addr;
 use std::ops::RangeInclusive;
 use winstorm_base::figures::grouped;

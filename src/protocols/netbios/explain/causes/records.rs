@@ -15,8 +15,8 @@
 use super::case::{Case, Holder, Reason, clock, reason};
 use crate::history::wins::backlogs::Queue;
 use crate::history::wins::details::Removal;
+use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::keywords::ServerKeys;
-use crate::keys::wins::plan::WinsPlanExt;
 use crate::keys::wins::steps::Operation;
 use crate::machines::nbt::{NameState, NbtProfile, Registrar};
 use crate::machines::wins::{
@@ -336,7 +336,7 @@ impl Case<'_, '_> {
         let next_refresh = self.sim_time(host, next_refresh);
         let mut refresh = match next_refresh {
             SimTime::MAX => format!("{who} will not refresh the name."),
-            _ => format!("{who} does not refresh the name until {}.", clock(next_refresh)),
+            _ => format!("{who} does not try to refresh the name until {}.", clock(next_refresh)),
         };
         let server_name = self.plan.server_name(server);
         if let Some(record) = instead {
@@ -530,9 +530,22 @@ impl Case<'_, '_> {
         };
         let kind = keyword_of(record.kind);
         let addresses = self.describe(record.addresses());
-        let summary = format!(
+        let mut summary = format!(
             "{opening} a static {kind} mapping of {name} to {addresses}{entered}{origin}.{rule}"
         );
+        let deletes = |action: &OperatorAction| match action {
+            OperatorAction::DeleteRecord { name: deleted, .. } => *deleted == name,
+            _ => false,
+        };
+        for other in self.plan.wins_servers().filter(|&other| other != server) {
+            if let Some(at) = self.operated(other, deletes).filter(|&at| Some(at) > added) {
+                let (other, at) = (self.plan.server_name(other), clock(at));
+                summary += &format!(
+                    " A step deleted it on {other} at {at}, but a deletion does not replicate."
+                );
+                break;
+            }
+        }
 
         let mut cause = reason(server, Setting, "wins.static-mapping", summary);
         if added.is_none() {

@@ -10,8 +10,9 @@
 
 use super::case::{Case, Reason, clock, reason};
 use crate::history::wins::details::Wait;
+use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::keywords::{PartnerKeys, PushKeys, ServerKeys};
-use crate::keys::wins::plan::{WinsPlanExt, partners_of};
+use crate::keys::wins::plan::partners_of;
 use crate::machines::wins::replication::apply::in_scope;
 use crate::machines::wins::{
     NameRecord, OperatorAction, Partner, RecordState, ReplicationScope, VersionId, WinsProfile,
@@ -140,12 +141,18 @@ impl<'a> Case<'a, '_> {
         let source = self.plan.server_name(from);
         let puller = self.plan.server_name(to);
         let consequence = format!("{puller} cannot pull {subject} from {source}.");
-        self.not_partners(from, to, &subject)
+        let first = self.inquiry.causes_mut().len();
+        let is_blocked = self.not_partners(from, to, &subject)
             || self.server_down(to, &consequence)
             || self.excluded(from, to, &record, &subject)
             || self.server_down(from, &consequence)
-            || self.ask(&self.pull_question(wait, self.at), &consequence)
-            || self.not_pulled(wait, &subject)
+            || self.ask(&self.pull_question(wait, self.at), &consequence);
+        // Beside an obstacle that remains, the waits that are over do not matter.
+        if !is_blocked {
+            self.not_pulled(wait, &subject);
+            self.waits_on_route(&record, wait, &subject, first);
+        }
+        true
     }
 
     /// Answers [`BarredReplica`].

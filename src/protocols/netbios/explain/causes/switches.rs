@@ -3,7 +3,7 @@
 use super::case::{Case, clock, reason};
 use crate::history::nbt::details::Switch;
 use crate::host::operations::NetbiosHostExt;
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::machines::nbt::NbtProfile;
 use winstorm_base::SimDuration;
 use winstorm_scenario::Occurrence;

@@ -6,7 +6,7 @@ use crate::history::nbt::waits::HostWait;
 use crate::history::wins::backlogs::Queue;
 use crate::host::operations::NetbiosHostExt;
 use crate::keys::nbt::plan::NbtPlanExt;
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::machines::nbt::{NameState, Registrar};
 use crate::machines::wins::WinsProfile;
 use winstorm_scenario::Unreachable;

@@ -1,6 +1,6 @@
 //! Text descriptions of replication messages (MS-WINSRA 2.2).
 
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::machines::wire::discovery::Announcement;
 use crate::machines::wire::replication::{
     FrameReader, Message, OwnerRecord, PORT, ReplicaAddresses, ReplicaRecord, ReplicationBody,

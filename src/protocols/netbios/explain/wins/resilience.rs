@@ -1,6 +1,6 @@
 //! The part of the WINS servers in a survival table.
 
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use winstorm_scenario::{Plan, Resilience};
 
 /// Returns the time that a survival table must allow for the first replication, and the partners that

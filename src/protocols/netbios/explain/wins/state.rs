@@ -3,8 +3,8 @@
 
 use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::WinsProtocolEvent;
+use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::current::describe_server_at;
-use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::wins::replication::PartnerStatus;
 use crate::machines::wins::{NameRecord, Observation, RecordState, WinsProfile};
 use winstorm_base::figures::pluralize;

@@ -108,7 +108,7 @@ impl TracedServer {
             return unnamed(Lifecycle, starts);
         }
         let names = abbreviate_list(&lost);
-        let text = format!("{starts}; the latest changes to {names} were not saved to disk");
+        let text = format!("{starts}; it has lost the latest changes to {names}");
         Annotation::new(Decision, text, lost)
     }
 
@@ -220,6 +220,9 @@ impl TracedServer {
             }
             Observation::Notified { partner, .. } => {
                 unnamed(Routine, format!("notifies {} of new records", who(partner)))
+            }
+            Observation::NotificationFailed { partner } => {
+                unnamed(Routine, format!("fails to notify {} of new records", who(partner)))
             }
             Observation::Pulled { from, owner, records } => {
                 let records = pluralize(records.into(), "record");

@@ -2,8 +2,8 @@
 
 use crate::host::nbt_events::{EVENTS, NbtProtocolEvent};
 use crate::host::operations::NetbiosHostExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::current::wins_at;
-use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::nbt::{ClientWait, NameState, Registrar};
 use crate::machines::wins::NameRecord;
 use std::net::Ipv4Addr;

@@ -8,7 +8,6 @@
 //! as one of them could answer, so that the figure does not measure how rarely the client asks.
 
 use crate::host::operations::{NetbiosHostExt, connects};
-use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::nbt::RetryPolicy;
 use std::net::Ipv4Addr;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
@@ -197,18 +196,12 @@ impl ClientFailovers {
     }
 
     /// Adds the failovers to `out`, with a warning if they are only a sample.
-    pub(crate) fn report(&self, plan: &Plan, out: &mut Readings) {
-        let servers =
-            SortedMap::from_iter(plan.wins_servers().map(|id| (plan.server_address(id), id)));
+    pub(crate) fn report(&self, out: &mut Readings) {
         let longest = self.longest.filter(|longest| !self.kept.contains(longest));
         for failover in self.kept.iter().chain(&longest) {
-            let server = servers.get(&failover.server);
-            let mut hosts = server.map_or(Vec::new(), |id| plan.server_hosts(id).to_vec());
-            hosts.push(failover.client);
             let until = failover.successor.map(|_| failover.until);
             out.failovers.push(Failover {
                 period: (failover.from, until),
-                hosts,
                 was_server_up: failover.was_server_up && until.is_some(),
                 is_downtime: false,
             });

@@ -8,7 +8,7 @@ use super::catalogue::TIME_UNTIL_FOUND;
 use super::lost_names::LOST_AFTER;
 use super::waits::{HostWait, Waits};
 use crate::host::operations::NetbiosHostExt;
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::machines::nbt::{NameState, NbtClient, Registrar};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedSet};

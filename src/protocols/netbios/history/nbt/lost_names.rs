@@ -8,8 +8,8 @@
 
 use super::holders::UniqueNameHolders;
 use crate::host::operations::NetbiosHostExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::current::running_wins_at;
-use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::nbt::{NameState, NbtClient, Registrar};
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::Metric;

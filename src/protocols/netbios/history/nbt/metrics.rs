@@ -11,7 +11,7 @@ use winstorm_scenario::metrics::{Heading, Readings};
 pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
     let Some(history) = view.history::<NbtHistory>() else { return };
     out.under(Heading::NAMES).extend(history.lost.metric(end));
-    history.failovers.report(view.plan, out);
+    history.failovers.report(out);
     out.name_servers_answered = history.counts.get(&NAMES_REGISTERED) > 0
         && history.failovers.were_unneeded(view.plan, view.world);
     if history.lookups.has_assumed_a_choice {

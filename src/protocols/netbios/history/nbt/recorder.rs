@@ -15,7 +15,7 @@ use crate::host::nbt_events::NbtProtocolEvent;
 use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::WinsProtocolEvent;
 use crate::keys::nbt::plan::NbtPlanExt;
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::machines::nbt::{NameState, NameUse};
 use std::net::Ipv4Addr;
 use std::sync::Arc;

@@ -15,12 +15,10 @@ use super::agreement::LASTING;
 use super::recorder::WinsHistory;
 use crate::history::nbt::questions::NameCondition;
 use crate::host::wins_events::{RecordView, WinsProtocolEvent};
-use crate::keys::nbt::client_config::NameScopeKeys;
-use crate::keys::nbt::keywords::in_scope;
+use crate::keys::nbt::keywords::{NameScopeKeys, in_scope};
 use crate::keys::nbt::targets::QueriedNameKeys;
+use crate::keys::servers::{WinsPlanExt, describe_servers, name_of_address};
 use crate::keys::wins::current::{current_host, record_count, running_wins_at};
-use crate::keys::wins::describe::{describe_servers, name_of_address};
-use crate::keys::wins::plan::WinsPlanExt;
 use crate::keys::wins::server_config::{wins_host, wins_hosts};
 use crate::keys::wins::steps::RecordChanged;
 use crate::machines::wins::{

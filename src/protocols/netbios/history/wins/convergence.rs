@@ -5,7 +5,7 @@ use super::agreement::{AgreementChange, Agreements, LASTING};
 use super::changes::{Answer, Changes};
 use super::databases::Databases;
 use super::recorder::ServerHistory;
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::machines::wins::{Observation, Owner, RecordState};
 use crate::machines::wire::replication;
 use std::cmp::Reverse;
@@ -286,7 +286,7 @@ impl ConvergenceGauge<'_> {
         let lies_between = |own: &&Occurrence| {
             own.lay_between_servers && !own.spares_port(replication::PORT, self.view.world)
         };
-        if stopped.is_empty() && !fault.occurrences.iter().any(lies_between) {
+        if !fault.is_imposed && stopped.is_empty() && !fault.occurrences.iter().any(lies_between) {
             return None;
         }
         let last_end = fault.end.unwrap_or(self.end);
@@ -319,7 +319,7 @@ impl ConvergenceGauge<'_> {
             (Some(end), None) => (end, Some(end)),
             (Some(end), Some(wait)) => (end, (wait.end < SimTime::MAX).then_some(wait.end)),
             (None, wait) => {
-                let since = wait.as_ref()?.start.max(fault.occurrences[0].from);
+                let since = wait.as_ref()?.start.max(fault.start());
                 let is_down = |&server: &usize| self.downtime_at(server, self.end).is_some();
                 // Pulls that have failed in one occurrence may be suspended throughout the next.
                 let has_failed =

@@ -5,7 +5,7 @@ use super::recorder::ServerHistory;
 use crate::history::phases::Phases;
 use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::WinsProtocolEvent;
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::machines::wins::replication::PullError;
 use crate::machines::wins::{
     Observation, Owner, PullKind, RecordState, RequestKind, VersionId, WinsEvent,
@@ -103,6 +103,8 @@ pub(crate) struct ServerDetails {
     pub refused: SortedMap<Ipv4Addr, SimTime>,
     /// The state of the pulls from each partner.
     pub pulls: SortedMap<Ipv4Addr, Phases<PullState>>,
+    /// The times at which the server has notified each partner, or failed to.
+    pub notifications: SortedMap<Ipv4Addr, Vec<SimTime>>,
     /// The partners whose latest records ended at a static record, with its name and owner.
     pub blockers: SortedMap<Ipv4Addr, (NetbiosName, Owner)>,
 }
@@ -121,8 +123,6 @@ pub(crate) struct Advance {
     pub at: SimTime,
     /// The partner that sent the records, or `None` if the server assigned the version itself.
     pub partner: Option<Ipv4Addr>,
-    /// The name to which the server assigned the version, if it did.
-    name: Option<NetbiosName>,
 }
 
 /// A conflict that a stored record lost to a replica.
@@ -224,23 +224,6 @@ impl ServerDetails {
             PullState::Failed(failure) => Some(*failure),
             PullState::Idle | PullState::Running => None,
         }
-    }
-
-    /// Returns a version that the server assigned or pulled at the time `at`, and its owner.
-    pub(crate) fn gained_at(&self, at: SimTime) -> Option<(Owner, VersionId)> {
-        self.versions.iter().find_map(|(&owner, advances)| {
-            Some((owner, advances.iter().find(|advance| advance.at == at)?.version))
-        })
-    }
-
-    /// Returns when the server, which is `owner`, assigned `version`, and to which name.
-    pub(crate) fn assignment_of(
-        &self,
-        owner: Owner,
-        version: VersionId,
-    ) -> Option<(SimTime, NetbiosName)> {
-        let advance = self.advance_to(owner, version)?;
-        Some((advance.at, advance.name?))
     }
 
     /// Returns since when `source` has had any version that this server, whose address is `own`, has yet
@@ -427,18 +410,17 @@ impl WinsDetails {
             Observation::Answered { .. } | Observation::BurstProcessed { .. } => {
                 past.backlogs.sample(Queue::NameChanges, host, run);
             }
-            Observation::VersionAssigned { name, owner, version } => {
+            Observation::VersionAssigned { owner, version, .. } => {
                 past.stored.insert(owner, version);
                 past.versions.entry(owner).or_default().push(Advance {
                     version,
                     at,
                     partner: None,
-                    name: Some(name),
                 });
             }
             Observation::CaughtUp { from, owner, version } => {
                 past.stored.insert(owner, version);
-                let advance = Advance { version, at, partner: Some(from), name: None };
+                let advance = Advance { version, at, partner: Some(from) };
                 past.versions.entry(owner).or_default().push(advance);
             }
             Observation::ChallengeEnded { name, held: false } => {
@@ -449,6 +431,9 @@ impl WinsDetails {
                     since,
                     until: at,
                 });
+            }
+            Observation::Notified { partner, .. } | Observation::NotificationFailed { partner } => {
+                past.notifications.entry(partner).or_default().push(at);
             }
             Observation::Scavenged { .. } => past.scavenged = Some(at),
             Observation::Logged(WinsEvent::PullRefused, about) => {

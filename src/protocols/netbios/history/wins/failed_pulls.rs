@@ -2,7 +2,7 @@
 //! explains.
 
 use super::recorder::ServerHistory;
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::machines::wins::replication::PullError;
 use winstorm_base::SimTime;
 use winstorm_scenario::Plan;

@@ -4,8 +4,8 @@
 use crate::host::nbt_events::NbtProtocolEvent;
 use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::WinsProtocolEvent;
+use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::current::wins_at;
-use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::nbt::{NameState, Registrar};
 use crate::machines::wins::{
     CommitMode, Core, NameRecord, Observation, Owner, RequestKind, VersionId,

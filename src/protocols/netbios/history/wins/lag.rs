@@ -2,8 +2,8 @@
 
 use super::convergence::Convergence;
 use super::recorder::ServerHistory;
+use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::current::{running_wins_at, wins_at};
-use crate::keys::wins::plan::WinsPlanExt;
 use crate::machines::wins::Owner;
 use std::net::Ipv4Addr;
 use std::ops::Range;

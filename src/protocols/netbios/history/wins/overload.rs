@@ -2,16 +2,16 @@
 
 use super::recorder::ServerHistory;
 use crate::keys::nbt::plan::NbtPlanExt;
+use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::plan::{
-    PUBLISHED_QUERY_TIME, PUBLISHED_REGISTRATION_TIME, WinsPlanExt, has_published_rates, host_path,
-    wins_path,
+    PUBLISHED_QUERY_TIME, PUBLISHED_REGISTRATION_TIME, has_published_rates, host_path, wins_path,
 };
 use crate::machines::wins::{OVERLOAD_PAUSE_MAX, RequestKind, WinsProfile};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::distribution::{Distribution, Period};
-use winstorm_scenario::metrics::{Heading, Headline, Readings, Subject};
+use winstorm_scenario::metrics::{HarmKind, HarmLog, Heading, Headline, Readings, Subject};
 use winstorm_scenario::{Assumption, AssumptionKind, Edit, Plan, Variation};
 use winstorm_sim::cpu::{NAME_CHANGES, QUERIES};
 use winstorm_sim::{Host, HostId};
@@ -130,7 +130,9 @@ pub(super) fn patience(plan: &Plan) -> Option<SimDuration> {
 /// Adds the metric, a headline for each overload, and the assumptions that the queues have consulted.
 pub(super) fn report(servers: &[ServerHistory], plan: &Plan, end: SimTime, out: &mut Readings) {
     let mut lengths = Distribution::default();
-    for &period in servers.iter().flat_map(|server| &server.overloads.periods) {
+    let periods =
+        Vec::from_iter(servers.iter().flat_map(|server| &server.overloads.periods).copied());
+    for &period in &periods {
         match period {
             // Another wave might have followed.
             (from, Some(until)) if end < until + OVERLOAD_PAUSE_MAX => {
@@ -141,6 +143,9 @@ pub(super) fn report(servers: &[ServerHistory], plan: &Plan, end: SimTime, out: 
         let metric = OVERLOAD_TIME.name.into();
         out.headlines.push(Headline { subject: Subject::Overload, metric, period: Some(period) });
     }
+    let log =
+        HarmLog::of_periods(HarmKind::Overload, "WINS server overloaded".into(), periods, end);
+    out.harm.push(log.measured_by(OVERLOAD_TIME.name.into()));
     out.examined(&OVERLOAD_TIME, &[]);
     out.under(Heading::SERVERS).extend(OVERLOAD_TIME.summarize(&[], &lengths));
     out.assumptions.extend(burst_assumption(servers, plan));

@@ -3,9 +3,8 @@
 use super::keywords::{ClientKeys, key_of};
 use super::lmhosts::client_lmhosts;
 use super::plan::{AdditionalNames, DomainPlan, DomainRef, NbtPlan, NbtPlanExt, PlainNbt};
-use crate::keys::setup::NetbiosKeys;
-use crate::keys::wins::plan::WinsPlanExt;
-use crate::keys::wins::server_config::check_server;
+use crate::keys::host::NetbiosKeys;
+use crate::keys::servers::{WinsPlanExt, check_server};
 use crate::machines::nameserver::netbt_keys::set_netbt;
 use crate::machines::nbt::{NameUse, NbtProfile, Role};
 use std::net::Ipv4Addr;
@@ -21,7 +20,7 @@ use winstorm_scenario::{
 };
 use winstorm_sim::HostId;
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{NetbiosName, ParsedName, ScopeId, Suffix};
+use winstorm_wire::{NetbiosName, ParsedName, Suffix};
 
 /// The key that NetBT adds to the top level of a scenario.
 #[derive(Keys)]
@@ -115,7 +114,7 @@ pub fn read_domain(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<DomainR
 #[derive(Keys)]
 pub struct HostNameKeys<'a> {
     /// Additional unique names that the host registers, such as `SQL{n}#20`. Default: none.
-    #[key(kind = List(&Text))]
+    #[key(setting, kind = List(&Text))]
     pub names: &'a [Item],
     /// The user who logs on at boot, where `{n}` is replaced by the host's number; or a table that
     /// maps hosts of this entry to users. Default: no user.
@@ -373,21 +372,6 @@ fn read_suffix(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Suffix> {
         builder.out.refuse(node.span, message, "write two hexadecimal digits");
     }
     suffix
-}
-
-/// The key for the NetBIOS scope of a name.
-#[derive(Keys)]
-pub(crate) struct NameScopeKeys<'a> {
-    /// The NetBIOS scope of the name. Default: none.
-    #[key(kind = Text)]
-    pub scope: Option<&'a Item>,
-}
-
-impl NameScopeKeys<'_> {
-    /// Returns the scope, which is empty if the key is missing. Reports an error if it is invalid.
-    pub(crate) fn resolve(&self, builder: &mut PlanBuilder<'_>) -> ScopeId {
-        self.scope.and_then(|node| builder.netbios_scope(node, false)).unwrap_or_default()
-    }
 }
 
 /// Reports an error if `host` has no NetBT client.

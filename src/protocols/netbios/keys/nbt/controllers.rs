@@ -1,9 +1,9 @@
 //! Steps that change who is the primary controller of a domain.
 
 use super::plan::NbtPlanExt;
-use super::possible_holders::{Assignee, NameAssignment};
 use super::steps::netbios_unavailable;
 use crate::host::operations::{NetbiosHostExt, NetbiosWorldExt, connects};
+use crate::keys::assignments::{Assignee, NameAssignment};
 use crate::machines::nbt::Role;
 use winstorm_language::document::Item;
 use winstorm_language::grammar::Kind::Ref;

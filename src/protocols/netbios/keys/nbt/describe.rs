@@ -2,7 +2,7 @@
 
 use super::plan::{DomainRef, NbtPlan, NbtPlanExt};
 use crate::host::nbt_events::LookupTarget;
-use crate::keys::wins::describe::describe_server;
+use crate::keys::servers::describe_server;
 use crate::machines::nbt::{NameUse, Role};
 use winstorm_scenario::amounts::plural;
 use winstorm_scenario::{Cells, Describer, WorldPlan, changes};

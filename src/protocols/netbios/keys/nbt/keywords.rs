@@ -6,6 +6,7 @@ use winstorm_language::parameters::keyword_enum;
 use winstorm_language::{Keys, Overrides, Spanned};
 use winstorm_registry::services::ProfileValue;
 use winstorm_registry::services::netbt::{NetBtParameters as Names, PARAMETERS};
+use winstorm_scenario::PlanBuilder;
 use winstorm_wire::ScopeId;
 use winstorm_wire::name_service::NodeType;
 
@@ -46,30 +47,31 @@ impl winstorm_language::ProfileDefaults for NbtProfile {
 pub struct ClientKeys<'a> {
     /// The host's WINS servers, with the primary first; `[]` means no server even if DHCP supplies
     /// one. Default: those set in its registry or by DHCP; a WINS server uses itself.
-    #[key(kind = List(&HostOrAddress))]
+    #[key(setting, kind = List(&HostOrAddress))]
     pub servers: Spanned<'a, &'a [Item]>,
     /// Groups the `servers` of a Samba host by their tags in `wins server`, such as
     /// `[["a1", "a2"], ["b"]]`. The host registers with and queries one server of each group at the
     /// same time. Default: all servers form one group.
-    #[key(kind = List(&List(&HostOrAddress)))]
+    #[key(setting, kind = List(&List(&HostOrAddress)))]
     pub tags: Spanned<'a, &'a [Item]>,
     /// The domain or workgroup that the host belongs to. If the scenario has no `domain` table, any
     /// NetBIOS name declares a domain. Default: the workgroup WORKGROUP.
-    #[key(kind = Ref("domain"))]
+    #[key(setting, kind = Ref("domain"))]
     pub domain: Option<&'a Item>,
     /// The host's role, which determines the names that it registers.
-    #[key(default = "workstation")]
+    #[key(setting, default = "workstation")]
     pub role: Spanned<'a, Role>,
     /// The NetBIOS node type, which determines whether the host uses WINS, broadcasts or both.
     /// Default: the type set in its registry or by DHCP; otherwise `H` with a WINS server and `B`
     /// without one.
+    #[key(setting)]
     pub node_type: Option<NodeType>,
     /// The host's NetBIOS scope; `"*"` means no scope even if DHCP supplies one. Default: the scope
     /// set in its registry or by DHCP, if any.
-    #[key(kind = Text)]
+    #[key(setting, kind = Text)]
     pub scope: Option<&'a Item>,
     /// The host's LMHOSTS file, as a path or an array of lines. Default: none.
-    #[key(kind = Either(&[Text, List(&Text)]))]
+    #[key(setting, kind = Either(&[Text, List(&Text)]))]
     pub lmhosts: Option<&'a Item>,
     /// Registers only the computer name with these suffixes, such as `["00", "20"]`, instead of the
     /// five usual names of a domain member. Default: the usual names for the host's role.
@@ -98,5 +100,20 @@ pub(crate) fn key_of(name: &str) -> Option<&'static str> {
         Names::NODE_TYPE => Some(ClientKeys::NODE_TYPE),
         Names::SCOPE_ID => Some(ClientKeys::SCOPE),
         _ => Some(ProfileValue::find(NbtProfile::REGISTRY_VALUES, PARAMETERS, name)?.key),
+    }
+}
+
+/// The key for the NetBIOS scope of a name.
+#[derive(Keys)]
+pub(crate) struct NameScopeKeys<'a> {
+    /// The NetBIOS scope of the name. Default: none.
+    #[key(setting, kind = Text)]
+    pub scope: Option<&'a Item>,
+}
+
+impl NameScopeKeys<'_> {
+    /// Returns the scope, which is empty if the key is missing. Reports an error if it is invalid.
+    pub(crate) fn resolve(&self, builder: &mut PlanBuilder<'_>) -> ScopeId {
+        self.scope.and_then(|node| builder.netbios_scope(node, false)).unwrap_or_default()
     }
 }

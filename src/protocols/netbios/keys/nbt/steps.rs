@@ -1,15 +1,14 @@
 //! Scenario steps in which services, users and other software act on NetBIOS names.
 
-use super::client_config::{NameScopeKeys, needs_netbt, netbt_hosts};
+use super::client_config::{needs_netbt, netbt_hosts};
 use super::controllers::{DEMOTE, PROMOTE};
-use super::keywords::in_scope;
+use super::keywords::{NameScopeKeys, in_scope};
 use super::lookups::LOOKUP;
 use super::plan::NbtPlanExt;
-use super::possible_holders::{Assignee, NameAssignment, NameWithdrawal};
 use super::resolver::ResolverHook;
 use crate::host::operations::{NetbiosHostExt, NetbiosWorldExt};
-use crate::keys::wins::describe::name_of_address;
-use crate::keys::wins::plan::WinsPlanExt;
+use crate::keys::assignments::{Assignee, NameAssignment, NameWithdrawal};
+use crate::keys::servers::{WinsPlanExt, name_of_address};
 use crate::machines::nbt::{NameUse, NbtInput};
 use winstorm_base::keyword_of;
 use winstorm_language::Keys;

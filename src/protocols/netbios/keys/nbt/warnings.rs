@@ -6,7 +6,7 @@ use super::keywords::ClientKeys;
 use super::plan::NbtPlanExt;
 use super::possible_holders::LookedUpNames;
 use super::targets::warn_unheld_names;
-use crate::keys::setup::NetbiosKeys;
+use crate::keys::host::NetbiosKeys;
 use crate::machines::nbt::{NbtProfile, Role};
 use winstorm_base::SortedSet;
 use winstorm_language::Keys;

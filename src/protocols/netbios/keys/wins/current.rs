@@ -1,8 +1,8 @@
 //! Queries about the current state of WINS servers. A clustered server runs on whichever node owns
 //! it, or on none.
 
-use super::plan::{ClusteredWins, WinsPlanExt};
 use crate::host::operations::NetbiosHostExt;
+use crate::keys::servers::{ClusteredWins, WinsPlanExt};
 use crate::machines::wins::{Owner, RecordState, WinsServer};
 use std::net::Ipv4Addr;
 use winstorm_scenario::{HostView, WorldPlan};

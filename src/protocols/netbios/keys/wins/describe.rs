@@ -1,38 +1,11 @@
 //! Text descriptions of WINS servers and their configuration.
 
-use super::plan::{PullPlan, PushPlan, WinsPlan, WinsPlanExt};
 use crate::keys::nbt::keywords::in_scope;
+use crate::keys::servers::{PullPlan, PushPlan, WinsPlan, WinsPlanExt, name_of_address};
 use crate::machines::wins::{PullPartner, PushPartner, StaticMapping, WinsVersion};
-use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, keyword_of};
 use winstorm_scenario::amounts::{clock, plural, time};
 use winstorm_scenario::{Describer, changes};
-use winstorm_sim::HostId;
-
-/// Returns the name of a WINS server: its host name, or its network name if it is clustered.
-pub fn describe_server(describer: &Describer<'_>, server: HostId) -> String {
-    describer.plan.server_name(server)
-}
-
-/// Returns the names of several WINS servers as a list.
-pub(crate) fn describe_servers(describer: &Describer<'_>, servers: &[HostId]) -> String {
-    if servers.iter().all(|server| describer.plan.wins_cluster(*server).is_none()) {
-        return describer.hosts(servers);
-    }
-    Vec::from_iter(servers.iter().map(|server| describer.plan.server_name(*server))).join(", ")
-}
-
-/// Returns the name of the host or server at `address`, or else the address itself.
-pub(crate) fn name_of_address(describer: &Describer<'_>, address: Ipv4Addr) -> String {
-    let plan = describer.plan;
-    if let Some(host) = plan.hosts.iter().find(|host| host.address == address) {
-        host.name.clone()
-    } else if let Some(server) = plan.server_at(address) {
-        plan.server_name(server)
-    } else {
-        address.to_string()
-    }
-}
 
 pub(crate) fn describe_mapping(describer: &Describer<'_>, mapping: &StaticMapping) -> String {
     let name = if mapping.exact { mapping.name.to_string() } else { mapping.name.text() };

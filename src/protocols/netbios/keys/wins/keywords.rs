@@ -1,6 +1,6 @@
 //! The scenario keys and values that configure a WINS server.
 
-use crate::keys::nbt::client_config::NameScopeKeys;
+use crate::keys::nbt::keywords::NameScopeKeys;
 use winstorm_base::SimDuration;
 use winstorm_language::defaults::ToScenarioValue;
 use winstorm_language::document::Item;
@@ -59,13 +59,13 @@ pub struct ServerKeys<'a> {
     /// the server lists partners and otherwise `nmbd`.
     pub software: Spanned<'a, Option<Software>>,
     /// The servers that are both pull and push partners of this server. Default: none.
-    #[key(kind = Refs("WINS server"))]
+    #[key(setting, kind = Refs("WINS server"))]
     pub partners: Spanned<'a, &'a [Item]>,
     /// The servers that this server pulls records from. Default: none.
-    #[key(kind = List(&Either(PULLS)))]
+    #[key(setting, kind = List(&Either(PULLS)))]
     pub pull_from: Spanned<'a, &'a [Item]>,
     /// The servers that this server notifies of changes. Default: none.
-    #[key(kind = List(&Either(PUSHES)))]
+    #[key(setting, kind = List(&Either(PUSHES)))]
     pub push_to: Spanned<'a, &'a [Item]>,
     /// The settings of the partners that have none of their own.
     #[key(flatten)]
@@ -77,13 +77,13 @@ pub struct ServerKeys<'a> {
     /// database file on the simulated disk. Default: `table`, or `redb` in a cluster.
     pub store: Spanned<'a, Option<StoreKind>>,
     /// The static mappings that the server has from the start. Default: none.
-    #[key(kind = List(&Table(StaticKeys::SPEC)))]
+    #[key(setting, kind = List(&Table(StaticKeys::SPEC)))]
     pub statics: &'a [Item],
     /// The owners whose records are never pulled (PersonaNonGrata). Default: none.
-    #[key(kind = List(&HostOrAddress))]
+    #[key(setting, kind = List(&HostOrAddress))]
     pub persona_non_grata: Spanned<'a, &'a [Item]>,
     /// The LMHOSTS files that are imported when the service starts. Default: none.
-    #[key(kind = Either(&[Text, List(&Text)]))]
+    #[key(setting, kind = Either(&[Text, List(&Text)]))]
     pub lmhosts: &'a [Item],
     /// The keys that override parameters of the server's profile.
     #[key(flatten)]
@@ -129,11 +129,11 @@ keyword_enum! { StoreKind { "table" => Table, "redb" => Redb } }
 #[derive(Keys)]
 pub struct PartnerDefaultKeys<'a> {
     /// The time between pulls from partners that have no `interval` of their own.
-    #[key(kind = Interval, default = "30min")]
+    #[key(setting, kind = Interval, default = "30min")]
     pub pull_interval: Spanned<'a, SimDuration>,
     /// The number of changes, at least 20 on Windows, after which push partners are notified
     /// (UpdateCount). Default: 20; Samba sends no notifications.
-    #[key(range = 0..=1_000_000)]
+    #[key(setting, range = 0..=1_000_000)]
     pub push_after_changes: Spanned<'a, Option<u32>>,
 }
 
@@ -141,7 +141,7 @@ pub struct PartnerDefaultKeys<'a> {
 #[derive(Keys)]
 pub struct PartnerKeys<'a> {
     /// The WINS server that is the replication partner.
-    #[key(required, kind = Ref("WINS server"))]
+    #[key(setting, required, kind = Ref("WINS server"))]
     pub host: Option<&'a Item>,
 }
 
@@ -154,17 +154,17 @@ pub struct PullKeys<'a> {
     pub partner: PartnerKeys<'a>,
     /// The time between pulls, or `none` to leave the interval blank (Q147356). Default: the
     /// server's `pull_interval`.
-    #[key(kind = Either(&[Interval, Keyword(&[NO_INTERVAL])]))]
+    #[key(setting, kind = Either(&[Interval, Keyword(&[NO_INTERVAL])]))]
     pub interval: Spanned<'a, Option<SimDuration>>,
     /// The time of day of the first pull (SpTime). Default: none; the interval counts from the
     /// start of the service.
-    #[key(kind = TimeOfDay)]
+    #[key(setting, kind = TimeOfDay)]
     pub at: Option<SimDuration>,
     /// Whether the server pulls from this partner when the service starts.
-    #[key(default = true)]
+    #[key(setting, default = true)]
     pub on_start: bool,
     /// Whether 1C members pulled from this partner have high precedence (MemberPrec).
-    #[key(default = false)]
+    #[key(setting, default = false)]
     pub high_precedence: bool,
 }
 
@@ -191,16 +191,16 @@ pub struct PushKeys<'a> {
     pub partner: PartnerKeys<'a>,
     /// The number of changes, at least 20 on Windows, after which this partner is notified.
     /// Default: the server's `push_after_changes`.
-    #[key(range = 0..=1_000_000)]
+    #[key(setting, range = 0..=1_000_000)]
     pub after_changes: Spanned<'a, Option<u32>>,
     /// Whether the server notifies this partner when the service starts.
-    #[key(default = false)]
+    #[key(setting, default = false)]
     pub on_start: bool,
     /// Whether this partner is notified when the address of a name changes (RplOnAddressChg).
-    #[key(default = false)]
+    #[key(setting, default = false)]
     pub on_address_change: bool,
     /// Whether only dynamic records are sent to this partner (OnlyDynRecs).
-    #[key(default = false)]
+    #[key(setting, default = false)]
     pub only_dynamic: bool,
 }
 
@@ -215,18 +215,18 @@ pub(super) const PUSHES: &[Kind] = &[Kind::Ref("WINS server"), Kind::Table(PushK
 #[keys(table = "a static mapping")]
 pub struct StaticKeys<'a> {
     /// The NetBIOS name to map. If it has a suffix, only that one record is created.
-    #[key(required, kind = Name)]
+    #[key(setting, required, kind = Name)]
     pub name: Option<&'a str>,
     #[key(flatten)]
     pub(crate) scope: NameScopeKeys<'a>,
     /// The type of the mapping, as in WINS Manager. For the internet group of Q140064, which is the
     /// name's 1C record, write `kind = "domain-name"` or use the profile `nt351`: from NT 4.0 on,
     /// `internet-group` creates 00, 03 and 20 records instead.
-    #[key(default = "unique")]
+    #[key(setting, default = "unique")]
     pub kind: StaticType,
     /// The addresses of the name: one for a unique mapping, otherwise 1 to 25. Default: none, which
     /// only a `group` allows.
-    #[key(kind = List(&HostOrAddress))]
+    #[key(setting, kind = List(&HostOrAddress))]
     pub addresses: Spanned<'a, &'a [Item]>,
 }
 

@@ -1,7 +1,7 @@
 //! Estimates the memory of the WINS servers in a plan.
 
-use super::plan::WinsPlanExt;
 use crate::keys::nbt::plan::{AdditionalNames, NbtPlanExt};
+use crate::keys::servers::WinsPlanExt;
 use petgraph::unionfind::UnionFind;
 use winstorm_scenario::{MemoryUse, WorldPlan};
 use winstorm_sim::HostId;

@@ -1,8 +1,8 @@
 //! Scenario probes of WINS servers.
 
 use super::current::{current_host, queue_length, record_count, wins_at};
-use super::plan::WinsPlanExt;
 use super::server_config::wins_hosts;
+use crate::keys::servers::WinsPlanExt;
 use crate::machines::wins::RecordState;
 use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::key;

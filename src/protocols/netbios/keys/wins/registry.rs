@@ -3,7 +3,7 @@
 //! Registry values act like the scenario's own keys and have the same limits. If both are set, the
 //! scenario key wins.
 
-use super::plan::{PullPlan, PushPlan, WinsPlan, WinsPlanExt};
+use crate::keys::servers::{PullPlan, PushPlan, WinsPlan, WinsPlanExt};
 use crate::machines::nameserver::wins_keys::apply_registry;
 use crate::machines::wins::profile::ProfileError;
 use crate::machines::wins::{Partner, WinsConfig, WinsProfile};

@@ -1,8 +1,9 @@
 //! The selection of Samba's WINS servers in a scenario, and the diagnostics that concern only them.
 
 use super::keywords::{PartnerKeys, PullKeys, PushKeys, ServerKeys};
-use super::plan::{UnsimulatedDnsProxy, WinsPlan, WinsPlanExt};
+use super::plan::UnsimulatedDnsProxy;
 use crate::keys::nbt::plan::NbtPlanExt;
+use crate::keys::servers::{WinsPlan, WinsPlanExt};
 use crate::machines::wins::WinsVersion;
 use winstorm_base::SimDuration;
 use winstorm_language::diagnose::Diagnostic;

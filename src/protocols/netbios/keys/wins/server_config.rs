@@ -1,30 +1,28 @@
-//! Parsing of a scenario's WINS servers: references to servers, partners, parameters and static
-//! mappings.
+//! Reads the WINS servers of a scenario: their partners, parameters and static mappings.
 
 use super::keywords::{
     PartnerDefaultKeys, PartnerKeys, PullKeys, PushKeys, ServerKeys, Software, StaticKeys,
     StoreKind,
 };
-use super::plan::{
-    PartnerPlan, PullPlan, PushPlan, StaticFile, WinsPlan, WinsPlanExt, default_wins_plan,
-};
+use super::plan::default_wins_plan;
 use super::registry::{registry_limit, wins_from_registry};
 use super::samba::{refuse_nmbd, samba_server, without_windows_keys};
-use crate::keys::setup::NetbiosKeys;
+use crate::keys::host::NetbiosKeys;
+use crate::keys::servers::{
+    PartnerPlan, PullPlan, PushPlan, StaticFile, WinsPlan, WinsPlanExt, check_wins_route, subnet_of,
+};
 use crate::machines::wins::{
     GroupMask, MEMBERS_MAX, PullPartner, PushPartner, StaticMapping, StaticType, UPDATE_COUNT,
     WinsProfile, WinsVersion, lmhosts_warnings, parse_lmhosts,
 };
-use std::net::Ipv4Addr;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SortedSet, TimerPhase, keyword_of};
-use winstorm_language::diagnose::{Basis, Diagnostic};
+use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::{Item, Span, Table};
 use winstorm_language::tables::{HostKeys, plugin_keys};
 use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::{HostProfile, NeedsFixedAddress, PlanBuilder};
 use winstorm_sim::HostId;
-use winstorm_sim::net::SubnetId;
 use winstorm_wire::{ParsedName, Suffix};
 
 /// The maximum number of skipped LMHOSTS lines to report. Further ones usually have the same cause.
@@ -142,60 +140,6 @@ fn require_wins(builder: &mut PlanBuilder<'_>, host: HostId, span: Span) -> bool
     let none = "the scenario has no WINS server; add `wins = true` to a host";
     builder.out.add(Diagnostic::new(span, message).list("WINS servers", &servers, none));
     false
-}
-
-/// Checks that `server` runs WINS and that `client` can reach it at `address`.
-pub(crate) fn check_server(
-    builder: &mut PlanBuilder<'_>,
-    client: HostId,
-    server: HostId,
-    address: Ipv4Addr,
-    span: Span,
-) {
-    let name = builder.plan.hosts[server.index()].name.clone();
-    if builder.plan.wins_of(server).is_none() && !builder.plan.runs_program(server) {
-        let note = "each of a client's servers must be a host with `wins`, or an IP address";
-        let diagnostic =
-            Diagnostic::new(span, format!("host `{name}` does not run WINS")).note(note);
-        // The error belongs to the server's host, so it is reported once, listing all clients that
-        // refer to it.
-        builder.out.add(diagnostic.based_on(Basis::Name));
-    }
-    let mut adapters = builder.plan.hosts[server.index()].interfaces.iter();
-    let subnet = adapters.find(|adapter| adapter.address == address).map(|adapter| adapter.subnet);
-    let there = subnet.unwrap_or_else(|| subnet_of(builder, server));
-    check_wins_route(builder, client, server, there, span);
-}
-
-/// Checks that an adapter of `from` has a route to `destination`, the subnet of `to`.
-fn check_wins_route(
-    builder: &mut PlanBuilder<'_>,
-    from: HostId,
-    to: HostId,
-    destination: SubnetId,
-    span: Span,
-) {
-    let source = subnet_of(builder, from);
-    let more = builder.plan.hosts[from.index()].interfaces.iter().map(|adapter| adapter.subnet);
-    if std::iter::once(source).chain(more).any(|here| builder.reachable(here, destination)) {
-        return;
-    }
-    let subnet = |s: SubnetId| builder.plan.subnets[s.index()].name.as_str();
-    let [own, other] = [from, to].map(|host| builder.plan.server_name(host));
-    let message = format!("`{own}` cannot reach `{other}`");
-    let hint =
-        format!("no router or link connects `{}` and `{}`", subnet(source), subnet(destination));
-    builder.out.add(Diagnostic::new(span, message).hint(hint).based_on(Basis::Network));
-}
-
-/// Returns the subnet of a host or, for a clustered server, of its virtual address.
-fn subnet_of(builder: &PlanBuilder<'_>, host: HostId) -> SubnetId {
-    let own = builder.plan.hosts[host.index()].subnet;
-    let address = builder.plan.server_address(host);
-    let virtual_subnet = builder.plan.wins_cluster(host).and_then(|cluster| {
-        cluster.subnets.iter().find(|s| builder.plan.subnets[s.index()].prefix.contains(address))
-    });
-    virtual_subnet.copied().unwrap_or(own)
 }
 
 /// Reads a WINS server's configuration from `table` into `wins`.

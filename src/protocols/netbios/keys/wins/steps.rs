@@ -1,16 +1,16 @@
 //! Scenario steps for administrator actions on WINS servers.
 
 use super::current::current_host;
-use super::describe::{describe_mapping, describe_partners, name_of_address};
+use super::describe::{describe_mapping, describe_partners};
 use super::keywords::{PULLS, PUSHES, PartnerDefaultKeys, StaticKeys};
-use super::plan::{NewPartners, WinsPlanExt, partners_of};
+use super::plan::{NewPartners, partners_of};
 use super::server_config::{
     PartnerLists, Partners, read_lmhosts, read_partners, static_mapping, wins_host, wins_services,
 };
 use crate::host::operations::{NetbiosHostExt, NetbiosWorldExt};
-use crate::keys::nbt::client_config::NameScopeKeys;
-use crate::keys::nbt::keywords::in_scope;
-use crate::keys::nbt::possible_holders::{Assignee, NameAssignment, NameWithdrawal};
+use crate::keys::assignments::{Assignee, NameAssignment, NameWithdrawal};
+use crate::keys::nbt::keywords::{NameScopeKeys, in_scope};
+use crate::keys::servers::{WinsPlanExt, name_of_address};
 use crate::machines::wins::{
     MEMBERS_MAX, NameKind, OperatorAction, Owner, Partner, PutRecord, RecordState, VersionId,
 };

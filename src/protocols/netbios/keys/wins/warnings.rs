@@ -4,11 +4,12 @@
 //! Each warning about a harmful configuration cites the Knowledge Base article that describes it.
 
 use super::keywords::{PullKeys, PushKeys, ServerKeys};
-use super::plan::{NewPartners, WinsPlan, WinsPlanExt};
+use super::plan::NewPartners;
 use super::samba::warn_about_samba;
+use crate::keys::assignments::{Assignee, NameAssignment};
+use crate::keys::host::NetbiosKeys;
 use crate::keys::nbt::plan::{AdditionalNames, NbtPlanExt};
-use crate::keys::nbt::possible_holders::{Assignee, NameAssignment};
-use crate::keys::setup::NetbiosKeys;
+use crate::keys::servers::{WinsPlan, WinsPlanExt};
 use crate::machines::nbt::{NameUse, Role};
 use crate::machines::wins::{MEMBERS_MAX, StaticType, WinsProfile};
 use winstorm_base::{SortedMap, SortedSet};

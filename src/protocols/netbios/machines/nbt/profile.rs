@@ -102,7 +102,7 @@ pub struct NbtProfile {
     ///
     /// The default has no published source. It was chosen to exceed the number of hosts that a
     /// client contacts within ten minutes.
-    #[key(advanced, range = 0..=65_535)]
+    #[key(setting, advanced, range = 0..=65_535)]
     pub cache_capacity: u16,
 
     /// The refresh interval that applies until a WINS server has granted a TTL.
@@ -230,7 +230,7 @@ pub struct NbtProfile {
     pub lmhosts_timeout: SimDuration,
 
     /// The maximum number of #PRE lines that are loaded (Q126263).
-    #[key(advanced, range = 0..=100_000)]
+    #[key(setting, advanced, range = 0..=100_000)]
     pub preloads_max: u32,
 
     /// The maximum number of #DOM lines that are used for one domain (Q130273).
@@ -265,6 +265,7 @@ pub struct NbtProfile {
     /// Whether the client applies the NetBIOS options of its DHCP lease: WINS servers, node type,
     /// scope and the option that disables NetBIOS. Samba does so only if a script of the DHCP
     /// client rewrites its configuration.
+    #[key(setting)]
     pub follows_dhcp: bool,
 
     /// Whether a client with manually configured WINS servers ignores the node type in DHCP option

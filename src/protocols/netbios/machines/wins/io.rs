@@ -427,6 +427,8 @@ pub enum Observation {
         /// Whether the partner should propagate the notification to its own partners.
         propagate: bool,
     },
+    /// An update notification was given up, because no association with `partner` could be opened.
+    NotificationFailed { partner: Ipv4Addr },
     /// A pull began. A pull from several partners is reported for each of them.
     PullBegan { partner: Ipv4Addr },
     /// A response to a pull request arrived.

@@ -150,12 +150,12 @@ profile! {
     /// lifetime that the client requests, within the limits.
     ///
     /// If unset, every registration has the longest lifetime.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     ttl_min: Option<SimDuration> = samba.then_some(hours(6));
 
     /// The longest lifetime of a registration (`max wins ttl`). If unset, it is the renewal
     /// interval.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     ttl_max: Option<SimDuration> = None;
 
     /// Whether a registration response repeats the requested TTL, even if the server keeps the name
@@ -299,6 +299,7 @@ profile! {
 
     /// Whether the real server looks up unknown computer names in DNS (`dns proxy`). This is not
     /// simulated, and causes a warning if the scenario has a DNS server.
+    #[key(setting)]
     dns_proxy: bool = samba;
 
     /// Whether static unique and multihomed records can be replaced like dynamic ones (MigrateOn).
@@ -326,7 +327,7 @@ profile! {
 
     /// Masks of 32 hexadecimal digits for the group names that are treated as special groups
     /// (SPEC_GRP_MASKS).
-    #[key(advanced)]
+    #[key(setting, advanced)]
     special_group_masks: Vec<GroupMask> = Vec::new();
 
     /// Whether registrations are acknowledged immediately, with a short TTL, when the queue is long
@@ -389,6 +390,7 @@ profile! {
     /// Whether replication connections stay open between exchanges.
     ///
     /// Source: MS-WINSRA 3.1.5.1.
+    #[key(setting)]
     persistent_associations: bool = from(W2k, 0);
 
     /// Whether an active replica replaces an active record that this server owns, without a
@@ -493,7 +495,7 @@ profile! {
     ///
     /// The count restarts when the period ends. A server with such a period sends no other
     /// automatic notifications, and propagates none.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     update_count_period: Option<SimDuration> = samba_ad.then_some(SimDuration::from_secs(15));
 
     /// Whether a propagated push notification can circulate forever in a ring of servers (Q129816).
@@ -552,7 +554,7 @@ profile! {
     /// failure in a row the server waits n times this long (`pullRetryInterval`).
     ///
     /// The wait is at most the pull interval. The retries never end.
-    #[key(kind = Interval)]
+    #[key(setting, kind = Interval)]
     pull_retry_step: Option<SimDuration> = samba_ad.then_some(SimDuration::from_secs(30));
 
     /// Whether the server also logs accepted notifications and pulled records (LogDetailedEvents,

@@ -32,7 +32,7 @@ fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
 
     faults
       09:00:00 to 09:30:00  power cut of wins-a
-                            Packets dropped: 1,234
+                            Convergence time: 31 min · Packets dropped: 1,234
 
     metrics of the whole run
       Lookups answered correctly  99.98 %
@@ -178,13 +178,16 @@ fn odd_runs_are_drawn_without_panics() {
     assert!(winstorm_report::charts(&run).is_empty());
     let _ =
         winstorm_report::text(&run, &SummaryExtras::default(), Style { colour: true, width: 1 });
-    run.series.push(odd(vec![(0.0, f64::NAN), (1.0, f64::INFINITY), (2.0, 3.0)], true));
-    run.series.push(odd(vec![(0.0, 0.0)], false));
-    run.series.extend((0..sized(40, 12)).map(|_| odd(vec![(5.0, -1.0), (4.0, 1e300)], false)));
+    run.charts.series.push(odd(vec![(0.0, f64::NAN), (1.0, f64::INFINITY), (2.0, 3.0)], true));
+    run.charts.series.push(odd(vec![(0.0, 0.0)], false));
+    run.charts
+        .series
+        .extend((0..sized(40, 12)).map(|_| odd(vec![(5.0, -1.0), (4.0, 1e300)], false)));
     run.faults = (0..sized(1000, 50))
         .map(|i| {
             let name = format!("f{i}");
-            FaultSpan { name, from: f64::from(i), until: f64::from(i), ..FaultSpan::default() }
+            let at = winstorm_base::SimTime(i * 1_000_000_000);
+            FaultSpan { name, from: at, until: at, ..FaultSpan::default() }
         })
         .collect();
     for chart in winstorm_report::charts(&run) {

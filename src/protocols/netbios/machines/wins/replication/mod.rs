@@ -622,8 +622,9 @@ impl Replication {
         if lost.purpose != Purpose::Serve
             && !lost.is_open()
             && let Some(index) = self.partner_index(lost.peer)
+            && self.states[index].pending.take().is_some()
         {
-            self.states[index].pending = None;
+            ctx.observe(Observation::NotificationFailed { partner: lost.peer });
         }
         if lost.purpose == Purpose::Notify && lost.is_open() {
             self.flush_notification(lost.peer, ctx);

@@ -3,8 +3,8 @@
 
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{
-    EventOrigin, ExpectationKind, ExpectationResult, FaultSpan, Histogram, Metric, NotableEvent,
-    PacketsHit, RunResult, Series, Verdict,
+    ChartData, EventOrigin, ExpectationKind, ExpectationResult, FaultSpan, Histogram, Metric,
+    NotableEvent, PacketsHit, RunResult, Series, Timeline, Verdict, Work,
 };
 use winstorm_test_size::sized;
 
@@ -38,12 +38,15 @@ pub(super) fn failover() -> RunResult {
         sim_time: SimDuration::from_hours(24),
         expectations: expectations(),
         metrics: metrics(),
-        series: series(&mut rng),
-        histograms: histograms(&mut rng),
+        charts: ChartData {
+            series: series(&mut rng),
+            histograms: histograms(&mut rng),
+            ..ChartData::default()
+        },
         faults: vec![FaultSpan {
             name: "power cut of wins-a".into(),
-            from: NINE,
-            until: HALF_PAST,
+            from: winstorm_base::SimTime((NINE * 1e9) as u64),
+            until: winstorm_base::SimTime((HALF_PAST * 1e9) as u64),
             hit: "wins-a".into(),
             is_named_after_hosts: true,
             packets: Some(PacketsHit {
@@ -52,9 +55,11 @@ pub(super) fn failover() -> RunResult {
             }),
             ..FaultSpan::default()
         }],
-        notable: notable(),
-
-        host_digests: vec![("wins-a".into(), 7), ("wins-b".into(), 8)],
+        timeline: Timeline { notable: notable(), ..Timeline::default() },
+        work: Work {
+            host_digests: vec![("wins-a".into(), 7), ("wins-b".into(), 8)],
+            ..Work::default()
+        },
         ..RunResult::default()
     }
 }
@@ -102,7 +107,7 @@ fn metrics() -> Vec<Metric> {
         many("replication.lag", "s", 2310, [0.02, 912.0, 1711.0, 1799.0, 3621.0]),
         many("queue.wins-a", "requests", 86_400, [0.0, 0.0, 1.0, 12.0, 118.0]),
         one("fault.power-cut-of-wins-a.detection_time", "s", 4.5),
-        one("fault.power-cut-of-wins-a.recovery_time", "s", 1860.0),
+        one("fault.power-cut-of-wins-a.convergence_time", "s", 1860.0),
         one("fault.power-cut-of-wins-a.packets_sent", "1", 2140.0),
         many("never.measured", "s", 0, [f64::NAN; 5]),
     ]
