@@ -288,12 +288,17 @@ impl Core {
         self.versions.last()
     }
 
-    /// Returns the owner-version map as announced to partners: every known owner, including this
-    /// server.
+    /// Returns the owner-version map: every known owner, including this server.
     pub fn owner_versions(&self) -> impl Iterator<Item = (Owner, VersionId)> + '_ {
         let own = std::iter::once((self.own, self.own_maximum()));
         let others = self.names.owners().filter(|&(owner, _)| owner != self.own);
         own.chain(others.map(|(owner, maximum)| (owner, self.complete_up_to(owner, maximum))))
+    }
+
+    /// Returns the version up to which each replica of `owner` has been stored or rejected, which is at most
+    /// `maximum`.
+    pub(crate) fn decided_up_to(&self, owner: Owner, maximum: VersionId) -> VersionId {
+        self.first_undecided(owner).map_or(maximum, |first| VersionId(first.0 - 1).min(maximum))
     }
 
     /// Returns whether the owner-version map has room for `owner`, once it has taken `added` other new
@@ -315,12 +320,11 @@ impl Core {
             // the stored value shows how far pulls had got.
             self.names.raise_maximum(owner, version);
             let version = self.names.maximum(owner);
-            let undecided = self.first_undecided(owner);
-            match undecided {
+            match self.first_undecided(owner) {
                 Some(_) => self.held_back.insert(owner, version),
                 None => self.held_back.remove(&owner),
             };
-            let version = undecided.map_or(version, |first| VersionId(first.0 - 1).min(version));
+            let version = self.decided_up_to(owner, version);
             self.store(StoreOp::OwnerMaximum { owner, version }, out);
         }
     }

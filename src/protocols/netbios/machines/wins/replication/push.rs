@@ -167,7 +167,7 @@ impl Replication {
         let handle = usable.peer_handle;
         let PendingPush { propagate, initiator } = pending;
         ctx.observe(Observation::Notified { partner: peer, propagate });
-        let mut owners = Self::announced_map(ctx);
+        let mut owners = Self::announced_map(peer, ctx);
         if propagate && !ctx.core.profile.propagation_circulates {
             owners.retain(|record| record.owner == initiator);
         }

@@ -16,10 +16,16 @@ use std::net::Ipv4Addr;
 use winstorm_base::SimDuration;
 
 impl Replication {
-    /// Returns the owner-version map to announce: every known owner with its highest version.
-    pub(super) fn announced_map(ctx: &Ctx<'_>) -> Vec<OwnerRecord> {
-        let record =
-            |(owner, version): (Owner, VersionId)| OwnerRecord::new(owner.address(), 0, version.0);
+    /// Returns the owner-version map to announce to `peer`: every known owner with its highest version.
+    ///
+    /// A partner requests a version only once, so the map stops short of a replica that is undecided. The
+    /// replica's owner is told all, because it asks only once how far it must recover its own records.
+    pub(super) fn announced_map(peer: Ipv4Addr, ctx: &Ctx<'_>) -> Vec<OwnerRecord> {
+        let record = |(owner, version): (Owner, VersionId)| {
+            let is_peer = owner.address() == peer;
+            let version = if is_peer { version } else { ctx.core.decided_up_to(owner, version) };
+            OwnerRecord::new(owner.address(), 0, version.0)
+        };
         ctx.core.owner_versions().map(record).collect()
     }
 
@@ -43,9 +49,9 @@ impl Replication {
     }
 
     pub(super) fn serve_map(&mut self, stream: StreamId, ctx: &mut Ctx<'_>) {
-        if self.admit(stream, WinsEvent::PullRefused, ctx).is_some() {
+        if let Some(peer) = self.admit(stream, WinsEvent::PullRefused, ctx) {
             let handle = self.associations[&stream].peer_handle;
-            ctx.send(stream, &Message::map_response(handle, Self::announced_map(ctx)));
+            ctx.send(stream, &Message::map_response(handle, Self::announced_map(peer, ctx)));
         }
     }
 

@@ -744,6 +744,23 @@ fn a_replica_that_is_not_decided_is_pulled_again_after_a_restart() {
     assert_eq!(bench.stored_maximum(A), 8);
 }
 
+/// A partner asks for each version only once, so it would never get a replica that is announced while
+/// its name challenge lasts.
+#[test]
+fn a_replica_that_is_not_decided_is_not_announced() {
+    let mut bench = Bench::with_partners(w2k3(), vec![partner(A), partner(B)]);
+    bench.register(7, "CLIENT", Unique);
+    bench.feed(A, A, &[unique("OTHER", 5, 5), unique("CLIENT", 6, 8), unique("THIRD", 7, 9)]);
+    let announced = |bench: &mut Bench, peer| {
+        let conn = bench.associate(peer, 1);
+        bench.request_map(conn).iter().find(|entry| entry.owner == A).map(|own| own.version_max)
+    };
+    assert_eq!(announced(&mut bench, B), Some(5));
+    assert_eq!(announced(&mut bench, A), Some(7), "the owner may be recovering its records");
+    bench.wait(SimDuration::from_secs(30));
+    assert_eq!(announced(&mut bench, B), Some(7));
+}
+
 /// Checks that the server accepts the irregular messages seen in captures of real partners. The
 /// cases are garbage in the reserved field, a start message without padding, tombstones without
 /// addresses, and a request with a maximum version of 0.
