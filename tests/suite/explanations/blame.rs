@@ -144,3 +144,59 @@ fn only_harm_after_a_fault_costs_reruns_and_a_sweep_charges_nothing() {
     );
     assert!(table.contains("failover.time") && table.contains("cluster.sales.downtime"));
 }
+
+#[test]
+fn the_blame_for_a_failure_is_for_the_harm_that_its_verdict_names() {
+    let office = "title = 'an office'
+        duration = '6h'
+        subnet.lan = '10.1.0.0/24'
+        host.wins = { on = 'lan', wins = true }
+        host.'{files,pc}' = { on = 'lan', nbt = { servers = ['wins'], node_type = 'P' } }
+        workload.day.lookups = { hosts = 'pc', names = 'files', every = '1min', cache = false }";
+    let off = |label, at, lasts| {
+        format!("{{ label = '{label}', at = '{at}', lasts = '{lasts}', power_cut = 'wins' }}")
+    };
+    let owner_off = |label, at| {
+        format!("{{ label = '{label}', at = '{at}', lasts = '3min', link_down = 'wan' }}")
+    };
+    let mut out = String::new();
+    for (comment, network, condition, faults) in [
+        (
+            "Most of the failed lookups go with the long outage, but the short one misses the limit too.",
+            office,
+            "lookup_success.at_least = '99%'",
+            [off("short", "20min", "10min"), off("long", "2h", "1h")],
+        ),
+        (
+            "The verdict names the first of two violations.",
+            office,
+            "registered.hosts = 'files', from = '10min'",
+            [off("early", "1h", "5min"), off("late", "5h", "5min")],
+        ),
+        (
+            "The verdict names one of two outages that are equally long.",
+            CLUSTER,
+            "downtime = { group = 'sales', at_most = '30s' }",
+            [owner_off("first", "5min"), owner_off("second", "10min")],
+        ),
+    ] {
+        let text = format!(
+            "{network}\nexpect = [{{ always = 'it works', {condition} }}]\nfault = [{}]",
+            faults.join(", ")
+        );
+        out += &format!("# {comment}\n{}", transcript(&text, "why FILE", &["needed"]));
+    }
+    insta::assert_snapshot!(out);
+}
+
+#[test]
+fn an_overload_that_may_return_is_charged_as_a_lower_bound() {
+    let text = "title = 'power returns'
+        duration = '70min'
+        subnet.plant = { network = '10.8.0.0/22', site = 'plant' }
+        host.wins = { on = 'plant', wins = true, boot_takes = '20s' }
+        host.'pc-{1..400}' = { on = 'plant', boot = '00:05..00:40', nbt.servers = ['wins'] }
+        fault = [{ label = 'blackout', at = '01:00', lasts = '5min', power_cut = 'site plant' }]";
+    let out = transcript(text, "run FILE", &["faults"]);
+    assert!(out.contains("WINS server overloaded: until the end (at least "), "{out}");
+}

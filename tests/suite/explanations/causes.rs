@@ -359,6 +359,7 @@ fn the_cause_comes_first_and_the_tested_fix_last() {
 #[test]
 fn a_fix_replaces_an_earlier_option_for_the_same_key() {
     let why = output(0, &["why", "--set", "host.app.service.Orders.automatic=false"], SERVICE);
+    let why = Vec::from_iter(why.split_whitespace()).join(" ");
     assert!(why.contains("in place of --set host.app.service.Orders.automatic=false"), "{why}");
 }
 

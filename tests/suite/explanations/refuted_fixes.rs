@@ -161,3 +161,55 @@ fn help_says_which_keys_are_settings() {
     host.NAME.service.NAME.starts_in (duration or range)
     ");
 }
+
+#[test]
+#[ignore = "needs many runs"]
+fn a_change_that_postpones_the_failure_beyond_the_run_says_so() {
+    let text = "title = 'the only DHCP server is gone for good'
+        duration = '5h'
+        subnet.lan = '10.1.0.0/24'
+        host.wins = { on = 'lan', address = '10.1.0.2', wins = true }
+        host.dhcp = { on = 'lan', dhcp_server = { lease = '2h', wins = ['wins'], scopes = [{ subnet = 'lan', \
+            range = '10.1.0.10..10.1.0.99' }] } }
+        host.'pc-{1..3}' = { on = 'lan', boot = '00:02..00:05', dhcp = true }
+        fault = [{ at = '00:30', power_cut = 'dhcp' }]
+        expect = [{ always = 'the computers are known', registered.hosts = 'pc-*', from = '00:10' }]";
+    let repaired = text.replace("power_cut", "lasts = '3h', power_cut");
+    for (text, is_doubted) in [(text, true), (&repaired, false)] {
+        let json = json_of(&["why"], text);
+        assert!(fix_in(&json)[0].contains("lease"));
+        assert_eq!(json["fix_caveats"].to_string().contains("only postpone"), is_doubted);
+    }
+}
+
+#[test]
+#[ignore = "needs many runs"]
+fn the_convergence_template_gets_a_shorter_pull_interval_on_both_servers() {
+    let text = include_str!("../../../src/cli/templates/convergence.toml");
+    let json = json_of(&["why", "--metric", "convergence_time"], text);
+    let fix = fix_in(&json);
+    assert!(fix.len() == 2 && fix.iter().all(|change| change.contains("pull_interval")), "{fix:?}");
+    // The events are those that led to the convergence, and not the last ones of the run.
+    assert!(json["time_ns"].as_u64().unwrap() < 3 * 3600 * 1_000_000_000, "{}", json["time_ns"]);
+}
+
+#[test]
+#[ignore = "needs many runs"]
+fn the_secondary_that_is_suggested_is_the_one_on_the_clients_subnet() {
+    let text = "title = 'a branch that uses only the head office'
+        duration = '4h'
+        subnet = { hq = '10.1.0.0/24', branch = '10.2.0.0/24' }
+        link.wan.joins = ['hq', 'branch']
+        host.hq-1 = { on = 'hq', wins.partners = ['hq-2', 'local'] }
+        host.hq-2 = { on = 'hq', wins.partners = ['hq-1'] }
+        host.local = { on = 'branch', wins.partners = ['hq-1'] }
+        host.files = { on = 'branch', nbt = { servers = ['hq-1'], node_type = 'P' } }
+        host.pc = { on = 'branch', nbt = { servers = ['hq-1'], node_type = 'P' } }
+        workload.w.lookups = { hosts = 'pc', names = 'files', every = '1min', from = '1h', cache = false }
+        fault = [
+            { at = '01:30', lasts = '30min', power_cut = 'hq-1' },
+            { at = '03:00', lasts = '10min', link_down = 'wan' },
+        ]
+        expect = [{ always = 'lookups work', lookup_success.at_least = '99%' }]";
+    assert!(fix_in(&json_of(&["why"], text)).concat().contains("local"));
+}

@@ -380,3 +380,77 @@ fn a_failover_that_spans_two_occurrences_of_a_fault_is_one_failover() {
     let result = run_with_charts(text);
     assert!(figure(&result, "failover.time") > 358.0);
 }
+
+#[test]
+fn a_laptop_that_keeps_moving_between_two_servers_is_no_dispute() {
+    let time = |seed, until: &str| {
+        let text = format!(
+            "{SITES}host.'laptop-{{1..6}}' = {{ on = 'east', nbt.servers = ['wins-east', 'wins-hq'] }}
+             workload.travel.roaming = {{ hosts = 'laptop-*', to = ['hq', 'east', 'west'], \
+             every = '10min', from = '02:00', until = '{until}' }}\n{}",
+            cut("at = '02:30'\nlasts = '40min'")
+        );
+        figure(&lab::run_seed(&text, seed), CONVERGENCE)
+    };
+    // A later move can decide a challenge, and so cost one more pull on each hop.
+    for seed in 1..=8 {
+        let (lively, quiet) = (time(seed, "08:00"), time(seed, "03:10"));
+        assert!(lively <= quiet + 3600.0, "seed {seed}: {lively} s, but {quiet} s without moves");
+    }
+}
+
+#[test]
+fn a_failover_time_does_not_lead_while_the_secondary_gives_an_old_address() {
+    let text =
+        "title = 'a failover'\nduration = '3h'\nsubnet.lan = '10.1.0.0/24'
+         host.a = { on = 'lan', wins = { partners = ['b'], pull_interval = '4h' } }
+         host.b = { on = 'lan', boot = '10min', wins = { partners = ['a'], pull_interval = '4h' } }
+         host.files = { on = 'lan', nbt.servers = ['a'] }
+         host.pc = { on = 'lan', nbt = { servers = ['a', 'b'], node_type = 'P' } }
+         workload.w.lookups = { hosts = 'pc', names = 'files', every = '1min', from = '1h', cache = false }
+         step = [{ at = '30min', roam = { on = 'files', to = 'lan', address = '10.1.0.99' } }]
+         fault = [{ label = 'cut', at = '2h', lasts = '30min', power_cut = 'a' }]";
+    assert_eq!(headlines(&blamed(text))[..2], ["loss.stale_answers", "failover.time"]);
+
+    // One client's stale answers are no news beside the failovers of a whole office.
+    let office = "\nhost.'desk-{1..60}' = { on = 'lan', nbt.servers = ['a', 'b'] }
+        workload.day.lookups = { hosts = 'desk-*', names = 'pc', every = '5min', from = '1h', cache = false }";
+    assert_eq!(headlines(&blamed(&[text, office].concat()))[0], "failover.time");
+}
+
+#[test]
+fn hosts_that_a_fault_keeps_from_being_found_are_news() {
+    let fault = "[[fault]]\nlabel = 'cut'\nat = '02:30'\nlasts = '2h'\npower_cut = 'wins-east'";
+    let result = blamed(&[SITES, &MORNING.replace("1..20", "1..100"), fault].concat());
+    assert!(headlines(&result).contains(&"client.time_until_found"), "{:?}", headlines(&result));
+}
+
+#[test]
+fn after_a_fault_that_did_nothing_the_replication_lag_leads() {
+    let crowd = MORNING.replace("1..20", "1..100");
+    let result = blamed(&format!("{SITES}{crowd}{}", cut("at = '01:30'\nlasts = '1min'")));
+    assert_eq!(headlines(&result)[0], "replication.lag");
+}
+
+#[test]
+fn without_blame_a_convergence_time_that_waited_for_another_fault_does_not_lead() {
+    let result = lab::run(include_str!("../data/blame/suspended-pulls.toml"));
+    assert_eq!(headlines(&result)[0], "fault.link-down-to-north.convergence_time");
+}
+
+#[test]
+fn the_chart_of_the_browse_lists_counts_each_server_once() {
+    let member = "browser = true, nbt.servers = ['pdc'], nbt.domain = 'corp'";
+    let result = run_with_charts(&format!(
+        "title = 'a controller keeps restarting'\nduration = '8h'\ndomain.corp = 'CORP'
+         subnet = {{ head = '10.1.0.0/24', shop = '10.2.0.0/24' }}
+         router.gate.on = ['head', 'shop']
+         host.pdc = {{ on = 'head', wins = true, {member}, nbt.role = 'pdc' }}
+         host.'desk-{{1..5}}' = {{ on = 'head', boot = '00:01..00:12', {member} }}
+         host.'pc-{{1..5}}' = {{ on = 'shop', boot = '00:01..00:12', {member} }}
+         fault = [{{ label = 'cut', at = '02:00', every = '10min', lasts = '1s', reboot = 'pdc' }}]"
+    ));
+    let [(_, points)] = &result.measured.recoveries[0].backlogs[..] else { panic!("one line") };
+    let most = points.iter().map(|&(_, count)| count).fold(0.0, f64::max);
+    assert!((5.0..=11.0).contains(&most), "{most} of 11 servers");
+}

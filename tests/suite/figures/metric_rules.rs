@@ -176,7 +176,7 @@ fn overlapping_faults_share_only_the_harm_for_which_either_suffices() {
          {{ label = 'out', at = '20min', lasts = '20min', crash = 'wins' }}]"
     ));
     assert!((19.0..=21.0).contains(&failed_by(&result, "cut")));
-    assert_contains(&summary_of(&result, 200), &["falls only without"]);
+    assert_contains(&summary_of(&result, 200), &["less only if"]);
 }
 
 fn failed_by(result: &RunResult, fault: &str) -> f64 {

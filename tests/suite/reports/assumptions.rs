@@ -69,7 +69,7 @@ fn a_tested_fix_has_the_caveats_of_its_own_run() {
         + "group.g.resource.ip = { type = 'ip-address', address = '10.1.0.50' }";
     let (_folder, file) = temp_file("pair.toml", &pair);
     let text = words(0, &["why", arg(&file), "--set", "cluster.c.group.g.online_at_start=false"]);
-    assert_contains(&text, &["Tested:", ODD_VOTE]);
+    assert_contains(&text, &["Tested, also on", ODD_VOTE]);
 }
 
 /// Returns a run in which WINS is down for 20 minutes, with an assumption that has other `lengths`.

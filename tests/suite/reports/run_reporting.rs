@@ -43,8 +43,9 @@ fn a_random_victim_is_named_everywhere_and_metrics_keep_their_names() {
         for (where_, text) in shown(&result) {
             assert!(text.contains(&victim), "{victim} is not in the {where_}:\n{text}");
         }
-        let chart = winstorm_report::charts(&result).remove(0).svg();
-        assert!(chart.contains(&format!("outage ({victim})")), "the shaded area names the host");
+        let charts = winstorm_report::charts(&result);
+        let label = format!("outage ({victim})");
+        assert!(charts.iter().any(|chart| chart.svg().contains(&label)), "a shade names the host");
         assert!(result.metrics.iter().any(|m| m.name == "fault.outage.packets_sent"));
         hit.push(victim);
     }
@@ -274,7 +275,7 @@ databases_agree = ["wins-a", "wins-b"]
     let detail = &result.expectations[0].detail;
     insta::assert_snapshot!(
         detail,
-        @"not reached by the deadline (01:00:00) or afterward; the servers disagree on CLIENT-N1<00>: wins-a has 10.1.0.11 (active, version 7, owner wins-a), wins-b has no such record"
+        @"not reached by the deadline (01:00:00) or afterward; at the end of the run, the servers disagree on CLIENT-N1<00>: wins-a has 10.1.0.11 (active, version 7, owner wins-a), wins-b has no such record"
     );
 }
 

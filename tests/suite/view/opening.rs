@@ -18,7 +18,7 @@ fn the_page_opens_on_the_first_failure_or_else_on_the_most_harmful_fault() {
         let mild = page.fault(&harmless, "pause = 'near'", 10, Some(5));
         page.run(&page.fault(&mild, "link_down = 'wan'", 30, Some(20)))
     };
-    let failing = with_faults(SITES);
+    let failing = with_faults(&SITES.replace(r#""100%""#, r#""100%", window = "20min""#));
     assert_eq!(failing["picture"]["opening"]["cause"]["fault"], "pause near");
     assert!((10 * MINUTE..15 * MINUTE).contains(&times(&failing)[1]));
 

@@ -27,8 +27,8 @@ struct Effects<Kept> {
 }
 
 /// Repeats `result`, a run of `plan`, with the alternatives of the assumptions that it has consulted and of
-/// the scenario's guesses. Fills in [`Doubts::caveats`], and marks the verdicts, metrics and rows of the
-/// impact table that come out differently.
+/// the scenario's guesses. Fills in the caveats of [`RunResult::doubts`], and marks the verdicts, metrics and
+/// rows of the impact table that come out differently.
 ///
 /// # Errors
 ///

@@ -11,7 +11,7 @@ use crate::run::{InternalOptions, RunOptions};
 use std::sync::Arc;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::account::Incident;
-use winstorm_scenario::metrics::{Account, Amount, Blame, Relief, RunResult};
+use winstorm_scenario::metrics::{Account, Blame, Relief, RunResult};
 use winstorm_scenario::{EntryRef, FaultRef, Plan};
 
 /// The number of simulation events that the reruns of one run may have together, which takes about two
@@ -77,11 +77,6 @@ impl<'a> Reruns<'a> {
         Reruns { budget: self.budget.max((1 << EXHAUSTIVE_FAULTS_MAX) - 1), ..self }
     }
 
-    /// Returns the faults that began early enough to have a part in `incident`.
-    fn suspects(&self, incident: &Incident) -> Vec<EntryRef> {
-        self.begun_by(self.result.horizon_of(incident))
-    }
-
     /// Returns the faults that had begun at `time`.
     pub(super) fn begun_by(&self, time: SimTime) -> Vec<EntryRef> {
         let count = self.faults.partition_point(|&(_, start)| start <= time);
@@ -91,7 +86,7 @@ impl<'a> Reruns<'a> {
 
     /// Returns the blame for `incident`, or `None` if the budget does not suffice to find it.
     pub(super) fn blame(&mut self, incident: &Incident) -> Result<Option<Blame>, TrialError> {
-        let mut suspects = self.suspects(incident);
+        let mut suspects = self.begun_by(incident.horizon());
         let mut blame = Blame::default();
         let singles = subsets(&suspects, 1);
         if !self.run_without(&singles)? {
@@ -130,29 +125,30 @@ impl<'a> Reruns<'a> {
         Ok(Some(blame))
     }
 
-    /// Returns for each of `entries` the harm of `incident` that remains without it, if the harm falls.
-    /// These reruns do not count against the budget.
-    pub(super) fn rest_without_each(
+    /// Returns for each of `entries` the outcome without it, if the harm of `incident` falls. These reruns do
+    /// not count against the budget.
+    pub(super) fn relief_without_each(
         &mut self,
         entries: &[EntryRef],
         incident: &Incident,
-    ) -> Result<Vec<Option<Amount>>, TrialError> {
+    ) -> Result<Vec<Option<Relief>>, TrialError> {
         let singles = subsets(entries, 1);
         self.budget += singles.len();
         assert!(self.run_without(&singles)?, "the budget has been raised");
-        Ok(singles.iter().map(|set| self.result.relief_in(&self.done[set], incident)).collect())
+        Ok(singles.iter().map(|set| self.relief(incident, set)).collect())
     }
 
     /// Returns those of `sets` without which the harm of `incident` falls. Their reruns must have been made.
     fn reliefs(&self, incident: &Incident, sets: &[Vec<EntryRef>]) -> Vec<Relief> {
-        let mut reliefs = Vec::new();
-        for set in sets {
-            if let Some(rest) = self.result.relief_in(&self.done[set], incident) {
-                let without = set.iter().map(|&entry| self.plan.label_of(entry).into()).collect();
-                reliefs.push(Relief { without, rest });
-            }
-        }
-        reliefs
+        sets.iter().filter_map(|set| self.relief(incident, set)).collect()
+    }
+
+    fn relief(&self, incident: &Incident, set: &Vec<EntryRef>) -> Option<Relief> {
+        let rerun = &self.done[set];
+        let rest = self.result.relief_in(rerun, incident)?;
+        let without = set.iter().map(|&entry| self.plan.label_of(entry).into()).collect();
+        let violation = incident.expectation.and_then(|own| self.result.violation_in(own, rerun));
+        Some(Relief { without, rest, still_fails: violation.is_some() })
     }
 
     /// Makes the reruns without each of `sets`. Makes none and returns `false` if they exceed the budget.

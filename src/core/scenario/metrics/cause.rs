@@ -222,6 +222,8 @@ pub struct Findings {
     pub control: Vec<String>,
     /// The effect of `fix`, such as `the run passes`. Empty if there is no fix.
     pub fix_effect: String,
+    /// The number of further runs, with other seeds and fault times, in which `fix` was tested.
+    pub fix_runs: usize,
     /// The costs of `fix`, followed by the [caveats](super::Doubts::caveats) of the run with it.
     #[serde(skip_serializing_if = "Vec::is_empty")]
     pub fix_caveats: Vec<super::Caveat>,

@@ -1,9 +1,8 @@
 //! The chain of events that `why` gives for a failure, as data.
 
-use super::account::Incident;
+use super::account::{Incident, Relief};
 use super::cause::Findings;
 use super::expectations::ExpectationResult;
-use super::harm::Amount;
 use super::picture::Excerpt;
 use winstorm_base::SimTime;
 use winstorm_language::diagnose::Note;
@@ -18,8 +17,8 @@ pub struct Explanation {
     /// The incident behind the failure, with the faults that it needed. `None` for a single lookup, which
     /// reruns cannot judge.
     pub incident: Option<Incident>,
-    /// The steps that the incident needed, in order, each with the harm that remains without it.
-    pub needed_steps: Vec<(Reason, Amount)>,
+    /// The steps that the incident needed, in order, each with the outcome without it.
+    pub needed_steps: Vec<(Reason, Relief)>,
     /// The root causes, and a fix if one was confirmed.
     pub findings: Findings,
     /// The warnings about the scenario that concern the hosts of the failure.

@@ -161,6 +161,13 @@ impl HarmLog {
         HarmLog { metric: Some(metric), ..self }
     }
 
+    /// Marks the last harm as a lower bound, because the run ended too soon to tell that it was over.
+    pub fn leave_open(&mut self) {
+        if let Some(last) = self.spells.last_mut() {
+            last.time.end = SimTime::MAX;
+        }
+    }
+
     /// Returns the whole harm of the spells that overlap `time`, or `None` if there are none.
     pub(super) fn within(&self, time: &Range<SimTime>) -> Option<Amount> {
         let first = self.spells.partition_point(|spell| spell.time.end <= time.start);

@@ -129,17 +129,21 @@ impl Recovery {
         end: SimTime,
     ) {
         let start = fault.start().min(self.missing_since);
-        let (_, until) = self.period;
+        let (from, until) = self.period;
         let length = until.unwrap_or(end).since(start);
         let earliest = SimTime(start.0.saturating_sub(length.0));
         let grain = (length.0 / BACKLOG_STEPS).max(1);
 
         let mut changes: SortedMap<SimTime, i64> = SortedMap::new();
-        for lack in lacks.filter(|lack| earliest < lack.end && lack.start < lack.end) {
-            // Only the starts are rounded. They are many, and the figure depends on the ends.
+        for lack in lacks {
+            // Only the starts are rounded. They are many, and the figure depends on the ends. Rounded down,
+            // a lack could overlap the previous one of the same item.
             let since = lack.start.max(earliest);
-            *changes.entry(SimTime(since.0 - since.0 % grain)).or_default() += 1;
-            *changes.entry(lack.end).or_default() -= 1;
+            let since = since + SimDuration(from.0.saturating_sub(since.0) % grain);
+            if since < lack.end {
+                *changes.entry(since).or_default() += 1;
+                *changes.entry(lack.end).or_default() -= 1;
+            }
         }
         if changes.is_empty() {
             return;

@@ -11,6 +11,7 @@ use super::impact::Impact;
 use super::incident::NotableEvent;
 use super::picture::{Activity, Excerpt, TimeLane};
 use super::values::{Histogram, Metric, Series};
+use super::violation::Violation;
 use serde::{Deserialize, Serialize};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_language::diagnose::Note;
@@ -234,18 +235,24 @@ impl RunResult {
         }
     }
 
-    /// Returns whether `rerun` lacks the failure `index`. An expectation must no longer fail, whereas a later
-    /// violation of an invariant is another failure. A check that has become inconclusive shows nothing.
+    /// Returns the violation in `other`, a similar run, of the failed expectation or invariant `index`.
+    pub fn violation_in<'r>(&self, index: usize, other: &'r RunResult) -> Option<&'r Violation> {
+        let invariant = self.expectations[index].violation.as_ref()?.invariant;
+        self.counterpart(index, other)?.violation.as_ref().filter(|own| own.invariant == invariant)
+    }
+
+    /// Returns whether `rerun` lacks the failure `index`. A violation that begins after this one has ended
+    /// is another failure. A check that has become inconclusive shows nothing.
     pub fn is_failure_gone(&self, index: usize, rerun: &RunResult) -> bool {
-        /// How much later a rerun may violate an invariant, and still have the same failure.
+        /// How much later a rerun may have a violation, and still have the same failure.
         const SHIFT_MAX: SimDuration = SimDuration::from_secs(30);
 
         let own = self.expectations[index].violation.as_ref().expect("the expectation has failed");
-        // A built-in invariant has a result only if it is violated.
-        let Some(outcome) = self.counterpart(index, rerun) else { return own.invariant.is_some() };
-        match outcome.violation.as_ref().filter(|other| other.invariant == own.invariant) {
-            Some(other) => own.invariant.is_some() && other.at > own.at + SHIFT_MAX,
-            None => outcome.verdict != Verdict::Inconclusive,
+        match (self.violation_in(index, rerun), self.counterpart(index, rerun)) {
+            (Some(other), _) => other.at > own.until + SHIFT_MAX,
+            (None, Some(outcome)) => outcome.verdict != Verdict::Inconclusive,
+            // A built-in invariant has a result only if it is violated.
+            (None, None) => own.invariant.is_some(),
         }
     }
 

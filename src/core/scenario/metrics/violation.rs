@@ -3,6 +3,7 @@
 //! Code that groups, shrinks or explains failures reads these fields. The description is only for
 //! people.
 
+use super::harm::Amount;
 use super::lookups::{FailedLookup, LookupResult};
 use serde::ser::{Serialize, SerializeStruct, Serializer};
 use winstorm_base::SimTime;
@@ -28,6 +29,11 @@ pub struct Violation {
     /// The time of the violation, which ends the period that failed. For a goal this is its
     /// deadline, and for a metric the end of the run.
     pub at: SimTime,
+    /// The end of the harm that the verdict names, such as that of a window of lookups. It is at least `at`.
+    pub until: SimTime,
+    /// The size of that harm, if the expectation measures it: the length of the violation, or the number of
+    /// lookups that count against the expectation.
+    pub harm: Option<Amount>,
     /// The end of the time that the verdict covers, if it reports the worst incident instead of the first.
     pub covers_until: Option<SimTime>,
     /// The hosts involved: first the one that is at fault, and then those that it affected.
@@ -68,6 +74,8 @@ impl Violation {
             metric: None,
             scope: None,
             since: at,
+            until: at,
+            harm: None,
             covers_until: None,
             at,
             hosts: Vec::new(),

@@ -104,7 +104,10 @@ impl Absences {
 
         let mut recovery = Recovery::new(&LIST_RECOVERY_TIME, fault, period, booted, end);
         recovery.missing_since = missing_since.unwrap_or(from).max(fault.start());
-        recovery.backlog_title = "Running servers that a browse list lacks";
+        recovery.backlog_title = match fault.end {
+            Some(_) => "Running servers that a browse list lacks",
+            None => "Servers from before the fault that a browse list lacks",
+        };
         if draws_charts {
             recovery.add_backlog("", counted.map(|absence| absence.period.clone()), fault, end);
         }

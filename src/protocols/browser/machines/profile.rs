@@ -121,6 +121,7 @@ profile! {
 
     /// The most significant election criterion: 1 for Windows 95, 16 for NT Workstation, 20 for
     /// Samba and 32 for NT Server.
+    #[key(setting)]
     os_level: u8 = if samba { 20 } else if dos { 1 } else if server { 32 } else { 16 };
 
     /// Whether the host is hidden and sends no host announcements (Hidden).

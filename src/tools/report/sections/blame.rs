@@ -62,7 +62,7 @@ pub(crate) fn remark(incident: &Incident, name: &str) -> String {
         [] => " (about the same without this fault)".into(),
         [set] if set.without.len() == 1 && set.rest.is_zero() => String::new(),
         [set] if set.without.len() == 1 => format!(" ({} without this fault)", amount(set.rest)),
-        _ => format!(" (falls only without {} as well)", partners(incident, name).join(" or ")),
+        _ => format!(" (less only if {} is removed too)", partners(incident, name).join(" or ")),
     }
 }
 
@@ -83,26 +83,17 @@ pub(crate) fn without_faults(result: &RunResult, incident: &Incident) -> Option<
 /// Appends a statement if some harm that followed a fault has no blame, and a command that may find it.
 pub(crate) fn omission(out: &mut Document, result: &RunResult) {
     let Some(first) = result.faults.first().filter(|_| result.impact.is_none()) else { return };
-    let mut incidents = result.account.incidents.iter();
-    let Some(incident) = incidents.find(|own| own.blame.is_none() && first.from <= own.end())
-    else {
+    let incidents = &result.account.incidents;
+    let mut open = incidents.iter().filter(|own| own.blame.is_none() && first.from <= own.end());
+    if open.clone().next().is_none() {
         return;
-    };
-    let rest = if result
-        .account
-        .incidents
-        .iter()
-        .any(|own| own.blame.is_some() && !own.needs_no_fault())
-    {
-        " for all harm"
-    } else {
-        ""
-    };
+    }
+    let rest = if incidents.iter().any(Incident::is_charged) { " for all harm" } else { "" };
     out.paragraph(format!(
         "Blame was not worked out{rest}; that takes a rerun without each fault."
     ));
-    if let Some(metric) =
-        incident.metric.as_ref().filter(|_| result.occurrences_by_fault().len() <= 4)
+    if result.occurrences_by_fault().len() <= 4
+        && let Some(metric) = open.find_map(|own| own.metric.as_ref())
     {
         let seed = ["--seed", &result.seed.to_string()];
         let why = command("why", &result.scenario, seed, &result.overrides, None);
@@ -113,11 +104,6 @@ pub(crate) fn omission(out: &mut Document, result: &RunResult) {
 /// Appends the faults and steps that the failure of `why` needed, each with the outcome without it.
 pub(crate) fn needed(out: &mut Document, result: &RunResult, why: &Explanation) {
     let Some(incident) = &why.incident else { return };
-    let outcome = |rest: Amount| match incident.kind {
-        HarmKind::Failure => "Without it, this failure does not occur.".into(),
-        _ if rest.is_zero() => "Without it, there is no such harm.".into(),
-        _ => format!("Without it: {} instead of {}.", amount(rest), size(incident)),
-    };
     let mut rows = Vec::new();
     let needed = incident.blame.iter().flat_map(|blame| &blame.needed);
     for name in incident.blame.iter().flat_map(|blame| blame.charged()) {
@@ -132,17 +118,36 @@ pub(crate) fn needed(out: &mut Document, result: &RunResult, why: &Explanation) 
         if let count @ 2.. = occurrences.count() {
             what += &format!(", {} times", grouped(count as u64));
         }
-        let notes = Vec::from_iter(alone.map(|set| outcome(set.rest)));
+        let notes = Vec::from_iter(alone.map(|set| outcome(incident, set)));
         rows.push((fault.from, row![fault_time(&fault, result), what].with_notes(notes)));
     }
-    for (step, rest) in &why.needed_steps {
+    for (step, relief) in &why.needed_steps {
         let row = row![time(step.at.as_secs_f64()), &step.description];
-        rows.push((step.at, row.with_notes(vec![outcome(*rest)])));
+        rows.push((step.at, row.with_notes(vec![outcome(incident, relief)])));
     }
     winstorm_base::sort_by_key(&mut rows, |&(at, _)| at);
     out.list(rows.into_iter().map(|(_, row)| row).collect());
     if let Some(statement) = statement(result, incident) {
         out.paragraph(statement);
+    }
+}
+
+/// Says what becomes of `incident` without a fault or step that it needed.
+fn outcome(incident: &Incident, &Relief { rest, still_fails, .. }: &Relief) -> String {
+    let change = format!("{} instead of {}", amount(rest), size(incident));
+    let outcome = match (incident.kind, rest) {
+        (HarmKind::Failure, _) if rest.is_zero() => {
+            "Without it, this failure does not occur".into()
+        }
+        (HarmKind::Failure, Amount::Time(_)) => format!("Without it, the violation lasts {change}"),
+        (HarmKind::Failure, _) => format!("Without it, {change} lookups count against the limit"),
+        _ if rest.is_zero() => "Without it, there is no such harm".into(),
+        _ => format!("Without it: {change}"),
+    };
+    match still_fails {
+        true if rest.is_zero() => format!("{outcome}, but the check fails at another time."),
+        true => format!("{outcome}, which is still too much."),
+        false => format!("{outcome}."),
     }
 }
 
@@ -179,10 +184,12 @@ fn statement(result: &RunResult, incident: &Incident) -> Option<String> {
         return Some("Blame was not worked out, because the reruns would take long.".into());
     };
     match &blame.needed[..] {
-        [] if incident.end() < first.from => Some("No fault had begun by then.".into()),
-        [] if incident.kind == HarmKind::Failure => {
-            Some("No fault was needed: the run also fails without the faults.".into())
-        }
+        [] if incident.horizon() < first.from => Some("It came before the first fault.".into()),
+        // An expectation may presuppose a fault, as that of a failover does.
+        [] if incident.kind == HarmKind::Failure => Some(
+            "No fault is charged: the check also fails without the faults, perhaps for another reason."
+                .into(),
+        ),
         [] => {
             let harm = without_faults(result, incident)?;
             Some(if blame.helpful.is_empty() {

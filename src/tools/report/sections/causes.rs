@@ -5,7 +5,9 @@ use crate::format::{clock, unique_in_order};
 use crate::style::Paint;
 use winstorm_results::command::shell_line;
 use winstorm_scenario::is_replaced;
-use winstorm_scenario::metrics::{CauseRole, CriticalPath, Explanation, Hop, Reason, RunResult};
+use winstorm_scenario::metrics::{
+    CauseRole, CriticalPath, Explanation, Findings, Hop, Reason, RunResult,
+};
 
 /// The number of hops that the summary of a run lists.
 const SHORT_HOPS_MAX: usize = 2;
@@ -142,6 +144,8 @@ pub(crate) fn fix_lines(result: &RunResult, why: &Explanation) -> Option<(String
     } else {
         format!(" in place of {}", options(&replaced))
     };
-    let effect = format!("Tested: with this change{instead}, {}:", why.findings.fix_effect);
+    let Findings { fix_effect, fix_runs, .. } = &why.findings;
+    let tested = format!("Tested, also on {fix_runs} other seeds");
+    let effect = format!("{tested}: with this change{instead}, {fix_effect}:");
     Some((effect, options(fix)))
 }

@@ -153,6 +153,7 @@ pub fn why_json(result: &RunResult, why: &Explanation, full: bool) -> Value {
         "ruled_out": why.findings.ruled_out,
         "fix": why.findings.fix,
         "fix_effect": why.findings.fix_effect,
+        "fix_runs": why.findings.fix_runs,
         "fix_caveats": why.findings.fix_caveats,
         "notes": why.notes,
         "brief": list(&why.brief),

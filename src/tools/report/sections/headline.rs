@@ -24,7 +24,7 @@ pub(crate) fn of_storm(result: &RunResult) -> Option<&Headline> {
     result.account.headlines.iter().find(|headline| headline.subject == Subject::Storm)
 }
 
-/// Returns a figure for each of [`RunResult::headlines`].
+/// Returns a figure for each headline of the run's account.
 pub(crate) fn figures(result: &RunResult) -> Vec<Figure> {
     result.account.headlines.iter().map(|headline| figure(result, headline)).collect()
 }
@@ -142,7 +142,7 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
         (Some(incident), Some(own)) if !incident.charges(&own.fault) => {
             remark += &blame::remark(incident, &own.fault);
         }
-        // Nobody takes a planned storm or the start of a server for the work of a fault.
+        // A planned storm and the start of a server are not mistaken for the work of a fault.
         (Some(incident), None) if headline.subject <= Subject::Convergence => {
             remark.extend(blame::without_faults(result, incident).map(|text| format!(" ({text})")));
         }

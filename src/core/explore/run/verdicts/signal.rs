@@ -17,6 +17,7 @@ use std::borrow::Cow;
 use std::cmp::Reverse;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime};
+use winstorm_scenario::metrics::Amount;
 use winstorm_scenario::metrics::Verdict::{self, Fail, Inconclusive, Pass};
 use winstorm_scenario::{Offenders, amounts};
 use winstorm_sim::HostId;
@@ -430,8 +431,7 @@ impl Signal {
 
     /// Returns the first violation, or `None` if the condition did not fail.
     pub(crate) fn first_violation(&self, end: SimTime) -> Option<FailedPeriod> {
-        let index = (0..self.intervals.len())
-            .find(|&index| matches!(self.evaluate_interval(index, end), (Fail, _)))?;
+        let index = self.first_failed_interval(end)?;
         let (from, until) = self.intervals[index];
         let from = self.without_subject_at(from).map_or(from, |(_, back)| back);
         let broken_at = match (&self.truth, self.mode) {
@@ -461,6 +461,31 @@ impl Signal {
         let mut observation = self.observation(at).cloned().unwrap_or_default();
         observation.changed_by = self.observation(since).and_then(|seen| seen.changed_by);
         Some(FailedPeriod { since, at, observation })
+    }
+
+    /// Returns the end and the size of the [first violation](Signal::first_violation), which is at `at`. A
+    /// goal that was missed has no size.
+    pub(crate) fn extent_of_violation(
+        &self,
+        at: SimTime,
+        end: SimTime,
+    ) -> (SimTime, Option<Amount>) {
+        let Some(index) = self.first_failed_interval(end) else { return (at, None) };
+        let until = self.intervals[index].1.min(end);
+        match (&self.truth, self.mode) {
+            (Truth::Level(changes), Mode::Always | Mode::Never) => {
+                let wrong = held(changes, !self.mode.wanted_value(), at, until).next();
+                let back = wrong.map_or(at, |(_, back)| back);
+                (back, Some(Amount::Time(back.since(at))))
+            }
+            // One wrong event is a failure, however many follow.
+            (Truth::Pulses(_), Mode::Always | Mode::Never) => (at, None),
+            (_, Mode::Goal { .. } | Mode::Reach) => (until, None),
+        }
+    }
+
+    fn first_failed_interval(&self, end: SimTime) -> Option<usize> {
+        (0..self.intervals.len()).find(|&index| self.evaluate_interval(index, end).0 == Fail)
     }
 
     /// Returns how often the condition has become true between the start of its first interval and

@@ -12,7 +12,7 @@ use winstorm_base::figures::{grouped, metric_value, pluralize, value as with_uni
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::lookups::{Lookup, LookupResult};
-use winstorm_scenario::metrics::{Metric, Verdict};
+use winstorm_scenario::metrics::{Amount, Metric, Verdict};
 use winstorm_scenario::{
     Figure, IntervalCondition, Limit, LimitValue, MetricCondition, Tally, View, amounts,
 };
@@ -45,6 +45,13 @@ impl CountedLookups {
     /// outcome being counted.
     pub(crate) fn holds_with_misses(&self, tally: &Tally, more: u64) -> bool {
         (tally.holds)(self.hits, self.all + more)
+    }
+
+    /// Returns the number of lookups that keep the condition from having the value `wanted`. Returns `None`
+    /// if it asks for something else than few lookups of some kind.
+    pub(super) fn against(&self, tally: &Tally, wanted: bool) -> Option<Amount> {
+        let ideal = [0, self.all].into_iter().find(|&hits| (tally.holds)(hits, self.all) == wanted);
+        ideal.map(|hits| Amount::Count(self.hits.abs_diff(hits)))
     }
 }
 
@@ -101,6 +108,11 @@ impl TallyWindows {
     /// Returns each window with its counts, in order of time.
     pub(crate) fn iter(&self) -> impl Iterator<Item = CountedInterval> {
         self.windows[..self.checked].iter().copied()
+    }
+
+    /// Returns the first window with lookups in which the condition does not have the value `wanted`.
+    pub(super) fn first_failing(&self, tally: &Tally, wanted: bool) -> Option<CountedInterval> {
+        self.iter().find(|(_, counted)| counted.all > 0 && counted.holds(tally) != wanted)
     }
 
     /// Counts a completed lookup in every window that contains its end time.

@@ -7,7 +7,7 @@ use super::tallies::failed_interval;
 use super::tracking::{Aggregate, Evidence, Tracking};
 use crate::run::recording::formatting::describe_lookup;
 use winstorm_base::SimTime;
-use winstorm_scenario::metrics::Violation;
+use winstorm_scenario::metrics::{Amount, Violation};
 use winstorm_scenario::{
     CompletedLookup, CoversIncidents, ExpectKind, FailedLookup, MetricCondition, Moment, Offenders,
     Plan, View,
@@ -31,18 +31,36 @@ impl Expectation {
             }
         });
 
+        let (until, harm) = self.extent(violation.at, end);
+        (violation.until, violation.harm) = (until.max(violation.at), harm);
         violation.condition = Some(self.plan.keyword);
         violation.metric = self.plan.limited_metric();
         if let ExpectKind::Always(period) = &self.plan.kind
             && self.plan.condition.facts.has::<CoversIncidents>()
         {
             let until = if let Moment::At(until) = period.until { until.min(end) } else { end };
-            violation.covers_until = Some(until);
+            (violation.until, violation.covers_until) = (until, Some(until));
         }
         if violation.objects.is_empty() {
             violation.objects.clone_from(&self.plan.condition.objects);
         }
         violation
+    }
+
+    /// Returns the [end](Violation::until) and the [size](Violation::harm) of the violation at `at`.
+    fn extent(&self, at: SimTime, end: SimTime) -> (SimTime, Option<Amount>) {
+        match self.evidence() {
+            Evidence::Signal(signal) => signal.extent_of_violation(at, end),
+            Evidence::Aggregate(Aggregate::Tally(tally, windows)) => {
+                let wanted = self.mode.wanted_value();
+                let is_limit = matches!(self.mode, Mode::Always | Mode::Never);
+                match windows.first_failing(tally, wanted).filter(|_| is_limit) {
+                    Some(((_, until), counted)) => (until.min(end), counted.against(tally, wanted)),
+                    None => (end, None),
+                }
+            }
+            Evidence::Aggregate(_) => (at, None),
+        }
     }
 
     /// Returns the violation that an interval condition has recorded itself, if it has.
@@ -66,8 +84,7 @@ impl Expectation {
         let period = match self.evidence() {
             Evidence::Signal(signal) => signal.first_violation(end),
             Evidence::Aggregate(Aggregate::Tally(tally, windows)) => windows
-                .iter()
-                .find(|(_, counted)| counted.all > 0 && counted.holds(tally) != wanted)
+                .first_failing(tally, wanted)
                 .and_then(|((from, _), counted)| Some(unobserved((from, counted.changed_at?)))),
             Evidence::Aggregate(Aggregate::Intervals(condition, intervals)) => {
                 failed_interval(condition, wanted, intervals, view, end).map(unobserved)

@@ -167,8 +167,7 @@ impl<'a> Diagnosis<'a> {
     /// Returns the violation in the run `other` of the expectation or invariant being diagnosed.
     /// Returns `None` if `other` does not violate it.
     pub(super) fn violation_in<'r>(&self, other: &'r RunResult) -> Option<&'r Violation> {
-        let violation = self.outcome_in(other)?.violation.as_ref();
-        violation.filter(|violation| violation.invariant == self.violation.invariant)
+        self.result.violation_in(self.failure_index()?, other)
     }
 
     /// Returns the result that the run `other` has for the expectation or invariant being

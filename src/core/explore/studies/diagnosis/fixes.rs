@@ -44,6 +44,8 @@ const IDENTITY: [&str; 6] =
 struct Fix {
     overrides: Vec<String>,
     effect: String,
+    /// The number of variations in which the change was tested.
+    runs: usize,
     /// The costs of the change, beyond the caveats of the run of `attempt`.
     costs: Vec<Caveat>,
     attempt: Attempt,
@@ -104,16 +106,22 @@ impl<'a> Trials<'a> {
         }
     }
 
-    /// Adds a fix and further causes to `findings`, and returns remarks on what was tried.
-    /// `is_involved` tells whether a name belongs to a host or object of the failure.
+    /// Adds a fix and further causes to `findings`, and returns remarks on what was tried. The changes that
+    /// the `earlier` causes suggest are tried too. `is_involved` tells whether a name belongs to a host or
+    /// object of the failure.
     pub(super) fn complete(
         mut self,
         findings: &mut Findings,
+        mut earlier: Vec<Cause>,
         is_involved: &dyn Fn(&str) -> bool,
     ) -> Result<Vec<String>, TrialError> {
         let diagnosis = self.diagnosis;
         let causes = &mut findings.causes;
         let Repair { uncovered, mut fix } = self.repair(causes, &[], 1)?;
+        if fix.is_none() {
+            earlier.retain(|cause| !causes.contains(cause));
+            fix = self.repair(&earlier, &[], DEPTH_MAX)?.fix;
+        }
         if let Some(fix) = &fix {
             diagnosis.promote_corrected_cause(causes, fix);
         }
@@ -132,13 +140,13 @@ impl<'a> Trials<'a> {
         if fix.is_none() {
             fix = self.force()?;
         }
-        if let Some(Fix { overrides, mut effect, costs, attempt }) = fix {
+        if let Some(Fix { overrides, mut effect, runs, costs, attempt }) = fix {
             if evades(&overrides, is_found_by_trial, causes, diagnosis.plan) {
                 effect += " (a workaround, which does not correct the cause at its origin)";
             }
             findings.control.clone_from(&overrides);
             findings.fix = overrides;
-            findings.fix_effect = effect;
+            (findings.fix_effect, findings.fix_runs) = (effect, runs);
             findings.fix_caveats = costs;
             findings
                 .fix_caveats
@@ -285,8 +293,8 @@ impl<'a> Trials<'a> {
         if !changes_only_settings(self.diagnosis.plan, &attempt.plan) {
             return Ok(None);
         }
-        match self.variations.confirm(&attempt.plan)? {
-            Confirmation::Holds => {}
+        let runs = match self.variations.confirm(&attempt.plan)? {
+            Confirmation::Holds { runs } => runs,
             Confirmation::Fails => return Ok(None),
             Confirmation::FailureTooRare => {
                 self.refusals.push("too few other seeds fail to tell a fix from luck".into());
@@ -296,7 +304,7 @@ impl<'a> Trials<'a> {
                 self.untried += 1;
                 return Ok(None);
             }
-        }
+        };
         let is_reversal = self.diagnosis.reversals().contains(&overrides);
         let harm = match self.safety.cost_in(&attempt.result, is_reversal) {
             Cost::Fatal(harm) => harm,
@@ -308,7 +316,8 @@ impl<'a> Trials<'a> {
                     costs.extend(self.safety.new_warnings(&attempt.plan));
                     costs.extend(self.safety.lost_margins(&attempt.plan));
                     costs.extend(in_other_runs);
-                    return Ok(Some(Fix { overrides, effect, costs, attempt }));
+                    costs.extend(self.safety.postponement());
+                    return Ok(Some(Fix { overrides, effect, runs, costs, attempt }));
                 }
             },
         };
@@ -383,7 +392,11 @@ fn lists(value: &str, host: &str) -> bool {
 /// causes.
 pub(super) fn mark_as_hypothetical(cause: &mut Cause, condition: &str, known: &[Cause]) {
     let is_new = known.iter().all(|other| other.code != cause.code);
-    let finding = if is_new { "another cause" } else { "the same kind of cause elsewhere" };
+    let finding = match known {
+        [] => "the cause",
+        _ if is_new => "another cause",
+        _ => "the same kind of cause elsewhere",
+    };
     let summary = format!("A second run {condition} reveals {finding}: {}", cause.summary);
     (cause.summary, cause.path, cause.role) = (summary, Vec::new(), None);
     (cause.is_also_trigger, cause.is_hypothetical) = (false, true);

@@ -11,7 +11,7 @@ use crate::studies::survival::{SideEffects, SingleFailures, contributions};
 use winstorm_base::{ActorId, SimDuration, SortedMap, SortedSet};
 use winstorm_language::document::write_value;
 use winstorm_language::tables::ScenarioKeys;
-use winstorm_scenario::metrics::{Caveat, CaveatKind, RunResult};
+use winstorm_scenario::metrics::{Amount, Caveat, CaveatKind, RunResult};
 use winstorm_scenario::{Boot, Edit, Plan};
 
 /// The number of simulation events to spend on trying fixes against the single failures. One failure is
@@ -115,6 +115,19 @@ impl<'a> Safety<'a> {
             }
         }
         caveats
+    }
+
+    /// Returns a caveat if a fix may only have moved the failure beyond the end of the run: a state had to
+    /// last, and ended under a fault that outlasts the run.
+    pub(super) fn postponement(&self) -> Option<Caveat> {
+        let Diagnosis { result, violation, .. } = *self.diagnosis;
+        let is_state = matches!(violation.harm, Some(Amount::Time(_)));
+        let mut earlier = result.faults.iter().filter(|fault| fault.from < violation.at);
+        let fault = earlier.find(|fault| is_state && fault.until >= result.end())?;
+        Some(Caveat::not_tried(format!(
+            "`{}` outlasts the run, so the change may only postpone the failure",
+            fault.name
+        )))
     }
 
     /// Tries the change by `overrides` against the single failures, if the scenario has a cluster.

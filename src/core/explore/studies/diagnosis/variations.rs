@@ -22,13 +22,17 @@ const BUDGET_FACTOR: usize = 5;
 /// The most runs that the variations take, for `why` and for a quick diagnosis.
 const RUNS_MAX: usize = 500;
 const QUICK_RUNS_MAX: usize = 3 * FAILURES_NEEDED;
-/// A fault moves by at most its start time divided by this number, and by at most `SHIFT_MAX`.
+/// The divisor of a fault's start time that gives its greatest shift.
 const SHIFT_DIVISOR: u64 = 100;
+/// The greatest shift of any fault.
 const SHIFT_MAX: SimDuration = SimDuration::from_mins(5);
 
 /// What the variations show about a change.
 pub(super) enum Confirmation {
-    Holds,
+    /// The change has passed in this number of variations.
+    Holds {
+        runs: usize,
+    },
     /// The failure occurs in a variation despite the change.
     Fails,
     /// Too few variations fail without the change.
@@ -84,7 +88,7 @@ impl<'a> Variations<'a> {
             }
             index += 1;
         }
-        Ok(Confirmation::Holds)
+        Ok(Confirmation::Holds { runs: index })
     }
 
     /// Runs the variation `index` of `plan`.

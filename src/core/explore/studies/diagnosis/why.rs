@@ -22,7 +22,7 @@ use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::account::Incident;
 use winstorm_scenario::metrics::{
-    Amount, Cause, Explanation, Findings, HarmKind, Note, Origin, Reason,
+    Amount, Cause, Explanation, Findings, HarmKind, Note, Origin, Reason, Relief,
 };
 use winstorm_scenario::{ConditionEvaluation, EntryRef, PerformsLookups, path_of};
 
@@ -66,6 +66,8 @@ impl Diagnosis<'_> {
         let mut reruns = Reruns::new(self.plan, self.result, self.runner, self.snapshots);
         let mut incident = self.incident.clone();
         let mut steps = Vec::new();
+        // A cause that is dropped below may still have suggested a setting that helps.
+        let suggesting = findings.causes.clone();
         if let Some(incident) = &mut incident {
             if incident.blame.is_none() {
                 reruns = if self.is_quick { reruns } else { reruns.thorough() };
@@ -107,7 +109,7 @@ impl Diagnosis<'_> {
         };
         let mut failure = self.failure.clone();
         if let Some(index) = self.failure_index() {
-            warnings.extend(Trials::new(self).complete(&mut findings, &is_involved)?);
+            warnings.extend(Trials::new(self).complete(&mut findings, suggesting, &is_involved)?);
             if !self.is_quick && self.result.doubts.weighed.is_empty() {
                 failure = self.weighed(self.plan, self.result)?.expectations.swap_remove(index);
             }
@@ -127,15 +129,15 @@ impl Diagnosis<'_> {
         })
     }
 
-    /// Returns the steps that `incident` needed, by their indices in `trace` and in order, each with the harm
-    /// that remains without it. Only the latest steps are tried if there are many.
+    /// Returns the steps that `incident` needed, by their indices in `trace` and in order, each with the
+    /// outcome without it. Only the latest steps are tried if there are many.
     fn needed_steps(
         &self,
         incident: &Incident,
         trace: &CausalTrace,
         reruns: &mut Reruns<'_>,
         warnings: &mut Vec<String>,
-    ) -> Result<Vec<(usize, Amount)>, TrialError> {
+    ) -> Result<Vec<(usize, Relief)>, TrialError> {
         let mut steps = Vec::new();
         for (index, action) in trace.actions.iter().enumerate() {
             // A step that performs a lookup reveals a failure, but does not cause it.
@@ -152,12 +154,8 @@ impl Diagnosis<'_> {
             warnings.push(format!("tested the removal of the last {tried} of {all} steps"));
         }
         let (indices, entries): (Vec<_>, Vec<_>) = steps.split_off(all - tried).into_iter().unzip();
-        let rests = reruns.rest_without_each(&entries, incident)?;
-        Ok(indices
-            .into_iter()
-            .zip(rests)
-            .filter_map(|(index, rest)| Some((index, rest?)))
-            .collect())
+        let reliefs = indices.into_iter().zip(reruns.relief_without_each(&entries, incident)?);
+        Ok(reliefs.filter_map(|(index, relief)| Some((index, relief?))).collect())
     }
 
     /// Drops the causes that name a fault which reruns have cleared of `incident`. If that leaves no cause,
@@ -253,7 +251,7 @@ impl Diagnosis<'_> {
     ///
     /// A limit on a metric is checked only at the end of the run. If the metric cannot decrease,
     /// this method replays ever shorter runs to find the earliest time at which the limit was
-    /// exceeded.
+    /// exceeded. That is no later than the end of the incident that gave the metric its value.
     pub(super) fn failure_time(&self) -> Result<SimTime, TrialError> {
         const PRECISION: u64 = SimDuration::from_millis(1).0;
         let mut valid = 0;
@@ -279,7 +277,9 @@ impl Diagnosis<'_> {
                 }
             }
         }
-        Ok(SimTime(broken))
+        let ended =
+            self.incident.as_ref().filter(|_| is_metric).map_or(SimTime::MAX, Incident::end);
+        Ok(SimTime(broken).min(ended))
     }
 
     /// Returns a clue for each fault occurrence and step in `trace`, in order.

@@ -10,11 +10,11 @@ use winstorm_scenario::metrics::{Caveat, CaveatKind, RunResult};
 /// The assumptions of one run.
 #[derive(Clone, PartialEq, Eq, Default, Debug, Serialize, Deserialize)]
 pub struct RowAssumptions {
-    /// See [`Doubts::caveats`].
+    /// See `caveats` in [`RunResult::doubts`].
     pub caveats: Vec<Caveat>,
-    /// See [`Doubts::weighed`].
+    /// See `weighed` in [`RunResult::doubts`].
     weighed: Vec<String>,
-    /// The kind and subject of each of [`Doubts::assumptions`].
+    /// The kind and subject of each assumption in [`RunResult::doubts`].
     consulted: Vec<(AssumptionKind, String)>,
 }
 

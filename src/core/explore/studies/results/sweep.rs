@@ -129,7 +129,7 @@ pub struct Row {
     pub assumptions: RowAssumptions,
     /// The metric values, each with its index in [`Sweep::metrics`].
     pub figures: Vec<(u32, MetricValues)>,
-    /// The names of the metrics in [`RunResult::headlines`].
+    /// The names of the metrics that are headlines in [`RunResult::account`].
     pub headlines: Vec<String>,
     /// Whether the run had no expectations and violated no invariant, so that reports state no verdict.
     pub is_done: bool,
@@ -200,7 +200,7 @@ pub struct MetricValues {
     pub dispersion: Option<Box<Dispersion>>,
     /// See [`Metric::is_lower_bound`].
     pub is_lower_bound: bool,
-    /// See [`Doubts::metric_caveats`].
+    /// See `metric_caveats` in [`RunResult::doubts`].
     pub caveat: Option<Box<str>>,
 }
 

@@ -156,6 +156,7 @@ fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
     let end = match inquiry.view.world.host(host).state() {
         _ if until <= inquiry.at => format!("was not running until {}", clock(until)),
         HostState::Booting => "is still booting".into(),
+        _ if inquiry.at == outage.from => "stopped serving".into(),
         _ => format!("was still not running at {}", clock(inquiry.at)),
     };
     let summary =

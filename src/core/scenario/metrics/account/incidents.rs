@@ -1,6 +1,6 @@
 //! Divides the harm of a run into incidents, and measures an incident again in another run.
 
-use super::news::{Headline, Subject};
+use super::news::{Headline, LOOKUP_FIGURES, Subject};
 use crate::metrics::definition::Better;
 use crate::metrics::distribution::Period;
 use crate::metrics::{Amount, HarmKind, HarmLog, RunResult};
@@ -60,6 +60,9 @@ pub struct Relief {
     pub without: Vec<String>,
     /// The harm that remains.
     pub rest: Amount,
+    /// Whether the expectation for which the incident stands fails nevertheless, for this or other harm.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub still_fails: bool,
 }
 
 impl Blame {
@@ -100,6 +103,17 @@ impl Incident {
         self.blame.as_ref().is_some_and(|blame| blame.needed.is_empty())
     }
 
+    /// Returns whether reruns have charged any fault with the incident.
+    pub fn is_charged(&self) -> bool {
+        self.blame.as_ref().is_some_and(|blame| !blame.needed.is_empty())
+    }
+
+    /// Returns the time after which no fault can have a part in the incident. A failure is dated by its
+    /// first sign, but its verdict may rest on later harm too.
+    pub fn horizon(&self) -> SimTime {
+        if self.kind == HarmKind::Failure { self.window.end } else { self.end() }
+    }
+
     /// Returns the end of the period, or [`SimTime::MAX`] if the run ended first.
     pub fn end(&self) -> SimTime {
         self.period.1.unwrap_or(SimTime::MAX)
@@ -115,10 +129,14 @@ impl Incident {
 impl RunResult {
     /// Returns the harm of `incident` that remains in `rerun`, if the incident goes or falls there.
     pub fn relief_in(&self, rerun: &RunResult, incident: &Incident) -> Option<Amount> {
-        let rest = rerun.harm_like(incident, &incident.window);
         let is_gone = incident.expectation.is_some_and(|index| self.is_failure_gone(index, rerun));
-        let has_fallen = incident.kind != HarmKind::Failure && incident.amount.falls_to(rest);
-        (is_gone || has_fallen).then_some(rest)
+        let rest = match incident.expectation {
+            Some(index) if incident.kind == HarmKind::Failure && !is_gone => {
+                self.violation_in(index, rerun)?.harm?
+            }
+            _ => rerun.harm_like(incident, &incident.window),
+        };
+        (is_gone || incident.amount.falls_to(rest)).then_some(rest)
     }
 
     /// Returns whether `rerun` has clearly more harm than this run, of the kind that `incident` has.
@@ -135,7 +153,7 @@ impl RunResult {
         else {
             return figure(self, name, None);
         };
-        join(of_log(self, log, &cuts(self))).into_iter().next()
+        worst(join(of_log(self, log, &cuts(self))).into_iter())
     }
 
     /// Returns the incident that made the expectation `index` fail, without its blame.
@@ -145,25 +163,21 @@ impl RunResult {
         let measured = violation.metric.as_deref().and_then(|name| {
             let log = self.measured.harm.iter().find(|log| log.metric.as_deref() == Some(name));
             let Some(log) = log else { return figure(self, name, None) };
-            let mut all = join(of_log(self, log, &cuts(self))).into_iter();
+            let all = join(of_log(self, log, &cuts(self))).into_iter();
             let until = violation.covers_until.unwrap_or(violation.at);
-            all.find(|own| own.period.0 <= until && violation.since <= own.end())
+            worst(all.filter(|own| own.period.0 <= until && violation.since <= own.end()))
         });
         let title = self.expectations[index].title();
-        let plain = || Incident::new(HarmKind::Failure, title, period, Amount::Count(1));
+        let plain = || Incident {
+            window: SimTime::ZERO..violation.until,
+            ..Incident::new(
+                HarmKind::Failure,
+                title,
+                period,
+                violation.harm.unwrap_or(Amount::Count(1)),
+            )
+        };
         Some(Incident { expectation: Some(index), ..measured.unwrap_or_else(plain) })
-    }
-
-    /// Returns the time after which no fault can have a part in `incident`. The verdict of an expectation may
-    /// rest on the whole run, although it names the first thing that went wrong.
-    pub fn horizon_of(&self, incident: &Incident) -> SimTime {
-        let failure = incident.expectation.filter(|_| incident.kind == HarmKind::Failure);
-        let violation = failure.and_then(|index| self.expectations[index].violation.as_ref());
-        if violation.is_some_and(|own| own.invariant.is_none()) {
-            SimTime::MAX
-        } else {
-            incident.end()
-        }
     }
 
     /// Returns the harm that this run has within `time`, of the kind that `incident` of another run has.
@@ -191,7 +205,7 @@ pub(super) fn all(result: &RunResult) -> Vec<Incident> {
     }
     let logged = SortedSet::from_iter(result.measured.harm.iter().flat_map(|log| &log.metric));
     for headline in &result.measured.proposed_headlines {
-        // The lag leads only in a run without faults.
+        // The lag leads only in a run whose faults have done no harm.
         if !logged.contains(&headline.metric) && headline.subject != Subject::Lag {
             all.extend(figure(result, &headline.metric, headline.period));
         }
@@ -226,13 +240,18 @@ pub(super) fn join(mut parts: Vec<Incident>) -> Vec<Incident> {
 pub(super) fn behind<'a>(all: &'a [Incident], headline: &Headline) -> Option<&'a Incident> {
     all.iter().find(|own| {
         let has_period = |(from, _): Period| own.period.0 <= from && from <= own.end();
-        match own.kind {
-            HarmKind::FailedLookups => headline.period == Some(own.period),
-            _ => {
-                own.metric.as_ref() == Some(&headline.metric)
-                    && headline.period.is_none_or(has_period)
-            }
+        if LOOKUP_FIGURES.contains(&(own.kind, &headline.metric)) {
+            return headline.period == Some(own.period);
         }
+        own.metric.as_ref() == Some(&headline.metric) && headline.period.is_none_or(has_period)
+    })
+}
+
+/// Returns the worst of the incidents of one log. Of equal outages that is the last, as in verdicts.
+fn worst(all: impl Iterator<Item = Incident>) -> Option<Incident> {
+    all.reduce(|worst, next| {
+        let is_as_bad = next.amount == worst.amount && !next.kind.is_scattered();
+        if next.amount > worst.amount || is_as_bad { next } else { worst }
     })
 }
 

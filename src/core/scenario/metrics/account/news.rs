@@ -3,12 +3,18 @@
 use super::focus::occasion;
 use super::incidents::{Incident, behind};
 use crate::metrics::distribution::Period;
-use crate::metrics::faults::CONVERGENCE_TIME;
+use crate::metrics::faults::{CONVERGENCE_TIME, FAILOVER};
+use crate::metrics::losses::STALE_ANSWERS;
 use crate::metrics::{Amount, FaultSpan, HarmKind, Recovery, RunResult, lookups};
+use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 
 /// The number of starting hosts that count as a storm even without a `boot_storm` workload.
 pub const STORM_HOSTS_MIN: usize = 50;
+
+/// The kinds of harm to lookups that can lead a report, the worse first, each with the metric that counts it.
+pub(super) const LOOKUP_FIGURES: [(HarmKind, &str); 2] =
+    [(HarmKind::FailedLookups, lookups::FAILED.name), (HarmKind::StaleAnswers, STALE_ANSWERS.name)];
 
 /// The question that a headline figure answers.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -64,13 +70,20 @@ pub struct Storm {
 /// Returns the headlines of `result`, the most relevant first.
 pub(super) fn rank(result: &RunResult, incidents: &[Incident]) -> Vec<Headline> {
     let blamed = incidents.iter().filter(|own| own.blame.is_some());
-    let ranking =
-        Ranking { result, incidents, blamed: blamed.map(|own| (&*own.title, own)).collect() };
+    let blamed = blamed.map(|own| (&*own.title, own)).collect();
+    let starts = SortedMap::from_iter(result.faults.iter().rev().map(|own| (&own.name, own.from)));
+    let spans = result.measured.recoveries.iter();
+    let disturbances =
+        spans.filter_map(|own| Some(*starts.get(&&own.fault)?..own.fault_end?)).collect();
+    let ranking = Ranking { result, incidents, blamed, disturbances };
     let mut headlines = result.measured.proposed_headlines.clone();
     // A failover that leaves clients without answers is no good news, however short it is.
-    if let Some(period) = ranking.failing_lookups() {
-        let metric = lookups::FAILED.name.into();
-        headlines.insert(0, Headline { subject: Subject::Failover, metric, period: Some(period) });
+    for (kind, metric) in LOOKUP_FIGURES {
+        if let Some(period) = ranking.failing_lookups(kind) {
+            let headline = Headline::new(Subject::Failover, metric.into());
+            headlines.insert(0, Headline { period: Some(period), ..headline });
+            break;
+        }
     }
 
     let news = result.measured.recoveries.iter().filter(|recovery| !recovery.is_mostly_boot);
@@ -105,6 +118,8 @@ struct Ranking<'a> {
     incidents: &'a [Incident],
     /// The incidents whose blame is known, by title.
     blamed: SortedMap<&'a str, &'a Incident>,
+    /// The time from the first start to the last end of each fault that has a recovery.
+    disturbances: Vec<Range<SimTime>>,
 }
 
 impl<'a> Ranking<'a> {
@@ -120,12 +135,17 @@ impl<'a> Ranking<'a> {
             headlines.iter().any(|headline| self.is_storm_the_main_event(headline));
         // Hosts that merely boot before a fault are no storm.
         let has_storm = is_about_storm || !result.timeline.storms.is_empty();
-        headlines.retain(|headline| headline.subject != Subject::Storm || has_storm);
+        headlines.retain(|headline| {
+            headline.subject != Subject::Storm
+                || has_storm
+                || behind(self.incidents, headline).is_some_and(Incident::is_charged)
+        });
         let is_zero = |headline: &Headline| {
             result.metric(&headline.metric).is_some_and(|metric| metric.max == 0.0)
         };
         // The lag after a fault says less than the convergence time, and a step can stop a server too.
-        let is_undisturbed = result.faults.iter().all(|fault| fault.had_no_effect)
+        let is_undisturbed = self.worst_fault().is_none()
+            && !self.incidents.iter().any(Incident::is_charged)
             && headlines.iter().all(|other| other.subject != Subject::Failover || is_zero(other));
         headlines.retain(|headline| headline.subject != Subject::Lag || is_undisturbed);
         let has_overload = headlines.iter().any(|headline| headline.subject == Subject::Overload);
@@ -158,9 +178,17 @@ impl<'a> Ranking<'a> {
         all.copied().max_by_key(|own| (self.is_own(own), self.result.length_of(&own.period)))
     }
 
-    /// Returns `false` if reruns have shown that `recovery` takes about as long without its fault.
+    /// Returns `false` if reruns have shown that `recovery` takes about as long without its fault. Without
+    /// reruns, returns `false` if it includes the rest of another fault that has a recovery.
     fn is_own(&self, recovery: &Recovery) -> bool {
-        self.blamed.get(&*recovery.metric.name).is_none_or(|own| own.charges(&recovery.fault))
+        if let Some(incident) = self.blamed.get(&*recovery.metric.name) {
+            return incident.charges(&recovery.fault);
+        }
+        let (from, until) = recovery.period;
+        !self
+            .disturbances
+            .iter()
+            .any(|other| other.contains(&from) && other.end < until.unwrap_or(SimTime::MAX))
     }
 
     /// Returns the fault at which the worst incident began that is no part of a storm.
@@ -180,16 +208,20 @@ impl<'a> Ranking<'a> {
         self.result.faults.iter().find(|fault| fault.name == recovery.fault)
     }
 
-    /// Returns the period of the most failed lookups that began at a fault, if it is longer than any
-    /// failover. Without a failover, that fault must not be a partition, whose figure is the convergence
-    /// time.
-    fn failing_lookups(&self) -> Option<Period> {
+    /// Returns the period of the most lookups with harm of `kind` that began at a fault, if it is longer than
+    /// any failover. Stale answers must also outnumber the failovers. Without a failover, only failed lookups
+    /// count, and that fault must not be a partition, whose figure is the convergence time.
+    fn failing_lookups(&self, kind: HarmKind) -> Option<Period> {
         let of_kind = |kind| self.incidents.iter().filter(move |own| own.kind == kind);
-        let (failing, fault) = of_kind(HarmKind::FailedLookups)
+        let is_failure = kind == HarmKind::FailedLookups;
+        let failovers = self.result.metric(FAILOVER.name).map_or(0, |metric| metric.n);
+        // Where hosts come and go, some answers are stale at any time, so timing says nothing about them.
+        let (failing, fault) = of_kind(kind)
+            .filter(|own| is_failure || own.blame.is_some() && own.amount.value() > failovers)
             .find_map(|own| Some((own, &self.result.faults[occasion(self.result, own)?])))?;
         let is_news = match of_kind(HarmKind::Failover).next() {
             Some(wait) => Amount::Time(self.result.length_of(&failing.period)) > wait.amount,
-            None => !fault.separates_servers,
+            None => is_failure && !fault.separates_servers,
         };
         is_news.then_some(failing.period)
     }

@@ -613,6 +613,8 @@ impl<'a> Case<'a, '_> {
                 && self.active_record(server, name, &config.scope).is_some()
                 && connects(client, address, self.at, self.world)
         };
+        let subnet_of = |host: HostId| self.plan.hosts[host.index()].subnet;
+        let is_remote = |&server: &HostId| subnet_of(self.node(server)) != subnet_of(client);
         let is_ignored =
             |server: &HostId| nbt.ignored_servers().contains(&self.plan.server_address(*server));
 
@@ -632,7 +634,7 @@ impl<'a> Case<'a, '_> {
             );
         } else if let [only] = *servers
             && let Some(primary) = self.server_at(only)
-            && let Some(spare) = self.plan.wins_servers().find(is_spare)
+            && let Some(spare) = self.plan.wins_servers().filter(is_spare).min_by_key(is_remote)
         {
             let summary = format!(
                 "{who} has no secondary WINS server, although {} has {name}.",

@@ -115,8 +115,9 @@ impl Case<'_, '_> {
             return Some(reason(to, Event, "wins.records-swapped", summary));
         }
         let summary = format!(
-            "{own} had that record of {name}, but replaced it at {at} with a replica ({}){rule}. It \
+            "{own} had a record of {name} ({}), but replaced it at {at} with a replica ({}){rule}. It \
              does not pull the same version again.",
+            self.describe_record(record),
             self.describe_record(stored)
         );
         Some(reason(to, Event, "wins.record-replaced", summary))

@@ -71,8 +71,14 @@ impl Case<'_, '_> {
         let limit = self.pull_interval(from, to).map_or(waited, |every| every.min(waited)) / 2;
         let shorter =
             INTERVALS.map(SimDuration::from_secs).into_iter().filter(|interval| *interval < limit);
+        let shorter = Vec::from_iter(shorter.take(3).map(SimDuration::to_exact_string));
+        let mut cause = cause.fix(self.interval_setting(from, to), &shorter);
+        // With another seed, the record that arrives last may travel the other way.
+        let paths = [(from, to), (to, from)].map(|(from, to)| self.interval_setting(from, to).path);
+        for interval in shorter {
+            cause = cause.suggest(paths.iter().map(|path| format!("{path}={interval}")));
+        }
         cause
-            .fix(self.interval_setting(from, to), shorter.take(3).map(SimDuration::to_exact_string))
     }
 
     /// Returns the question why a pull that ended at `until` could not get through.

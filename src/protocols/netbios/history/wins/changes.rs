@@ -23,7 +23,7 @@ pub(crate) struct Changes {
     servers: Vec<Server>,
     disputes: SortedMap<NetbiosName, Dispute>,
     /// The disputes that have ended.
-    settled: Vec<Range<SimTime>>,
+    settled: Vec<(NetbiosName, Range<SimTime>)>,
     /// Whether to keep each lack. The convergence time needs only the oldest of those that end together.
     pub(super) keeps_each_lack: bool,
 }
@@ -141,12 +141,10 @@ impl Changes {
         let number = self.number_of(name, now);
         let change = self.identify(number, owner, version, now);
         let since = self.awaited_since(server, number, change);
-        let held = self.servers[server].held(number);
-        if change < held {
-            self.servers[server].lost.insert(number, (held, now));
-        }
+        // A change that an older one displaces has not arrived for good, so it is lacked since it was made.
+        let is_older = change < self.servers[server].held(number);
         self.store(server, number, change, now);
-        (since, change < held)
+        (since, is_older)
     }
 
     /// Records that the record of `name` on `server`, whose address is `own`, has been deleted or has
@@ -172,7 +170,7 @@ impl Changes {
     /// Ends the dispute about `name`, if there is one, because a holder has released the name.
     pub(super) fn on_release(&mut self, name: NetbiosName, now: SimTime) {
         if let Some(dispute) = self.disputes.remove(&name) {
-            self.settled.push(dispute.since..dispute.agreed.unwrap_or(now));
+            self.settled.push((name, dispute.since..dispute.agreed.unwrap_or(now)));
             self.end_all(name, now);
         }
     }
@@ -246,9 +244,9 @@ impl Changes {
 
     /// Ends the disputes in which the servers have agreed for [`LASTING`].
     pub(super) fn retire_disputes(&mut self, now: SimTime) {
-        self.disputes.retain(|_, dispute| match dispute.agreed {
+        self.disputes.retain(|&name, dispute| match dispute.agreed {
             Some(agreed) if agreed + LASTING <= now => {
-                self.settled.push(dispute.since..agreed);
+                self.settled.push((name, dispute.since..agreed));
                 false
             }
             _ => true,
@@ -260,10 +258,10 @@ impl Changes {
         self.disputes.keys().copied().collect()
     }
 
-    /// Returns the periods of all disputes. One that is still open ends at [`SimTime::MAX`].
-    pub(super) fn disputes(&self) -> impl Iterator<Item = Range<SimTime>> {
-        let open = self.disputes.values();
-        let open = open.map(|dispute| dispute.since..dispute.agreed.unwrap_or(SimTime::MAX));
+    /// Returns the names and periods of all disputes. One that is still open ends at [`SimTime::MAX`].
+    pub(super) fn disputes(&self) -> impl Iterator<Item = (NetbiosName, Range<SimTime>)> {
+        let open = self.disputes.iter();
+        let open = open.map(|(&name, own)| (name, own.since..own.agreed.unwrap_or(SimTime::MAX)));
         self.settled.iter().cloned().chain(open)
     }
 

@@ -136,8 +136,8 @@ fn databases_agree(builder: &mut PlanBuilder<'_>, node: &Item) -> Condition {
         .with_fact(NameCondition::DatabasesAgree(servers.clone()))
         .with_offenders(move |view| disagreeing(&compared, view));
     let final_state = move |view: &View<'_>| {
-        describe_disagreement(&servers, view)
-            .unwrap_or_else(|| "the databases agree at the end of the run".to_string())
+        let state = describe_disagreement(&servers, view);
+        format!("at the end of the run, {}", state.as_deref().unwrap_or("the databases agree"))
     };
     Condition { final_state: Some(Box::new(final_state)), must_last: LASTING, ..condition }
 }

@@ -5,6 +5,7 @@ use super::agreement::{AgreementChange, Agreements, LASTING};
 use super::changes::{Answer, Changes};
 use super::databases::Databases;
 use super::recorder::ServerHistory;
+use crate::keys::nbt::possible_holders::NameHoldersExt;
 use crate::keys::servers::WinsPlanExt;
 use crate::machines::wins::{Observation, Owner, RecordState};
 use crate::machines::wire::replication;
@@ -15,7 +16,7 @@ use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::distribution::Period;
 use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
 use winstorm_scenario::metrics::{Disturbance, Metric, Recovery};
-use winstorm_scenario::{Occurrence, Recording, View};
+use winstorm_scenario::{Occurrence, Plan, Recording, View};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
@@ -56,6 +57,8 @@ pub(crate) struct ConvergenceGauge<'a> {
     end: SimTime,
     /// The time since which each server lacks a change at the end, if it lacks any.
     lacking_since: Vec<Option<SimTime>>,
+    /// See [`Convergence::contests`].
+    contests: Vec<Range<SimTime>>,
 }
 
 impl Convergence {
@@ -167,13 +170,24 @@ impl Convergence {
                 view,
                 end,
                 lacking_since: oldest.collect(),
+                contests: self.contests(view.plan),
             }
         })
     }
 
+    /// Returns the periods of the disputes about names that have several claimants.
+    ///
+    /// A single host that moves between servers makes a series of changes, of which the latest is right.
+    /// The servers need not agree on its name as long as it keeps moving.
+    fn contests(&self, plan: &Plan) -> Vec<Range<SimTime>> {
+        let holders = plan.holders(&self.changes.disputes().map(|(name, _)| name).collect());
+        let contested = self.changes.disputes().filter(|(name, _)| !holders[name].is_one_host());
+        contested.map(|(_, period)| period).collect()
+    }
+
     /// Returns `true` if a dispute about a name ended at `at`, or is still open if that is `None`.
     pub(crate) fn has_dispute_until(&self, at: Option<SimTime>) -> bool {
-        self.changes.disputes().any(|dispute| dispute.end == at.unwrap_or(SimTime::MAX))
+        self.changes.disputes().any(|(_, dispute)| dispute.end == at.unwrap_or(SimTime::MAX))
     }
 
     /// Records a change that has been made to the entry of `server` in
@@ -297,7 +311,7 @@ impl ConvergenceGauge<'_> {
         let servers = Vec::from_iter((0..self.servers.len()).filter(counts));
 
         let mut booted = SimTime::ZERO;
-        let mut waits = Vec::from_iter(self.disputes(last_end));
+        let mut waits = Vec::from_iter(self.contests_at(last_end));
         let mut caught_up = Vec::new();
         for &server in &servers {
             let down = self.downtime_at(server, last_end);
@@ -346,14 +360,14 @@ impl ConvergenceGauge<'_> {
                 let lacks = lacks.filter(|lack| lack.start <= last_end);
                 recovery.add_backlog(&self.servers[server].name, lacks, fault, self.end);
             }
-            recovery.add_backlog("disputed", self.disputes(last_end), fault, self.end);
+            recovery.add_backlog("disputed", self.contests_at(last_end), fault, self.end);
         }
         Some(recovery)
     }
 
-    /// Returns the disputes that were open at `at`.
-    fn disputes(&self, at: SimTime) -> impl Iterator<Item = Range<SimTime>> {
-        self.convergence.changes.disputes().filter(move |dispute| dispute.contains(&at))
+    /// Returns the contests that were open at `at`.
+    fn contests_at(&self, at: SimTime) -> impl Iterator<Item = Range<SimTime>> {
+        self.contests.iter().filter(move |contest| contest.contains(&at)).cloned()
     }
 
     /// Returns the first period in which `server` did not run, among those that end after `at`.

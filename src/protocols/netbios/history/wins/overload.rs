@@ -130,6 +130,7 @@ pub(super) fn patience(plan: &Plan) -> Option<SimDuration> {
 /// Adds the metric, a headline for each overload, and the assumptions that the queues have consulted.
 pub(super) fn report(servers: &[ServerHistory], plan: &Plan, end: SimTime, out: &mut Readings) {
     let mut lengths = Distribution::default();
+    let mut may_return = false;
     let periods =
         Vec::from_iter(servers.iter().flat_map(|server| &server.overloads.periods).copied());
     for &period in &periods {
@@ -137,14 +138,18 @@ pub(super) fn report(servers: &[ServerHistory], plan: &Plan, end: SimTime, out: 
             // Another wave might have followed.
             (from, Some(until)) if end < until + OVERLOAD_PAUSE_MAX => {
                 lengths.record_open(until.since(from));
+                may_return = true;
             }
             _ => lengths.record_period(period, end),
         }
         let metric = OVERLOAD_TIME.name.into();
         out.headlines.push(Headline { subject: Subject::Overload, metric, period: Some(period) });
     }
-    let log =
+    let mut log =
         HarmLog::of_periods(HarmKind::Overload, "WINS server overloaded".into(), periods, end);
+    if may_return {
+        log.leave_open();
+    }
     out.harm.push(log.measured_by(OVERLOAD_TIME.name.into()));
     out.examined(&OVERLOAD_TIME, &[]);
     out.under(Heading::SERVERS).extend(OVERLOAD_TIME.summarize(&[], &lengths));

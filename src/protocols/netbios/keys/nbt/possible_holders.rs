@@ -48,6 +48,11 @@ impl Holders {
         self.hosts.is_empty() && self.addresses.is_empty()
     }
 
+    /// Returns whether the name is a unique one that only a single host can have.
+    pub(crate) fn is_one_host(&self) -> bool {
+        self.hosts.len() == 1 && self.addresses.is_empty() && !self.group
+    }
+
     /// Returns `true` if a lookup of `name` is expected to succeed only while a host that holds the
     /// name is running. This applies to group names and domain names.
     pub(crate) fn requires_live_holder(&self, name: &NetbiosName) -> bool {
