@@ -329,6 +329,11 @@ impl Core {
         }
     }
 
+    /// Returns whether a replica of `owner` is waiting for a challenge or a version ID.
+    pub(crate) fn awaits_decision(&self, owner: Owner) -> bool {
+        self.undecided.iter().any(|&(other, _)| other == owner)
+    }
+
     fn first_undecided(&self, owner: Owner) -> Option<VersionId> {
         let all = (owner, VersionId::FIRST)..=(owner, VersionId(u64::MAX));
         let waiting = self.undecided.range(all).next().map(|&(_, version)| version);

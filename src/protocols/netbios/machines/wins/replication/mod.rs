@@ -138,6 +138,9 @@ pub struct Replication {
     jobs: VecDeque<Job>,
     current: Option<Job>,
     deferred: Vec<NameRecord>,
+    /// The notifications that are passed on once the replicas of their initiator are decided, each with its
+    /// sender.
+    held_notifications: SortedMap<Owner, Ipv4Addr>,
     recovery: Recovery,
     verification: Verification,
     /// The partner that last supplied each owner's records.
@@ -384,6 +387,11 @@ impl Replication {
             self.defer(replica, ctx);
         }
         ctx.core.settle_maximum(owner, ctx.out);
+        if !ctx.core.awaits_decision(owner)
+            && let Some(sender) = self.held_notifications.remove(&owner)
+        {
+            self.propagate_notification(owner.address(), sender, ctx);
+        }
     }
 
     /// Returns `false` if [`Replication::after_input`] has nothing to do.

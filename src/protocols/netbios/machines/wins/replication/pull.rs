@@ -30,7 +30,7 @@ use crate::machines::wins::core::Ctx;
 use crate::machines::wins::events::WinsEvent;
 use crate::machines::wins::io::{EventSubject, Observation, PullKind, StreamId, WinsOutput};
 use crate::machines::wins::partners::{PULL_INTERVAL, ReplicationScope, owner_wanted};
-use crate::machines::wins::record::{NameRecord, VersionId};
+use crate::machines::wins::record::{NameRecord, Owner, VersionId};
 use crate::machines::wins::security::policy::ChangeSource;
 use crate::machines::wire::replication::{Message, OwnerRecord, ReplicaRecord};
 use std::collections::VecDeque;
@@ -385,9 +385,14 @@ impl Replication {
                 }
             }
             JobKind::Notified { from, propagate: true, initiator }
-                if job.stored > 0 && ctx.core.profile.update_count_period.is_none() =>
+                if ctx.core.profile.update_count_period.is_none() =>
             {
-                self.propagate_notification(initiator, from, ctx);
+                // The map in the notification would stop short of an undecided replica.
+                if ctx.core.awaits_decision(Owner(initiator)) {
+                    self.held_notifications.insert(Owner(initiator), from);
+                } else if job.stored > 0 {
+                    self.propagate_notification(initiator, from, ctx);
+                }
             }
             JobKind::Notified { .. } => {}
             JobKind::Verify { owner } => {
