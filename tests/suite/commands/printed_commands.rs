@@ -8,7 +8,7 @@ use crate::lab::{plan_of, run_default, run_plan, running_scenarios, with_seed};
 use crate::support::assert_contains;
 use crate::support::campaign::scenario_numbers;
 use crate::support::files::{arg, files_in, read_file, temp_dir, temp_file};
-use crate::support::program::{Finished, paste};
+use crate::support::program::{Finished, output_of, paste};
 use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
@@ -212,6 +212,10 @@ fn expectations_and_why_take_every_metric_that_a_run_lists() {
         let mut errors = loaded.err().map_or(Vec::new(), |errors| errors.errors());
         // A swarm also misses the expectations that were replaced.
         errors.retain(|error| error.message.contains("metric"));
+        // An expectation must also suit the alternatives of its scenario, which may lack the metric.
+        errors.retain(|error| {
+            !error.details.iter().any(|note| note.starts_with("this error occurs"))
+        });
         // `why` limits a metric in the same way, so a metric with each unit is enough.
         let mut units = BTreeSet::new();
         for metric in result.metrics.iter().filter(|own| own.max > 0.0 && units.insert(&own.unit)) {
@@ -361,5 +365,16 @@ fn the_printed_command_resumes_an_interrupted_sweep() {
         assert_eq!(other.code, Some(2), "{other:?}");
         let [command] = &commands(&other.text())[..] else { panic!("{}", other.text()) };
         assert_contains(command, &["--seeds 1..2 --out 'cut off'"]);
+    }
+}
+
+#[test]
+#[ignore = "needs many runs"]
+fn why_takes_a_metric_that_an_alternative_of_the_scenario_lacks() {
+    for (scenario, metric) in [
+        ("scenarios/cluster/replicate-or-cluster.toml", "replication.lag"),
+        ("scenarios/kb/Q193887.toml", "fault.disaster.convergence_time"),
+    ] {
+        assert_contains(&output_of(0, &["why", scenario, "--metric", metric]), &["waits:"]);
     }
 }

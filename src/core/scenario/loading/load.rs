@@ -120,9 +120,9 @@ fn load_checked(
     // An alternative may conflict with an override. That is reported when it is simulated.
     if overrides.is_empty() {
         variants.check_guesses(&root, &mut diagnostics);
+        variants.check_kb(&root, &mut diagnostics);
     }
     variants.check_small(&root, &mut diagnostics);
-    variants.check_kb(&root, &mut diagnostics);
     if !diagnostics.is_empty() {
         return Err(diagnostics);
     }

@@ -14,7 +14,7 @@ use winstorm_scenario::metrics::{
     Caveat, CaveatKind, CriticalPath, ExpectationKind, ExpectationResult, Explanation, Metric,
     RunResult, Subject, Verdict, Violation,
 };
-use winstorm_scenario::{ConditionEvaluation, Diagnostics, Offenders, Plan};
+use winstorm_scenario::{ConditionEvaluation, Diagnostics, Edit, Offenders, Plan};
 
 /// The share of a metric's harm that the expectation allows.
 /// A lower share would let an earlier and smaller incident fail first.
@@ -76,8 +76,16 @@ impl<'a> MetricDiagnosis<'a> {
             quoted(&format!("the figure is {description}")),
             quoted(&metric.name)
         ));
-        let expectations = format!("{}=[{}]", ScenarioKeys::EXPECT, entries.join(", "));
-        let limited = Arc::new(plan.with_overrides(&[expectations])?);
+        let list = format!("[{}]", entries.join(", "));
+        // Loading also checks the alternatives of the scenario, which need not have the metric. An edit does
+        // not, but loses the guesses.
+        let limited = match plan.with_overrides(&[format!("{}={list}", ScenarioKeys::EXPECT)]) {
+            Ok(limited) => limited,
+            Err(errors) => {
+                plan.varied(&[Edit::set(ScenarioKeys::EXPECT, &list)]).or(Err(errors))?
+            }
+        };
+        let limited = Arc::new(limited);
         Ok(Some(MetricDiagnosis { plan, limited, result, metric, definition }))
     }
 
