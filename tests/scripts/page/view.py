@@ -433,7 +433,7 @@ class Tests(unittest.TestCase):
 
     def test_the_main_scenario_opens_on_its_outage_and_the_timeline_zooms(self):
         view = self.view("scenarios/wins/primary-failover.toml")
-        expect(view.page.locator(".synopsis strong")).to_have_text(["4.56 s", "30.3 s"])
+        expect(view.page.locator(".synopsis strong")).to_have_text(["4.6 s"])
         expect(view.page.locator(".synopsis")).to_contain_text(re.compile("wins-a loses power.*200 hosts"))
         expect(view.node("wins-a")).to_contain_text("✕ off")
         expect(view.page.get_by_role("tab")).to_have_count(4)

@@ -168,6 +168,12 @@ fn the_blame_for_a_failure_is_for_the_harm_that_its_verdict_names() {
             [off("short", "20min", "10min"), off("long", "2h", "1h")],
         ),
         (
+            "The verdict names a window, and the next one fails from its first lookup on.",
+            &office.replace("'1min'", "'10s'"),
+            "lookup_success = { at_least = '99%', window = '30min' }",
+            [off("one", "1h", "20min"), off("two", "90min", "3min")],
+        ),
+        (
             "The verdict names the first of two violations.",
             office,
             "registered.hosts = 'files', from = '10min'",
@@ -199,4 +205,23 @@ fn an_overload_that_may_return_is_charged_as_a_lower_bound() {
         fault = [{ label = 'blackout', at = '01:00', lasts = '5min', power_cut = 'site plant' }]";
     let out = transcript(text, "run FILE", &["faults"]);
     assert!(out.contains("WINS server overloaded: until the end (at least "), "{out}");
+}
+
+#[test]
+fn an_earlier_violation_that_a_fault_prevents_is_not_the_rest_of_a_later_one() {
+    let text = "title = 'a record that must not exist'
+        duration = '4h'
+        subnet = { n = '10.1.0.0/24', s = '10.2.0.0/24' }
+        link.wan.joins = ['n', 's']
+        host.a = { on = 'n', wins = { partners = ['b'], pull_interval = '10min' } }
+        host.b = { on = 's', wins = { partners = ['a'], pull_interval = '10min' } }
+        host.guest = { on = 'n', boot = '00:46', nbt.servers = ['a'] }
+        step = [
+            { at = '00:58', tombstone_record = { on = 'a', name = 'GUEST<20>' } },
+            { at = '02:30', put_record = { on = 'b', name = 'GUEST<20>', addresses = ['10.1.0.99'] } },
+        ]
+        fault = [{ label = 'innocent', at = '00:45', lasts = '15min', link_down = 'wan' }]
+        expect = [{ always = 'b lacks it', server_lacks = { server = 'b', name = 'GUEST<20>' } }]";
+    let out = transcript(text, "why FILE", &["needed"]);
+    assert!(out.contains("violated at 02:30") && !out.contains("innocent"), "{out}");
 }

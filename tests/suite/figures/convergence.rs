@@ -454,3 +454,52 @@ fn the_chart_of_the_browse_lists_counts_each_server_once() {
     let most = points.iter().map(|&(_, count)| count).fold(0.0, f64::max);
     assert!((5.0..=11.0).contains(&most), "{most} of 11 servers");
 }
+
+#[test]
+fn a_push_with_propagation_passes_a_server_that_has_to_challenge_a_moved_host() {
+    let text = "title = 'a chain'\nduration = '2h'
+        subnet = { a = '10.0.0.0/24', b = '10.1.0.0/24' }
+        router.r.on = ['a', 'b']
+        host.first = { on = 'a', wins = { partners = ['second'], pull_interval = '6h' } }
+        host.second = { on = 'b', wins = { partners = ['first', 'third'], pull_interval = '6h' } }
+        host.third = { on = 'b', wins = { partners = ['second'], pull_interval = '6h' } }
+        host.laptop = { on = 'b', boot = '00:10', nbt.servers = ['second'] }
+        host.files = { on = 'a', boot = '00:50', nbt.servers = ['first'] }
+        step = [
+            { at = '00:40', set_wins_servers = { on = 'laptop', servers = ['first'] } },
+            { at = '00:40', roam = { on = 'laptop', to = 'a' } },
+            { at = '01:00', replicate = { on = 'first', direction = 'push', propagate = true } },
+        ]
+        [[expect]]
+        goal = 'the names travel'
+        after = '01:00'
+        within = '1min'
+        server_knows = { server = 'third', name = NAME, owner = 'first' }";
+    for name in ["'laptop'", "'files'"] {
+        let result = lab::run(&text.replace("NAME", name));
+        assert_eq!(result.verdict(), Verdict::Pass, "{name}");
+    }
+}
+
+#[test]
+fn a_multihomed_host_counts_until_the_servers_agree_on_its_addresses() {
+    let mut text = format!(
+        "{SITES}host.laptop = {{ on = 'east', also_on = 'west', boot = '00:30', nbt.servers = ['wins-east'] }}
+         fault = [{{ label = 'cut', at = '02:00', lasts = '1h', power_cut = 'wins-hq' }}]\n"
+    );
+    // The servers pull at fixed times, and only then.
+    for (server, boot) in [("hq", "00:00"), ("east", "00:07"), ("west", "00:19")] {
+        let keys =
+            format!("on = '{server}', boot = '{boot}', wins.push_after_changes = 5000, wins.");
+        text = text.replace(&format!("on = \"{server}\", wins."), &keys);
+    }
+    for (at, to) in [("01:35", "east"), ("01:57", "hq"), ("02:17", "west"), ("02:50", "hq")] {
+        text += &format!(
+            "[[step]]\nat = '{at}'\nset_wins_servers = {{ on = 'laptop', servers = ['wins-{to}'] }}
+             [[step]]\nat = '{at}'\nroam = {{ on = 'laptop', to = '{to}' }}\n"
+        );
+    }
+    let result = lab::run(&text);
+    assert!(result.metric("databases.total_divergence_time").unwrap().is_lower_bound);
+    assert!(is_lower_bound(&result));
+}

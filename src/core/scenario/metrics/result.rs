@@ -249,7 +249,7 @@ impl RunResult {
 
         let own = self.expectations[index].violation.as_ref().expect("the expectation has failed");
         match (self.violation_in(index, rerun), self.counterpart(index, rerun)) {
-            (Some(other), _) => other.at > own.until + SHIFT_MAX,
+            (Some(other), _) => other.at > own.until.max(own.at + SHIFT_MAX),
             (None, Some(outcome)) => outcome.verdict != Verdict::Inconclusive,
             // A built-in invariant has a result only if it is violated.
             (None, None) => own.invariant.is_some(),

@@ -132,7 +132,10 @@ impl RunResult {
         let is_gone = incident.expectation.is_some_and(|index| self.is_failure_gone(index, rerun));
         let rest = match incident.expectation {
             Some(index) if incident.kind == HarmKind::Failure && !is_gone => {
-                self.violation_in(index, rerun)?.harm?
+                // A rerun names only its first violation, which may be an unrelated one.
+                let own = self.expectations[index].violation.as_ref()?;
+                let other = self.violation_in(index, rerun)?;
+                other.harm.filter(|_| own.at <= other.until && other.at <= own.until)?
             }
             _ => rerun.harm_like(incident, &incident.window),
         };

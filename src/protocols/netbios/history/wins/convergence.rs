@@ -178,10 +178,12 @@ impl Convergence {
     /// Returns the periods of the disputes about names that have several claimants.
     ///
     /// A single host that moves between servers makes a series of changes, of which the latest is right.
-    /// The servers need not agree on its name as long as it keeps moving.
+    /// The servers need not agree on its name as long as it keeps moving. The record of a multihomed host is
+    /// merged, though, so a later version may still have an old address.
     fn contests(&self, plan: &Plan) -> Vec<Range<SimTime>> {
         let holders = plan.holders(&self.changes.disputes().map(|(name, _)| name).collect());
-        let contested = self.changes.disputes().filter(|(name, _)| !holders[name].is_one_host());
+        let contested =
+            self.changes.disputes().filter(|(name, _)| !holders[name].is_one_adapter(plan));
         contested.map(|(_, period)| period).collect()
     }
 

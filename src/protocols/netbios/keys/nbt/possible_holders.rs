@@ -48,9 +48,10 @@ impl Holders {
         self.hosts.is_empty() && self.addresses.is_empty()
     }
 
-    /// Returns whether the name is a unique one that only a single host can have.
-    pub(crate) fn is_one_host(&self) -> bool {
-        self.hosts.len() == 1 && self.addresses.is_empty() && !self.group
+    /// Returns whether the name is a unique one that only a single host with a single adapter can have.
+    pub(crate) fn is_one_adapter(&self, plan: &Plan) -> bool {
+        let [host] = self.hosts[..] else { return false };
+        plan.hosts[host.index()].interfaces.is_empty() && self.addresses.is_empty() && !self.group
     }
 
     /// Returns `true` if a lookup of `name` is expected to succeed only while a host that holds the
