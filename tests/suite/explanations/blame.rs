@@ -1,8 +1,9 @@
 //! Which faults `run` and `why` charge, as a transcript. The inputs are in `data/blame`.
 
-use crate::lab::{plan, run_default};
+use crate::lab::{plan, run_default, with_blame};
 use crate::support::workspace::Workspace;
 use winstorm_explore::{TrialRunner, assign_blame};
+use winstorm_scenario::metrics::account::Incident;
 use winstorm_test_support::files::read_file;
 
 /// A cluster whose group starts on node-1, with a client in another subnet.
@@ -224,4 +225,19 @@ fn an_earlier_violation_that_a_fault_prevents_is_not_the_rest_of_a_later_one() {
         expect = [{ always = 'b lacks it', server_lacks = { server = 'b', name = 'GUEST<20>' } }]";
     let out = transcript(text, "why FILE", &["needed"]);
     assert!(out.contains("violated at 02:30") && !out.contains("innocent"), "{out}");
+}
+
+#[test]
+fn the_only_fault_is_not_charged_for_browse_lists_that_were_still_filling() {
+    let text = "title = 'a harmless fault after the boots'
+        duration = '1h'
+        subnet.lan = '10.1.0.0/24'
+        host.wins-1 = { on = 'lan', wins.partners = ['wins-2'] }
+        host.wins-2 = { on = 'lan', wins.partners = ['wins-1'] }
+        host.'pc-{1..4}' = { on = 'lan', boot = '10s..60s', browser = true, nbt.servers = ['wins-1'] }
+        fault = [{ label = 'block', at = '60s', lasts = '30s', block = { to = 'wins-1', ports = [42] } }]";
+    let result = with_blame(&plan(text));
+    let is_of_lists = |own: &&Incident| own.title == "fault.block.list_recovery_time";
+    let incident = result.account.incidents.iter().find(is_of_lists).expect("the lists lag");
+    assert!(!incident.charges("block"), "{incident:?}");
 }

@@ -11,6 +11,9 @@ use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId, LogEntry, StopKi
 pub struct HostHistory {
     /// Whether any fault has begun.
     pub has_had_fault: bool,
+    /// Whether any fault has been due, including one that this run leaves out. What is recorded from then
+    /// on can be compared between a run and its rerun without the fault.
+    pub fault_was_due: bool,
     /// The record of each host, by index.
     hosts: Vec<HostRecord>,
     /// The periods in which servers were unreachable, in order.
@@ -92,6 +95,7 @@ impl HostHistory {
             HostRecord { first_up: never, outage_from: never, outage_until: never, stop: None };
         HostHistory {
             has_had_fault: false,
+            fault_was_due: false,
             hosts: vec![record; count],
             unreachable: SortedMap::new(),
             restores: SortedMap::new(),

@@ -71,7 +71,7 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
 
 impl History for BrowserHistory {
     fn record(&mut self, &HostEvent { at, host, kind }: &HostEvent<'_>, run: &mut Recording<'_>) {
-        if run.hosts.has_had_fault {
+        if run.hosts.fault_was_due {
             self.census.watch_absences();
         }
         if let Some(AdapterEvent(adapter, event)) = kind.protocol_event() {

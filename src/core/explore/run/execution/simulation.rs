@@ -181,6 +181,9 @@ impl kernel::Actors for RunState {
         let is_step = event.payload & !kind::INDEX == kind::STEP;
         // The world hands back the events that are not its own.
         if let Some(event) = self.world.on_event(event, kernel) {
+            if event.payload & !kind::INDEX == kind::BEGIN {
+                self.observers.histories.hosts.fault_was_due = true;
+            }
             if self.driver.suppresses(event) {
                 return;
             }
