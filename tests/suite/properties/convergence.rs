@@ -43,7 +43,7 @@ fn what_first_happens_after_a_fault_does_not_lengthen_its_convergence_time() {
         }
         let converged = lively.reader.convergence(case.end).latest;
         if case.end + with <= converged + PRECISION
-            && lively.reader.has_near_miss(case.end..converged, TRANSFER)
+            && lively.reader.has_near_miss(case.end..case.end + with, TRANSFER)
         {
             return Outcome::LeftOut("a pull just missed a record");
         }
@@ -58,9 +58,7 @@ fn the_convergence_time_is_what_the_capture_shows() {
         let figure = run.figure();
         let seen = run.reader.convergence(case.end);
         let earliest = seen.earliest.max(case.all_running);
-        // A name that the reader leaves out can only add to the time.
-        let is_exact = run.reader.is_complete();
-        let latest = if is_exact { seen.latest.max(case.all_running) } else { f64::INFINITY };
+        let latest = seen.latest.max(case.all_running);
 
         let (low, high) = (earliest.min(RUN_END) - case.end, latest.min(RUN_END) - case.end);
         let is_marked_right =
@@ -72,7 +70,7 @@ fn the_convergence_time_is_what_the_capture_shows() {
                 figure.max, seen.last_lack
             ));
         }
-        Outcome::holds(is_exact && low > SUBSTANTIAL && high - low < 1.0)
+        Outcome::holds(run.reader.is_complete() && low > SUBSTANTIAL && high - low < 1.0)
     });
 }
 

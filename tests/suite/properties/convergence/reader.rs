@@ -17,6 +17,8 @@ use winstorm_sim::net::{Frame, Station, TcpSegment, Transport};
 const PROCESSING: f64 = 0.05;
 /// The longest time for which a server keeps a change in memory only.
 const LAZY_COMMIT: f64 = 0.6;
+/// The longest time from a request to wait until the first response to the same request.
+const CHALLENGE: f64 = 4.0;
 /// The suffix of the group of domain controllers, which is the only group that lists its members.
 const CONTROLLERS: u8 = 0x1C;
 
@@ -37,8 +39,9 @@ pub(super) struct Reader {
     pulls: Vec<Pull>,
     /// The names that have had two owners.
     contested: BTreeSet<Name>,
-    /// The names of the requests that were told to wait and have had no response, by client and ID.
-    waiting: BTreeMap<(Ipv4Addr, u16), Name>,
+    /// The name of each registration that needs a challenge and has had no final response, and the time at
+    /// which it was first told to wait, by client and ID.
+    waiting: BTreeMap<(Ipv4Addr, u16), (Name, Option<f64>)>,
     /// The names that got a version for which no response was seen, or may have lost one.
     unexplained: BTreeSet<Name>,
 }
@@ -92,9 +95,17 @@ impl Reader {
     pub(super) fn read(&mut self, frame: &Frame<'_>) {
         let (source, destination) = (frame.header.source, frame.header.destination);
         let is_first_hop = matches!(frame.sender, Station::Host(_));
+        // A host is on a subnet, whose delay is too short to count.
+        let is_delivered =
+            matches!(frame.receiver, Some(Station::Host(_))) && frame.dropped.is_none();
         match frame.header.transport {
-            Transport::Udp if source.port() == NAME_PORT && is_first_hop => {
-                self.read_response(frame)
+            Transport::Udp if source.port() == NAME_PORT => {
+                if is_first_hop {
+                    self.read_response(frame);
+                }
+                if is_delivered && self.servers.contains(destination.ip()) {
+                    self.read_request(frame);
+                }
             }
             Transport::Tcp(segment)
                 if [source.port(), destination.port()].contains(&REPLICATION_PORT) =>
@@ -102,9 +113,7 @@ impl Reader {
                 if is_first_hop {
                     self.read_sent_segment(frame, segment);
                 }
-                // A host is on a subnet, whose delay is too short to count.
-                if matches!(frame.receiver, Some(Station::Host(_)))
-                    && frame.dropped.is_none()
+                if is_delivered
                     && !frame.payload.is_empty()
                     && let Some(stream) = self.streams.get_mut(&(source, destination))
                 {
@@ -137,9 +146,11 @@ impl Reader {
     }
 
     /// Returns the first moment from `end` on at which no server lacked a change that was made by `end`.
-    /// Names that the reader cannot follow are left out.
+    /// Names that the reader cannot follow are left out. They can only add to the time, which then has no
+    /// upper bound.
     pub(super) fn convergence(&self, end: f64) -> Convergence {
-        let mut all = Convergence { earliest: end, latest: end, last_lack: "nothing".into() };
+        let latest = if self.is_complete() { end } else { f64::INFINITY };
+        let mut all = Convergence { earliest: end, latest, last_lack: "nothing".into() };
         for (index, change) in self.changes.iter().enumerate() {
             if change.at > end + PROCESSING || !self.can_follow(change.name) {
                 continue;
@@ -200,7 +211,7 @@ impl Reader {
     fn can_follow(&self, name: Name) -> bool {
         !self.contested.contains(&name)
             && !self.unexplained.contains(&name)
-            && !self.waiting.values().any(|&waiting| waiting == name)
+            && !self.waiting.values().any(|&(waiting, _)| waiting == name)
     }
 
     /// Returns the first arrival at `server` of the change `index`, or of a later one to the same record.
@@ -214,6 +225,20 @@ impl Reader {
         })
     }
 
+    /// Reads a name service packet that reached a server. A client that moves may be gone again before
+    /// the server answers, and then not even the request to wait appears on the wire.
+    fn read_request(&mut self, frame: &Frame<'_>) {
+        let (client, server) = (*frame.header.source.ip(), *frame.header.destination.ip());
+        if let Some(Header { is_response: false, operation, id, name, .. }) =
+            Header::parse(frame.payload)
+            && operation == Operation::Registration
+            && matches!(self.active.get(&(server, name)).map(Vec::as_slice), Some(&[holder]) if holder != client)
+            && !packets::is_group(frame.payload)
+        {
+            self.waiting.entry((client, id)).or_insert((name, None));
+        }
+    }
+
     /// Reads a name service packet, of which only a server's consent to a change matters.
     fn read_response(&mut self, frame: &Frame<'_>) {
         let (owner, client) = (*frame.header.source.ip(), *frame.header.destination.ip());
@@ -225,16 +250,21 @@ impl Reader {
         if operation == Operation::Query || !self.servers.contains(&owner) {
             return;
         }
-        self.waiting.remove(&(client, id));
+        let at = frame.time.as_secs_f64();
+        let waits_since = self.waiting.remove(&(client, id)).and_then(|(_, since)| since);
+        let waits_since = waits_since.unwrap_or(at);
+        // The first response had no route, and this one answers a retry, long after the change.
+        if at - waits_since > CHALLENGE {
+            self.unexplained.insert(name);
+        }
         if is_error {
             return;
         }
         // Only a request to wait for a challenge has no address.
         let [address] = packets::addresses(frame.payload)[..] else {
-            self.waiting.insert((client, id), name);
+            self.waiting.insert((client, id), (name, Some(waits_since)));
             return;
         };
-        let at = frame.time.as_secs_f64();
         let is_normal_group = packets::is_group(frame.payload) && name.suffix() != CONTROLLERS;
         let addresses = self.active.entry((owner, name)).or_default();
         let was_active = !addresses.is_empty();

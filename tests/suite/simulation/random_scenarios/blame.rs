@@ -155,10 +155,12 @@ impl PlainRuns<'_> {
         }
         let mut name = incident.title.clone();
         let recovery = self.result.measured.recoveries.iter().find(|own| own.metric.name == name);
-        // A fault that is gone, or that no longer touches a server, has no figure of its own.
+        // A fault that is gone, or that no longer touches a server, has no figure of its own. One whose last
+        // occurrence no longer takes effect is measured from another instant.
         if let Some(own) = recovery
             && let Some(end) = own.fault_end
-            && (removed.contains(&own.fault) || self.run(text.clone()).metric(&name).is_none())
+            && (removed.contains(&own.fault)
+                || fault_end(self.run(text.clone()), &name) != Some(end))
         {
             if text.contains("odds") {
                 return None;
@@ -171,6 +173,11 @@ impl PlainRuns<'_> {
             name = name.replace(&own.fault, "marker");
         }
         let run = self.run(text);
+        // A server that resumes at the marker's instant sends into it.
+        let marker = run.faults.iter().find(|fault| fault.name == "marker");
+        if marker.and_then(|own| own.packets.as_ref()).is_some_and(|hit| hit.count > 0) {
+            return None;
+        }
         Some(match incident.kind {
             HarmKind::Figure => run.metric(&name).map_or(0, |metric| {
                 (metric.max * if metric.unit == "s" { 1e9 } else { 1.0 }).round() as u64
@@ -184,6 +191,11 @@ impl PlainRuns<'_> {
         let options = || RunOptions { lanes: true, details: true, ..RunOptions::default() };
         self.done.entry(text).or_insert_with_key(|text| run_plan(&plan(text), options()))
     }
+}
+
+/// Returns the instant from which `run` measures the recovery time `name`.
+fn fault_end(run: &RunResult, name: &str) -> Option<SimTime> {
+    run.measured.recoveries.iter().find(|own| own.metric.name == name)?.fault_end
 }
 
 fn is_of_lookups(kind: HarmKind) -> bool {
