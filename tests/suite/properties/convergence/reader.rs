@@ -232,7 +232,8 @@ impl Reader {
         if let Some(Header { is_response: false, operation, id, name, .. }) =
             Header::parse(frame.payload)
             && operation == Operation::Registration
-            && matches!(self.active.get(&(server, name)).map(Vec::as_slice), Some(&[holder]) if holder != client)
+            && let Some(&[holder]) = self.active.get(&(server, name)).map(Vec::as_slice)
+            && holder != client
             && !packets::is_group(frame.payload)
         {
             self.waiting.entry((client, id)).or_insert((name, None));
