@@ -13,10 +13,10 @@
 use super::diagnose::{Basis, Diagnostic, Diagnostics, has_word, listed, nearest, nearest_key};
 use super::document::{Entry, Item, Span, Table, Toml, text_node, write_value};
 use super::grammar::{Key, Kind, Spec, Vocabulary};
-use super::host_templates::HostTemplates;
 use super::tables::{
     AliasTarget, EACH_OF, HostKeys, ScenarioKeys, keys_for_alias, resolve_alias, tables_of,
 };
+use super::templates::TemplateIndex;
 use super::values::{self, ParseError};
 use winstorm_base::parse::{parse_error, split_unit};
 use winstorm_wire::{CodePage, ParsedName, Suffix, UnknownCodePage};
@@ -35,7 +35,7 @@ pub fn check_scenario(vocabulary: &Vocabulary, root: &Table, start: Span, out: &
         vocabulary,
         page,
         hosts,
-        templates: HostTemplates::of(hosts),
+        templates: TemplateIndex::of(hosts),
         inherited: Vec::new(),
         out,
     }
@@ -190,7 +190,7 @@ struct Checker<'a> {
     vocabulary: &'a Vocabulary,
     page: CodePage,
     hosts: &'a Table,
-    templates: HostTemplates,
+    templates: TemplateIndex,
     /// The tables of host templates with which the value being checked will be merged.
     /// `check_table` sets this for each value, and a nested `check_table` takes it. The items of
     /// arrays and of named tables inherit nothing, so `check` clears it for them.

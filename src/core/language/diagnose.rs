@@ -211,6 +211,11 @@ impl Diagnostic {
         Diagnostic { help: Some(help.into()), ..self }
     }
 
+    /// Says that the error occurs for the member of a template whose `{n}` is `n`.
+    pub fn for_member(self, n: &str) -> Diagnostic {
+        self.note(format!("this error occurs for n = {n}"))
+    }
+
     /// Adds a line below the source.
     pub fn note(mut self, note: impl Into<String>) -> Diagnostic {
         self.notes.push(note.into());
@@ -281,6 +286,23 @@ impl Diagnostics {
         let note = other_locations_note(in_text(first), others.iter().map(in_text).collect());
         if let Some(error) = self.list.iter_mut().find(|error| error.span == *first) {
             error.notes.extend(note);
+        }
+    }
+
+    /// Keeps the errors at each place in a template only for the first member that has any, and names that
+    /// member. `members` holds the value of `n` for each [`Span::member`] from 1, which is then cleared.
+    pub fn name_members(&mut self, members: &[String]) {
+        let mut first_members = SortedMap::new();
+        for mut error in std::mem::take(&mut self.list) {
+            let member = std::mem::take(&mut error.span.member);
+            if member == 0 {
+                self.list.push(error);
+            } else if *first_members.entry(error.span).or_insert(member) == member {
+                self.list.push(error.for_member(&members[member as usize - 1]));
+            }
+        }
+        for warning in &mut self.warnings {
+            warning.span.member = 0;
         }
     }
 
@@ -584,7 +606,7 @@ mod tests {
         let text = "title = 't'\nhost.a.registry = '''\nREGEDIT4\n  [HKEY_X]\n'''\n";
         let mut found = Diagnostics::new("a.toml", text, &[], &[]);
         let (start, end) = (text.find("'''").unwrap() as u32, text.len() as u32 - 1);
-        let span = Span { source: 0, start, end };
+        let span = Span { start, end, ..Span::default() };
         let second = found.line_within(span, 2);
         found.warn(Diagnostic::new(second, "this key is ignored").hint("remove it"));
         let other = Diagnostic::new(span, "no effect").in_line("b.reg", 7, "  \"A\"=\"1\"\r");
@@ -606,7 +628,7 @@ mod tests {
         let text = format!("\t{}\u{1b}bad{}", "é".repeat(5000), "x".repeat(5000));
         let mut found = Diagnostics::new("a.toml", &text, &[], &[]);
         let start = text.find("bad").unwrap() as u32;
-        found.refuse(Span { source: 0, start, end: start + 3 }, "a\u{7}b", "c\nd");
+        found.refuse(Span { start, end: start + 3, ..Span::default() }, "a\u{7}b", "c\nd");
         let shown = found.to_string();
         assert!(shown.starts_with("error: a b\n --> a.toml:1:5003\n"), "{shown}");
         assert!(shown.len() < 400 && shown.contains(" ^^^ c d\n"), "{shown}");
@@ -616,7 +638,7 @@ mod tests {
     #[test]
     fn other_locations_are_listed_once_and_exclude_the_first() {
         let mut found = Diagnostics::new("a.toml", "x, x\nx\nx", &["a = 'x'".to_string()], &[]);
-        let span = |source, start| Span { source, start, end: start + 1 };
+        let span = |source, start| Span { source, start, end: start + 1, member: 0 };
         found.add(Diagnostic::new(span(0, 0), "no x"));
         found.repeat(&[span(0, 0), span(0, 3)]);
         assert_eq!(found.sorted()[0].notes, [] as [&str; 0]);

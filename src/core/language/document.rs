@@ -118,6 +118,17 @@ impl Item {
             _ => {}
         }
     }
+    /// Returns whether `test` accepts any string in the value, including the keys of its tables.
+    pub fn any_text(&self, test: &mut dyn FnMut(&str) -> bool) -> bool {
+        match &self.value {
+            Toml::Text(text) => test(text),
+            Toml::List(items) => items.iter().any(|item| item.any_text(test)),
+            Toml::Table(table) => {
+                table.entries.iter().any(|entry| test(&entry.key) || entry.node.any_text(test))
+            }
+            _ => false,
+        }
+    }
     /// Returns the name of the value's type for messages, such as "an array".
     pub fn type_name(&self) -> &'static str {
         match &self.value {
@@ -242,7 +253,7 @@ pub fn override_value(n: u32, offset: usize, value: &str) -> Item {
 /// Returns the span of a byte range in override number `source`, or in the file if `source` is 0.
 pub fn span_of(source: u32, range: Range<usize>) -> Span {
     let clip = |n: usize| u32::try_from(n).unwrap_or(u32::MAX);
-    Span { source, start: clip(range.start), end: clip(range.end) }
+    Span { source, start: clip(range.start), end: clip(range.end), member: 0 }
 }
 
 fn convert(place: &dyn Fn(Range<usize>) -> Span, read: &Spanned<DeValue<'_>>) -> Item {

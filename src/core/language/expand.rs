@@ -16,6 +16,7 @@ pub const TEXT_BYTES_MAX: usize = 64 << 20;
 const GROUPS_MAX: usize = 16;
 /// The maximum width to which the numbers of a range are padded with zeros.
 const DIGITS_MAX: usize = 64;
+const RANGE_HINT: &str = "write {1..200}, or use a name from [let]";
 
 /// A name produced by expanding a template.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -257,7 +258,7 @@ fn expand_group(
 fn parse_range(low: &str, high: &str, inner: &str) -> Result<(u32, u32, usize), String> {
     let (low, high) = (low.trim(), high.trim());
     let (Ok(from), Ok(to)) = (low.parse::<u32>(), high.parse::<u32>()) else {
-        return Err(format!("`{{{inner}}}` is not a range of numbers; write {{1..200}}"));
+        return Err(format!("`{{{inner}}}` is not a range of numbers; {RANGE_HINT}"));
     };
     if from > to {
         return Err(format!("the range `{{{inner}}}` ends before it starts"));

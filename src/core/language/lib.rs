@@ -6,12 +6,13 @@
 //! | module | contents |
 //! | --- | --- |
 //! | `sources`, `diagnose`, `document` | texts, diagnostics, and TOML with source locations |
-//! | `expand`, `host_templates` | name templates |
+//! | `expand` | name templates |
 //! | `limits`, `values` | values with units, and their limits |
 //! | `grammar`, `parameters`, `defaults` | the specifications of keys and tables |
 //! | `keys` | keys that are declared as the fields of a struct |
 //! | `profile` | the settings that differ between versions of a product, as keys |
 //! | `tables` | the core tables of a scenario |
+//! | `placeholders`, `templates` | `{n}` and the values of `let`; the template to which a name belongs |
 //! | `check`, `schema` | validation against the tables, and the JSON schema |
 //! | `paths`, `vary_ranges`, `vary` | overrides, and the parameters that a sweep varies |
 //!
@@ -44,15 +45,16 @@ pub mod diagnose;
 pub mod document;
 pub mod expand;
 pub mod grammar;
-pub mod host_templates;
 pub mod keys;
 pub mod limits;
 pub mod parameters;
 pub mod paths;
+pub mod placeholders;
 pub mod profile;
 pub mod schema;
 pub mod sources;
 pub mod tables;
+pub mod templates;
 pub mod values;
 pub mod vary;
 pub mod vary_ranges;

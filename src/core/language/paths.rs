@@ -3,11 +3,12 @@
 use super::diagnose::Diagnostic;
 use super::document::{Item, Span, Table, Toml, span_of};
 use super::grammar::Kind;
-use crate::expand::{expand_first, matches};
+use crate::expand::{covers, expand, expand_first, matches};
 use crate::grammar::Vocabulary;
-use crate::host_templates::{HostTemplates, enclosing_template};
+use crate::placeholders::Definitions;
 use crate::tables::{FaultKeys, HostKeys, ProbeKeys, ScenarioKeys, SubnetKeys};
-use std::iter::successors;
+use crate::templates::{TEMPLATE_TABLES, TemplateIndex};
+use winstorm_base::SortedSet;
 
 /// The number of segments in the path of a named entry, such as `host.wins1`.
 const ENTRY_DEPTH: usize = 2;
@@ -23,17 +24,10 @@ pub fn is_replaced(old: &str, new: &[String]) -> bool {
     assignments.any(|(path, value)| !value.is_empty() && is_within(old, path))
 }
 
-/// Returns whether `path` equals `above` or lies below it. `above` may have a host pattern.
+/// Returns whether `path` equals `above` or lies below it. `above` may have patterns with `*`.
 pub(crate) fn is_within(path: &str, above: &str) -> bool {
     let (path, above) = (keys_of(path), keys_of(above));
-    match (&path[..], &above[..]) {
-        ([top, host, rest @ ..], [other, pattern, start @ ..])
-            if top == ScenarioKeys::HOST && other == top && pattern.contains('*') =>
-        {
-            matches(pattern, host) && rest.starts_with(start)
-        }
-        _ => path.starts_with(&above),
-    }
+    path.len() >= above.len() && above.iter().zip(&path).all(|(pattern, key)| matches(pattern, key))
 }
 
 /// Joins `keys` into a path as `--set` accepts it.
@@ -80,72 +74,165 @@ pub fn put(
 ///
 /// # Errors
 ///
-/// Fails if there is no value at `path`, or if `path` names members of a host template.
+/// Fails if there is no value at `path`, or if `path` names members of a template.
 pub fn take(root: &mut Table, path: &str, span: Span) -> Result<(), Diagnostic> {
-    let path = path_at(path, span);
-    let Some(paths) = expand_host_pattern(root, &path)? else { return take_one(root, &path, span) };
-    // It is enough that one of the hosts has the key.
+    let paths = expand_patterns(root, &path_at(path, span), 1)?;
+    // It is enough that one of the entries has the key.
     let results = paths.iter().map(|path| take_one(root, path, span));
-    results.reduce(Result::or).expect("the pattern matches a host")
+    results.reduce(Result::or).expect("a pattern selects something")
 }
 
 fn take_one(root: &mut Table, path: &[PathSegment], span: Span) -> Result<(), Diagnostic> {
-    if let ([(top, _), (name, _)], Some(hosts)) = (path, root.inner_mut(ScenarioKeys::HOST))
-        && top == ScenarioKeys::HOST
+    if let [(top, _), (name, _)] = path
+        && TEMPLATE_TABLES.contains(&&**top)
     {
-        if let Some(index) = enclosing_template(hosts, name) {
-            let template = &hosts.entries[index].key;
+        let templates = TemplateIndex::of_written(root, top);
+        let entries = &root.inner(top).entries;
+        if let Some(index) = templates.enclosing(&Definitions::of(root).name_or_same(name)) {
+            let template = &entries[index].key;
             let message = format!("cannot remove `{name}`, because it is part of `{template}`");
-            let hint = "set its `boot` to \"off\", or lower the template's `count`";
+            let hint = match &**top {
+                ScenarioKeys::HOST => "set its `boot` to \"off\", or lower the template's `count`",
+                _ => "leave its number out of the template, as in {1..3,5..9}",
+            };
             let note = "to remove a key that the member overrides, add the key to the path";
             return Err(Diagnostic::new(span, message).hint(hint).note(note));
         }
         // The overrides of a template are removed with it.
-        let all = hosts.clone();
-        let templates = HostTemplates::of(&all);
-        let parent = |key: &&str| Some(&*all.entries[templates.enclosing(key)?].key);
-        hosts
-            .entries
-            .retain(|entry| successors(parent(&&*entry.key), parent).all(|key| key != name));
+        let template = entries.iter().position(|entry| entry.key == *name);
+        for index in (0..entries.len()).rev() {
+            if templates.lineage(Some(index)).skip(1).any(|outer| Some(outer) == template) {
+                root.inner_mut(top).expect("the table has entries").entries.remove(index);
+            }
+        }
     }
     take_from(root, path)
 }
 
-/// Returns a path for each host entry that `path` selects with a pattern, as in `host.wins-*.boot`, or
-/// `None` if the path has no pattern. A template that matches only in part gives a path for each member
-/// that matches.
+/// Returns a path for each entry that the patterns in `path` select, as in `link.wan-*.delay` or
+/// `fault.cut-{1..3}.lasts`, or else `path` itself. The segments before `start` are taken literally.
 ///
 /// # Errors
 ///
-/// Fails if the pattern matches no host.
-fn expand_host_pattern(
+/// Fails if a pattern selects nothing, or names an entry that does not exist.
+fn expand_patterns(
     root: &Table,
     path: &[PathSegment],
-) -> Result<Option<Vec<Vec<PathSegment>>>, Diagnostic> {
-    let [top, (pattern, span), rest @ ..] = path else { return Ok(None) };
-    if top.0 != ScenarioKeys::HOST || !pattern.contains('*') {
-        return Ok(None);
+    start: usize,
+) -> Result<Vec<Vec<PathSegment>>, Diagnostic> {
+    let keys = Vec::from_iter(path.iter().map(|(key, _)| key.clone()));
+    // The keys of `vary` and `small` are paths, and the last key within an entry may be a new one.
+    let holds_paths = [ScenarioKeys::VARY, ScenarioKeys::SMALL].contains(&&*keys[0]);
+    let end = if holds_paths { 0 } else { (path.len() - 1).max(ENTRY_DEPTH).min(path.len()) };
+    let Some(at) = (start..end).find(|&at| keys[at].contains(['*', '{'])) else {
+        return Ok(vec![path.to_vec()]);
+    };
+    let mut paths = Vec::new();
+    for key in select(root, &keys[..at], &path[at])? {
+        let mut selected = path.to_vec();
+        selected[at].0 = key;
+        paths.extend(expand_patterns(root, &selected, at + 1)?);
     }
-    let hosts = root.inner(ScenarioKeys::HOST);
-    let mut keys = Vec::new();
-    // An entry whose own name has a `*` is an error, which the loader reports later.
-    for entry in hosts.entries.iter().filter(|entry| !entry.key.contains('*')) {
-        let count = HostKeys::unchecked_count(entry.node.keys()).unwrap_or(usize::MAX);
-        let mut members = expand_first(&entry.key, count).unwrap_or_default();
-        let all = members.len();
-        members.retain(|member| matches(pattern, &member.name));
-        if members.len() == all && all > 0 {
-            keys.push(entry.key.clone());
-        } else {
-            keys.extend(members.into_iter().map(|member| member.name));
+    Ok(paths)
+}
+
+/// Returns the keys that `pattern` selects in the table or array at the path `parent`. A template that
+/// matches only in part gives a key for each member that matches.
+fn select(
+    root: &Table,
+    parent: &[String],
+    pattern: &PathSegment,
+) -> Result<Vec<String>, Diagnostic> {
+    let (written, span) = pattern;
+    let definitions = Definitions::of(root);
+    let error = |message: String| Diagnostic::new(*span, message);
+    let pattern = definitions.fill_name(written).map_err(|why| error(why.to_string()))?;
+    let container = find_written(root, parent).map(|(_, item)| item);
+    let table = container.map(Item::keys).unwrap_or_default();
+    let has_templates = matches!(parent, [top] if TEMPLATE_TABLES.contains(&&**top));
+    let is_member = || TemplateIndex::of_written(root, &parent[0]).enclosing(&pattern).is_some();
+    if table.get(written).is_some() || has_templates && is_member() {
+        return Ok(vec![written.clone()]);
+    }
+
+    let alternatives =
+        expand(&pattern).map_err(|why| error(format!("invalid pattern: {}", why.why)))?;
+    let has_wildcard = pattern.contains('*');
+    let is_selected = |name: &str| match has_wildcard {
+        true => alternatives.iter().any(|alternative| matches(&alternative.name, name)),
+        false => covers(&pattern, name),
+    };
+    let (mut keys, mut known, mut found) = (Vec::new(), Vec::new(), SortedSet::new());
+    if let Some(Item { value: Toml::List(items), .. }) = container {
+        for (number, item) in (1usize..).zip(items) {
+            let label = label_of(item).unwrap_or_default();
+            if is_selected(label) {
+                keys.push(number.to_string());
+                found.insert(label.to_string());
+            }
+            known.extend(label_of(item));
         }
     }
-    if keys.is_empty() {
-        let error = Diagnostic::new(*span, format!("`{pattern}` matches no host"));
-        let names = Vec::from_iter(hosts.entries.iter().map(|entry| &entry.key));
-        return Err(error.list("hosts", &names, "the scenario has no hosts"));
+    // An entry whose own name has a `*` is an error, which the loader reports later.
+    for entry in table.entries.iter().filter(|entry| !entry.key.contains('*')) {
+        let count = HostKeys::unchecked_count(entry.node.keys()).unwrap_or(usize::MAX);
+        let members =
+            expand_first(&definitions.name_or_same(&entry.key), count).unwrap_or_default();
+        let all = members.len();
+        let mut names = Vec::from_iter(members.into_iter().map(|member| member.name));
+        names.retain(|name| is_selected(name));
+        if names.len() == all && all > 0 {
+            keys.push(entry.key.clone());
+        } else {
+            keys.extend_from_slice(&names);
+        }
+        if !has_wildcard {
+            found.extend(names);
+        }
+        known.push(&entry.key);
     }
-    Ok(Some(keys.into_iter().map(|key| [&[top.clone(), (key, *span)], rest].concat()).collect()))
+
+    let noun = if let [top] = parent { top } else { "entry" };
+    let missing = alternatives.iter().find(|name| !has_wildcard && !found.contains(&name.name));
+    let message = match missing {
+        _ if keys.is_empty() => format!("`{written}` matches no {noun}"),
+        Some(missing) => format!("`{written}` includes `{}`, which is no {noun}", missing.name),
+        None => return Ok(keys),
+    };
+    Err(error(message).list("available", &known, "there is nothing to select"))
+}
+
+/// Returns the value that `root` gives the key at the path `keys`, and the path at which it does so.
+/// With the index `templates` of the path's top-level table, a member inherits the keys of its template.
+pub fn find<'a>(
+    root: &'a Table,
+    keys: &[String],
+    templates: Option<&TemplateIndex>,
+) -> Option<(Vec<String>, &'a Item)> {
+    let (top, rest) = keys.split_first()?;
+    let (Some(templates), [name, rest @ ..]) = (templates, rest) else {
+        return Some((keys.to_vec(), below(root.get(top)?, rest)?));
+    };
+    let entries = &root.inner(top).entries;
+    let own = entries.iter().position(|entry| entry.key == *name);
+    templates.lineage(own.or_else(|| templates.enclosing(name))).find_map(|index| {
+        let item = below(&entries[index].node, rest)?;
+        Some(([&[top.clone(), entries[index].key.clone()], rest].concat(), item))
+    })
+}
+
+/// Like [`find`], for a document as it is written.
+pub fn find_written<'a>(root: &'a Table, keys: &[String]) -> Option<(Vec<String>, &'a Item)> {
+    let top = keys.first().filter(|top| keys.len() > 1 && TEMPLATE_TABLES.contains(&top.as_str()));
+    find(root, keys, top.map(|top| TemplateIndex::of_written(root, top)).as_ref())
+}
+
+/// Follows `path` through the tables and lists in `item`.
+fn below<'a>(item: &'a Item, path: &[String]) -> Option<&'a Item> {
+    path.iter().try_fold(item, |item, key| match item.table() {
+        Some(table) => table.get(key),
+        None => item.items().get(entry_of(item.items(), key, item.span).ok()?),
+    })
 }
 
 /// Removes the placeholders that [`take`] left in lists.
@@ -277,24 +364,42 @@ pub fn set(
     path: &[PathSegment],
     node: Item,
 ) -> Result<(), Diagnostic> {
-    if let Some(mut paths) = expand_host_pattern(root, path)? {
-        // `host.*.wins.pull_interval` means the WINS servers, and must not turn their clients into servers.
-        if let [_, _, (service, _), _, ..] = path
-            && OPTIONAL_SERVICES.contains(&service.as_str())
-        {
-            let hosts = root.inner(ScenarioKeys::HOST);
-            let templates = HostTemplates::of(hosts);
-            let has_service = |path: &Vec<PathSegment>| {
-                let (host, _) = &path[1];
-                runs_service(hosts, &templates, host, service)
-            };
-            if paths.iter().any(has_service) {
-                paths.retain(has_service);
-            }
+    // `host."pc-{1..9}"={…}` defines a template.
+    let is_definition = matches!(path, [_, (name, _)] if !name.contains('*'));
+    let mut paths = expand_patterns(root, path, if is_definition { ENTRY_DEPTH } else { 1 })?;
+    // `host.*.wins.pull_interval` means the WINS servers, and must not turn their clients into servers.
+    if let [(top, _), (pattern, _), (service, _), _, ..] = path
+        && top == ScenarioKeys::HOST
+        && pattern.contains('*')
+        && OPTIONAL_SERVICES.contains(&service.as_str())
+    {
+        let templates = TemplateIndex::of_written(root, top);
+        let has_service = |path: &Vec<PathSegment>| {
+            let keys = [top, &path[1].0, service].map(String::clone);
+            let setting = find(root, &keys, Some(&templates));
+            setting.is_some_and(|(_, item)| !matches!(item.value, Toml::Switch(false)))
+        };
+        if paths.iter().any(has_service) {
+            paths.retain(has_service);
         }
-        return paths.iter().try_for_each(|path| set(vocabulary, root, path, node.clone()));
     }
+    paths.iter().try_for_each(|path| set_one(vocabulary, root, path, node.clone()))
+}
+
+fn set_one(
+    vocabulary: &Vocabulary,
+    root: &mut Table,
+    path: &[PathSegment],
+    node: Item,
+) -> Result<(), Diagnostic> {
     let Err(node) = add_labelled(root, path, node) else { return Ok(()) };
+    if let [(top, _), (name, span)] = path
+        && top == ScenarioKeys::DEFINITIONS
+        && root.inner(top).get(name).is_none()
+    {
+        let error = Diagnostic::new(*span, format!("`{top}` does not define `{name}`"));
+        return Err(with_known_keys(root.inner(top), name, error));
+    }
     make_entry_explicit(root, path)?;
     // A named entry must already exist before keys inside it can be set.
     let top = path.first().and_then(|(key, _)| ScenarioKeys::SPEC.find(vocabulary, key));
@@ -304,44 +409,46 @@ pub fn set(
     set_in(root, path, node, if named { ENTRY_DEPTH } else { usize::from(!is_implied) })
 }
 
-/// Gives the host or subnet that `path` leads into a table of its own, if it only has a shorthand.
+/// Gives the entry that `path` leads into a table of its own, if it is only a member of a template or a
+/// shorthand, and its own copy of an inherited array that `path` leads into.
 fn make_entry_explicit(root: &mut Table, path: &[PathSegment]) -> Result<(), Diagnostic> {
-    if let [(hosts, _), (name, span), _, ..] = path
-        && hosts == ScenarioKeys::HOST
-        && root.inner(hosts).get(name).is_none()
-        && enclosing_template(root.inner(hosts), name).is_some()
-    {
-        // A member of a template gets an entry of its own when one of its keys is first set.
-        let entry = Item { span: *span, value: Toml::Table(Table::default()) };
-        set_in(root, &path[..ENTRY_DEPTH], entry, ENTRY_DEPTH)?;
+    let [(top, _), (name, span), _, ..] = path else { return Ok(()) };
+    if !TEMPLATE_TABLES.contains(&&**top) {
+        return Ok(());
     }
-    if let [(subnets, _), (name, span), _, ..] = path
-        && subnets == ScenarioKeys::SUBNET
-        && let Some(prefix) = root.inner(subnets).get(name).filter(|item| item.text().is_some())
-    {
-        // A bare prefix is shorthand for a table; expand it so that a key can be added.
-        let mut table = Table::default();
-        table.or_insert(SubnetKeys::NETWORK, prefix.span, prefix.value.clone());
-        set_in(
-            root,
-            &path[..ENTRY_DEPTH],
-            Item { span: *span, value: Toml::Table(table) },
-            ENTRY_DEPTH,
-        )?;
+    let templates = TemplateIndex::of_written(root, top);
+    if templates.enclosing(&Definitions::of(root).name_or_same(name)).is_some() {
+        let table = root.inner_mut(top).expect("the template is in this table");
+        table.or_insert(name, *span, Toml::Table(Table::default()));
+        let keys = Vec::from_iter(path.iter().map(|(key, _)| key.clone()));
+        for end in ENTRY_DEPTH + 1..path.len() {
+            if let Some((_, list)) = find_written(root, &keys[..end])
+                && matches!(list.value, Toml::List(_))
+            {
+                return set_in(root, &path[..end], list.clone(), ENTRY_DEPTH);
+            }
+        }
+    }
+    if let (ScenarioKeys::SUBNET, Some(subnets)) = (&**top, root.inner_mut(top)) {
+        for entry in subnets.entries.iter_mut().filter(|entry| entry.key == *name) {
+            spell_out_subnet(&mut entry.node);
+        }
     }
     Ok(())
+}
+
+/// Rewrites a subnet that is only a prefix as a table, so that keys can be added.
+pub fn spell_out_subnet(subnet: &mut Item) {
+    if subnet.text().is_some() {
+        let mut table = Table::default();
+        table.or_insert(SubnetKeys::NETWORK, subnet.span, subnet.value.clone());
+        subnet.value = Toml::Table(table);
+    }
 }
 
 /// The keys of a host whose table switches on a service, besides configuring it.
 const OPTIONAL_SERVICES: [&str; 7] =
     ["wins", "browser", "dns", "dns_server", "dhcp", "dhcp_server", "program"];
-
-/// Returns whether the entry `host`, or else the nearest template around it, switches on `service`.
-fn runs_service(hosts: &Table, templates: &HostTemplates, host: &str, service: &str) -> bool {
-    let parent = |key: &&str| Some(&*hosts.entries[templates.enclosing(key)?].key);
-    let setting = successors(Some(host), parent).find_map(|key| hosts.inner(key).get(service));
-    setting.is_some_and(|item| !matches!(item.value, Toml::Switch(false)))
-}
 
 /// Sets the value at `path` within `table`, creating missing tables along the way.
 ///
@@ -377,13 +484,14 @@ fn set_in(
 pub fn entry_of(items: &[Item], key: &str, span: Span) -> Result<usize, Diagnostic> {
     let count = items.len();
     let index = key.parse::<usize>().ok().filter(|&i| (1..=count).contains(&i));
-    let labelled = |n: &Item| {
-        let label = n.keys().get(FaultKeys::LABEL).or(n.keys().get(ProbeKeys::NAME));
-        label.and_then(Item::text) == Some(key)
-    };
+    let labelled = |item: &Item| label_of(item) == Some(key);
     let found = index.map(|i| i - 1).or_else(|| items.iter().position(labelled));
     found.ok_or_else(|| {
         Diagnostic::new(span, format!("this array has no entry `{key}`"))
             .note(format!("select an entry by its label, or by a number from 1 to {count}"))
     })
+}
+
+fn label_of(item: &Item) -> Option<&str> {
+    item.keys().get(FaultKeys::LABEL).or(item.keys().get(ProbeKeys::NAME))?.text()
 }

@@ -14,6 +14,8 @@ pub const SCHEMA_TITLE: &str = "A winstorm scenario";
 
 /// Matches a string that contains a number followed by a unit or a separator, or a plain zero.
 const UNIT: &str = r"\d\s*[^\d\s.]|^\s*0\s*$";
+/// The pattern of a string with a placeholder, whose value an editor cannot know.
+const PLACEHOLDER: &str = r"\{.+\}";
 
 /// Returns the schema (draft 2020-12) of scenario files, as JSON text that ends with a newline.
 pub fn schema(vocabulary: &Vocabulary) -> String {
@@ -114,7 +116,7 @@ impl SchemaTables<'_> {
             Kind::Verbatim => json!({ "type": "string" }),
             Kind::Switch => json!({ "type": "boolean" }),
             Kind::Number(low, high) => {
-                json!({ "type": "integer", "minimum": low, "maximum": high })
+                json!({ "type": ["integer", "string"], "minimum": low, "maximum": high, "pattern": PLACEHOLDER })
             }
             Kind::Keyword(words) => keyword(words),
             Kind::Amount | Kind::Limit => json!({
@@ -137,7 +139,7 @@ fn keyword(words: &[&str]) -> Value {
         }
     };
     let patterns = words.iter().map(|word| String::from_iter(word.chars().map(any_case)));
-    let pattern = format!("^({})$", Vec::from_iter(patterns).join("|"));
+    let pattern = format!("^({})$|{PLACEHOLDER}", Vec::from_iter(patterns).join("|"));
     json!({ "anyOf": [{ "enum": words }, { "type": "string", "pattern": pattern }] })
 }
 
@@ -178,7 +180,7 @@ fn text(kind: &Kind) -> Value {
         Kind::Address | Kind::Cidr => r"\d+(\.\d+){3}",
         _ => return value,
     };
-    value["pattern"] = json!(pattern);
+    value["pattern"] = json!(format!("{pattern}|{PLACEHOLDER}"));
     value
 }
 

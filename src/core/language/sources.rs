@@ -12,6 +12,8 @@ pub struct Span {
     pub start: u32,
     /// The offset just past the last byte.
     pub end: u32,
+    /// The number, from 1, of the copy of a template's entry that has this text; or 0 outside a copy.
+    pub member: u32,
 }
 
 /// The texts that spans point into. `Span::source` numbers them in the order of the fields.

@@ -25,6 +25,10 @@ pub struct ScenarioKeys<'a> {
     /// The length of the run in simulated time.
     #[key(required, kind = Interval)]
     pub duration: Option<SimDuration>,
+    /// Numbers and strings by name, for use in braces anywhere in the scenario: `sites = 6` makes
+    /// `branch-{1..sites}` six names. Default: none.
+    #[key(name = "let", kind = Named("value", &Either(&[Number(0, i64::MAX as u64), Text])))]
+    pub definitions: &'a Table,
     /// The subnets by name; each is one broadcast domain. Default: none.
     #[key(kind = Named("subnet", &Either(&[Cidr, Table(SubnetKeys::SPEC)])))]
     pub subnet: &'a Table,

@@ -387,7 +387,11 @@ impl<'a> Outline<'a> {
         let start = (span.source, span.start);
         let after =
             self.tokens.partition_point(|token| (token.span.source, token.span.start) <= start);
-        after.checked_sub(1).filter(|&at| self.tokens[at].span.source == span.source)
+        let last = after.checked_sub(1).filter(|&at| self.tokens[at].span.source == span.source)?;
+        // The copies of a template's entry have their tokens at the same places.
+        let is_copy = |&at: &usize| self.tokens[at].span.start == self.tokens[last].span.start;
+        let mut copies = (0..=last).rev().take_while(is_copy);
+        copies.find(|&at| self.tokens[at].span.member == span.member).or(Some(last))
     }
 
     /// Returns whether `diagnostic`, which points at `token`, may follow from an earlier error.

@@ -7,8 +7,8 @@ use crate::plugin::list::Plugins;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::{Entry, Item, Span, Table, Toml};
 use winstorm_language::expand::{TEXT_BYTES_MAX, longest, size};
-use winstorm_language::host_templates::HostTemplates;
 use winstorm_language::tables::{EACH_OF, HostKeys, ScenarioKeys};
+use winstorm_language::templates::TemplateIndex;
 use winstorm_language::vary_ranges::{EXPANDED_MAX, VALUES_MAX};
 
 /// The maximum number of hosts in a scenario: a million clients, and their servers.
@@ -61,7 +61,7 @@ pub(crate) fn check_expansion(plugins: &Plugins, root: &Table) -> Result<(), Dia
     if fits {
         return Ok(());
     }
-    let templates = HostTemplates::of(hosts);
+    let templates = TemplateIndex::of(hosts);
     hosts.entries.iter().try_for_each(|entry| match templates.enclosing(&entry.key) {
         Some(parent) => {
             let inherited = memory_of(&hosts.entries[parent].node);
@@ -140,12 +140,14 @@ impl Totals {
 
     fn add_bytes(&mut self, bytes: usize, span: Span) -> Result<(), Diagnostic> {
         self.bytes = self.bytes.saturating_add(bytes);
-        if self.bytes <= TEXT_BYTES_MAX {
-            return Ok(());
-        }
-        let message = format!("the scenario expands to more than {} MiB", TEXT_BYTES_MAX >> 20);
-        Err(Diagnostic::new(span, message).hint("use shorter names and values, or fewer copies"))
+        if self.bytes <= TEXT_BYTES_MAX { Ok(()) } else { Err(too_much_text(span)) }
     }
+}
+
+/// Returns the error for the value at `span`, with which the scenario exceeds [`TEXT_BYTES_MAX`].
+pub(super) fn too_much_text(span: Span) -> Diagnostic {
+    let message = format!("the scenario expands to more than {} MiB", TEXT_BYTES_MAX >> 20);
+    Diagnostic::new(span, message).hint("use shorter names and values, or fewer copies")
 }
 
 /// Returns the number of hosts in a host entry. An invalid template has none.
@@ -166,7 +168,7 @@ fn host_text(entry: &Entry) -> usize {
 }
 
 /// Returns the approximate number of bytes that a copy of `item` takes.
-fn memory_of(item: &Item) -> usize {
+pub(super) fn memory_of(item: &Item) -> usize {
     sum_over(item, &|item| {
         let keys: usize = item.keys().entries.iter().map(|entry| entry.key.len()).sum();
         ITEM_BYTES + keys + item.text().map_or(0, str::len)

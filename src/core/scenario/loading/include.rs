@@ -16,10 +16,10 @@ use std::path::PathBuf;
 use winstorm_language::diagnose::{Diagnostic, Diagnostics};
 use winstorm_language::document::{self, Entry, Item, Span, Table, Toml};
 use winstorm_language::expand::{PrefixIndex, covers, expand, may_overlap, size};
-use winstorm_language::host_templates::enclosing_template;
 use winstorm_language::paths::split_path;
 use winstorm_language::sources::Sources;
 use winstorm_language::tables::{HostKeys, ScenarioKeys, SubnetKeys};
+use winstorm_language::templates::enclosing_template;
 use winstorm_language::vary::{REMOVE, pin};
 
 /// The top-level arrays to which an including file adds entries.

@@ -4,19 +4,18 @@
 //!
 //! 1. Parse the file and merge its includes. A gap in the document ends the load.
 //! 2. Apply `--set` and `--vary`, so that their values are checked like those of the file.
-//! 3. Check the limits on expansion and the required plugins. A failure ends the load.
+//! 3. Expand the templates within their limits, and check the required plugins. A failure ends the load.
 //! 4. Check the structure, and lower the document to a plan even if that check found errors.
 //! 5. Check the variants: `vary`, guesses, `small` and `kb`.
 //!
-//! Code that changes a document must check the limits again before lowering it (`within_limits`).
+//! Code that changes a document changes it as written, and expands it again before lowering it.
 //! A [`Loader`] passes every file name through `Loader::locate`, which confines it to the
 //! scenario's folder. A plan keeps the files that it has read, and is reloaded from those copies.
 
-use super::cascading_errors::plan_of;
-use super::expansion_limits::check_expansion;
 use super::include::{Includer, OUTSIDE, ReadIncluded, confined, rebase_file_names};
 use super::overrides::{apply_edits, apply_options};
 use super::required_plugins::check_required_plugins;
+use super::templates::Expanded;
 use super::variants::VariantChecker;
 use crate::lower::ReadFile;
 use crate::plan::scenario_plan::Plan;
@@ -31,6 +30,7 @@ use winstorm_language::check::check_scenario;
 use winstorm_language::diagnose::{Basis, Diagnostic, Diagnostics};
 use winstorm_language::document::{Span, Table, span_of, with_unix_lines};
 use winstorm_language::paths::is_replaced;
+use winstorm_language::tables::ScenarioKeys;
 use winstorm_language::vary::{Axis, axes, base, combinations, combined, without_guesses};
 
 /// The maximum size of a scenario file in bytes. Scenarios are written by hand, so a real one is
@@ -63,7 +63,7 @@ pub fn load(
 /// A scenario that has passed all checks.
 struct Loaded {
     plan: Plan,
-    /// The document from which the plan was built.
+    /// The document as written, with includes merged and overrides applied.
     root: Table,
     /// An empty collection of diagnostics that knows the document's sources.
     sources: Diagnostics,
@@ -101,14 +101,13 @@ fn load_checked(
     }
 
     apply_options(plugins, &mut root, overrides, varied, &mut diagnostics);
-    if let Err(error) = check_expansion(plugins, &root) {
-        diagnostics.add(error);
+    let Some(expanded) = Expanded::of(plugins, &root, &mut diagnostics) else {
         return Err(diagnostics);
-    }
+    };
     check_required_plugins(plugins, &root, &mut diagnostics)?;
-    check_scenario(plugins.vocabulary(), &root, start, &mut diagnostics);
+    check_scenario(plugins.vocabulary(), &expanded.root, start, &mut diagnostics);
 
-    let mut plan = plan_of(plugins, &root, opening_comment(&text), &mut diagnostics, read_file);
+    let mut plan = expanded.plan(plugins, opening_comment(&text), &mut diagnostics, read_file);
     plan.notes = diagnostics.notes();
     plan.text = text;
     for (path, file) in &diagnostics.sources.included {
@@ -129,7 +128,8 @@ fn load_checked(
 
     let sources = variants.no_errors;
     plan.source = Arc::new(ScenarioSource {
-        root: root.clone(),
+        expanded: expanded.into_changed(),
+        written: root.clone(),
         texts: sources.clone(),
         files: files.take(),
         ..Default::default()
@@ -208,19 +208,22 @@ impl Plan {
     pub fn varied(&self, edits: &[Edit]) -> Result<Plan, InvalidEdit> {
         let source = &*self.source;
         let plugins = &self.plugins;
-        let mut root = without_guesses(&source.root);
+        let mut root = without_guesses(&source.written);
         let mut errors = source.texts.clone();
         apply_edits(plugins, &mut root, edits, &mut errors)
-            .and_then(|()| check_expansion(plugins, &root))
             .map_err(|error| InvalidEdit(error.message))?;
-        check_scenario(plugins.vocabulary(), &root, Span::default(), &mut errors);
-        let plan = plan_of(plugins, &root, Vec::new(), &mut errors, &|file| self.stored_file(file));
-        if let Some(error) = errors.sorted().first() {
-            return Err(InvalidEdit(error.message.clone()));
+        let first_error = |errors: &Diagnostics| InvalidEdit(errors.sorted()[0].message.clone());
+        let expanded = Expanded::of(plugins, &root, &mut errors);
+        let expanded = expanded.ok_or_else(|| first_error(&errors))?;
+        check_scenario(plugins.vocabulary(), &expanded.root, Span::default(), &mut errors);
+        let plan = expanded.plan(plugins, Vec::new(), &mut errors, &|file| self.stored_file(file));
+        if !errors.is_empty() {
+            return Err(first_error(&errors));
         }
 
         let source = ScenarioSource {
-            root,
+            expanded: expanded.into_changed(),
+            written: root,
             texts: source.texts.clone(),
             picks: source.picks.clone(),
             edits: [&source.edits[..], &[edits.to_vec()]].concat(),
@@ -295,23 +298,6 @@ impl Plan {
     }
 }
 
-/// Returns the document `changed` if it could be built and is within the limits on expansion.
-/// Otherwise returns the diagnostics `known` with the error added.
-fn within_limits(
-    plugins: &Plugins,
-    changed: Result<Table, Diagnostic>,
-    known: &Diagnostics,
-) -> Result<Table, Diagnostics> {
-    let report = |error| {
-        let mut diagnostics = known.clone();
-        diagnostics.add(error);
-        diagnostics
-    };
-    let root = changed.map_err(report)?;
-    check_expansion(plugins, &root).map_err(report)?;
-    Ok(root)
-}
-
 fn not_read() -> String {
     "the scenario did not read this file".into()
 }
@@ -327,13 +313,13 @@ fn check_incomplete(
     syntax_errors: &[Span],
     out: &mut Diagnostics,
 ) {
-    if check_expansion(plugins, root).is_err()
-        || check_required_plugins(plugins, root, &mut out.emptied()).is_err()
-    {
+    let Some(expanded) = Expanded::of(plugins, root, &mut out.emptied()) else { return };
+    if check_required_plugins(plugins, root, &mut out.emptied()).is_err() {
         return;
     }
     let mut candidates = out.emptied();
-    check_scenario(plugins.vocabulary(), root, start, &mut candidates);
+    check_scenario(plugins.vocabulary(), &expanded.root, start, &mut candidates);
+    expanded.name_members(&mut candidates);
     for error in candidates.sorted() {
         let gap = syntax_errors.iter().find(|gap| gap.source == error.span.source);
         let is_above_gap = gap.is_none_or(|gap| out.line_of(error.span) < out.line_of(*gap));
@@ -527,6 +513,17 @@ impl SweepPlan {
         root
     }
 
+    /// Like [`SweepPlan::document`], but without placeholders, so that each entry can be edited alone.
+    pub fn expanded_document(&self) -> Table {
+        let mut root = self.document();
+        let expanded = Expanded::of(&self.plan.plugins, &root, &mut self.sources.clone());
+        if let Some(changed) = expanded.expect("the scenario was loaded").into_changed() {
+            root = changed;
+        }
+        root.remove(ScenarioKeys::DEFINITIONS);
+        root
+    }
+
     /// Builds the plan of the combination at `index`.
     ///
     /// # Errors
@@ -540,18 +537,24 @@ impl SweepPlan {
         let plugins = &self.plan.plugins;
         let changed =
             combined(plugins.vocabulary(), &self.base, &self.axes, &self.combinations[index]);
-        let root = within_limits(plugins, changed, &self.sources)?;
-
         let mut diagnostics = self.sources.clone();
+        let Ok(root) = changed.map_err(|error| diagnostics.add(error)) else {
+            return Err(diagnostics);
+        };
+        let Some(expanded) = Expanded::of(plugins, &root, &mut diagnostics) else {
+            return Err(diagnostics);
+        };
+
         let read_file = |file: &str| self.loader.read(&self.loader.locate(file)?);
         let comment = self.plan.opening_comment.clone();
-        let plan = plan_of(plugins, &root, comment, &mut diagnostics, &read_file);
+        let plan = expanded.plan(plugins, comment, &mut diagnostics, &read_file);
         if !diagnostics.is_empty() {
             return Err(diagnostics);
         }
 
         let source = ScenarioSource {
-            root,
+            expanded: expanded.into_changed(),
+            written: root,
             texts: self.sources.clone(),
             picks: self.picks(index),
             files: self.plan.source.files.clone(),

@@ -8,4 +8,5 @@ pub(crate) mod normalize;
 pub(crate) mod overrides;
 pub(crate) mod required_plugins;
 pub(crate) mod source_paths;
+pub(crate) mod templates;
 pub(crate) mod variants;

@@ -2,11 +2,10 @@
 
 use crate::metrics::Origin;
 use crate::source::scenario_source::ScenarioSource;
-use std::iter::successors;
 use winstorm_language::document::{Item, Span, Toml};
-use winstorm_language::host_templates::HostTemplates;
-use winstorm_language::paths::{keys_of, path_of};
+use winstorm_language::paths::{find, find_written, keys_of, path_of};
 use winstorm_language::tables::ScenarioKeys;
+use winstorm_language::templates::TemplateIndex;
 
 impl ScenarioSource {
     /// Returns the value that the scenario gives the key at `path`, or `None` if it gives none. A
@@ -18,7 +17,8 @@ impl ScenarioSource {
     /// Returns the override that removes the key at `path`, or `None` if the scenario does not set
     /// the key. An inherited key is removed from the template.
     pub fn removal_of(&self, path: &str) -> Option<String> {
-        Some(self.defining_path(path)? + "=")
+        let (keys, _) = find_written(&self.written, &keys_of(path))?;
+        Some(path_of(&keys) + "=")
     }
 
     /// Returns the path at which the scenario sets the key at `path`: that of a template, if a host
@@ -42,7 +42,7 @@ impl ScenarioSource {
     /// file order.
     pub fn settings(&self) -> Vec<(Vec<String>, &Item)> {
         // Items go onto the stack in reverse, so that they come off in file order.
-        let entries = self.root.entries.iter().rev();
+        let entries = self.root().entries.iter().rev();
         let mut pending =
             Vec::from_iter(entries.map(|entry| (vec![entry.key.clone()], &entry.node)));
         let mut found = Vec::new();
@@ -65,21 +65,11 @@ impl ScenarioSource {
 
     /// Returns the keys of the path under which the scenario sets `path`, and the value.
     fn find(&self, path: &str) -> Option<(Vec<String>, &Item)> {
-        let mut keys = keys_of(path);
-        let (top, rest) = keys.split_first()?;
-        if top == ScenarioKeys::HOST
-            && let Some((name, rest)) = rest.split_first()
-        {
-            let hosts = self.root.inner(ScenarioKeys::HOST);
-            let templates = self.templates.get_or_init(|| HostTemplates::of(hosts));
-            let parent = |key: &&str| Some(&*hosts.entries[templates.enclosing(key)?].key);
-            let (entry, item) = successors(Some(&**name), parent)
-                .find_map(|key| Some((key.to_string(), below(hosts.get(key)?, rest)?)))?;
-            keys[1] = entry;
-            return Some((keys, item));
-        }
-        let item = below(self.root.get(top)?, rest)?;
-        Some((keys, item))
+        let keys = keys_of(path);
+        let index = || TemplateIndex::of(self.root().inner(ScenarioKeys::HOST));
+        let hosts = (keys[0] == ScenarioKeys::HOST).then(|| self.templates.get_or_init(index));
+        // A template that was written out is only in the written document.
+        find(self.root(), &keys, hosts).or_else(|| find(&self.written, &keys, None))
     }
 
     /// Returns the place at which the scenario sets the key at `path`, or `None` if it does not. The
@@ -106,15 +96,4 @@ impl ScenarioSource {
                 _ => false,
             }
     }
-}
-
-/// Follows `path` through the tables and lists in `item`.
-fn below<'a>(item: &'a Item, path: &[String]) -> Option<&'a Item> {
-    path.iter().try_fold(item, |item, key| match item.table() {
-        Some(table) => table.get(key),
-        None => {
-            let index = winstorm_language::paths::entry_of(item.items(), key, item.span).ok()?;
-            item.items().get(index)
-        }
-    })
 }

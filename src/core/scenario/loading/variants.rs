@@ -2,8 +2,7 @@
 //! alternative of `vary`, each combination of them, the small size, and both sides of a reproduced
 //! failure.
 
-use super::cascading_errors::plan_of;
-use super::expansion_limits::check_expansion;
+use super::templates::Expanded;
 use crate::lower::ReadFile;
 use crate::plugin::list::Plugins;
 use std::cell::LazyCell;
@@ -194,13 +193,12 @@ impl VariantChecker<'_> {
     }
 
     fn errors(&self, root: &Table) -> Vec<Diagnostic> {
-        if let Err(error) = check_expansion(self.plugins, root) {
-            return vec![error];
-        }
         let mut found = self.no_errors.clone();
-        check_scenario(self.plugins.vocabulary(), root, self.start, &mut found);
-        plan_of(self.plugins, root, Vec::new(), &mut found, self.read_file);
-        found.retain(|error| !is_in_manual_entry(root, error.span));
+        if let Some(expanded) = Expanded::of(self.plugins, root, &mut found) {
+            check_scenario(self.plugins.vocabulary(), &expanded.root, self.start, &mut found);
+            expanded.plan(self.plugins, Vec::new(), &mut found, self.read_file);
+            found.retain(|error| !is_in_manual_entry(root, error.span));
+        }
         found.sorted().into_iter().cloned().collect()
     }
 }

@@ -112,10 +112,7 @@ impl PlanBuilder<'_> {
             return;
         }
         if keys.count.value.is_some_and(|count| count > names.len()) {
-            let hosts = pluralize(names.len() as u64, "host");
-            let message = format!("`{}` defines only {hosts}", entry.key);
-            let hint = "lower `count`, or extend the template";
-            self.out.refuse_literal(keys.count.span(), message, hint);
+            self.out.add(count_too_high(&entry.key, names.len(), keys.count.span()));
         }
 
         // A missing or unknown subnet has been reported. Fall back to any subnet, so that the
@@ -234,8 +231,13 @@ impl PlanBuilder<'_> {
 
     /// Reports that the value at `span` does not give a valid computer name.
     pub fn refuse_computer_name(&mut self, span: Span, error: &NameError) {
-        let other = if matches!(error, NameError::TooLong(..)) { "a shorter" } else { "another" };
-        self.out.refuse(span, error.to_string(), format!("set `computer` to {other} name"));
+        self.out.add(invalid_computer_name(span, error));
+    }
+
+    /// Reports an `error` in the string `node` of a host, for which `{n}` stands for `number`.
+    pub fn report_numbered(&mut self, error: Diagnostic, node: &Item, number: &str) {
+        let is_numbered = node.text().is_some_and(|text| text.contains("{n}"));
+        self.out.add(if is_numbered { error.for_member(number) } else { error });
     }
 
     /// Adds one host to the latest group. `count` is the number of hosts in the host's template.
@@ -262,7 +264,12 @@ impl PlanBuilder<'_> {
         let host = HostId(self.plan.hosts.len() as u32);
         let first_user = *self.hosts_by_computer.or_insert(&computer, host);
         if let Err(error) = name {
-            self.refuse_computer_name(span, &error);
+            let error = invalid_computer_name(span, &error);
+            self.report_numbered(
+                error,
+                keys.computer.item().unwrap_or(&entry.node),
+                &expanded.number,
+            );
         } else if first_user != host {
             let other = self.plan.name_of(first_user);
             let message = format!("the computer name {computer} is already used by host `{other}`");
@@ -559,6 +566,18 @@ impl PlanBuilder<'_> {
             self.out.refuse(self.span_of(host), message, hint);
         }
     }
+}
+
+fn invalid_computer_name(span: Span, error: &NameError) -> Diagnostic {
+    let other = if matches!(error, NameError::TooLong(..)) { "a shorter" } else { "another" };
+    Diagnostic::new(span, error.to_string()).hint(format!("set `computer` to {other} name"))
+}
+
+/// Returns the error for a `count` at `span` that exceeds the number of `hosts` in `template`.
+pub(crate) fn count_too_high(template: &str, hosts: usize, span: Span) -> Diagnostic {
+    let message = format!("`{template}` defines only {}", pluralize(hosts as u64, "host"));
+    let hint = "lower `count`, or extend the template";
+    Diagnostic::new(span, message).hint(hint).based_on(Basis::Literal)
 }
 
 /// Returns the subnets of the additional adapters that an override inherits unchanged from

@@ -7,12 +7,12 @@
 use super::plan_builder::HostEntry;
 use crate::plugin::list::Plugins;
 use winstorm_language::document::{Entry, Table, Toml};
-use winstorm_language::host_templates::HostTemplates;
 use winstorm_language::tables::HostKeys;
+use winstorm_language::templates::TemplateIndex;
 
 /// Resolves the inheritance between the entries of `hosts`.
 pub(super) fn host_entries<'a>(plugins: &Plugins, hosts: &'a Table) -> Vec<HostEntry<'a>> {
-    let templates = HostTemplates::of(hosts);
+    let templates = TemplateIndex::of(hosts);
     let parents = Vec::from_iter(hosts.entries.iter().map(|entry| templates.enclosing(&entry.key)));
     let entry = |(index, entry): (usize, &'a Entry)| {
         let merged = parents[index].map(|_| {
@@ -30,13 +30,18 @@ fn inherited(plugins: &Plugins, hosts: &Table, parents: &[Option<usize>], index:
     let own = hosts.entries[index].node.keys();
     let Some(parent) = parents[index] else { return own.clone() };
     let mut table = inherited(plugins, hosts, parents, parent);
+    override_keys(plugins, &mut table, own.clone());
+    table
+}
+
+/// Merges the keys `own` of an override onto `table`, those of its template.
+pub(crate) fn override_keys(plugins: &Plugins, table: &mut Table, own: Table) {
     // A member's way of getting an address replaces the template's.
     let obtains_address = |host: &Table| plugins.describe_entry(host).obtains_address;
-    if obtains_address(own) {
+    if obtains_address(&own) {
         table.remove(HostKeys::ADDRESS);
     } else if own.get(HostKeys::ADDRESS).is_some() {
         table.entries.retain(|entry| !obtains_address(&Table { entries: vec![entry.clone()] }));
     }
-    table.merge(own.clone());
-    table
+    table.merge(own);
 }

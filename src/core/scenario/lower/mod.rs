@@ -38,6 +38,8 @@ pub use bundles::bundle_members;
 pub(crate) use faults::default_label;
 pub use hardware::disk_params;
 pub(crate) use hardware::{DEFAULT_CPU, DEFAULT_DISK};
+pub(crate) use hosts::count_too_high;
+pub(crate) use members::override_keys;
 pub(crate) use metrics::{METRIC_KEYWORD, MetricKeys};
 pub use names::netbios_uppercase;
 pub(crate) use network::NetworkPart;

@@ -15,7 +15,8 @@ use std::net::Ipv4Addr;
 use winstorm_base::figures::grouped;
 use winstorm_base::{Prefix, SimDuration, SortedMap, unique_in_order};
 use winstorm_language::diagnose::{Basis, Diagnostic};
-use winstorm_language::document::{Item, Span};
+use winstorm_language::document::{Item, Span, text_node};
+use winstorm_language::expand::matches;
 use winstorm_language::tables::{
     LinkKeys, MediumKeys, OfflineResponse, RouterKeys, ScenarioKeys, SubnetKeys,
 };
@@ -146,13 +147,18 @@ impl PlanBuilder<'_> {
             // The index in `router.attached` of the interface on each subnet.
             let mut interfaces = SortedMap::new();
             for node in keys.on {
-                let Some(subnet) = self.subnet(node) else { continue };
-                if interfaces.contains_key(&subnet) {
-                    self.report_error(node.span, "the router is already attached to this subnet");
-                    continue;
+                for subnet in self.network_parts_in(node, NetworkPart::Subnet) {
+                    let subnet = SubnetId(subnet);
+                    if interfaces.contains_key(&subnet) {
+                        self.report_error(
+                            node.span,
+                            "the router is already attached to this subnet",
+                        );
+                        continue;
+                    }
+                    interfaces.insert(subnet, router.attached.len());
+                    router.attached.push((subnet, Ipv4Addr::UNSPECIFIED));
                 }
-                interfaces.insert(subnet, router.attached.len());
-                router.attached.push((subnet, Ipv4Addr::UNSPECIFIED));
             }
             for entry in &keys.addresses.entries {
                 let subnet = self.subnet_named(&entry.key);
@@ -297,7 +303,8 @@ impl PlanBuilder<'_> {
         self.network_parts.get(&kind)?.get(name).copied()
     }
 
-    /// Returns the index in the plan of each part that `node` lists, and reports unknown names.
+    /// Returns the index in the plan of each part that `node` lists by name or pattern, and reports
+    /// unknown names.
     pub(crate) fn network_parts_in(&mut self, node: &Item, kind: NetworkPart) -> Vec<u32> {
         let noun = kind.noun();
         if node.items().is_empty() {
@@ -308,10 +315,22 @@ impl PlanBuilder<'_> {
             let Some(name) = item.text() else { continue };
             if let Some(index) = self.network_part(kind, name) {
                 indices.push(index);
+            } else if name.contains('{') {
+                for member in self.template(name, usize::MAX, item.span).unwrap_or_default() {
+                    let found = self.network_parts_in(&text_node(&member.name, item.span), kind);
+                    if found.is_empty() {
+                        break;
+                    }
+                    indices.extend(found);
+                }
             } else {
                 let names = self.network_part_names(kind);
-                let none = format!("the scenario has no {noun}");
-                indices.extend(self.one_of(item, noun, &names, &none));
+                let matching = (0..).zip(&names).filter(|(_, known)| matches(name, known));
+                let matching = Vec::from_iter(matching.map(|(index, _)| index));
+                if matching.is_empty() {
+                    self.one_of(item, noun, &names, &format!("the scenario has no {noun}"));
+                }
+                indices.extend(matching);
             }
         }
         indices

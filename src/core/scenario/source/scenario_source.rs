@@ -4,8 +4,8 @@ use std::sync::OnceLock;
 use winstorm_base::SortedMap;
 use winstorm_language::diagnose::Diagnostics;
 use winstorm_language::document::{Entry, Item, Table, Toml};
-use winstorm_language::host_templates::HostTemplates;
 use winstorm_language::tables::ScenarioKeys;
+use winstorm_language::templates::TemplateIndex;
 
 /// The place from which the files that a scenario refers to are read.
 #[derive(Copy, Clone, Default)]
@@ -39,8 +39,10 @@ impl From<Vec<u8>> for InputFile {
 #[derive(Clone, Default)]
 pub struct ScenarioSource {
     /// The document, with includes merged and overrides applied.
-    pub(crate) root: Table,
-    /// An empty collection of diagnostics that knows the texts of `root`.
+    pub(crate) written: Table,
+    /// The document with its placeholders replaced and its templates written out, if that changes it.
+    pub(crate) expanded: Option<Table>,
+    /// An empty collection of diagnostics that knows the texts of the document.
     pub(crate) texts: Diagnostics,
     /// The overrides that select a combination of a sweep.
     pub(crate) picks: Vec<String>,
@@ -50,24 +52,29 @@ pub struct ScenarioSource {
     pub(crate) files: SortedMap<String, InputFile>,
     /// The place from which `files` were read.
     pub(crate) file_source: FileSource,
-    /// The index of the `host` table in `root`, which is built when it is first needed.
-    pub(crate) templates: OnceLock<HostTemplates>,
+    /// The index of the `host` table in [`Self::root`], which is built when it is first needed.
+    pub(crate) templates: OnceLock<TemplateIndex>,
 }
 
 impl ScenarioSource {
     /// Returns the document, with includes merged and overrides and edits applied.
     pub fn document(&self) -> &Table {
-        &self.root
+        &self.written
+    }
+
+    /// Returns the document that was lowered.
+    pub(crate) fn root(&self) -> &Table {
+        self.expanded.as_ref().unwrap_or(&self.written)
     }
 
     /// Returns whether `other` says the same, apart from its faults and from further steps.
     pub(crate) fn is_continued_by(&self, other: &ScenarioSource) -> bool {
         let is_fixed =
             |entry: &&Entry| ![ScenarioKeys::FAULT, ScenarioKeys::STEP].contains(&&*entry.key);
-        let [ours, theirs] =
-            [self, other].map(|source| Vec::from_iter(source.root.entries.iter().filter(is_fixed)));
-        let our_steps = self.root.items(ScenarioKeys::STEP);
-        let their_steps = other.root.items(ScenarioKeys::STEP).get(..our_steps.len());
+        let [ours, theirs] = [self, other]
+            .map(|source| Vec::from_iter(source.root().entries.iter().filter(is_fixed)));
+        let our_steps = self.root().items(ScenarioKeys::STEP);
+        let their_steps = other.root().items(ScenarioKeys::STEP).get(..our_steps.len());
         // A plan that was not loaded from a document has nothing to compare.
         !ours.is_empty()
             && are_pairwise(&ours, &theirs, |a, b| is_same_entry(a, b))

@@ -47,7 +47,8 @@ fn load_with_overrides(plan: &Plan, overrides: &[String]) -> Result<ScenarioNode
         .loader()
         .load(plan.own_text(), overrides, &[])
         .map_err(|all| Rejection::Invalid(all.to_string()))?;
-    let mut scenario = ScenarioNode::from_document(plan.plugins.vocabulary(), &loaded.document());
+    let document = loaded.expanded_document();
+    let mut scenario = ScenarioNode::from_document(plan.plugins.vocabulary(), &document);
     scenario.unset(&[ScenarioKeys::SEED, ScenarioKeys::SMALL, ScenarioKeys::KB]);
     scenario.change_all(&mut |node| {
         let entries =

@@ -22,6 +22,7 @@ use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::{Item, Span, Table, Toml};
 use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::key;
+use winstorm_language::tables::plugin_keys;
 use winstorm_language::{Keys, Spanned};
 use winstorm_registry::Value as Data;
 use winstorm_scenario::{Keyword, PlanBuilder, Step, amounts, data_of, keyword, value_name};
@@ -38,7 +39,7 @@ pub(super) const CREATE_RESOURCE: Keyword<Step> = keyword(
 
 pub(super) const CREATE_SHARES: Keyword<Step> = keyword(
     key(
-        "create_shares",
+        plugin_keys::CREATE_SHARES,
         Table(CreateSharesKeys::SPEC),
         "Creates many File Share resources at once.",
     ),

@@ -10,7 +10,7 @@ use crate::machines::nbt::{NameUse, NbtProfile, Role};
 use std::net::Ipv4Addr;
 use winstorm_language::diagnose::{Diagnostic, nearest};
 use winstorm_language::document::{Item, Span, Table};
-use winstorm_language::tables::{HostKeys, ScenarioKeys};
+use winstorm_language::tables::{HostKeys, ScenarioKeys, plugin_keys};
 use winstorm_language::{Keys, Spanned, Value as _, values};
 use winstorm_registry::Value;
 use winstorm_registry::services::netbt::{self, NetBtParameters, NetBtSettings};
@@ -125,6 +125,13 @@ pub struct HostNameKeys<'a> {
     pub group_names: &'a [Item],
 }
 
+const _: () = {
+    let [names, user, group_names] = plugin_keys::HOST_NAMES;
+    assert!(HostNameKeys::NAMES.eq_ignore_ascii_case(names));
+    assert!(HostNameKeys::USER.eq_ignore_ascii_case(user));
+    assert!(HostNameKeys::GROUP_NAMES.eq_ignore_ascii_case(group_names));
+};
+
 /// Gives a newly declared host the default client of its Windows version, unless its group already
 /// has a client. `entry` is the table that declares the host.
 pub(crate) fn add_client(builder: &mut PlanBuilder<'_>, host: HostId, entry: &Table) {
@@ -173,7 +180,7 @@ fn numbered_name(
     match ParsedName::parse_in(&text, builder.plan.code_page) {
         Ok(name) => Some(name.with_default_suffix(default_suffix)),
         Err(error) => {
-            builder.report_error(node.span, error.to_string());
+            builder.report_numbered(Diagnostic::new(node.span, error.to_string()), node, number);
             None
         }
     }

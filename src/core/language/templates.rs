@@ -1,22 +1,48 @@
-//! Finds the template in a `host` table to which a name or a smaller template belongs.
+//! Finds the template in a table such as `host` to which a name or a smaller template belongs.
 
 use crate::document::Table;
 use crate::expand::{PrefixIndex, covers, expand, expand_first, may_overlap, size};
+use crate::placeholders::Definitions;
+use crate::tables::ScenarioKeys;
 
-/// An index of the templates among the entries of a `host` table.
+/// The top-level tables whose entries may be templates.
+pub const TEMPLATE_TABLES: [&str; 5] = [
+    ScenarioKeys::SUBNET,
+    ScenarioKeys::ROUTER,
+    ScenarioKeys::LINK,
+    ScenarioKeys::HOST,
+    ScenarioKeys::WORKLOAD,
+];
+
+/// An index of the templates among the entries of one of the [`TEMPLATE_TABLES`].
 #[derive(Clone)]
-pub struct HostTemplates {
+pub struct TemplateIndex {
     keys: Vec<String>,
     index: PrefixIndex,
 }
 
-impl HostTemplates {
-    /// Builds the index of the `host` table `hosts`.
-    pub fn of(hosts: &Table) -> Self {
-        let keys = Vec::from_iter(hosts.entries.iter().map(|entry| entry.key.clone()));
+impl TemplateIndex {
+    /// Builds the index of `table`, whose names have no placeholders.
+    pub fn of(table: &Table) -> Self {
+        Self::of_keys(Vec::from_iter(table.entries.iter().map(|entry| entry.key.clone())))
+    }
+
+    /// Builds the index of the top-level table `section` of a document as it is written.
+    pub fn of_written(root: &Table, section: &str) -> Self {
+        let definitions = Definitions::of(root);
+        let entries = root.inner(section).entries.iter();
+        Self::of_keys(entries.map(|entry| definitions.name_or_same(&entry.key)).collect())
+    }
+
+    /// Returns `entry` and the indices of the templates around it, from the innermost.
+    pub fn lineage(&self, entry: Option<usize>) -> impl Iterator<Item = usize> {
+        std::iter::successors(entry, |&inner| self.enclosing(&self.keys[inner]))
+    }
+
+    fn of_keys(keys: Vec<String>) -> Self {
         let all = keys.iter().map(String::as_str).enumerate();
         let index = PrefixIndex::new(&mut all.filter(|(_, key)| key.contains('{')));
-        HostTemplates { keys, index }
+        TemplateIndex { keys, index }
     }
 
     /// Returns the entry index of the smallest template that has all the names of `key` and more.
@@ -32,7 +58,7 @@ impl HostTemplates {
     }
 }
 
-/// Returns [`HostTemplates::enclosing`] for a single key, without building the index.
+/// Returns [`TemplateIndex::enclosing`] for a single key, without building the index.
 pub fn enclosing_template(hosts: &Table, key: &str) -> Option<usize> {
     smallest_enclosing(&mut hosts.entries.iter().map(|entry| &*entry.key).enumerate(), key)
 }
