@@ -116,7 +116,7 @@ fn significant(v: f64) -> String {
 
 /// Formats a percentage without ever rounding up to 100, so that `99.98` is not mistaken for
 /// complete success.
-fn percent(v: f64) -> String {
+pub fn percent(v: f64) -> String {
     // The tolerance keeps 8.2, whose product with 100 is just below 820, from becoming 8.19.
     let hundredths = (v * 100.0 + 1e-9).floor().clamp(0.0, 9999.0);
     let shown = if v < 100.0 { hundredths / 100.0 } else { v };

@@ -5,5 +5,6 @@
 mod captures;
 pub(crate) mod cluster_golden;
 mod cluster_properties;
+mod link_load;
 mod real_traffic;
 mod scenario_captures;

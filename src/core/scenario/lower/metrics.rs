@@ -160,6 +160,7 @@ impl PlanBuilder<'_> {
             }
             "LABEL" => Some(self.plan.faults.iter().map(|fault| slug(&fault.label)).collect()),
             "HOST" => Some(self.plan.hosts.iter().map(|host| host.name.clone()).collect()),
+            "LINK" => Some(self.plan.links.iter().map(|link| link.name.clone()).collect()),
             // The metric's own plugin is asked first, so that two plugins can use the same word.
             _ => {
                 let owner = self

@@ -163,7 +163,7 @@ static LISTS: [(Heading, &[&MetricDefinition]); 5] = [
 
 /// The ranks that determine the order of the protocol-independent metrics. Each entry holds a
 /// metric name prefix and the rank of the metrics with that prefix.
-static RANKS: [(&str, Rank); 9] = [
+static RANKS: [(&str, Rank); 11] = [
     ("failover.", Rank::First(15)),
     ("impact.", Rank::First(5)),
     ("loss.", Rank::First(10)),
@@ -172,7 +172,9 @@ static RANKS: [(&str, Rank); 9] = [
     ("name.", Rank::First(50)),
     ("swarm.", Rank::Detail(15)),
     ("events.", Rank::Detail(20)),
+    ("net.busiest_link", Rank::Middle),
     ("net.", Rank::Detail(40)),
+    ("link.", Rank::Detail(50)),
 ];
 
 /// The captions of the charts that are shown first, in display order.

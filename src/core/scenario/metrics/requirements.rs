@@ -25,6 +25,10 @@ pub(super) fn has_impact(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
     plan.impact_since.is_none().then_some("the scenario has no `impact` table")
 }
 
+pub(super) fn has_link(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
+    plan.links.is_empty().then_some("the scenario has no link")
+}
+
 pub(super) fn has_triggers(plan: &Plan, _: &[&FaultPlan]) -> Unmet {
     plan.triggers().next().is_none().then_some("no fault or step waits for an event")
 }

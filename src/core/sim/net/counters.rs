@@ -49,6 +49,8 @@ pub struct MediumCounters {
     pub delivered: u64,
     /// Bytes put on the medium, including IPv4 and UDP or TCP headers.
     pub bytes: u64,
+    /// The part of `bytes` that was dropped as it was put on the medium. A capture marks these packets.
+    pub bytes_dropped: u64,
     /// Packets that were sent twice.
     pub duplicated: u64,
     /// Packets sent out of order.
@@ -82,6 +84,12 @@ impl fmt::Display for DropCause {
 }
 
 impl MediumCounters {
+    /// Returns the bytes that the medium has accepted, including those that are still on their way, or
+    /// were when it went down.
+    pub fn bytes_carried(&self) -> u64 {
+        self.bytes - self.bytes_dropped
+    }
+
     /// Returns the number of packets dropped for `cause`.
     pub fn dropped(&self, cause: DropCause) -> u64 {
         self.drops[cause as usize]
@@ -97,6 +105,7 @@ impl MediumCounters {
         self.sent += other.sent;
         self.delivered += other.delivered;
         self.bytes += other.bytes;
+        self.bytes_dropped += other.bytes_dropped;
         self.duplicated += other.duplicated;
         self.reordered += other.reordered;
         self.queue_bytes_peak = self.queue_bytes_peak.max(other.queue_bytes_peak);

@@ -951,6 +951,7 @@ impl Network {
             });
         }
         if let Some(cause) = fate.dropped {
+            medium.counters.bytes_dropped += u64::from(bytes);
             return self.drop_packet(index, cause);
         }
         let payload = NETWORK_EVENT | index;

@@ -3,10 +3,13 @@
 use crate::run::recording::lookup_history::LookupHistory;
 use crate::run::verdicts::caveats::mark_lookup_metrics;
 use winstorm_base::SimTime;
+use winstorm_base::figures::percent;
 use winstorm_scenario::View;
+use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::impact::{self, Impact};
 use winstorm_scenario::metrics::lookups::LookupResult;
 use winstorm_scenario::metrics::{Heading, Readings, catalogue, network};
+use winstorm_sim::net::LinkId;
 
 /// Returns the metrics of the lookups, the event logs and the network of a run that ended at `end`.
 pub(crate) fn common_readings(
@@ -47,5 +50,32 @@ pub(crate) fn common_readings(
         network::BYTES.count(&[], traffic.bytes as f64),
         network::DROPPED.count(&[], traffic.dropped_total() as f64),
     ]);
+    add_link_metrics(end, view, &mut out);
     out
+}
+
+/// Adds the traffic on the busiest link, and then that on each link.
+fn add_link_metrics(end: SimTime, view: &View<'_>, out: &mut Readings) {
+    let mut loads = Vec::new();
+    for (id, link) in (0..).map(LinkId).zip(&view.plan.links) {
+        loads.push((link, view.world.net.link_counters(id).map(|way| way.bytes_carried())));
+    }
+    // Of equally busy links, the first is named.
+    let busiest = loads.iter().rev().max_by_key(|(_, [forward, back])| forward + back);
+    let Some(&(link, [forward, back])) = busiest else { return };
+    if forward + back > 0 {
+        let mut about = link.name.clone();
+        if let Some(bits_per_s) = link.medium.bandwidth_bits_per_s.filter(|_| end > SimTime::ZERO) {
+            // Each direction has the whole bandwidth.
+            let capacity = bits_per_s as f64 / 8.0 * end.as_secs_f64();
+            about += &format!(", {} % used", percent(100.0 * forward.max(back) as f64 / capacity));
+        }
+        let MetricDefinition { name, title, .. } = network::BUSIEST_LINK;
+        out.labels.insert(name.into(), format!("{title} ({about})"));
+    }
+    let metrics = out.under(Heading::NETWORK);
+    metrics.push(network::BUSIEST_LINK.count(&[], (forward + back) as f64));
+    for (link, [forward, back]) in loads {
+        metrics.push(network::LINK_BYTES.count(&[&link.name], (forward + back) as f64));
+    }
 }

@@ -284,6 +284,7 @@ impl TracedServer {
             | Observation::ReplicaApplied { .. }
             | Observation::Conflict { .. }
             | Observation::PullBegan { .. }
+            | Observation::PullCompleted { .. }
             | Observation::CaughtUp { .. }
             | Observation::RangeScavenged { .. }
             | Observation::LimitReached(_)

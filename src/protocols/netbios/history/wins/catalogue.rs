@@ -36,7 +36,8 @@ metrics! {
         "1", Neither, always,
         "The number of push notifications that the server sent to its partners.";
     PULLS = "server.SERVER.pulls", "Pulls completed by {SERVER}", "1", Neither, always,
-        "The number of pull replications that the server completed.";
+        "The number of pulls that the server completed, on its schedule or after a notification, with \
+         or without new records. A pull from several partners counts once for each.";
     RECORDS_PULLED = "server.SERVER.records_pulled", "Records pulled by {SERVER}",
         "records", Neither, always,
         "The number of records that the server received through pull replication.";

@@ -372,8 +372,8 @@ impl WinsHistory {
                 note_conflict(host, name, incoming, kept, run);
             }
             Observation::Notified { .. } => server.counts.add(&NOTIFICATIONS, 1),
+            Observation::PullCompleted { .. } => server.counts.add(&PULLS, 1),
             Observation::Pulled { records, .. } => {
-                server.counts.add(&PULLS, 1);
                 server.counts.add(&RECORDS_PULLED, records.into());
                 self.on_pull(index, host, seen, run);
             }

@@ -431,7 +431,9 @@ pub enum Observation {
     NotificationFailed { partner: Ipv4Addr },
     /// A pull began. A pull from several partners is reported for each of them.
     PullBegan { partner: Ipv4Addr },
-    /// A response to a pull request arrived.
+    /// A pull ended in which `partner` answered every request, whether or not it had new records.
+    PullCompleted { partner: Ipv4Addr },
+    /// A response to a request for records arrived.
     Pulled {
         /// The partner that responded.
         from: Ipv4Addr,

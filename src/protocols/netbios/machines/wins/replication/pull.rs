@@ -360,10 +360,9 @@ impl Replication {
         if matches!(job.kind, JobKind::Notified { .. }) {
             ctx.core.counters.last.replication_network = Some(ctx.now.wall);
         }
-        for &partner in &job.responded {
-            if !job.is_verification()
-                && let Some(index) = self.partner_index(partner)
-            {
+        for &partner in job.responded.iter().filter(|_| !job.is_verification()) {
+            ctx.observe(Observation::PullCompleted { partner });
+            if let Some(index) = self.partner_index(partner) {
                 self.states[index].last_success = Some(ctx.now.time);
                 self.states[index].failed_pulls = None;
                 if ctx.core.profile.pull_retry_step.is_some() {
