@@ -110,8 +110,8 @@ pub use plan::workload::{
 pub use plugin::conflicts::PluginError;
 pub use plugin::list::Plugins;
 pub use plugin::resilience::{
-    ApplicationFailure, Defect, FindRecoveries, Maintenance, Margin, Memory, Placement, Procedure,
-    Remedy, Remember, Resilience, TimedStep,
+    ApplicationFailure, Defect, FindRecoveries, FindReplication, Maintenance, Margin, Memory,
+    Placement, Procedure, Remedy, Remember, ReplicatingServer, Resilience, TimedStep,
 };
 pub use plugin::setup::{
     Cells, EntityKind, EntryDescription, ExplainSections, IdleService, KeywordMatch, ReadPass,

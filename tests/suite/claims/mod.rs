@@ -5,6 +5,7 @@
 //! | it has all fatal failures | a part whose loss stops the service, and of which the table does not warn |
 //! | a verdict or figure without a caveat | another owner, seed or guess that changes it |
 //! | a remedy cures | a cured case that is still fatal, or harm that is not among the effects |
+//! | replication goes on, or stops | a name that is registered after the failure; see [`replication`] |
 //! | an estimate of minutes a year | a plain run of a long random history; see [`estimate`] |
 //!
 //! These tests must share no list and no helper with the code that makes the table, or they would share its
@@ -12,6 +13,7 @@
 
 mod estimate;
 mod network;
+mod replication;
 
 use crate::lab::{plugins, run_default, try_load};
 use crate::support::campaign::for_each_scenario;

@@ -4,6 +4,7 @@ mod cases;
 mod clients;
 mod command;
 mod estimate;
+mod replication;
 
 use crate::support::assert_contains;
 use crate::support::files::read_file;

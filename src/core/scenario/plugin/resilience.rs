@@ -6,7 +6,7 @@
 use crate::metrics::ClusteredService;
 use crate::plan::scenario_plan::Plan;
 use crate::source::variation::{Edit, Variation};
-use winstorm_base::{Digest, SimDuration, SimTime};
+use winstorm_base::{Digest, SimDuration, SimTime, SortedSet};
 use winstorm_sim::{HostId, World};
 
 /// A plugin's contribution to the survival table of one plan. The default value contributes nothing.
@@ -24,6 +24,8 @@ pub struct Resilience {
     /// The time from the start of a host or service until the servers have replicated its names. No part
     /// fails before that.
     pub replication_time: SimDuration,
+    /// Finds where new names travel in the given world. The table uses the first that a plugin offers.
+    pub replication: Option<FindReplication>,
     /// The longest time for which a failure can go without an effect, because of this protocol's timers.
     /// The times of all plugins add up.
     pub reaction_time: SimDuration,
@@ -74,6 +76,23 @@ pub struct Resilience {
 /// Returns the procedures that might bring some of the given services back in the given world, the least
 /// drastic first. None of them repairs anything.
 pub type FindRecoveries = fn(&Plan, &World, &[ClusteredService]) -> Vec<Procedure>;
+
+/// Returns the servers of a protocol that replicates names, as they are in the given world at the given time.
+/// The same plan always gives the same servers, in the same order.
+pub type FindReplication = fn(&Plan, &World, SimTime) -> Vec<ReplicatingServer>;
+
+/// A server, and where a name that is registered with it will travel if nothing changes any more.
+#[derive(Clone, Default, Debug)]
+pub struct ReplicatingServer {
+    /// The name of the server in reports.
+    pub name: String,
+    /// Whether the server runs, and its own network works.
+    pub is_up: bool,
+    /// The indices of the other servers that get the name, directly or not, however long that takes.
+    pub reaches: SortedSet<usize>,
+    /// Those of `reaches` that get the name even if no further change sets off a notification.
+    pub reaches_on_schedule: SortedSet<usize>,
+}
 
 /// Adds to a [`Memory`] what a protocol remembers in the given world, at the given time.
 pub type Remember = fn(&Plan, &World, SimTime, &mut Memory);

@@ -121,6 +121,9 @@ fn risks(table: &SurvivalTable) -> Vec<String> {
 fn reasons(row: &SurvivalRow) -> Vec<String> {
     let outcome = &row.first().outcome;
     let mut sentences = Vec::from_iter(outcome.reason.as_ref().map(|reason| reason.brief.clone()));
+    if !outcome.replication_gaps.is_empty() {
+        sentences.extend(outcome.losses.first().map(|clause| capitalize(clause) + "."));
+    }
     // The cluster's own trouble is then not the only one, and a remedy for it would not suffice.
     if outcome.verdict == Survival::StaysDown {
         sentences.extend(outcome.losses.last().map(|clause| capitalize(clause) + "."));

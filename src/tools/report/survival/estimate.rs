@@ -202,7 +202,9 @@ pub(super) fn left_out(table: &SurvivalTable, basis: &Basis) -> Vec<String> {
             });
             match result.outcome.verdict {
                 Survival::NewConnectionsFail => only_new.push(&failure.title),
-                Survival::NamesAreLost | Survival::ClientsStayOut if !are_clients_out => {
+                Survival::NamesAreLost | Survival::ReplicationStops | Survival::ClientsStayOut
+                    if !are_clients_out =>
+                {
                     expiring.push(&failure.title);
                 }
                 _ => {}

@@ -13,7 +13,7 @@ use winstorm_explore::studies::results::survival::{
 type Cells<'a> = SortedMap<(usize, usize), &'a Outcome>;
 
 const LEGEND: &str = "A time is the longest outage, and \"ok\" means none. \"op\" needs an operator, \
-    \"new\" means that new connections fail, \"names\" that names are lost, \
+    \"new\" means that new connections fail, \"names\" that names are lost, \"repl\" that replication stops, \
     \"out\" that clients stay out, and \"down\" stays down. A case with * has a caveat, which its row \
     gives. An empty cell was not tried, because one failure includes the other, or the first has already \
     stopped everything.";
@@ -72,6 +72,7 @@ fn cell(outcome: &Outcome) -> Text {
         (Survival::Survives, outage) => outage.to_string(),
         (Survival::NewConnectionsFail, _) => "new".into(),
         (Survival::NamesAreLost, _) => "names".into(),
+        (Survival::ReplicationStops, _) => "repl".into(),
         (Survival::ClientsStayOut, _) => "out".into(),
         (Survival::NeedsOperator, _) => "op".into(),
         (Survival::StaysDown, _) => "down".into(),

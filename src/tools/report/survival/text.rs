@@ -294,6 +294,9 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
             ColumnKind::OpenConnections => "the outage of",
             ColumnKind::Lookups => "the time from the first to the last added failure among",
             ColumnKind::OtherServices => "the longest added interruption:",
+            ColumnKind::Replication => {
+                "the time for which new names do not travel between what is left of"
+            }
             ColumnKind::NewLeases => {
                 "the time without a working lease once the present ones have ended, for"
             }

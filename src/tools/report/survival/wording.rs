@@ -24,7 +24,10 @@ pub(super) fn verdict_paint(verdict: Survival) -> Paint {
     match verdict {
         Survival::Survives => Paint::Good,
         Survival::NewConnectionsFail | Survival::NeedsOperator => Paint::Open,
-        Survival::NamesAreLost | Survival::ClientsStayOut | Survival::StaysDown => Paint::Bad,
+        Survival::NamesAreLost
+        | Survival::ReplicationStops
+        | Survival::ClientsStayOut
+        | Survival::StaysDown => Paint::Bad,
     }
 }
 

@@ -5,7 +5,7 @@ use super::availability::{Availability, Basis, Prospect, Risk, differ_materially
 use crate::studies::comparison::{Difference, Figure, Figures, MATERIAL_DIVISOR, Outage, compare};
 use serde::{Deserialize, Serialize};
 use std::cmp::Reverse;
-use winstorm_base::figures::two_digits;
+use winstorm_base::figures::{pluralize, two_digits};
 use winstorm_base::{SimDuration, SortedMap, sort_by_key, sorted_by_key};
 use winstorm_scenario::Variation;
 use winstorm_scenario::metrics::CaveatKind;
@@ -99,6 +99,8 @@ pub enum ColumnKind {
     Lookups,
     /// The interruption of anything else, such as leases or master browsers.
     OtherServices,
+    /// Whether new names still travel between the name servers that are left.
+    Replication,
     /// Whether hosts still get a new lease. A lease can outlast any run, but not a permanent failure.
     NewLeases,
 }
@@ -208,7 +210,11 @@ pub struct Outcome {
     pub lost_data_ns: Option<u64>,
     /// The number of hosts that lose a name for good.
     pub hosts_without_names: u64,
-    /// Clauses about the harm to lookups, to other services, and to the clients that are cut off.
+    /// The servers between which new names no longer travel, the smallest group first.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub replication_gaps: Vec<ReplicationGap>,
+    /// Clauses about the harm to replication, to lookups, to other services, and to the clients that are cut off.
+    /// The one about `replication_gaps` is first.
     pub losses: Vec<String>,
     /// Whether some clients stay out, but do not count because their site is lost or cut off.
     pub has_clients_apart: bool,
@@ -226,6 +232,15 @@ pub struct Outcome {
     pub caveats: Vec<RowCaveat>,
     /// Whether an invariant was violated for which the real product is not known to be to blame.
     pub has_bug: bool,
+}
+
+/// Running servers whose new names no longer reach certain others that are running too.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct ReplicationGap {
+    /// The servers with which the names are registered. A server is here in at most one gap of an outcome.
+    pub from: Vec<String>,
+    /// The servers that would get those names without the failure.
+    pub to: Vec<String>,
 }
 
 /// A reservation about an [`Outcome`].
@@ -248,6 +263,9 @@ pub enum Survival {
     NewConnectionsFail,
     /// Some hosts lose a name for good.
     NamesAreLost,
+    /// New names no longer travel between some name servers. Chance decides whether a name was under way and
+    /// is lost already, so this verdict takes precedence.
+    ReplicationStops,
     /// All clustered services come back by themselves, but some running clients are no longer served.
     ClientsStayOut,
     /// All clustered services come back after an operator has acted.
@@ -599,6 +617,7 @@ impl Survival {
                 Survival::ClientsStayOut
             }
             ColumnKind::Lookups => Survival::NamesAreLost,
+            ColumnKind::Replication => Survival::ReplicationStops,
             ColumnKind::NewConnections => Survival::NewConnectionsFail,
         });
         verdicts.max().unwrap_or_default()
@@ -610,6 +629,7 @@ impl Survival {
             Survival::Survives => "survives",
             Survival::NewConnectionsFail => "new connections fail",
             Survival::NamesAreLost => "names are lost",
+            Survival::ReplicationStops => "replication stops",
             Survival::ClientsStayOut => "clients stay out",
             Survival::NeedsOperator => "needs an operator",
             Survival::StaysDown => "stays down",
@@ -649,9 +669,9 @@ impl Outcome {
     }
 
     /// Returns a key by which a worse outcome is greater.
-    pub(crate) fn severity(&self) -> (Survival, u64, Vec<Outage>, Option<u64>) {
+    pub(crate) fn severity(&self) -> (Survival, [u64; 2], Vec<Outage>, Option<u64>) {
         let worst_first = sorted_by_key(self.outages.iter().copied(), |&outage| Reverse(outage));
-        (self.verdict, self.hosts_without_names, worst_first, self.lost_data_ns)
+        (self.verdict, self.extent(), worst_first, self.lost_data_ns)
     }
 
     /// Returns whether anything is materially worse than in `other`. Each of two outcomes can be.
@@ -724,7 +744,7 @@ impl Outcome {
                 }
                 Some(column) => outcome.outages[column].to_string(),
                 None if worse.verdict > better.verdict => outcome.verdict.words().into(),
-                None => format!("{} hosts lose names", outcome.hosts_without_names),
+                None => outcome.describe_extent([worse, better]),
             };
             let length =
                 |outcome: &Outcome| outcome.outages[column?].length().filter(|_| !is_lasting);
@@ -743,10 +763,27 @@ impl Outcome {
         effects
     }
 
-    /// Chance decides who happens to ask, so a few more hosts are no difference.
+    /// Returns a phrase for the part of this outcome's extent in which the two `compared` outcomes differ.
+    pub(crate) fn describe_extent(&self, compared: [&Outcome; 2]) -> String {
+        let [paths, hosts] = self.extent();
+        let [[one, _], [other, _]] = compared.map(Outcome::extent);
+        if one != other {
+            format!("{} cut", pluralize(paths, "replication path"))
+        } else {
+            format!("{hosts} hosts lose names")
+        }
+    }
+
+    /// Returns the number of ordered pairs of servers that no longer replicate, and of hosts that lose a name.
+    fn extent(&self) -> [u64; 2] {
+        let pairs = self.replication_gaps.iter().map(|gap| (gap.from.len() * gap.to.len()) as u64);
+        [pairs.sum(), self.hosts_without_names]
+    }
+
+    /// Chance decides who happens to ask, so a few more hosts are no difference. Nor is a further branch.
     fn loses_more_names_than(&self, other: &Outcome) -> bool {
-        self.hosts_without_names
-            > other.hosts_without_names + other.hosts_without_names / MATERIAL_DIVISOR
+        let mut counts = self.extent().into_iter().zip(other.extent());
+        counts.any(|(own, other)| own > other + other / MATERIAL_DIVISOR)
     }
 
     fn figures(&self) -> Figures<usize> {

@@ -9,6 +9,7 @@ use super::failures::{PlannedFailure, failures, length_of, step_edits};
 use super::harm::{Reference, with_lookups};
 use super::leases::{Renewal, renew};
 use super::observation::{HOSTS_DOWN, Observation, observe};
+use super::replication;
 use super::setting::{STAGE_MIN, START_MAX, Setting, TIMER_MAX, next_minute, slow_clients};
 use super::start::contributions;
 use crate::run::RunOptions;
@@ -27,8 +28,8 @@ use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::CaveatKind;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{
-    Alternative, Assumption, AssumptionKind, Edit, InvalidEdit, Plan, Procedure, Resilience,
-    ServiceRole, Variation, describe_hosts, path_of,
+    Alternative, Assumption, AssumptionKind, Edit, InvalidEdit, Plan, Procedure, ReplicatingServer,
+    Resilience, ServiceRole, Variation, describe_hosts, path_of,
 };
 use winstorm_sim::{HostId, World};
 
@@ -55,6 +56,8 @@ pub(super) struct Bench {
     client_steps: ClientSteps,
     /// The new leases without a failure, if hosts need any.
     usual_renewal: Option<Renewal>,
+    /// The replication without a failure, if it is judged.
+    usual_servers: Vec<ReplicatingServer>,
     /// For each kind of client, the wait for a new connection without a failure.
     usual_waits: Vec<Outage>,
     /// The latest runs with a first failure, by that failure and the time of the second.
@@ -142,8 +145,8 @@ impl Bench {
             setting.fails_at += setting.patience;
         };
 
-        let reference =
-            setting.watch.map(|watch| Reference::run(&plan, setting.fails_at + watch, runner));
+        let watched_until = setting.fails_at + setting.watch.unwrap_or_default();
+        let reference = setting.watch.map(|_| Reference::run(&plan, watched_until, runner));
         let mut bench = Bench {
             edits: [edits, &steps].concat(),
             failures: failures(&plan, &setting.services),
@@ -152,6 +155,7 @@ impl Bench {
             reference: reference.transpose()?,
             client_steps,
             usual_renewal: None,
+            usual_servers: replication::at(watched_until, &plan, setting.replication, runner)?,
             usual_waits: Vec::new(),
             trunks: Mutex::default(),
             plan,
@@ -277,6 +281,7 @@ impl Bench {
             settles_in_ns: seen.last_change.since(fails_at).nanos(),
             assumptions: seen.assumptions,
         };
+        replication::enter(&seen.servers, &self.usual_servers, &self.setting, &mut trial.outcome);
         if self.reconnects() {
             self.try_new_connections(&mut trial, seen.can_connect, &settled, runner)?;
         }

@@ -324,7 +324,7 @@ impl<'a> Judge<'a> {
                     lost => format!("{lost} of lost data"),
                 };
             }
-            return format!("{} hosts lose names", other.hosts_without_names);
+            return other.describe_extent([other, shown]);
         };
         let title = self.bench.setting.columns[column].title();
         match other.outages[column] {

@@ -4,7 +4,7 @@
 //! | --- | --- |
 //! | remove the scenario's own events, and find what there is to judge | [`start`], [`setting`] |
 //! | list the failures | [`failures`] |
-//! | run a case until it settles, and read its outcome | [`bench`], [`observation`], [`harm`], [`leases`] |
+//! | run a case until it settles, and read its outcome | [`bench`], [`observation`], [`harm`], [`leases`], [`replication`] |
 //! | repeat it with other owners, luck and guesses | [`judge`] |
 //! | do so for pairs, and fold like cases into rows | [`pairs`], [`rows`] |
 //! | estimate the minutes of outage a year, and order the rows by them | [`estimate`], [`exposure`], [`risks`] |
@@ -22,6 +22,7 @@ mod judge;
 mod leases;
 mod observation;
 mod pairs;
+mod replication;
 mod risks;
 mod rows;
 mod setting;

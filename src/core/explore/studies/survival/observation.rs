@@ -15,7 +15,9 @@ use winstorm_scenario::metrics::{
     Cause, ClientKind, ClientOutage, ClusteredService, Excuse, OutagePhase, RunResult, Violation,
 };
 use winstorm_scenario::observation::serving::endpoint;
-use winstorm_scenario::{Assumption, Memory, Plan, Procedure, UnavailableService};
+use winstorm_scenario::{
+    Assumption, Memory, Plan, Procedure, ReplicatingServer, UnavailableService,
+};
 use winstorm_sim::{HostId, World};
 
 /// The code of the [`Reason`] that no node is left to run a service.
@@ -43,6 +45,8 @@ pub(super) struct Observation {
     /// The hosts of the programs that are running.
     pub running: SortedSet<HostId>,
     pub memory: Memory,
+    /// Empty unless replication is judged.
+    pub servers: Vec<ReplicatingServer>,
     /// The number of simulation events since the time zero.
     pub events: u64,
 }
@@ -97,7 +101,9 @@ pub(super) fn observe(
     let mut running = RunningClients::new();
     let mut procedures = Vec::new();
     let mut memory = Memory::default();
+    let mut servers = Vec::new();
     let mut at_end = |world: &World| {
+        servers.extend(setting.replication.into_iter().flat_map(|find| find(plan, world, ended)));
         for remember in &setting.memories {
             remember(plan, world, ended, &mut memory);
         }
@@ -174,6 +180,7 @@ pub(super) fn observe(
         clients: kinds,
         running: running.keys().copied().collect(),
         memory,
+        servers,
         events: result.events,
         assumptions: result.doubts.assumptions,
     })

@@ -2,8 +2,8 @@
 //! when they are up.
 
 use super::harm::{Reference, with_lookups};
-use super::leases;
 use super::start::{Remarks, contributions};
+use super::{leases, replication};
 use crate::run::RunOptions;
 use crate::run::execution::agenda::last_start;
 use crate::run::results::investigation::Investigation;
@@ -14,7 +14,9 @@ use std::sync::Arc;
 use winstorm_base::figures::duration;
 use winstorm_base::{SimDuration, SimTime, unique_in_order};
 use winstorm_scenario::metrics::{ClientKind, ClusteredService, RunResult, Violation};
-use winstorm_scenario::{FindRecoveries, Plan, Remember, Resilience, UnavailableService};
+use winstorm_scenario::{
+    FindRecoveries, FindReplication, Plan, Remember, Resilience, UnavailableService,
+};
 
 /// The least time for which lookups are watched after a failure. It outlasts the usual caches.
 const WATCH_MIN: SimDuration = SimDuration::from_mins(30);
@@ -60,6 +62,8 @@ pub(super) struct Setting {
     pub known_violations: Vec<&'static str>,
     pub recoveries: Vec<FindRecoveries>,
     pub memories: Vec<Remember>,
+    /// `None` unless there is a column of replication.
+    pub replication: Option<FindReplication>,
     /// See [`Resilience::reasons`].
     pub reasons: Vec<(&'static str, &'static str)>,
 }
@@ -130,6 +134,11 @@ impl Setting {
             let reference = Reference::run(plan, fails_at + watch, runner)?;
             columns.extend(reference.columns(fails_at, remarks));
         }
+        let find = plugins.iter().find_map(|plugin| plugin.replication);
+        let usual = replication::at(fails_at + watch.unwrap_or_default(), plan, find, runner)?;
+        let column = replication::column(&usual);
+        let replication = find.filter(|_| column.is_some());
+        columns.extend(column);
         if !columns.is_empty() {
             columns.extend(leases::column(plan));
         }
@@ -148,6 +157,7 @@ impl Setting {
             services,
             clients,
             known_violations,
+            replication,
             recoveries: plugins.iter().filter_map(|plugin| plugin.recoveries).collect(),
             memories: plugins.iter().filter_map(|plugin| plugin.memory).collect(),
             reasons: plugins.iter().flat_map(|plugin| plugin.reasons).copied().collect(),
@@ -169,7 +179,7 @@ impl Setting {
     /// Returns the setting of the runs for an estimate, which judge only the services and the programs.
     pub(super) fn for_estimate(&self) -> Setting {
         let columns = self.columns[..self.services.len() + self.clients.len()].to_vec();
-        Setting { columns, watch: None, is_for_estimate: true, ..self.clone() }
+        Setting { columns, watch: None, replication: None, is_for_estimate: true, ..self.clone() }
     }
 
     /// Returns the positions of the columns of one `kind`.

@@ -1,7 +1,32 @@
 //! The part of the WINS servers in a survival table.
 
 use crate::keys::servers::WinsPlanExt;
-use winstorm_scenario::{Plan, Resilience};
+use crate::keys::wins::current::running_wins_at;
+use crate::machines::wins::replication::PullError;
+use crate::machines::wins::{
+    Owner, PullPartner, ReplicationScope, WinsServer, admits_peer, owner_wanted,
+};
+use crate::machines::wire::replication::PORT;
+use std::net::Ipv4Addr;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
+use winstorm_scenario::{FindReplication, Plan, ReplicatingServer, Resilience};
+use winstorm_sim::net::InterfaceId;
+use winstorm_sim::{HostId, World};
+
+/// A server that runs, and whose own network works.
+struct LiveServer<'a> {
+    wins: &'a WinsServer,
+    address: Ipv4Addr,
+    adapter: InterfaceId,
+}
+
+/// The way from a server to the one with the index `to`, by which records travel.
+#[derive(Copy, Clone)]
+struct Hop {
+    to: usize,
+    /// Whether a timer starts the pulls, rather than a notification after enough changes.
+    is_scheduled: bool,
+}
 
 /// Returns the time that a survival table must allow for the first replication, and the partners that
 /// are notified. The topology has the partners that a server pulls from.
@@ -14,5 +39,110 @@ pub(crate) fn resilience(plan: &Plan) -> Resilience {
     let hops = (servers.len() as u64).saturating_sub(1).min(HOPS_MAX);
     let notified = servers.iter().flat_map(|server| &server.push_to);
     let safeguards = notified.map(|_| "notified WINS partner".to_string()).collect();
-    Resilience { replication_time: interval * hops, safeguards, ..Resilience::default() }
+    let replication = (servers.len() > 1).then_some(replication as FindReplication);
+    Resilience {
+        replication_time: interval * hops,
+        replication,
+        safeguards,
+        ..Resilience::default()
+    }
+}
+
+/// See [`FindReplication`]. Waiting for a name to arrive would take the sum of the pull intervals, which can
+/// be days, so the answer follows from the partners that the running servers have and can reach.
+fn replication(plan: &Plan, world: &World, now: SimTime) -> Vec<ReplicatingServer> {
+    let mut live = SortedMap::new();
+    for (index, server) in plan.wins_servers().enumerate() {
+        live.extend(LiveServer::find(server, plan, world, now).map(|server| (index, server)));
+    }
+    let hops = working_hops(&live, world, now);
+    let reached_from = |owner: usize, needs_schedule: bool| {
+        let mut reached = SortedSet::new();
+        let mut pending = vec![owner];
+        while let Some(from) = pending.pop() {
+            for &Hop { to, is_scheduled } in hops.get(&from).into_iter().flatten() {
+                let is_wanted =
+                    owner_wanted(&live[&to].wins.core().profile, Owner(live[&owner].address));
+                if (is_scheduled || !needs_schedule)
+                    && is_wanted
+                    && to != owner
+                    && reached.insert(to)
+                {
+                    pending.push(to);
+                }
+            }
+        }
+        reached
+    };
+    let describe = |(index, server)| ReplicatingServer {
+        name: plan.server_name(server),
+        is_up: live.contains_key(&index),
+        reaches: reached_from(index, false),
+        reaches_on_schedule: reached_from(index, true),
+    };
+    plan.wins_servers().enumerate().map(describe).collect()
+}
+
+/// Returns the hops between the `live` servers, by the index of their source.
+fn working_hops(
+    live: &SortedMap<usize, LiveServer<'_>>,
+    world: &World,
+    now: SimTime,
+) -> SortedMap<usize, Vec<Hop>> {
+    let indices = SortedMap::from_iter(live.iter().map(|(&index, server)| (server.address, index)));
+    let mut hops: SortedMap<usize, Vec<Hop>> = SortedMap::new();
+    for (&own, server) in live {
+        let profile = &server.wins.core().profile;
+        for status in server.wins.replication().partner_statuses().take(profile.partners_max) {
+            let Some(&other) = indices.get(&status.partner.address) else { continue };
+            let peer = &live[&other];
+            // A partner also refuses a multihomed server that connects from another of its addresses.
+            let refusal = PullError::Rejected { is_admitted: false };
+            let is_refused = status.last_success.is_none()
+                && status.failed_pulls.is_some_and(|failed| failed.error == refusal);
+            if is_refused
+                || !server.accepts(peer)
+                || !peer.accepts(server)
+                || !server.reaches(peer, world, now)
+            {
+                continue;
+            }
+            if status.partner.pull.as_ref().and_then(PullPartner::period).is_some() {
+                hops.entry(other).or_default().push(Hop { to: own, is_scheduled: true });
+            }
+            if status.partner.push.as_ref().is_some_and(|push| push.threshold(profile).is_some()) {
+                hops.entry(own).or_default().push(Hop { to: other, is_scheduled: false });
+            }
+        }
+    }
+    hops
+}
+
+impl<'a> LiveServer<'a> {
+    fn find(server: HostId, plan: &Plan, world: &'a World, now: SimTime) -> Option<Self> {
+        let wins = running_wins_at(server, plan, world)?;
+        let address = wins.core().own.address();
+        let server = LiveServer { wins, address, adapter: world.net.interface_at(address)? };
+        // On a subnet that has failed, a server gets no new names, and nobody asks it for any.
+        server.reaches(&server, world, now).then_some(server)
+    }
+
+    /// Returns whether this server's settings let it exchange ordinary names with `peer`.
+    fn accepts(&self, peer: &LiveServer<'_>) -> bool {
+        let profile = &self.wins.core().profile;
+        let partner =
+            self.wins.replication().partners().iter().find(|own| own.address == peer.address);
+        admits_peer(profile, partner.is_some())
+            && ReplicationScope::of(profile, partner) == ReplicationScope::All
+    }
+
+    /// Returns whether the network carries a replication connection between this server and `peer`.
+    fn reaches(&self, peer: &LiveServer<'_>, world: &World, now: SimTime) -> bool {
+        let [here, there] = [self, peer].map(|server| {
+            let (subnet, _, host) = world.net.interface(server.adapter);
+            (subnet, host)
+        });
+        world.net.can_deliver(self.adapter, peer.adapter, now)
+            && !world.net.is_severed_on(Some(PORT), here, there, now)
+    }
 }

@@ -68,9 +68,31 @@ pub enum ReplicationScope {
     DomainNames,
 }
 
+impl ReplicationScope {
+    /// Returns what a server with `profile` exchanges with `partner`, or with a peer that is none.
+    pub(crate) fn of(profile: &WinsProfile, partner: Option<&Partner>) -> ReplicationScope {
+        match partner {
+            _ if !profile.knows_replication_type => ReplicationScope::All,
+            _ if profile.only_domain_names => ReplicationScope::DomainNames,
+            Some(partner) => partner.replicates,
+            None => ReplicationScope::All,
+        }
+    }
+}
+
+impl PushPartner {
+    /// Returns the number of new versions after which a server with `profile` notifies the partner, if any.
+    pub(crate) fn threshold(&self, profile: &WinsProfile) -> Option<u32> {
+        if profile.update_count_ignored {
+            return Some(1);
+        }
+        self.update_count.map(|count| count.max(profile.update_count_min).max(1))
+    }
+}
+
 impl PullPartner {
     /// Returns the time between periodic pulls, or `None` if the interval is missing or zero.
-    pub(super) fn period(&self) -> Option<SimDuration> {
+    pub(crate) fn period(&self) -> Option<SimDuration> {
         self.interval.filter(|interval| !interval.is_zero())
     }
 }

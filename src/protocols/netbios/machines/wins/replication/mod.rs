@@ -184,12 +184,7 @@ impl Ctx<'_> {
     /// Returns the set of records that are replicated with `partner` (`ReplicationType`, 4.0 and
     /// later).
     fn scope(&self, partner: Option<&Partner>) -> ReplicationScope {
-        match partner {
-            _ if !self.core.profile.knows_replication_type => ReplicationScope::All,
-            _ if self.core.profile.only_domain_names => ReplicationScope::DomainNames,
-            Some(partner) => partner.replicates,
-            None => ReplicationScope::All,
-        }
+        ReplicationScope::of(&self.core.profile, partner)
     }
 
     /// Returns the minor protocol version of this server.

@@ -50,12 +50,7 @@ impl Replication {
         }
         for index in 0..self.usable_partner_count(ctx) {
             let Some(push) = &self.partners[index].push else { continue };
-            let at_least = ctx.core.profile.update_count_min;
-            let count = if ctx.core.profile.update_count_ignored {
-                Some(1)
-            } else {
-                push.update_count.map(|count| count.max(at_least).max(1))
-            };
+            let count = push.threshold(&ctx.core.profile);
             let moved = push.on_address_change && changes.address_changes > 0;
             let increments = &mut self.states[index].increments;
             *increments = increments.saturating_add(changes.increments);
