@@ -84,10 +84,11 @@ fn the_convergence_curve_follows_the_pull_interval() {
         &["seeds 1 to 20", "pull_interval = 25min", "The same with every setting"],
     );
     let chart = lead_chart(&folder);
-    assert_contains(&chart, &["Convergence time (partition), depending on"]);
+    assert_contains(&chart, &["Convergence time (partition) by pull interval"]);
     assert_eq!(chart.matches("<circle").count(), 12);
     assert!(
-        folder.files("out").len() <= 12 && folder.path("out/charts/differing-records.svg").exists()
+        folder.files("out").len() <= 14
+            && folder.path("out/charts/convergence-time-partition-share.svg").exists()
     );
     // Both servers pull within one interval of the repair. The later of two uniform times has the mean 2/3.
     let table = folder.read("out/runs.csv");
@@ -114,10 +115,15 @@ fn a_second_axis_gives_several_curves_and_a_metric_selects() {
             )
             .stdout;
         assert!(!text.contains("Replication lag"), "{text}");
-        assert_eq!(folder.files("out/charts"), ["convergence-time-partition.svg"]);
+        let charts = ["-share.csv", "-share.svg", ".csv", ".svg"];
+        assert_eq!(
+            folder.files("out/charts"),
+            charts.map(|end| format!("convergence-time-partition{end}"))
+        );
     }
-    assert_contains(&lead_chart(&folder), &["delay = 5ms", "delay = 50ms"]);
-    assert_eq!(lead_chart(&folder).matches("<circle").count(), 6);
+    assert_contains(&lead_chart(&folder), &["\nDelay:\n", "\n5ms\n", "\n50ms\n"]);
+    // The first curve and its legend entry have dots, and the second has squares.
+    assert_eq!(lead_chart(&folder).matches("<circle").count(), 4);
     let text = folder
         .run(
             0,

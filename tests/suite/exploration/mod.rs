@@ -10,5 +10,6 @@ mod some_run;
 mod survival;
 mod swarms;
 mod sweep;
+mod sweep_charts;
 mod sweep_statistics;
 mod trial_runner;

@@ -191,9 +191,34 @@ fn a_value_that_one_setting_lacks_is_a_difference() {
     let files = sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::All);
     let page = file(&files, "report.html");
     assert!(!page.contains("Identical in all runs") && !page.contains("do not differ"));
-    for report in [text(&sweep, false), text(&sweep, true), page, file(&files, CHART)] {
+    for report in [text(&sweep, false), text(&sweep, true), page] {
         assert_contains(&report, &["30 s", "not measured"]);
     }
+    assert_contains(&file(&files, CHART), &["not measured"]);
+    insta::assert_snapshot!(file(&files, "charts/convergence-time-cut.csv"), @r#"
+    X (s),Convergence time (s),"Convergence time, p10 (s)","Convergence time, p90 (s)",lower_bounds,unfinished_runs
+    1.0,30.0,30.0,30.0,,0
+    2.0,,,,,
+    "#);
+}
+
+#[test]
+fn the_share_of_converged_runs_is_a_lower_bound_once_a_run_has_ended() {
+    let sweep = sweep(1, 5, |_, seed| match seed {
+        2 => run(seed, 20, true),
+        5 => RunResult::default(),
+        _ => run(seed, seed * 10, false),
+    });
+    let files = sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::Main);
+    insta::assert_snapshot!(file(&files, "charts/convergence-time-cut-share.csv"), @r"
+    X,Time since the repair (s),Runs that have converged (%),lower_bounds,unfinished_runs
+    1s,0.0,0.0,,0
+    1s,10.0,25.0,,0
+    1s,20.0,25.0,share,1
+    1s,30.0,50.0,share,1
+    1s,40.0,75.0,share,1
+    ");
+    assert_contains(&file(&files, "charts/convergence-time-cut-share.svg"), &["1 of 5 runs"]);
 }
 
 #[test]

@@ -144,7 +144,7 @@ fn the_cluster_loses_fewer_records_the_pair_has_less_downtime_and_both_together_
         "Stale or wrong answers",
         "Computer names not in WINS for over 1 min",
     ] {
-        assert!(chart.contains(&format!("\n{loss}\n")), "{loss} is not in the chart");
+        assert!(chart.contains(&format!("\n{loss}")), "{loss} is not in the chart");
         assert!(costs.contains(&format!(">{loss}</th>")), "{loss} is not in {costs}");
     }
     assert!(read("charts/losses.png").starts_with(b"\x89PNG"));

@@ -1,17 +1,17 @@
 //! The bars that show how long the browse lists of each subnet took to gain or to drop a server.
 
+use super::axis::Axis;
 use super::canvas::{Anchor, Shape};
 use super::chart::{Chart, Placement, WIDTH};
 use super::draw::{FAULT, INK, MARGIN, Plot, SOFT, TEXT, colour, grid, rect, shorten, text};
-use super::ticks;
 use crate::format::{clock, duration, metric_title_in, title_of};
 use crate::sections::wording::maximum;
 use winstorm_scenario::metrics::{ListUpdate, RunResult};
 
 // The layout, in pixels.
 const PANELS_TOP: f64 = 84.0;
-const HEADING_HEIGHT: f64 = 52.0;
-const BELOW_PLOT: f64 = 52.0;
+const HEADING_HEIGHT: f64 = 70.0;
+const BELOW_PLOT: f64 = 64.0;
 const ROW_HEIGHT: f64 = 30.0;
 const BAR_HEIGHT: f64 = 18.0;
 const NAMES_WIDTH: f64 = 200.0;
@@ -39,17 +39,14 @@ fn draw_panel(out: &mut Vec<Shape>, result: &RunResult, update: &ListUpdate, top
     text(out, (MARGIN, top + 32.0), &describe(update), TEXT, Anchor::Start, SOFT);
 
     let longest = result.length_of(&update.period).as_secs_f64();
-    let (axis_end, x_ticks) = ticks::value(longest, "s", false);
+    let axis = Axis::from_zero("Delay", "s", &[longest]);
     let plot = Plot {
-        left: MARGIN + NAMES_WIDTH,
-        right: f64::from(WIDTH) - MARGIN - VALUES_WIDTH,
         top: top + HEADING_HEIGHT,
         bottom: top + HEADING_HEIGHT + ROW_HEIGHT * update.subnets.len() as f64,
-        x: (0.0, axis_end),
-        log: false,
-        y_top: 1.0,
+        ..Plot::along(&axis, MARGIN + NAMES_WIDTH, f64::from(WIDTH) - MARGIN - VALUES_WIDTH)
     };
-    grid(out, &plot, &x_ticks, &[], false);
+    text(out, (MARGIN, plot.top - 10.0), "Subnet", TEXT, Anchor::Start, SOFT);
+    grid(out, &plot, &axis, &[], false);
 
     let unfinished = if update.is_start { "still missing" } else { "still listed" };
     for (row, (subnet, delay)) in update.subnets.iter().enumerate() {

@@ -33,6 +33,8 @@ pub(crate) enum Anchor {
     Start,
     Middle,
     End,
+    /// Centered, and turned so that the text runs upward.
+    Upward,
 }
 
 /// A drawing primitive. Coordinates are measured from the top left corner.
@@ -189,10 +191,13 @@ fn draw(backend: impl DrawingBackend, shapes: &[Shape], is_svg: bool) {
             Shape::Text { at: (x, y), text, size, anchor, colour } => {
                 let horizontal = match anchor {
                     Anchor::Start => HPos::Left,
-                    Anchor::Middle => HPos::Center,
+                    Anchor::Middle | Anchor::Upward => HPos::Center,
                     Anchor::End => HPos::Right,
                 };
-                let style = TextStyle::from(font(*size)).color(colour);
+                let mut style = TextStyle::from(font(*size)).color(colour);
+                if *anchor == Anchor::Upward {
+                    style = style.transform(FontTransform::Rotate270);
+                }
                 // Bitmap text sits slightly high, because its box includes the descenders.
                 let y = if is_svg { *y } else { y + size * 0.1 };
                 let alignment = Pos::new(horizontal, VPos::Center);

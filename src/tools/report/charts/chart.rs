@@ -4,8 +4,10 @@
 //! a small part of a long run, the charts that show its effect are repeated as close-ups. The
 //! appearance of a chart is defined in `draw`.
 
+use super::axis::Axis;
 use super::canvas::{PngRenderer, Shape, svg};
-use super::{draw, strips};
+use super::strips::Panel;
+use super::{draw, values};
 use crate::document::Figure;
 use crate::files::set::FileSet;
 use crate::format::{humanize, sorted_by_key, title_of};
@@ -16,9 +18,11 @@ use winstorm_results::statistics::ascending;
 use winstorm_scenario::metrics::catalogue::{FIRST_CHARTS, YES_OR_NO};
 use winstorm_scenario::metrics::{Caption, Catalogue, EventOrigin, FaultSpan, RunResult};
 
-/// The width of a chart, in pixels.
+/// The width of a run's chart, in pixels.
 pub(crate) const WIDTH: u32 = 1200;
-/// The height of a chart, in pixels. A chart with few strips is shorter.
+/// The width of a sweep's chart, in pixels. In a column of 9 cm, its ordinary text is 6.8 points high.
+const COLUMN_WIDTH: u32 = 560;
+/// The height of a run's chart, in pixels.
 pub(crate) const HEIGHT: u32 = 600;
 /// The maximum number of charts drawn, so that a scenario with a series per host cannot fill the
 /// disk.
@@ -32,7 +36,7 @@ const NAME_MAX: usize = 80;
 pub struct Chart {
     /// The name by which a run's series and distributions refer to this chart.
     pub(crate) key: String,
-    name: String,
+    pub(crate) name: String,
     pub(crate) title: String,
     pub(crate) subtitle: String,
     pub(crate) kind: ChartKind,
@@ -44,12 +48,20 @@ pub struct Chart {
     /// The unit of the values: on the vertical axis of a time chart, or the horizontal axis of a
     /// distribution.
     pub(crate) unit: String,
-    /// The label of the value axis.
+    /// The name of the quantity on the value axis, without its unit.
     pub(crate) axis_label: String,
+    /// The horizontal axis of [`ChartKind::Curves`] and [`ChartKind::Shares`].
+    pub(crate) x_axis: Axis,
+    /// The title of each part of the setting that a line or a strip stands for.
+    pub(crate) setting_titles: Vec<String>,
+    /// The lines of text below a sweep's chart, which explain its marks.
+    pub(crate) notes: Vec<String>,
+    /// Whether the chart belongs to a sweep. It then fits a column of a paper, and has a CSV file.
+    pub(crate) is_of_sweep: bool,
     pub(crate) faults: Vec<FaultSpan>,
     /// The time in seconds and the description of each step.
     pub(crate) steps: Vec<(f64, String)>,
-    /// The panels of a panel chart, which has no lines of its own.
+    /// The panels of a strip chart, which has no lines of its own.
     pub(crate) panels: Vec<Panel>,
     /// The palette index of the first strip. A chart that omits the first setting of a sweep starts
     /// at 1, so that each setting has the same color in all charts.
@@ -83,44 +95,39 @@ pub(crate) enum ChartKind {
     /// along the horizontal axis.
     #[default]
     Strips,
-    /// A set of bar charts side by side, one per metric. Each has one bar per data series.
-    Panels,
+    /// Medians over a varied number, joined by straight lines.
+    Curves,
+    /// The share of runs that have reached an event, over the time that it took.
+    Shares,
     /// A picture that is already laid out, with its width and height in pixels.
     Drawing(u32, u32),
 }
 
-/// A single metric in a panel chart.
-#[derive(Clone, Debug)]
-pub(crate) struct Panel {
-    pub(crate) title: String,
-    /// The text under the title.
-    pub(crate) subtitle: String,
-    pub(crate) unit: String,
-    /// The data to plot, with one series for each setting of the sweep. Each point represents one
-    /// run: its coordinates are those of a strip, but the points are in seed order.
-    pub(crate) lines: Vec<ChartLine>,
+/// What the runs that ended too early mean for a point of a line.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Unfinished {
+    pub(crate) runs: u64,
+    /// The names of the plotted figures that are only lower bounds.
+    pub(crate) lower_bounds: Vec<&'static str>,
 }
 
 /// A data series of a chart.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct ChartLine {
     pub(crate) name: String,
+    /// A value for each of [`Chart::setting_titles`], or one for all.
+    pub(crate) setting: Vec<String>,
     /// Whether each value holds until the next point. If `false`, each value summarizes the time
     /// window that ends at its point.
     pub(crate) steps: bool,
     /// The data points, whose meaning depends on the kind of chart. A time chart has (time, value)
-    /// pairs, and a distribution has (value, cumulative count) pairs. A strip has its values in the
-    /// first coordinate, in ascending order. The second is 0 for an exact value, 1 for a lower
-    /// bound and -1 for an upper bound.
+    /// pairs, and a distribution has (value, cumulative percentage) pairs after a first
+    /// point at the origin. A value that was not measured is NaN.
     pub(crate) points: Vec<(f64, f64)>,
-    /// The band in which most values lie, as (start time, low, high).
+    /// The band in which most values lie, as (position, low, high) for each point; or empty.
     pub(crate) band: Vec<(f64, f64, f64)>,
-    /// The position of the median of a strip or a bar, if it is known.
-    pub(crate) median: Option<f64>,
-    /// The ends of the median's confidence interval. Either may be infinite.
-    pub(crate) interval: Option<(f64, f64)>,
-    /// The lines of text to the right of a strip, most important first, or the label of a bar.
-    pub(crate) note: String,
+    /// An item for each point of [`ChartKind::Curves`] and [`ChartKind::Shares`].
+    pub(crate) unfinished: Vec<Unfinished>,
     /// The number of values measured for a distribution. A point may represent many values.
     pub(crate) count: u64,
 }
@@ -128,16 +135,23 @@ pub(crate) struct ChartLine {
 impl ChartLine {
     pub(crate) fn new(name: String, steps: bool, points: Vec<(f64, f64)>) -> ChartLine {
         let count = points.len() as u64;
-        ChartLine {
-            name,
-            steps,
-            points,
-            band: Vec::new(),
-            median: None,
-            interval: None,
-            note: String::new(),
-            count,
-        }
+        ChartLine { name, steps, points, count, ..ChartLine::default() }
+    }
+
+    /// Creates the empty line of a setting of a sweep.
+    pub(crate) fn of_setting(setting: Vec<String>) -> ChartLine {
+        ChartLine { name: setting_name(&setting), setting, steps: true, ..ChartLine::default() }
+    }
+
+    /// Returns the value and both edges of the band at the point `index`. What is missing is NaN.
+    pub(crate) fn values_at(&self, index: usize) -> [f64; 3] {
+        let (_, low, high) = self.band.get(index).copied().unwrap_or((0.0, f64::NAN, f64::NAN));
+        [self.points[index].1, low, high]
+    }
+
+    /// Returns the index of the first point that has unfinished runs.
+    pub(crate) fn first_unfinished(&self) -> Option<usize> {
+        self.unfinished.iter().position(|unfinished| unfinished.runs > 0)
     }
 
     /// Returns the finite values that a time series has between `from` and `until`.
@@ -150,21 +164,18 @@ impl ChartLine {
         let points = self.points.iter().take(last).skip(first);
         points.map(|&(_, value)| value).filter(|value| value.is_finite())
     }
+}
 
-    /// Creates the series of a strip or a bar from exact values.
-    #[cfg(test)]
-    pub(crate) fn of_values(name: &str, values: &[f64]) -> ChartLine {
-        let median = Some(winstorm_results::statistics::quantile(values, 500))
-            .filter(|median| median.is_finite());
-        let points = values.iter().map(|&value| (value, 0.0)).collect();
-        ChartLine { median, ..ChartLine::new(name.into(), true, points) }
-    }
+/// Joins the values of a setting. In a comparison, a setting lacks those that only other sweeps vary.
+pub(crate) fn setting_name(values: &[String]) -> String {
+    Vec::from_iter(values.iter().filter(|value| !value.is_empty()).cloned()).join(", ")
 }
 
 /// A chart that has been laid out, for use in both a page and the chart's own files.
 pub(crate) struct RenderedChart<'a> {
     pub chart: &'a Chart,
     shapes: Vec<Shape>,
+    size: (u32, u32),
     pub svg: String,
 }
 
@@ -174,18 +185,21 @@ pub(crate) fn figures<'a>(
     placement: Placement,
 ) -> Vec<Figure<'a>> {
     let placed = charts.iter().filter(|rendered| rendered.chart.placement == placement);
-    placed.map(|rendered| Figure { svg: &rendered.svg, width: rendered.chart.size().0 }).collect()
+    placed.map(|rendered| Figure { svg: &rendered.svg, width: rendered.size.0 }).collect()
 }
 
 /// Returns the files of `charts` for an output folder, as (path, contents).
 pub(crate) fn chart_files(charts: Vec<RenderedChart<'_>>, set: FileSet) -> Vec<(String, Vec<u8>)> {
     let mut renderer = PngRenderer::default();
     let mut files = Vec::new();
-    for RenderedChart { chart, shapes, svg } in charts {
+    for RenderedChart { chart, shapes, size, svg } in charts {
         let name = |ending| format!("charts/{}.{ending}", chart.name);
         files.push((name("svg"), svg.into_bytes()));
+        if chart.is_of_sweep {
+            files.push((name("csv"), values::csv(chart).into_bytes()));
+        }
         if set == FileSet::All {
-            files.push((name("png"), renderer.render(&shapes, chart.size())));
+            files.push((name("png"), renderer.render(&shapes, size)));
         }
     }
     files
@@ -205,27 +219,22 @@ impl Chart {
         until: f64,
     ) -> Chart {
         let kind = ChartKind::Time { from: 0.0, until };
-        let (title, what) = describe(catalogue, chart, unit, kind);
+        let (title, what) = describe(catalogue, chart);
         let named = if line.is_empty() { chart.to_string() } else { format!("{chart}-{line}") };
         let title = if line.is_empty() { title } else { format!("{title}: {line}") };
-        Chart { key: chart.into(), kind, ..Chart::strips(&named, title, what, unit) }
+        Chart { key: chart.into(), kind, ..Chart::new(&named, title, &what, unit) }
     }
 
-    /// Creates an empty strip chart. `what` is the label of the value axis.
-    pub(crate) fn strips(name: &str, title: String, what: String, unit: &str) -> Chart {
+    /// Creates an empty chart. `what` is the quantity on the value axis.
+    pub(crate) fn new(name: &str, title: String, what: &str, unit: &str) -> Chart {
         Chart {
             key: name.into(),
             name: file_name(name),
             title,
-            axis_label: what,
+            axis_label: what.into(),
             unit: unit.into(),
             ..Chart::default()
         }
-    }
-
-    /// Creates a panel chart.
-    pub(crate) fn panels(name: &str, title: String, panels: Vec<Panel>) -> Chart {
-        Chart { kind: ChartKind::Panels, panels, ..Chart::strips(name, title, String::new(), "") }
     }
 
     /// Creates a chart from shapes that are already laid out.
@@ -237,7 +246,7 @@ impl Chart {
         (width, height): (u32, u32),
     ) -> Chart {
         let kind = ChartKind::Drawing(width, height);
-        Chart { kind, subtitle, placement, shapes, ..Chart::strips(name, title, String::new(), "") }
+        Chart { kind, subtitle, placement, shapes, ..Chart::new(name, title, "", "") }
     }
 
     /// Returns the finite values of a time chart between `from` and `until`, with the tops of its bands.
@@ -272,13 +281,19 @@ impl Chart {
         self.unit == YES_OR_NO
     }
 
-    /// Returns the width and height in pixels.
-    pub(crate) fn size(&self) -> (u32, u32) {
+    /// Returns the width in pixels.
+    pub(crate) fn width(&self) -> u32 {
         match self.kind {
-            ChartKind::Drawing(width, height) => (width, height),
-            ChartKind::Strips => (WIDTH, strips::height(self)),
-            _ => (WIDTH, HEIGHT),
+            ChartKind::Drawing(width, _) => width,
+            _ if self.is_of_sweep => COLUMN_WIDTH,
+            _ => WIDTH,
         }
+    }
+
+    /// Returns the left and the right edge of the contents, in pixels.
+    pub(crate) fn edges(&self) -> (f64, f64) {
+        let margin = if self.is_of_sweep { draw::MARGIN / 2.0 } else { draw::MARGIN };
+        (margin, f64::from(self.width()) - margin)
     }
 
     /// Renders the chart as an SVG document, 1200 pixels wide unless it shows a large network.
@@ -288,20 +303,15 @@ impl Chart {
 
     /// Renders the chart as a PNG file of the same size as the SVG document.
     pub fn png(&self) -> Vec<u8> {
-        PngRenderer::default().render(&draw::shapes(self), self.size())
+        let (shapes, size) = draw::layout(self);
+        PngRenderer::default().render(&shapes, size)
     }
 
     /// Lays out the chart and renders its SVG document.
     pub(crate) fn render(&self) -> RenderedChart<'_> {
-        let shapes = draw::shapes(self);
-        let svg = svg(&shapes, self.size(), &format!("{}: {}", self.title, self.subtitle));
-        RenderedChart { chart: self, shapes, svg }
-    }
-
-    /// Adds a strip to a strip chart.
-    pub(crate) fn add_strip(&mut self, mut line: ChartLine) {
-        line.points.sort_by(|(a, _), (b, _)| a.total_cmp(b));
-        self.lines.push(line);
+        let (shapes, size) = draw::layout(self);
+        let svg = svg(&shapes, size, &format!("{}: {}", self.title, self.subtitle));
+        RenderedChart { chart: self, shapes, size, svg }
     }
 
     /// Returns a close-up around the most damaging fault, or `None` if there is no fault, the fault
@@ -340,7 +350,8 @@ pub(crate) fn series_charts(result: &RunResult) -> Vec<Chart> {
         if values.is_empty() {
             continue;
         }
-        let points = values.iter().enumerate().map(|(i, &value)| (value, (i + 1) as f64)).collect();
+        let shares = (0..).map(|count| f64::from(count) * 100.0 / values.len() as f64);
+        let points = [0.0].iter().chain(&values).copied().zip(shares).collect();
         let line = ChartLine {
             count: histogram.count,
             ..ChartLine::new(histogram.line.clone(), true, points)
@@ -409,25 +420,24 @@ fn find_or_add_chart<'a>(
         own.push_str("-distribution");
     }
 
-    let (title, what) = describe(&result.catalogue, chart, unit, kind);
+    let (title, what) = describe(&result.catalogue, chart);
     let subtitle = run_subtitle(result);
     let steps = result.timeline.notable.iter().filter(|moment| moment.by == EventOrigin::Step);
     let steps = steps.map(|step| (step.at.as_secs_f64(), step.what.clone())).collect();
     let faults = result.faults.clone();
-    let empty = Chart::strips(chart, title, what, unit);
+    let empty = Chart::new(chart, title, &what, unit);
     all.push(Chart { name: own, subtitle, kind, faults, steps, ..empty });
     all.last_mut().expect("just pushed")
 }
 
 /// Returns the title and axis label of a chart. For an unknown chart, they are derived from its
 /// name.
-fn describe(catalogue: &Catalogue, chart: &str, unit: &str, kind: ChartKind) -> (String, String) {
+fn describe(catalogue: &Catalogue, chart: &str) -> (String, String) {
     if let Some(Caption { id, title, axis }) = catalogue.caption(chart) {
         return (format!("{title}{}", humanize(&chart[id.len()..])), axis.label());
     }
-    let words = humanize(chart);
-    let title = capitalize(&words);
-    (title, if unit == "1" || kind == ChartKind::Distribution { words } else { unit.into() })
+    let title = capitalize(&humanize(chart));
+    (title.clone(), title)
 }
 
 /// Puts the charts in display order, and follows each chart with its zoomed-in view of the faults,
@@ -522,7 +532,7 @@ mod tests {
             "",
             "!",
         ];
-        let charts = names.map(|name| Chart::strips(name, String::new(), String::new(), "s"));
+        let charts = names.map(|name| Chart::new(name, String::new(), "", "s"));
         let charts = with_unique_names(charts.to_vec());
         let files: SortedSet<String> =
             charts.iter().map(|c| c.name().to_ascii_lowercase()).collect();

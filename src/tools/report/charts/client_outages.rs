@@ -1,9 +1,9 @@
 //! The stacked bars that split the longest outage of each kind of client into its phases.
 
+use super::axis::Axis;
 use super::canvas::{Anchor, Colour, Shape, text_width};
 use super::chart::{Chart, Placement, WIDTH};
 use super::draw::{INK, MARGIN, PAPER, Plot, SOFT, TEXT, colour, grid, rect, shorten, text};
-use super::ticks;
 use crate::format::{duration, title_of};
 use crate::sections::clients::{LongestOutage, longest_outages, phases_of};
 use std::ops::Range;
@@ -13,8 +13,8 @@ use winstorm_scenario::metrics::{OutagePhase, RunResult};
 const BARS_MAX: usize = 20;
 // The layout, in pixels.
 const LEGEND_Y: f64 = 88.0;
-const PLOT_TOP: f64 = 112.0;
-const BELOW_PLOT: f64 = 44.0;
+const PLOT_TOP: f64 = 130.0;
+const BELOW_PLOT: f64 = 60.0;
 const ROW_HEIGHT: f64 = 52.0;
 pub(super) const BAR_HEIGHT: f64 = 28.0;
 const NAMES_WIDTH: f64 = 310.0;
@@ -27,20 +27,17 @@ pub(crate) fn client_outages(result: &RunResult) -> Option<Chart> {
     let total = bars.len();
     bars.truncate(BARS_MAX);
     let longest = bars.iter().filter_map(|bar| bar.outage).map(|outage| outage.length()).max()?;
-    let (axis_end, x_ticks) = ticks::value(longest.as_secs_f64(), "s", false);
+    let axis = Axis::from_zero("Length of the outage", "s", &[longest.as_secs_f64()]);
     let plot = Plot {
-        left: MARGIN + NAMES_WIDTH,
-        right: f64::from(WIDTH) - MARGIN - TOTALS_WIDTH,
         top: PLOT_TOP,
         bottom: PLOT_TOP + ROW_HEIGHT * bars.len() as f64,
-        x: (0.0, axis_end),
-        log: false,
-        y_top: 1.0,
+        ..Plot::along(&axis, MARGIN + NAMES_WIDTH, f64::from(WIDTH) - MARGIN - TOTALS_WIDTH)
     };
 
     let mut shapes = Vec::new();
     legend(&mut shapes, &phases_of(&bars));
-    grid(&mut shapes, &plot, &x_ticks, &[], false);
+    text(&mut shapes, (MARGIN, PLOT_TOP - 10.0), "Kind of client", TEXT, Anchor::Start, SOFT);
+    grid(&mut shapes, &plot, &axis, &[], false);
     for (index, bar) in bars.iter().enumerate() {
         draw_bar(&mut shapes, &plot, bar, plot.top + ROW_HEIGHT * (index as f64 + 0.5));
     }

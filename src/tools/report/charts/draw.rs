@@ -1,23 +1,26 @@
-//! Lays out a chart as shapes, from top to bottom: title, legend, faults, axes and lines.
+//! Lays out a chart as shapes, from top to bottom: title, legend, faults, axes, lines and notes.
 //!
 //! Texts never overlap each other or cover a line. The legend and the labels of faults and steps
 //! have their own rows above the plot, as many as they need up to a limit. Lines are reduced to a
 //! few points per pixel column, keeping the extremes, so a run of any size can be drawn. The
 //! colours are those of Okabe and Ito, which colour-blind readers can distinguish. Overlapping
-//! lines differ in thickness, so that both are visible.
+//! lines differ in thickness, so that both are visible. In the charts of a sweep, they also differ in
+//! their markers, which survive printing in gray.
 //!
 //! Positions are in pixels from the top left corner, and [`Plot`] converts values to positions.
 //! A later shape covers an earlier one, so the order of the drawing calls matters.
 
-use super::canvas::{Anchor, Colour, Point, Shape, text_width};
-use super::chart::{Chart, ChartKind, ChartLine, HEIGHT, WIDTH};
-use super::paths::{cumulative, decimate, step_paths, window_paths};
+use super::axis::Axis;
+use super::canvas::{Anchor, Colour, Point, Shape, segment, text_width};
+use super::chart::{Chart, ChartKind, ChartLine, HEIGHT};
+use super::paths::{decimate, step_paths, window_paths};
+use super::strips;
 use super::ticks::Tick;
-use super::{panels, strips, ticks};
 use crate::format::{pluralize, value};
 use plotters::style::RGBColor;
 use std::ops::Range;
 use winstorm_base::SortedMap;
+use winstorm_results::labels::capitalize;
 use winstorm_results::statistics::quantile;
 use winstorm_scenario::metrics::catalogue::vacant_subject;
 
@@ -45,11 +48,9 @@ const LINES_MAX: usize = 14;
 /// The maximum number of label rows for faults and steps. Further labels are omitted, but their
 /// shading and marks are drawn.
 const ROWS_MAX: usize = 4;
-/// The vertical position of the middle of the legend's first row, in pixels.
-const LEGEND_TOP: f64 = 84.0;
 /// The maximum number of lanes in a chart. A lane is the horizontal row in which one yes-or-no
 /// series is drawn. The last lane is reserved for the number of omitted series.
-const LANES_MAX: usize = 24;
+pub(super) const LANES_MAX: usize = 24;
 
 /// The space to the left and right of a chart's contents, in pixels.
 pub(crate) const MARGIN: f64 = 28.0;
@@ -57,6 +58,12 @@ pub(crate) const MARGIN: f64 = 28.0;
 pub(crate) const ROW: f64 = 22.0;
 /// The font size of ordinary text.
 pub(crate) const TEXT: f64 = 15.0;
+/// The font size of the notes in a sweep's chart.
+pub(crate) const SMALL_TEXT: f64 = 13.5;
+/// The height of a line of wrapped text, in pixels.
+pub(crate) const LINE: f64 = 18.0;
+/// The height of the plot in a sweep's chart, in pixels.
+const COLUMN_PLOT_HEIGHT: f64 = 290.0;
 
 /// The position of the plot area and the ranges of its axes.
 pub(crate) struct Plot {
@@ -74,6 +81,11 @@ pub(crate) struct Plot {
 }
 
 impl Plot {
+    /// Returns a plot whose horizontal `axis` runs from `left` to `right`. It has no height yet.
+    pub(crate) fn along(axis: &Axis, left: f64, right: f64) -> Plot {
+        Plot { left, right, top: 0.0, bottom: 0.0, x: axis.ends(), log: axis.is_log, y_top: 1.0 }
+    }
+
     /// Converts a value to a horizontal position within the plot.
     pub(crate) fn x(&self, value: f64) -> f64 {
         // Zero and negative values have no logarithm, and end up at the left edge.
@@ -89,75 +101,190 @@ impl Plot {
     }
 }
 
-/// Lays out the whole chart.
-pub(crate) fn shapes(chart: &Chart) -> Vec<Shape> {
-    let (width, height) = chart.size();
+/// Lays out the whole chart, and returns its shapes with its width and height in pixels.
+pub(crate) fn layout(chart: &Chart) -> (Vec<Shape>, (u32, u32)) {
     let mut out = Vec::new();
-    rect(&mut out, (0.0, 0.0), (f64::from(width), f64::from(height)), PAPER, 1.0);
+    let top = heading(&mut out, chart);
+    let mut bottom = match chart.kind {
+        ChartKind::Strips => strips::draw(&mut out, chart, top),
+        ChartKind::Drawing(_, height) => {
+            out.extend_from_slice(&chart.shapes);
+            f64::from(height)
+        }
+        _ => line_chart(&mut out, chart, top),
+    };
+    if chart.is_of_sweep {
+        bottom = paragraph(&mut out, chart, bottom, &chart.notes.join("\n"), SMALL_TEXT) + 8.0;
+    }
+    let to = (f64::from(chart.width()), bottom.ceil());
+    out.insert(0, Shape::Rect { from: (0.0, 0.0), to, colour: PAPER, alpha: 1.0 });
+    (out, (chart.width(), bottom.ceil() as u32))
+}
 
-    let room = f64::from(width) - 2.0 * MARGIN;
+/// Draws the title and the subtitle, and returns the height at which they end.
+fn heading(out: &mut Vec<Shape>, chart: &Chart) -> f64 {
+    if chart.is_of_sweep {
+        let below_title = paragraph(out, chart, 10.0, &chart.title, TEXT + 2.0);
+        return paragraph(out, chart, below_title + 2.0, &chart.subtitle, SMALL_TEXT) + 4.0;
+    }
+    let room = f64::from(chart.width()) - 2.0 * MARGIN;
     for (line, y, size, ink) in
         [(&chart.title, 30.0, 22.0, INK), (&chart.subtitle, 56.0, TEXT, SOFT)]
     {
         // Prefer a somewhat smaller font to cutting the line off.
         let size = size * ((room - size) / text_width(line, size)).clamp(0.75, 1.0);
-        text(&mut out, (MARGIN, y), &shorten(line, size, room), size, Anchor::Start, ink);
+        text(out, (MARGIN, y), &shorten(line, size, room), size, Anchor::Start, ink);
     }
-    match chart.kind {
-        ChartKind::Strips => strips::draw(&mut out, chart),
-        ChartKind::Drawing(..) => out.extend_from_slice(&chart.shapes),
-        ChartKind::Panels => panels::draw(&mut out, chart),
-        ChartKind::Time { .. } | ChartKind::Distribution => line_chart(&mut out, chart),
-    }
-    out
+    73.0
 }
 
-/// Draws the legend, faults, axes and lines of a time chart or a distribution.
-fn line_chart(out: &mut Vec<Shape>, chart: &Chart) {
-    let (width, height) = (f64::from(WIDTH), f64::from(HEIGHT));
+/// Draws the legend, faults, axes and lines of a chart from the height `top`, and returns the height at
+/// which they end.
+fn line_chart(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
+    let (mut left, right) = chart.edges();
+    let (x_axis, y_axis) = (x_axis(chart), value_axis(chart));
     // Lanes and rows are named on the vertical axis, and need no legend.
-    let below_legend = if chart.has_lanes() || chart.has_rows {
-        LEGEND_TOP - ROW / 2.0
+    let has_names = chart.has_lanes() || chart.has_rows;
+    let (y_top, y_ticks) =
+        if has_names { lane_names(chart) } else { (y_axis.until, y_axis.ticks.clone()) };
+    let (below_legend, y_title) = if has_names {
+        (paragraph(out, chart, top + 4.0, &names_title(chart, &y_axis), TEXT), Vec::new())
     } else {
-        legend(out, chart, LEGEND_TOP)
+        (legend(out, chart, top), wrap(&y_axis.title(), TEXT, COLUMN_PLOT_HEIGHT + ROW))
     };
+    let title_left = left;
+    left += y_title.len() as f64 * LINE + 14.0;
+    left += y_ticks.iter().map(|(_, label)| text_width(label, TEXT)).fold(0.0, f64::max);
+    let mut plot = Plot { y_top, ..Plot::along(&x_axis, left, right - 8.0) };
 
-    let (y_top, y_ticks) = y_axis(chart);
-    let x_axis = x_axis(chart);
-    let mut plot = Plot {
-        left: left_edge(&y_ticks),
-        right: width - MARGIN - 8.0,
-        top: below_legend + 36.0,
-        bottom: height - 60.0,
-        x: (x_axis.low, x_axis.high),
-        log: x_axis.is_logarithmic,
-        y_top,
-    };
     // Labels are placed by horizontal positions alone, so the plot can make room for them
     // afterward.
     let labels = place_labels(&plot, chart);
     let rows_used = labels.iter().map(|label| label.row.map_or(ROWS_MAX, |row| row + 1)).max();
-    plot.top += rows_used.unwrap_or(0) as f64 * ROW;
+    let note = missing_labels_note(&labels);
+    plot.top = below_legend + ROW + rows_used.unwrap_or(0) as f64 * ROW;
+    plot.bottom = match chart.is_of_sweep {
+        true if has_names => plot.top + y_top * 36.0,
+        true => plot.top + COLUMN_PLOT_HEIGHT,
+        false => f64::from(HEIGHT) - 60.0 - if note.is_empty() { 0.0 } else { LINE },
+    };
 
-    grid(out, &plot, &x_axis.ticks, &y_ticks, !chart.has_rows);
-    axis_names(out, &plot, chart);
+    let bottom = grid(out, &plot, &x_axis, &y_ticks, !chart.has_rows);
+    for (index, line) in y_title.iter().enumerate() {
+        let at = (title_left + (index as f64 + 0.4) * LINE, plot.top.midpoint(plot.bottom));
+        text(out, at, line, TEXT, Anchor::Upward, INK);
+    }
     faults_and_steps(out, &plot, &labels, below_legend + 2.0);
     if chart.has_lanes() {
         lanes(out, &plot, chart);
     } else if chart.has_rows {
         line_rows(out, &plot, chart);
     } else {
-        for (index, line) in chart.lines.iter().enumerate().take(LINES_MAX) {
-            band(out, &plot, line, colour(index));
+        overlaid_lines(out, &plot, chart);
+    }
+    let bottom = paragraph(out, chart, bottom, &note, SMALL_TEXT);
+    if chart.is_of_sweep { bottom } else { f64::from(HEIGHT) }
+}
+
+/// Returns the title of a vertical axis that names lanes, or rows which each have the value `axis`.
+fn names_title(chart: &Chart, axis: &Axis) -> String {
+    let settings = chart.setting_titles.join(", ");
+    if !chart.has_rows {
+        return if settings.is_empty() { capitalize(&chart.axis_label) } else { settings };
+    }
+    let top = axis.ticks.last().map_or("", |(_, label)| label);
+    format!("{}, from 0 to {top} in each row\n{settings}", axis.title())
+}
+
+/// Draws the bands of all lines, then the lines, and then their markers.
+fn overlaid_lines(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
+    let coloured = || chart.lines.iter().enumerate().take(LINES_MAX);
+    if chart.kind == ChartKind::Curves {
+        for (index, line) in chart.lines.iter().enumerate().rev() {
+            curve(out, plot, line, colour(index));
         }
-        lines(out, &plot, chart.kind, &chart.lines);
+    } else {
+        for (index, line) in coloured() {
+            band(out, plot, line, colour(index));
+        }
+        lines(out, plot, chart.kind, &chart.lines);
+    }
+    if chart.is_of_sweep {
+        for (index, line) in coloured() {
+            markers(out, plot, chart, line, index);
+        }
+    }
+}
+
+/// Draws the band and the medians of `line`, with a gap where the metric was not measured.
+fn curve(out: &mut Vec<Shape>, plot: &Plot, line: &ChartLine, colour: Colour) {
+    let place = |x, y| (plot.x(x), plot.y(y));
+    for stretch in line.band.split(|(_, low, _)| low.is_nan()) {
+        let mut points = Vec::from_iter(stretch.iter().map(|&(x, low, _)| place(x, low)));
+        points.extend(stretch.iter().rev().map(|&(x, _, high)| place(x, high)));
+        match points[..] {
+            [] => {}
+            [low, high] => stroke(out, low, high, 1.0, colour),
+            _ => out.push(Shape::Polygon { points, colour, alpha: 0.16 }),
+        }
+    }
+    for pair in line.points.windows(2).filter(|pair| pair.iter().all(|(_, y)| y.is_finite())) {
+        out.push(segment(place(pair[0].0, pair[0].1), place(pair[1].0, pair[1].1), 2.5, colour));
+    }
+}
+
+/// Draws the markers of the line at `index`, and a triangle above a point with unfinished runs.
+fn markers(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart, line: &ChartLine, index: usize) {
+    const MARKERS_PER_LINE: usize = 4;
+    let is_curve = chart.kind == ChartKind::Curves;
+    let every = if is_curve { 1 } else { line.points.len().div_ceil(MARKERS_PER_LINE).max(1) };
+    // Lines that coincide have their markers at different places.
+    let first = (index + 1) * every / (chart.lines.len() + 1);
+    for (point, &(x, y)) in line.points.iter().enumerate() {
+        if !y.is_finite() || (!is_curve && x < plot.x.0) {
+            continue;
+        }
+        let (x, y) = (plot.x(x), plot.y(y));
+        let is_unfinished = match is_curve {
+            true => line.unfinished[point].runs > 0,
+            false => line.first_unfinished() == Some(point),
+        };
+        if is_unfinished {
+            let points = vec![(x - 5.0, y - 9.0), (x + 5.0, y - 9.0), (x, y - 18.0)];
+            out.push(Shape::Polygon { points, colour: colour(index), alpha: 1.0 });
+        }
+        if point % every == first && (is_curve || chart.lines.len() > 1) {
+            marker(out, (x, y), index);
+        }
+    }
+}
+
+/// Draws the marker of the line at `index`: a dot, a square, a diamond or a triangle that points down,
+/// and then the same shapes hollow.
+fn marker(out: &mut Vec<Shape>, (x, y): Point, index: usize) {
+    const CORNERS: [&[Point]; 4] = [
+        &[],
+        &[(-0.9, -0.9), (0.9, -0.9), (0.9, 0.9), (-0.9, 0.9)],
+        &[(0.0, -1.35), (1.2, 0.0), (0.0, 1.35), (-1.2, 0.0)],
+        &[(-1.3, -0.8), (1.3, -0.8), (0.0, 1.4)],
+    ];
+    let is_hollow = index / CORNERS.len() % 2 == 1;
+    for (radius, colour) in
+        [(5.5, colour(index))].into_iter().chain(is_hollow.then_some((3.2, PAPER)))
+    {
+        let corners = CORNERS[index % CORNERS.len()].iter();
+        let points = Vec::from_iter(corners.map(|(dx, dy)| (x + dx * radius, y + dy * radius)));
+        out.push(match points[..] {
+            [] => Shape::Dot { at: (x, y), radius, colour, alpha: 1.0 },
+            _ => Shape::Polygon { points, colour, alpha: 1.0 },
+        });
     }
 }
 
 /// Draws each line of a time chart in its own row. All rows have the same scale. The vertical axis
 /// of `plot` counts rows, as set up by [`lane_names`].
 fn line_rows(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
-    let (y_top, marks) = value_axis(chart);
+    let y_top = value_axis(chart).until;
     let height = (plot.bottom - plot.top) / plot.y_top;
     for (index, line) in chart.lines.iter().enumerate().take(LANES_MAX - 1) {
         let top = plot.top + index as f64 * height;
@@ -165,10 +292,6 @@ fn line_rows(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
         rect(out, (row.left, row.top), (row.right, row.bottom), AXIS, 0.14);
         band(out, &row, line, colour(index));
         one_line(out, &row, chart.kind, line, 1.5, colour(index));
-    }
-    if let Some((_, top)) = marks.last() {
-        let scale = format!("each row runs from 0 to {top}");
-        text(out, (plot.right, plot.top - 21.0), &scale, TEXT, Anchor::End, SOFT);
     }
 }
 
@@ -184,6 +307,40 @@ pub(crate) fn text(
     if !text.is_empty() {
         out.push(Shape::Text { at, text: text.to_string(), size, anchor, colour });
     }
+}
+
+/// Adds `words` in lines as wide as `chart`, from the height `top`. Returns the height at which they end.
+/// Small text is gray.
+pub(crate) fn paragraph(
+    out: &mut Vec<Shape>,
+    chart: &Chart,
+    top: f64,
+    words: &str,
+    size: f64,
+) -> f64 {
+    let (mut top, ink) = (top, if size < TEXT { SOFT } else { INK });
+    let (left, right) = chart.edges();
+    for line in wrap(words, size, right - left) {
+        text(out, (left, top + size * 0.65), &line, size, Anchor::Start, ink);
+        top += size * 1.3;
+    }
+    top
+}
+
+/// Breaks each line of `text` at spaces into lines no wider than `room`. A wider word is shortened.
+pub(crate) fn wrap(text: &str, size: f64, room: f64) -> Vec<String> {
+    let mut lines = Vec::new();
+    for given in text.lines() {
+        let mut line = String::new();
+        for word in given.split_inclusive(' ') {
+            if !line.is_empty() && text_width(&(line.clone() + word.trim_end()), size) > room {
+                lines.push(std::mem::take(&mut line));
+            }
+            line += word;
+        }
+        lines.push(line);
+    }
+    lines.iter().map(|line| shorten(line.trim_end(), size, room)).collect()
 }
 
 /// Adds a filled rectangle from corner to corner.
@@ -211,7 +368,7 @@ pub(crate) fn shorten(text: &str, size: f64, room: f64) -> String {
 
 /// Shortens each of `names` to `room` pixels, keeping the parts in which the names differ: if any
 /// name is too wide, the words that all names have in common are dropped first.
-pub(crate) fn shorten_all<'a>(names: impl Iterator<Item = &'a str>, room: f64) -> Vec<String> {
+pub(super) fn shorten_all<'a>(names: impl Iterator<Item = &'a str>, room: f64) -> Vec<String> {
     let names =
         Vec::from_iter(names.map(|name| Vec::from_iter(name.split_inclusive([' ', '/', '.']))));
     let fits = names.iter().all(|words| text_width(&words.concat(), TEXT) <= room);
@@ -242,18 +399,21 @@ pub(crate) fn colour(index: usize) -> Colour {
 
 /// Returns the width of a line. Earlier lines are thicker, so that their edges stay visible under a
 /// later line at the same height.
-fn thickness(index: usize, lines: usize) -> f64 {
+fn thickness(kind: ChartKind, index: usize, lines: usize) -> f64 {
+    if matches!(kind, ChartKind::Curves | ChartKind::Shares) {
+        return 2.0;
+    }
     let behind = lines.min(3).saturating_sub(index + 1) as f64;
     if index >= LINES_MAX { 1.0 } else { 2.0 + behind * 1.5 }
 }
 
 /// Draws the legend starting at `top`, and returns its bottom edge. A single unnamed line has no
 /// legend.
-pub(crate) fn legend(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
+fn legend(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
     // An entry consists of a sample of the line, its name, and a gap. All are in pixels.
     const SAMPLE_WIDTH: f64 = 26.0;
     const NAME_OFFSET: f64 = 34.0;
-    const GAP: f64 = 22.0;
+    const GAP: f64 = 18.0;
 
     let count = chart.lines.len();
     let names = chart.lines.iter().map(|line| legend_text(chart, line)).zip(0..LINES_MAX);
@@ -261,55 +421,56 @@ pub(crate) fn legend(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
     if count > LINES_MAX {
         items.push((format!("{} more", count - LINES_MAX), LINES_MAX));
     }
-    let (mut x, mut y) = (MARGIN, top);
-    let right = f64::from(WIDTH) - MARGIN;
-    for (place, (name, index)) in items.iter().enumerate() {
-        let name = shorten(name, TEXT, right - MARGIN - NAME_OFFSET);
+    let (left, right) = chart.edges();
+    let (mut x, mut y) = (left, top + ROW / 2.0);
+    if !chart.setting_titles.is_empty() {
+        let title = chart.setting_titles.join(", ") + ":";
+        y = paragraph(out, chart, top + 1.0, &title, TEXT) - TEXT * 0.65;
+        x += text_width(&title, TEXT) + GAP / 2.0;
+    }
+    for (name, index) in &items {
+        let name = shorten(name, TEXT, right - left - NAME_OFFSET);
         let entry_width = NAME_OFFSET + text_width(&name, TEXT) + GAP;
-        if place > 0 && x + entry_width - GAP > right {
-            (x, y) = (MARGIN, y + ROW);
+        if x > left && x + entry_width - GAP > right {
+            (x, y) = (left, y + ROW);
         }
-        let thick = thickness(*index, count).max(2.0);
+        let thick = thickness(chart.kind, *index, count).max(2.0);
         stroke(out, (x, y), (x + SAMPLE_WIDTH, y), thick, colour(*index));
+        if chart.is_of_sweep && count > 1 && *index < LINES_MAX {
+            marker(out, (x + SAMPLE_WIDTH / 2.0, y), *index);
+        }
         text(out, (x + NAME_OFFSET, y), &name, TEXT, Anchor::Start, INK);
         x += entry_width;
     }
-    if items.is_empty() { top - ROW / 2.0 } else { y + ROW / 2.0 }
+    if items.is_empty() { top } else { y + ROW / 2.0 }
 }
 
 fn legend_text(chart: &Chart, line: &ChartLine) -> String {
     if chart.kind != ChartKind::Distribution {
-        return line.name.clone();
+        return if line.points.is_empty() { String::new() } else { line.name.clone() };
     }
-    let values = Vec::from_iter(line.points.iter().map(|&(value, _)| value));
+    let values = Vec::from_iter(line.points[1..].iter().map(|&(value, _)| value));
     let at = |percent: usize| value(quantile(&values, percent * 10), &chart.unit);
     let figures = format!("median {}, p99 {}, max {}", at(50), at(99), at(100));
     let name = if line.name.is_empty() { "all" } else { &line.name };
     format!("{name}: {figures} ({})", pluralize(line.count, "value"))
 }
 
-/// Returns the top and the ticks of the vertical axis.
-fn y_axis(chart: &Chart) -> (f64, Vec<Tick>) {
-    if chart.kind == ChartKind::Distribution {
-        return ticks::value(100.0, "%", false);
-    }
-    if chart.has_lanes() || chart.has_rows { lane_names(chart) } else { value_axis(chart) }
-}
-
-/// Returns the top and the ticks of an axis that includes all values of a time chart.
-fn value_axis(chart: &Chart) -> (f64, Vec<Tick>) {
-    let values = || match chart.kind {
-        ChartKind::Time { from, until } => chart.values_within(from, until),
-        _ => chart.values_within(f64::NEG_INFINITY, f64::INFINITY),
+/// Returns the vertical axis, which includes all values of the lines.
+pub(super) fn value_axis(chart: &Chart) -> Axis {
+    let (from, until) = match chart.kind {
+        ChartKind::Distribution => return Axis::from_zero("Share of values at or below", "%", &[]),
+        ChartKind::Time { from, until } => (from, until),
+        _ => (f64::NEG_INFINITY, f64::INFINITY),
     };
-    let are_whole = values().all(|value| value.fract() == 0.0);
-    ticks::value(values().fold(0.0, f64::max), &chart.unit, are_whole)
+    let values = Vec::from_iter(chart.values_within(from, until));
+    Axis::from_zero(&chart.axis_label, &chart.unit, &values)
 }
 
 /// Returns the number of lanes, and a label at the middle of each, with the first lane at the top.
 fn lane_names(chart: &Chart) -> (f64, Vec<Tick>) {
     let shown = chart.lines.iter().take(LANES_MAX - 1);
-    let mut names = shorten_all(shown.map(|line| &*line.name), 300.0);
+    let mut names = shorten_all(shown.map(|line| &*line.name), f64::from(chart.width()) / 4.0);
     let more = chart.lines.len() - names.len();
     if more > 0 {
         names.push(format!("and {more} more"));
@@ -345,26 +506,18 @@ fn lanes(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
     }
 }
 
-/// The horizontal axis of a line chart. The ends are given as in [`Plot`].
-struct XAxis {
-    low: f64,
-    high: f64,
-    is_logarithmic: bool,
-    ticks: Vec<Tick>,
-}
-
-fn x_axis(chart: &Chart) -> XAxis {
-    if let ChartKind::Time { from, until } = chart.kind {
-        let ticks = ticks::clock(from, until, 14);
-        return XAxis { low: from, high: until, is_logarithmic: false, ticks };
+fn x_axis(chart: &Chart) -> Axis {
+    match chart.kind {
+        ChartKind::Time { from, until } => {
+            Axis::clock(from, until, if chart.is_of_sweep { 5 } else { 14 })
+        }
+        ChartKind::Distribution => {
+            let points = chart.lines.iter().flat_map(|line| &line.points);
+            let values = Vec::from_iter(points.map(|&(value, _)| value));
+            Axis::logarithmic(&chart.axis_label, &chart.unit, &values)
+        }
+        _ => chart.x_axis.clone(),
     }
-    let values = || chart.lines.iter().flat_map(|line| &line.points).map(|&(value, _)| value);
-    let max = values().fold(0.0, f64::max);
-    let max = if max > 0.0 { max } else { 1.0 };
-    // A logarithmic axis cannot show zero or negative values; they are drawn at its left end.
-    let min = values().filter(|&value| value > 0.0).fold(max, f64::min);
-    let (low, high, marks) = ticks::log(min, max, &chart.unit);
-    XAxis { low: low.ln(), high: high.ln(), is_logarithmic: true, ticks: marks }
 }
 
 /// The position of the bar and label of a fault or step above the plot.
@@ -492,7 +645,9 @@ fn place_labels(plot: &Plot, chart: &Chart) -> Vec<EventLabel> {
             Some(fault) => format!("{name}, {} times", fault.count),
             None => name.to_string(),
         };
-        let text = shorten(&text, TEXT - 1.0, TEXT_WIDTH_MAX);
+        let room = (plot.right - until).max(from - plot.left) - GAP;
+        let room = room.max((plot.right - plot.left) / 3.0).min(TEXT_WIDTH_MAX);
+        let text = shorten(&text, TEXT - 1.0, room);
         let width = text_width(&text, TEXT - 1.0);
         let fits_right = until + GAP + width <= plot.right;
         let text_at = if fits_right { until + GAP } else { from - GAP - width };
@@ -522,8 +677,6 @@ fn faults_and_steps(out: &mut Vec<Shape>, plot: &Plot, labels: &[EventLabel], to
         rect(out, (label.from, y - 4.0), (label.until.min(plot.right), y + 4.0), colour, 0.75);
         text(out, (label.text_at, y), &label.text, TEXT - 1.0, Anchor::Start, colour);
     }
-    let at = (MARGIN, f64::from(HEIGHT) - 16.0);
-    text(out, at, &missing_labels_note(labels), TEXT - 1.0, Anchor::Start, SOFT);
 }
 
 /// Merges overlapping faults into one shade, so that many faults do not add up to a solid block.
@@ -556,54 +709,42 @@ fn missing_labels_note(labels: &[EventLabel]) -> String {
     notes.join(" · ")
 }
 
-/// Returns the left edge of a plot that leaves room for the labels of `y_ticks`.
-pub(crate) fn left_edge(y_ticks: &[Tick]) -> f64 {
-    MARGIN + y_ticks.iter().map(|(_, label)| text_width(label, TEXT)).fold(0.0, f64::max) + 10.0
-}
-
-/// Draws the ticks of both axes with their labels and lines.
+/// Draws the ticks of both axes with their labels and lines, and the title of the horizontal axis.
+/// Returns the height at which that title ends.
 pub(crate) fn grid(
     out: &mut Vec<Shape>,
     plot: &Plot,
-    x_ticks: &[Tick],
+    x_axis: &Axis,
     y_ticks: &[Tick],
     has_horizontal_lines: bool,
-) {
+) -> f64 {
     for (value, label) in y_ticks {
         let y = plot.y(*value);
         let colour = if *value == 0.0 { AXIS } else { GRID };
         if has_horizontal_lines {
             stroke(out, (plot.left, y), (plot.right, y), 1.0, colour);
         }
-        text(out, (plot.left - 10.0, y), label, TEXT, Anchor::End, SOFT);
+        text(out, (plot.left - 8.0, y), label, TEXT, Anchor::End, SOFT);
     }
     // A label that would overlap the previous one is left out.
     let mut free_from = 0.0;
-    for (value, label) in x_ticks {
+    for (value, label) in &x_axis.ticks {
         let x = plot.x(*value);
         stroke(out, (x, plot.top), (x, plot.bottom), 1.0, GRID);
         stroke(out, (x, plot.bottom), (x, plot.bottom + 5.0), 1.0, AXIS);
         let half = text_width(label, TEXT) / 2.0;
-        let at = x.min(f64::from(WIDTH) - 6.0 - half);
+        let at = x.min(plot.right + 20.0 - half);
         if at - half >= free_from {
             text(out, (at, plot.bottom + 17.0), label, TEXT, Anchor::Middle, SOFT);
             free_from = at + half + 8.0;
         }
     }
-}
-
-fn axis_names(out: &mut Vec<Shape>, plot: &Plot, chart: &Chart) {
-    let (x_name, y_name) = match chart.kind {
-        ChartKind::Time { .. } => ("simulated time".to_string(), chart.axis_label.clone()),
-        _ => {
-            let name = format!("{} (logarithmic scale)", chart.axis_label);
-            (name, "share of values at or below (cumulative)".to_string())
-        }
-    };
-    let x_name = shorten(&x_name, TEXT, 500.0);
-    text(out, (plot.right, plot.bottom + 40.0), &x_name, TEXT, Anchor::End, SOFT);
-    let y_name = shorten(&y_name, TEXT, 500.0);
-    text(out, (MARGIN, plot.top - 21.0), &y_name, TEXT, Anchor::Start, SOFT);
+    let mut y = plot.bottom + 40.0;
+    for line in wrap(&x_axis.title(), TEXT, plot.right - plot.left) {
+        text(out, (plot.left.midpoint(plot.right), y), &line, TEXT, Anchor::Middle, INK);
+        y += LINE;
+    }
+    y - 2.0
 }
 
 /// Draws the band in which most values of a line in a time chart lie.
@@ -625,7 +766,7 @@ fn band(out: &mut Vec<Shape>, plot: &Plot, line: &ChartLine, colour: Colour) {
 pub(crate) fn lines(out: &mut Vec<Shape>, plot: &Plot, kind: ChartKind, lines: &[ChartLine]) {
     let count = lines.len();
     for index in (LINES_MAX.min(count)..count).chain(0..LINES_MAX.min(count)) {
-        one_line(out, plot, kind, &lines[index], thickness(index, count), colour(index));
+        one_line(out, plot, kind, &lines[index], thickness(kind, index, count), colour(index));
     }
 }
 
@@ -640,7 +781,11 @@ fn one_line(
     let paths = match kind {
         ChartKind::Time { from, until } if line.steps => step_paths(plot, line, from, until),
         ChartKind::Time { from, until } => window_paths(plot, line, from, until),
-        _ => vec![cumulative(plot, line)],
+        _ => {
+            // Nothing is known of the time after the last unfinished run has ended.
+            let end = line.first_unfinished().and(line.points.last());
+            step_paths(plot, line, 0.0, end.map_or(f64::INFINITY, |&(at, _)| at))
+        }
     };
     for points in paths.into_iter().filter(|path| path.len() > 1) {
         out.push(Shape::Line { points: decimate(points), width, colour });
@@ -672,7 +817,7 @@ mod tests {
         chart.faults = (1..30).map(|i| fault(i, "storm")).collect();
         chart.faults.push(fault(31, "outage"));
         let named = |chart: &Chart| -> Vec<String> {
-            let texts = shapes(chart).into_iter().filter_map(|shape| match shape {
+            let texts = layout(chart).0.into_iter().filter_map(|shape| match shape {
                 Shape::Text { text, .. } => Some(text),
                 _ => None,
             });
@@ -689,7 +834,7 @@ mod tests {
         for points in [vec![(0.0, 1.0), (40.0, 0.0), (70.0, 1.0)], vec![(40.0, 1.0), (70.0, 0.0)]] {
             chart.lines.push(ChartLine::new("one".into(), true, points));
         }
-        let bars = shapes(&chart).into_iter().filter_map(|shape| match shape {
+        let bars = layout(&chart).0.into_iter().filter_map(|shape| match shape {
             Shape::Rect { from, to, colour, .. } if colour != PAPER => Some((from, to)),
             _ => None,
         });

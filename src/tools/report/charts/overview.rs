@@ -10,6 +10,7 @@
 //!
 //! Times are simulated seconds, and positions are pixels from the top left corner.
 
+use super::axis::Axis;
 use super::canvas::{Anchor, Colour, Shape, text_width};
 use super::chart::{Chart, ChartKind, ChartLine, Placement, WIDTH, run_subtitle};
 use super::draw::{
@@ -268,7 +269,9 @@ impl<'r> Overview<'r> {
         let whole = layout.whole();
 
         let mut out = Vec::new();
-        self.time_axis(&mut out, &whole);
+        // The plot has no height, because grid lines would cross the lanes and headings.
+        let time_axis = Axis::clock(self.from, self.until, 10);
+        draw::grid(&mut out, &Plot { top: whole.bottom, ..whole }, &time_axis, &[], false);
         self.faults(&mut out, &whole, &fault_rows);
         let mut unlabelled = Vec::new();
         for (row, (lane, name)) in lanes.iter().zip(&names).enumerate() {
@@ -595,18 +598,6 @@ impl<'r> Overview<'r> {
 
     fn is_ever_positive(&self, line: &ChartLine) -> bool {
         line.values_within(self.from, self.until).any(|value| value > 0.0)
-    }
-
-    /// Draws the time axis under `plot`.
-    fn time_axis(&self, out: &mut Vec<Shape>, plot: &Plot) {
-        for (at, label) in ticks::clock(self.from, self.until, 10) {
-            let x = plot.x(at);
-            stroke(out, (x, plot.bottom), (x, plot.bottom + 5.0), 1.0, AXIS);
-            let x = x.min(f64::from(WIDTH) - 6.0 - text_width(&label, TEXT) / 2.0);
-            text(out, (x, plot.bottom + 18.0), &label, TEXT, Anchor::Middle, SOFT);
-        }
-        let y = plot.bottom + AXIS_NOTE_OFFSET;
-        text(out, (plot.right, y), "simulated time", TEXT, Anchor::End, SOFT);
     }
 
     /// Shades the faults of the period, or the storm, and draws a bar and a label for each in `rows`.

@@ -61,21 +61,6 @@ pub(super) fn window_paths(
     paths
 }
 
-/// Returns the path of a cumulative distribution, in percent.
-pub(super) fn cumulative(plot: &Plot, line: &ChartLine) -> Vec<Point> {
-    let count = line.points.len() as f64;
-    let mut path = vec![(plot.left, plot.y(0.0))];
-    let mut height = plot.y(0.0);
-    for &(value, at_most) in &line.points {
-        let x = plot.x(value);
-        path.push((x, height));
-        height = plot.y(at_most / count * 100.0);
-        path.push((x, height));
-    }
-    path.push((plot.right, height));
-    path
-}
-
 /// Reduces a line to at most four points per pixel column: the first, lowest, highest and last. The
 /// remaining points are joined in their original order by horizontal and vertical segments.
 pub(super) fn decimate(points: Vec<Point>) -> Vec<Point> {

@@ -1,255 +1,209 @@
 //! Draws a strip chart. For each setting, the values of its runs are dots along one axis, with a
-//! line for the median, a bar from the 10th to the 90th percentile, and the numbers alongside.
+//! line for the median, a bar from the 10th to the 90th percentile, and the numbers below.
 //! A whisker shows the confidence interval of the median. A value that is only a bound is a
-//! triangle that points toward the true value.
+//! triangle that points toward the true value. A chart of several metrics has a panel for each.
 //!
 //! Up to a hundred values get a dot each. More are shown as a hundred dots, one per percentile,
 //! plus the extremes. Dots at the same position are stacked, so that clusters are visible.
 
+use super::axis::Axis;
 use super::canvas::{Anchor, Colour, Shape, text_width};
-use super::chart::{Chart, ChartLine, HEIGHT, WIDTH};
+use super::chart::{Chart, setting_name};
 use super::draw::{
-    AXIS, GRID, INK, MARGIN, SOFT, TEXT, colour, shorten, shorten_all, stroke, text,
+    AXIS, INK, LINE, PAPER, Plot, SMALL_TEXT, SOFT, TEXT, colour, grid, paragraph, rect, stroke,
+    text, wrap,
 };
-use super::ticks;
 use crate::format::pluralize;
-use winstorm_results::statistics::quantile;
+use winstorm_results::statistics::{Bounds, Interval, Sample};
 
 /// The maximum number of dots in a strip, not counting the two extremes.
 const DOTS_MAX: usize = 100;
-/// The maximum number of strips drawn.
-pub(crate) const STRIPS_MAX: usize = 14;
-/// The ratio of the largest to the smallest value at which the axis becomes logarithmic.
-const LOG_FROM: f64 = 100.0;
-/// The part of the dots' height that the percentile bar covers.
-const BAR_SHARE: f64 = 0.9;
+/// The maximum number of strips in a panel.
+const STRIPS_MAX: usize = 14;
 const BAR_ALPHA: f64 = 0.14;
 const DOT_ALPHA: f64 = 0.55;
 /// The length of a triangular marker, in radii.
 const TRIANGLE_LENGTH: f64 = 2.5;
 
 // The remaining constants are lengths in pixels.
-const DOT_RADIUS: f64 = 5.0;
-const STRIP_HEIGHT_MAX: f64 = 96.0;
-/// The space between the edge of a strip and its dots.
-const STRIP_PADDING: f64 = 8.0;
-/// The height reserved for the title above the strips.
-const TOP: f64 = 76.0;
-/// The height reserved for the tick labels and the caption below the strips.
-const BELOW: f64 = 58.0;
-const TICK_LABEL_OFFSET: f64 = 17.0;
-const CAPTION_OFFSET: f64 = 40.0;
-/// The least space between two tick labels. A label that would be closer is left out.
-const TICK_LABEL_GAP: f64 = 10.0;
-/// The widest column of names, to the left of the axis, or of notes, to its right.
-const COLUMN_WIDTH_MAX: f64 = 380.0;
+const DOT_RADIUS: f64 = 4.0;
+/// The height of a strip without its note.
+const STRIP_HEIGHT: f64 = 48.0;
+/// How far the dots extend above and below the middle of a strip.
+const REACH: f64 = 17.0;
+const NAMES_WIDTH_MAX: f64 = 140.0;
 const NAME_GAP: f64 = 18.0;
-const NOTE_GAP: f64 = 22.0;
-const NOTE_LINE_HEIGHT: f64 = 18.0;
-const THIN_STROKE: f64 = 1.0;
-const WHISKER_STROKE: f64 = 2.0;
-const MEDIAN_STROKE: f64 = 3.0;
 /// How far the cap of a whisker extends to either side.
 const WHISKER_CAP: f64 = 4.0;
 
-/// Returns the height of each strip of `chart`, in pixels.
-fn strip_height(chart: &Chart) -> f64 {
-    let strips = chart.lines.len().clamp(1, STRIPS_MAX) as f64;
-    ((f64::from(HEIGHT) - TOP - BELOW) / strips).min(STRIP_HEIGHT_MAX).floor()
+/// The strips of one metric.
+#[derive(Clone, Debug)]
+pub(crate) struct Panel {
+    pub axis: Axis,
+    pub strips: Vec<Strip>,
+    /// The number of further settings, which have no strip.
+    omitted: usize,
 }
 
-/// Returns the total height of a strip chart, in pixels. A chart with few strips is shorter than
-/// the standard height.
-pub(crate) fn height(chart: &Chart) -> u32 {
-    let strips = chart.lines.len().clamp(1, STRIPS_MAX) as f64;
-    (TOP + BELOW + strip_height(chart) * strips) as u32
+/// The values of the runs of one setting.
+#[derive(Clone, Debug)]
+pub(crate) struct Strip {
+    /// The value on each axis of the sweep.
+    pub setting: Vec<String>,
+    /// The dots, in ascending order.
+    pub dots: Vec<Bounds>,
+    /// The median, and the 10th and 90th percentile. They are NaN if there are no values.
+    quantiles: [Bounds; 3],
+    /// The confidence interval of the median. Either end may be infinite.
+    interval: Option<Bounds>,
+    /// The lines of text below the strip.
+    note: String,
 }
 
-/// Draws the strips, the axis and the numbers.
-pub(crate) fn draw(out: &mut Vec<Shape>, chart: &Chart) {
-    let lines = &chart.lines[..chart.lines.len().min(STRIPS_MAX)];
-    let names_width = column_width(lines.iter().map(|line| &*line.name));
-    let notes_width = column_width(lines.iter().map(|line| &*line.note));
-    let right = f64::from(WIDTH) - MARGIN;
-    let axis =
-        StripAxis::new(chart, MARGIN + names_width + NAME_GAP, right - notes_width - NOTE_GAP);
-    let height = strip_height(chart);
-    let bottom = TOP + height * lines.len() as f64;
-    axis.draw(out, &chart.axis_label, bottom);
+impl Panel {
+    /// Creates a panel whose axis shows the quantity `name`. Keeps the first [`STRIPS_MAX`] strips.
+    pub(crate) fn new(name: &str, unit: &str, mut strips: Vec<Strip>) -> Panel {
+        let omitted = strips.len().saturating_sub(STRIPS_MAX);
+        strips.truncate(STRIPS_MAX);
+        let values = Vec::from_iter(strips.iter().flat_map(|strip| &strip.dots).map(position));
+        Panel { axis: Axis::around(name, unit, &values), strips, omitted }
+    }
+}
 
-    // A spare pixel ensures that the text that determines a column's width fits into it.
-    let names = shorten_all(lines.iter().map(|line| &*line.name), names_width + 1.0);
-    for (index, (line, name)) in lines.iter().zip(names).enumerate() {
-        let top = TOP + height * index as f64;
-        let middle = top + height / 2.0;
-        let strip = Strip { axis: &axis, middle, height, ink: colour(chart.first_colour + index) };
-        text(out, (MARGIN, middle), &name, TEXT, Anchor::Start, INK);
-        strip.draw_note(out, &line.note, notes_width + 1.0);
-        if index > 0 {
-            stroke(out, (MARGIN, top), (right, top), THIN_STROKE, GRID);
+impl Strip {
+    /// Creates the strip of `values`, whose median has the confidence `interval`.
+    pub(crate) fn new(
+        setting: Vec<String>,
+        values: &[Bounds],
+        interval: Option<Interval>,
+        note: String,
+    ) -> Strip {
+        let mut dots = Vec::from_iter(values.iter().copied().filter(|v| position(v).is_finite()));
+        dots.sort_by(|a, b| position(a).total_cmp(&position(b)));
+        let all = Sample::new(values.iter().copied());
+        let quantiles = [500, 100, 900]
+            .map(|part| all.as_ref().map_or(Bounds::exact(f64::NAN), |all| all.quantile(part)));
+        let interval = interval.and_then(Result::ok);
+        Strip { setting, dots: sample(dots), quantiles, interval, note }
+    }
+
+    /// Returns all that the strip plots, each with the name of its statistic.
+    pub(super) fn marks(&self) -> Vec<(&'static str, Bounds)> {
+        let mut marks = Vec::from_iter(["median", "p10", "p90"].into_iter().zip(self.quantiles));
+        if let Some(Bounds { low, high }) = self.interval {
+            marks.extend([("ci95_low", Bounds::exact(low)), ("ci95_high", Bounds::exact(high))]);
         }
-        strip.draw_values(out, line);
-    }
-    if chart.lines.len() > lines.len() {
-        let more = pluralize((chart.lines.len() - lines.len()) as u64, "more setting");
-        let more = format!("and {more}");
-        text(out, (MARGIN, bottom + CAPTION_OFFSET), &more, TEXT, Anchor::Start, SOFT);
-    }
-}
-
-/// Returns the marker of one run: a dot if `side` is 0, and otherwise a triangle that points to the
-/// right (1) or to the left (-1).
-pub(crate) fn marker((x, y): (f64, f64), side: f64, radius: f64, ink: Colour, alpha: f64) -> Shape {
-    if side == 0.0 {
-        return Shape::Dot { at: (x, y), radius, colour: ink, alpha };
-    }
-    let points = vec![(x, y - radius), (x + side * TRIANGLE_LENGTH * radius, y), (x, y + radius)];
-    Shape::Polygon { points, colour: ink, alpha: 1.0 }
-}
-
-/// Draws a confidence interval at the height `y`. An infinite end has no cap.
-pub(crate) fn whisker(
-    out: &mut Vec<Shape>,
-    (low, high): (f64, f64),
-    x: impl Fn(f64) -> f64,
-    y: f64,
-) {
-    stroke(out, (x(low), y), (x(high), y), WHISKER_STROKE, INK);
-    for end in [low, high].into_iter().filter(|end| end.is_finite()) {
-        stroke(out, (x(end), y - WHISKER_CAP), (x(end), y + WHISKER_CAP), WHISKER_STROKE, INK);
-    }
-}
-
-/// The shared axis, which maps the values `from..=until` to the pixels `left..=right`.
-struct StripAxis {
-    left: f64,
-    right: f64,
-    from: f64,
-    until: f64,
-    is_log: bool,
-    ticks: Vec<ticks::Tick>,
-}
-
-impl StripAxis {
-    fn new(chart: &Chart, left: f64, right: f64) -> StripAxis {
-        let values = || chart.lines.iter().flat_map(|line| &line.points).map(|&(value, _)| value);
-        let max = values().fold(f64::NEG_INFINITY, f64::max);
-        let min = values().fold(f64::INFINITY, f64::min).min(max);
-        let is_log = min > 0.0 && max / min >= LOG_FROM;
-        let whole = values().all(|v| v.fract() == 0.0);
-        let (from, until, ticks) = if is_log {
-            ticks::log(min, max, &chart.unit)
-        } else {
-            ticks::span(min, max, &chart.unit, whole)
-        };
-        StripAxis { left, right, from, until, is_log, ticks }
-    }
-
-    fn x(&self, value: f64) -> f64 {
-        // The end of a confidence interval may be negative infinity, which has no logarithm.
-        let place = |v: f64| if self.is_log { v.max(1e-300).ln() } else { v };
-        let part = (place(value) - place(self.from)) / (place(self.until) - place(self.from));
-        self.left + part.clamp(0.0, 1.0) * (self.right - self.left)
-    }
-
-    /// Draws the grid down to `bottom`, and the axis and its labels there.
-    fn draw(&self, out: &mut Vec<Shape>, caption: &str, bottom: f64) {
-        let mut free_from = 0.0;
-        for (value, label) in &self.ticks {
-            let x = self.x(*value);
-            stroke(out, (x, TOP), (x, bottom), THIN_STROKE, GRID);
-            let half_width = text_width(label, TEXT) / 2.0;
-            if x - half_width >= free_from {
-                text(out, (x, bottom + TICK_LABEL_OFFSET), label, TEXT, Anchor::Middle, SOFT);
-                free_from = x + half_width + TICK_LABEL_GAP;
-            }
-        }
-        stroke(out, (self.left, bottom), (self.right, bottom), THIN_STROKE, AXIS);
-        let scale = if self.is_log { " (logarithmic scale)" } else { "" };
-        let caption = shorten(&format!("{caption}{scale}"), TEXT, f64::from(WIDTH) - 2.0 * MARGIN);
-        text(out, (self.right, bottom + CAPTION_OFFSET), &caption, TEXT, Anchor::End, SOFT);
-    }
-}
-
-/// The row of one setting.
-struct Strip<'a> {
-    axis: &'a StripAxis,
-    /// The y coordinate of the centre line.
-    middle: f64,
-    height: f64,
-    ink: Colour,
-}
-
-impl Strip<'_> {
-    /// Draws as many lines of `note` as fit.
-    fn draw_note(&self, out: &mut Vec<Shape>, note: &str, width: f64) {
-        let lines = Vec::from_iter(note.lines().take((self.height / NOTE_LINE_HEIGHT) as usize));
-        for (index, line) in lines.iter().enumerate() {
-            let y = self.stacked_y(index, lines.len(), NOTE_LINE_HEIGHT);
-            let line = shorten(line, TEXT, width);
-            text(out, (self.axis.right + NOTE_GAP, y), &line, TEXT, Anchor::Start, SOFT);
-        }
+        marks.extend(self.dots.iter().map(|&dot| ("run", dot)));
+        marks
     }
 
     /// Draws, from back to front, the percentile bar, the range, the dots and the median.
-    fn draw_values(&self, out: &mut Vec<Shape>, line: &ChartLine) {
-        let Strip { axis, middle, height, ink } = *self;
-        let values = Vec::from_iter(line.points.iter().map(|&(value, _)| value));
-        let (Some(&min), Some(&max)) = (values.first(), values.last()) else { return };
-        let reach = height / 2.0 - STRIP_PADDING;
-        let [p10, p90] = [100, 900].map(|per_mille| quantile(&values, per_mille));
-        // A pixel on either side keeps the bar visible if the percentiles are equal.
-        let from = (axis.x(p10) - 1.0, middle - reach * BAR_SHARE);
-        let to = (axis.x(p90) + 1.0, middle + reach * BAR_SHARE);
-        out.push(Shape::Rect { from, to, colour: ink, alpha: BAR_ALPHA });
-        stroke(out, (axis.x(min), middle), (axis.x(max), middle), THIN_STROKE, ink);
-        self.draw_dots(out, &sample(&line.points), 2.0 * reach);
-        if let Some(median) = line.median {
-            let x = axis.x(median);
-            stroke(out, (x, middle - reach), (x, middle + reach), MEDIAN_STROKE, INK);
+    fn draw(&self, out: &mut Vec<Shape>, plot: &Plot, middle: f64, ink: Colour) {
+        let (Some(min), Some(max)) = (self.dots.first(), self.dots.last()) else { return };
+        let (top, bottom) = (middle - REACH, middle + REACH);
+        let [median, p10, p90] = self.quantiles.map(|value| position(&value));
+        let x_of = |dot: &Bounds| plot.x(position(dot));
+        if p10.is_finite() && p90.is_finite() {
+            // A pixel on either side keeps the bar visible if the percentiles are equal.
+            let (left, right) = (plot.x(p10) - 1.0, plot.x(p90) + 1.0);
+            rect(out, (left, top + 2.0), (right, bottom - 2.0), ink, BAR_ALPHA);
         }
-        if let Some(interval) = line.interval {
-            whisker(out, interval, |value| axis.x(value), middle + reach);
-        }
-    }
+        stroke(out, (x_of(min), middle), (x_of(max), middle), 1.0, ink);
 
-    /// Draws [`ChartLine::points`]. Dots that would overlap form a stack no taller than `height_max`.
-    fn draw_dots(&self, out: &mut Vec<Shape>, points: &[(f64, f64)], height_max: f64) {
-        let diameter = 2.0 * DOT_RADIUS;
-        let x_of = |&(value, _): &(f64, f64)| self.axis.x(value);
-        let column = |point: &(f64, f64)| (x_of(point) / diameter).round();
-        for stack in points.chunk_by(|a, b| column(a) == column(b)) {
-            let spacing = diameter.min(height_max / stack.len() as f64);
-            let mean_x = stack.iter().map(x_of).sum::<f64>() / stack.len() as f64;
-            for (index, &(_, side)) in stack.iter().enumerate() {
-                let y = self.stacked_y(index, stack.len(), spacing);
-                out.push(marker((mean_x, y), side, DOT_RADIUS, self.ink, DOT_ALPHA));
+        // Dots that would overlap form a stack.
+        let column = |dot: &Bounds| (x_of(dot) / (2.0 * DOT_RADIUS)).round();
+        for stack in self.dots.chunk_by(|a, b| column(a) == column(b)) {
+            let count = stack.len() as f64;
+            let spacing = 2.0 * DOT_RADIUS.min(REACH / count);
+            for (index, dot) in stack.iter().enumerate() {
+                let y = middle + (index as f64 - (count - 1.0) / 2.0) * spacing;
+                out.push(marker((x_of(dot), y), *dot, ink));
+            }
+        }
+        if median.is_finite() {
+            let x = plot.x(median);
+            stroke(out, (x, top), (x, bottom), 3.0, INK);
+        }
+        if let Some(Bounds { low, high }) = self.interval {
+            stroke(out, (plot.x(low), bottom), (plot.x(high), bottom), 2.0, INK);
+            // An infinite end has no cap.
+            for x in [low, high].into_iter().filter(|end| end.is_finite()).map(|end| plot.x(end)) {
+                stroke(out, (x, bottom - WHISKER_CAP), (x, bottom + WHISKER_CAP), 2.0, INK);
             }
         }
     }
+}
 
-    /// Returns the y coordinate of one of `count` items that are stacked around the centre line.
-    fn stacked_y(&self, index: usize, count: usize, spacing: f64) -> f64 {
-        self.middle + (index as f64 - (count - 1) as f64 / 2.0) * spacing
+/// Draws the panels from the height `top`, and returns the height at which they end.
+pub(crate) fn draw(out: &mut Vec<Shape>, chart: &Chart, top: f64) -> f64 {
+    let (left, right) = chart.edges();
+    let mut y = paragraph(out, chart, top + 6.0, &chart.setting_titles.join(", "), TEXT);
+    for Panel { axis, strips, omitted } in &chart.panels {
+        let names = Vec::from_iter(strips.iter().map(|strip| setting_name(&strip.setting)));
+        let widest = names.iter().map(|name| text_width(name, TEXT)).fold(0.0, f64::max);
+        let mut plot =
+            Plot::along(axis, left + widest.min(NAMES_WIDTH_MAX) + NAME_GAP, right - 12.0);
+        plot.top = y + 4.0;
+
+        // The grid lies below the strips, but only they tell how far it extends.
+        let mut above_grid = Vec::new();
+        y = plot.top;
+        for (index, (strip, name)) in strips.iter().zip(&names).enumerate() {
+            let middle = y + STRIP_HEIGHT / 2.0;
+            strip.draw(&mut above_grid, &plot, middle, colour(chart.first_colour + index));
+            let mut name_y = middle;
+            for line in wrap(name, TEXT, NAMES_WIDTH_MAX) {
+                text(&mut above_grid, (left, name_y), &line, TEXT, Anchor::Start, INK);
+                name_y += LINE;
+            }
+            y += STRIP_HEIGHT;
+            for line in wrap(&strip.note, SMALL_TEXT, right - plot.left) {
+                rect(&mut above_grid, (plot.left - 1.0, y), (right, y + LINE), PAPER, 1.0);
+                let at = (plot.left, y + LINE / 2.0);
+                text(&mut above_grid, at, &line, SMALL_TEXT, Anchor::Start, SOFT);
+                y += LINE;
+            }
+            y = y.max(name_y) + 4.0;
+            stroke(&mut above_grid, (plot.left, y), (plot.right, y), 1.0, AXIS);
+        }
+        plot.bottom = y;
+        y = grid(out, &plot, axis, &[], false);
+        out.append(&mut above_grid);
+        if *omitted > 0 {
+            let note = format!("not shown: {}", pluralize(*omitted as u64, "more setting"));
+            y = paragraph(out, chart, y, &note, SMALL_TEXT);
+        }
     }
+    let note = "dots: runs; shade: 10th to 90th percentile; line: median, with its 95 % CI";
+    paragraph(out, chart, y, note, SMALL_TEXT)
 }
 
-fn column_width<'a>(texts: impl Iterator<Item = &'a str>) -> f64 {
-    let widths = texts.flat_map(str::lines).map(|line| text_width(line, TEXT));
-    widths.fold(0.0, f64::max).min(COLUMN_WIDTH_MAX)
+/// Returns where `value` is drawn: at a finite end, if it is known only as a range.
+pub(super) fn position(value: &Bounds) -> f64 {
+    if value.low.is_finite() { value.low } else { value.high }
 }
 
-/// Reduces more than [`DOTS_MAX`] sorted points to the extremes and the middles of that many equal parts.
-fn sample(points: &[(f64, f64)]) -> Vec<(f64, f64)> {
-    let count = points.len();
+/// Returns the marker of one run: a dot, or a triangle that points toward the true value.
+fn marker((x, y): (f64, f64), value: Bounds, ink: Colour) -> Shape {
+    if value.is_exact() {
+        return Shape::Dot { at: (x, y), radius: DOT_RADIUS, colour: ink, alpha: DOT_ALPHA };
+    }
+    let tip = x + TRIANGLE_LENGTH * if value.low.is_finite() { DOT_RADIUS } else { -DOT_RADIUS };
+    let points = vec![(x, y - DOT_RADIUS), (tip, y), (x, y + DOT_RADIUS)];
+    Shape::Polygon { points, colour: ink, alpha: 1.0 }
+}
+
+/// Reduces more than [`DOTS_MAX`] sorted dots to the extremes and the middles of that many equal parts.
+fn sample(dots: Vec<Bounds>) -> Vec<Bounds> {
+    let count = dots.len();
     if count <= DOTS_MAX {
-        return points.to_vec();
+        return dots;
     }
-    let mut sample = vec![points[0]];
+    let mut sample = vec![dots[0]];
     for part in 0..DOTS_MAX {
-        sample.push(points[count * (2 * part + 1) / (2 * DOTS_MAX)]);
+        sample.push(dots[count * (2 * part + 1) / (2 * DOTS_MAX)]);
     }
-    sample.push(points[count - 1]);
+    sample.push(dots[count - 1]);
     sample
 }
 
@@ -258,17 +212,20 @@ mod tests {
     use super::*;
 
     fn chart(strips: &[Vec<f64>]) -> Chart {
-        let mut chart = Chart::strips("x", "X".into(), "x".into(), "s");
-        strips.iter().for_each(|values| chart.add_strip(ChartLine::of_values("one", values)));
-        chart
+        let strip = |values: &Vec<f64>| {
+            let values = Vec::from_iter(values.iter().copied().map(Bounds::exact));
+            Strip::new(vec!["one".into()], &values, None, String::new())
+        };
+        let panels = vec![Panel::new("x", "s", strips.iter().map(strip).collect())];
+        Chart { panels, is_of_sweep: true, ..Chart::new("x", "X".into(), "", "") }
     }
 
     /// Checks every coordinate of the chart, and returns the positions of its dots.
     fn drawn(chart: &Chart) -> Vec<(f64, f64)> {
         let mut out = Vec::new();
-        draw(&mut out, chart);
+        let height = draw(&mut out, chart, 0.0);
         let inside = |(x, y): (f64, f64)| {
-            (0.0..=f64::from(WIDTH)).contains(&x) && (0.0..=f64::from(height(chart))).contains(&y)
+            (0.0..=f64::from(chart.width())).contains(&x) && (0.0..=height).contains(&y)
         };
         let mut dots = Vec::new();
         for shape in &out {
@@ -303,7 +260,7 @@ mod tests {
         let mut chart = chart(&[vec![1.0]]);
         chart.first_colour = 1;
         let mut out = Vec::new();
-        draw(&mut out, &chart);
+        draw(&mut out, &chart, 0.0);
         assert!(
             out.iter()
                 .any(|shape| matches!(shape, Shape::Dot { colour: own, .. } if *own == colour(1)))
@@ -314,10 +271,9 @@ mod tests {
     fn stacked_dots_stay_in_their_strip_and_strips_may_be_empty() {
         let strips = vec![vec![3.0; 100], Vec::new(), vec![0.0], vec![4.0; 100]];
         let dots = drawn(&chart(&strips));
-        let strip = strip_height(&chart(&strips));
         assert_eq!(dots.len(), 201);
-        assert!(dots[..100].iter().all(|at| at.1 < TOP + strip), "{dots:?}");
-        assert!(dots[101..].iter().all(|at| at.1 > TOP + 3.0 * strip), "{dots:?}");
+        assert!(dots[99].1 - dots[0].1 < STRIP_HEIGHT, "{dots:?}");
+        assert!(dots[101].1 - dots[0].1 > 3.0 * STRIP_HEIGHT, "{dots:?}");
         drawn(&chart(&vec![vec![1.0]; 40]));
     }
 }

@@ -1,6 +1,6 @@
 //! Chooses the positions and labels of axis ticks.
 
-use crate::format::{duration, number, seconds_per, unique_in_order};
+use crate::format::{duration, number, seconds_per};
 
 const MINUTE: f64 = 60.0;
 const HOUR: f64 = 3600.0;
@@ -52,10 +52,13 @@ fn multiples(from: f64, until: f64, step: f64) -> Vec<f64> {
 }
 
 /// Returns the ticks of a clock axis from `from` to `until` seconds, with at most `count`
-/// intervals. Labels look like `09:00`, `24:00`, or `day 3` at the midnights of a long run.
-pub(crate) fn clock(from: f64, until: f64, count: usize) -> Vec<Tick> {
+/// intervals. Labels look like `09:00`, `24:00`, or `day 3` at the midnights of a long run. Also returns
+/// their format, which is empty if each label has its own unit.
+pub(crate) fn clock(from: f64, until: f64, count: usize) -> (Vec<Tick>, &'static str) {
     let step = time_step((until - from).max(1e-9) / count.max(1) as f64);
-    multiples(from, until, step).into_iter().map(|t| (t, clock_label(t, step, until))).collect()
+    let ticks = multiples(from, until, step).into_iter().map(|t| (t, clock_label(t, step, until)));
+    let format = if step < MINUTE { "h:min:s" } else { "h:min" };
+    (ticks.collect(), if step < 1.0 { "" } else { format })
 }
 
 fn clock_label(t: f64, step: f64, until: f64) -> String {
@@ -93,32 +96,34 @@ pub(crate) fn value(max: f64, unit: &str, whole: bool) -> (f64, Vec<Tick>) {
     (top, multiples(0.0, top, step).into_iter().map(|v| (v, label(v))).collect())
 }
 
+/// Formats the position of a tick with all its digits.
+pub(crate) fn plain(value: f64) -> String {
+    // Nine decimals keep every digit of a setting, and drop rounding errors.
+    let value = (value * 1e9).round() / 1e9;
+    if value.fract() == 0.0 { number(value) } else { value.to_string() }
+}
+
 /// Returns the ends and ticks of an axis that includes `min..=max`. The axis starts at zero, unless
-/// the values are clustered far from it.
+/// the values are clustered far from it. The labels are plain numbers.
 pub(crate) fn span(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Vec<Tick>) {
     if min < 0.0 {
         // Negative values are differences, so make the axis symmetric about zero.
-        let (top, right) = value(max.max(-min), unit, whole);
+        let (top, right) = value(max.max(-min), "1", whole);
         let left = right.iter().skip(1).rev().map(|(at, label)| (-at, format!("-{label}")));
         return (-top, top, left.chain(right.clone()).collect());
     }
-    if min > 0.0 && max - min < max * 0.3 && max.is_finite() {
-        let (low, high, ticks) = near(min, max, unit, whole);
-        let distinct = unique_in_order(ticks.iter().map(|(_, label)| label.as_str()));
-        // Identical labels would mislead, and mean that the values do not differ significantly.
-        if distinct.len() == ticks.len() {
-            return (low, high, ticks);
-        }
+    if min > 0.0 && max - min < max * 0.3 {
+        return near(min, max, unit, whole);
     }
-    let (top, ticks) = value(if unit == "%" { max.max(20.0) } else { max }, unit, whole);
+    let (top, ticks) = value(if unit == "%" { max.max(100.0) } else { max }, "1", whole);
     (0.0, top, ticks)
 }
 
 /// Returns the ends and ticks of an axis that fits closely around `min..=max`.
 fn near(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Vec<Tick>) {
-    let room = if max > min { (max - min) * 1.1 } else { max * 0.1 };
-    let scale = seconds_per(unit);
-    let step = step_over(room, unit, whole);
+    // A closer view would need long labels, and make much of a negligible difference.
+    let room = if max > min { ((max - min) * 1.1).max(max / 1000.0) } else { max * 0.1 };
+    let step = step_over(room, "1", whole);
     let mut low = ((min / step + 1e-6).floor() * step).max(0.0);
     let mut high = (max / step - 1e-6).ceil() * step;
     if unit == "%" && max <= 100.0 {
@@ -129,69 +134,25 @@ fn near(min: f64, max: f64, unit: &str, whole: bool) -> (f64, f64, Vec<Tick>) {
     if high - low < step * 1.5 {
         low = (low - step).max(0.0);
     }
-    let decimals = (-step.log10().floor()).clamp(0.0, 6.0) as usize;
-    let label = |v: f64| match scale {
-        Some(scale) => duration(v * scale),
-        None if unit == "%" => format!("{v:.decimals$} %"),
-        None if step < 1.0 => format!("{v:.decimals$}"),
-        None => number(v),
-    };
-    (low, high, multiples(low, high, step).into_iter().map(|v| (v, label(v))).collect())
+    (low, high, multiples(low, high, step).into_iter().map(|v| (v, plain(v))).collect())
 }
 
 /// Returns the ends and ticks of a logarithmic axis that includes `min..=max`, both positive.
 ///
 /// Ticks are at 1, 2 and 5 times powers of ten if there is room, and at powers of ten otherwise.
-/// Time axes use conventional durations.
-pub(crate) fn log(min: f64, max: f64, unit: &str) -> (f64, f64, Vec<Tick>) {
-    const ROOM: usize = 12;
-    let scale = seconds_per(unit);
-    let (low, high) = (min * scale.unwrap_or(1.0), max * scale.unwrap_or(1.0));
-    let fits = |all: &[f64]| {
-        let from = all.iter().rposition(|&v| v <= low * 1.000_001).unwrap_or(0);
-        let until = all.iter().position(|&v| v >= high * 0.999_999).unwrap_or(all.len() - 1);
-        let until = until.max((from + 1).min(all.len() - 1));
-        (from, until)
-    };
-
-    let mut all = log_candidates(true, scale.is_some());
-    let (mut first, mut last) = fits(&all);
-    if last - first >= ROOM {
-        all = log_candidates(false, scale.is_some());
-        (first, last) = fits(&all);
-    }
-
-    let back = |v: f64| v / scale.unwrap_or(1.0);
-    let label = |v: f64| if scale.is_some() { duration(v) } else { number(v) };
-    let every = (last - first) / ROOM + 1;
-    let ticks = (first..=last).step_by(every).map(|i| (back(all[i]), label(all[i]))).collect();
-    (back(all[first]), back(all[last]), ticks)
-}
-
-fn log_candidates(fine: bool, time: bool) -> Vec<f64> {
-    let decades = |from: i32, until: i32| {
-        let steps: &[f64] = if fine { &[1.0, 2.0, 5.0] } else { &[1.0] };
-        (from..until).flat_map(move |e| steps.iter().map(move |s| s * 10f64.powi(e)))
-    };
-    if !time {
-        return decades(-12, 16).collect();
-    }
-    let mut all: Vec<f64> = decades(-9, 1).collect();
-    if fine {
-        all.extend([10.0, 20.0, 30.0]);
-        all.extend([1.0, 2.0, 5.0, 10.0, 20.0, 30.0].map(|m| m * MINUTE));
-        all.extend([1.0, 2.0, 5.0, 12.0].map(|h| h * HOUR));
-        all.extend([1.0, 2.0, 5.0, 10.0, 20.0, 50.0, 100.0, 1000.0].map(|d| d * DAY));
-    } else {
-        all.extend([10.0, MINUTE, 10.0 * MINUTE, HOUR, 10.0 * HOUR]);
-        all.extend([2.0, 10.0, 100.0, 1000.0].map(|d| d * DAY));
-    }
-    all
+pub(crate) fn log(min: f64, max: f64) -> (f64, f64, Vec<Tick>) {
+    let factors: &[f64] = if max / min < 1000.0 { &[1.0, 2.0, 5.0] } else { &[1.0] };
+    let all = Vec::from_iter((-9..16).flat_map(|e| factors.iter().map(move |f| f * 10f64.powi(e))));
+    let first = all.iter().rposition(|&v| v <= min * 1.000_001).unwrap_or(0).min(all.len() - 2);
+    let last = all.iter().position(|&v| v >= max * 0.999_999).unwrap_or(all.len() - 1);
+    let shown = &all[first..=last.max(first + 1)];
+    (shown[0], shown[shown.len() - 1], shown.iter().map(|&v| (v, plain(v))).collect())
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::format::unique_in_order;
 
     fn labels(ticks: &[Tick]) -> Vec<&str> {
         ticks.iter().map(|(_, label)| label.as_str()).collect()
@@ -199,7 +160,8 @@ mod tests {
 
     #[test]
     fn a_day_has_marks_every_two_hours_and_ends_at_24() {
-        let ticks = clock(0.0, DAY, 12);
+        let (ticks, format) = clock(0.0, DAY, 12);
+        assert_eq!(format, "h:min");
         assert_eq!(ticks.len(), 13);
         assert_eq!(labels(&ticks)[..3], ["00:00", "02:00", "04:00"]);
         assert_eq!(labels(&ticks)[12], "24:00");
@@ -208,15 +170,15 @@ mod tests {
     #[test]
     fn clock_marks_suit_short_and_long_runs() {
         assert_eq!(
-            labels(&clock(0.0, 30.0, 6)),
+            labels(&clock(0.0, 30.0, 6).0),
             ["00:00:00", "00:00:05", "00:00:10", "00:00:15", "00:00:20", "00:00:25", "00:00:30"]
         );
         assert_eq!(
-            labels(&clock(31_800.0, 34_200.0, 8)),
+            labels(&clock(31_800.0, 34_200.0, 8).0),
             ["08:50", "08:55", "09:00", "09:05", "09:10", "09:15", "09:20", "09:25", "09:30"]
         );
         assert_eq!(
-            labels(&clock(0.0, 3.0 * DAY, 6)),
+            labels(&clock(0.0, 3.0 * DAY, 6).0),
             ["day 1", "12:00", "day 2", "12:00", "day 3", "12:00", "day 4"]
         );
     }
@@ -249,15 +211,12 @@ mod tests {
     }
 
     #[test]
-    fn log_axes_cover_their_range_with_conventional_durations() {
+    fn log_axes_cover_their_range() {
         for (min, max) in [(0.001, 0.002), (0.02, 1900.0), (1e-6, 1e6), (5.0, 5.0)] {
-            let (low, high, ticks) = log(min, max, "s");
+            let (low, high, ticks) = log(min, max);
             assert!(low <= min && high >= max && low < high, "{low} {high}");
             assert!((2..=14).contains(&ticks.len()), "{ticks:?}");
         }
-        assert_eq!(
-            labels(&log(60.0, 1900.0, "s").2),
-            ["1 min", "2 min", "5 min", "10 min", "20 min", "30 min", "1 h"]
-        );
+        assert_eq!(labels(&log(1.0, 32.0).2), ["1", "2", "5", "10", "20", "50"]);
     }
 }

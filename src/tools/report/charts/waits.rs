@@ -1,10 +1,10 @@
 //! The stacked bar of the waits that make up a duration, with a legend of their reasons.
 
+use super::axis::Axis;
 use super::canvas::{Anchor, Colour, Shape};
 use super::chart::{Chart, Placement, WIDTH};
 use super::client_outages::{BAR_HEIGHT, segment};
 use super::draw::{AXIS, INK, MARGIN, PALETTE, PAPER, Plot, TEXT, grid, rect, shorten, text};
-use super::ticks;
 use crate::format::{duration, pluralize, title_of};
 use crate::sections::waits::{describe, total};
 use std::cmp::Reverse;
@@ -20,7 +20,7 @@ const UNKNOWN: Colour = AXIS;
 // The layout, in pixels.
 const PLOT_TOP: f64 = 80.0;
 const PLOT_HEIGHT: f64 = 52.0;
-const BELOW_PLOT: f64 = 60.0;
+const BELOW_PLOT: f64 = 78.0;
 const LINE_HEIGHT: f64 = BAR_HEIGHT + 4.0;
 const LENGTHS_WIDTH: f64 = 110.0;
 const GAP: f64 = 1.0;
@@ -38,18 +38,14 @@ struct Line {
 /// Returns the chart of [`RunResult::critical_path`], or `None` if there are no waits.
 pub(crate) fn waits(result: &RunResult) -> Option<Chart> {
     let path = result.critical_path().filter(|path| !path.waits().is_empty())?;
-    let (axis_end, x_ticks) = ticks::value(path.length().as_secs_f64(), "s", false);
+    let axis = Axis::from_zero("Time spent waiting", "s", &[path.length().as_secs_f64()]);
     let plot = Plot {
-        left: MARGIN + TEXT,
-        right: f64::from(WIDTH) - MARGIN - TEXT,
         top: PLOT_TOP,
         bottom: PLOT_TOP + PLOT_HEIGHT,
-        x: (0.0, axis_end),
-        log: false,
-        y_top: 1.0,
+        ..Plot::along(&axis, MARGIN + TEXT, f64::from(WIDTH) - MARGIN - TEXT)
     };
     let mut shapes = Vec::new();
-    grid(&mut shapes, &plot, &x_ticks, &[], false);
+    grid(&mut shapes, &plot, &axis, &[], false);
 
     let mut styles = SortedMap::new();
     let mut y = plot.bottom + BELOW_PLOT;

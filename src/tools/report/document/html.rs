@@ -9,6 +9,8 @@ use winstorm_scenario::metrics::definition::slug;
 const CSS: &str = include_str!("../style.css");
 /// The number of rows after which the rest of a list or table is folded.
 const OPEN_ROWS_MAX: usize = 16;
+/// The width, in pixels, up to which two figures stand side by side.
+const HALF_PAGE_MAX: u32 = 600;
 /// The length, in bytes, up to which a label is kept on one line.
 const UNBROKEN_LABEL_MAX: usize = 48;
 
@@ -52,8 +54,9 @@ impl Document {
 
 pub(super) fn figure(Figure { svg, width }: &Figure<'_>) -> String {
     // A large diagram is scrolled rather than shrunk until it is unreadable.
+    let class = if *width <= HALF_PAGE_MAX { "chart half" } else { "chart" };
     let width = width * 2 / 3;
-    format!("<figure class=\"chart\" tabindex=\"0\" style=\"--width:{width}px\">\n{svg}</figure>")
+    format!("<figure class=\"{class}\" tabindex=\"0\" style=\"--width:{width}px\">\n{svg}</figure>")
 }
 
 fn render(block: &Block, open_rows: usize) -> String {

@@ -1,5 +1,5 @@
-//! The charts of a sweep: how each important metric depends on the setting, and the median of each time
-//! series over all runs.
+//! The charts of a sweep: how each important metric depends on the setting, the share of runs that have
+//! converged, and the median of each time series over all runs.
 //!
 //! A metric is drawn as a [`curve`] where that is possible, and otherwise as a strip of dots for
 //! each setting. A time chart takes the median over the runs in each of the [`CELLS`] cells of a
@@ -12,10 +12,15 @@ use super::contrasts::difference_charts;
 use super::curve::curve;
 use super::notes::differs_visibly;
 use super::text::SweepReport;
-use super::{losses, marks};
+use super::titles::{
+    distinct_settings, empty_chart, quantity_name, setting_titles, setting_values, subtitle,
+    unmarked,
+};
+use super::{converged, losses};
 use crate::charts::chart::{Chart, ChartLine, Placement, finish, omit_start_up, with_unique_names};
+use crate::charts::strips::{Panel, Strip};
 use crate::files::set::FileSet;
-use crate::format::{duration, pluralize, sorted_by_key, unique_in_order};
+use crate::format::{duration, sorted_by_key, unique_in_order};
 use winstorm_explore::studies::results::sampled::{CELLS, SampledSeries, close_up};
 use winstorm_explore::studies::results::sweep::{CommonFaults, Sweep};
 use winstorm_results::labels::capitalize;
@@ -23,7 +28,7 @@ use winstorm_results::statistics::{ComparedMetric, EVERY_SETTING, ascending, is_
 use winstorm_scenario::metrics::catalogue::vacant_subject;
 use winstorm_scenario::metrics::definition::Better;
 use winstorm_scenario::metrics::lookups::ALL_SITES_LINE;
-use winstorm_scenario::metrics::{Catalogue, FaultSpan, ValueAxis, catalogue, faults};
+use winstorm_scenario::metrics::{Catalogue, FaultSpan, ValueAxis, catalogue};
 
 /// The maximum number of key metrics that have a chart among the main files.
 const KEY_METRICS_MAX: usize = 2;
@@ -33,7 +38,7 @@ const METRICS_MAX: usize = 10;
 const TIME_CHARTS_MAX: usize = 10;
 /// The maximum number of settings whose lines are drawn on top of each other. More lines and their
 /// bands would cover each other, so each gets its own row.
-const OVERLAID_MAX: usize = 4;
+pub(super) const OVERLAID_MAX: usize = 4;
 /// The same limit for the share of correct lookups, which jumps from one time window to the next.
 const OVERLAID_SHARES_MAX: usize = 2;
 /// The key of the chart that shows the share of correct lookups.
@@ -56,17 +61,20 @@ pub(super) fn charts(report: &SweepReport<'_>, files: FileSet) -> Vec<Chart> {
         key.truncate(KEY_METRICS_MAX);
     }
     let mut charts = Vec::from_iter(key.iter().copied().map(chart));
+    // Two figures that were chosen to be weighed against each other open the page side by side.
+    let leading = if has_chosen_metrics { charts.len().clamp(1, KEY_METRICS_MAX) } else { 1 };
+    if has_chosen_metrics && files == FileSet::All {
+        charts.extend(report.key.iter().filter(|metric| !varies(metric)).map(chart));
+    }
+    charts.extend(convergence_charts(report, files));
     match files {
-        FileSet::Main if has_chosen_metrics => {}
-        FileSet::All if has_chosen_metrics => {
-            charts.extend(report.key.iter().filter(|metric| !varies(metric)).map(chart));
-        }
+        _ if has_chosen_metrics => {}
         FileSet::Main => {
-            charts.extend(losses::chart(sweep, metrics, subtitle(sweep)));
+            charts.extend(losses::chart(sweep, metrics));
             charts.extend(main_time_chart(report));
         }
         FileSet::All => {
-            charts.extend(losses::chart(sweep, metrics, subtitle(sweep)));
+            charts.extend(losses::chart(sweep, metrics));
             for metric in further_metrics(sweep, metrics) {
                 if !metric.is_among(key.iter().copied()) {
                     charts.push(chart(metric));
@@ -78,39 +86,42 @@ pub(super) fn charts(report: &SweepReport<'_>, files: FileSet) -> Vec<Chart> {
     }
 
     // The answer of an impact analysis is its table.
-    if !report.key.is_empty()
-        && let Some(first) = charts.first_mut()
-    {
-        first.placement = Placement::Lead;
+    if !report.key.is_empty() {
+        for chart in charts.iter_mut().take(leading) {
+            chart.placement = Placement::Lead;
+        }
     }
     with_unique_names(charts)
 }
 
-/// Returns the one time chart that is among the main files: the chart that suits the first key
-/// metric, or else that of the hosts found, or else the first. In a comparison, a chart whose lines
-/// have been merged into one does not qualify.
+/// Returns the share of converged runs for each convergence time that was chosen with `--metric`. Without
+/// that option, the main files have it for the most important one.
+fn convergence_charts(report: &SweepReport<'_>, files: FileSet) -> Vec<Chart> {
+    let mut metrics = Vec::from_iter(&report.key);
+    let mut most = usize::MAX;
+    if report.extras.metrics.is_empty() {
+        metrics.extend(report.metrics.iter().filter(|metric| !metric.is_among(&report.key)));
+        most = if files == FileSet::Main { 1 } else { TIME_CHARTS_MAX };
+    }
+    let is_wanted = |metric: &ComparedMetric| files == FileSet::All || !metric.is_constant();
+    metrics.retain(|metric| converged::is_convergence_time(metric) && is_wanted(metric));
+    metrics.iter().take(most).map(|metric| converged::chart(report.sweep, metric)).collect()
+}
+
+/// Returns the one time chart that is among the main files: that of the correct lookups, or else that of
+/// the hosts found, or else the first. In a comparison, a chart whose lines have been merged into one
+/// does not qualify. A sweep that is about convergence has its share of converged runs instead.
 fn main_time_chart(report: &SweepReport<'_>) -> Option<Chart> {
-    let is_about_convergence = report
-        .key
-        .first()
-        .is_some_and(|metric| faults::CONVERGENCE_TIME.parts(&metric.key).is_some());
-    let wanted =
-        if is_about_convergence { catalogue::DIFFERING_RECORDS.id } else { CORRECT_LOOKUPS_CHART };
+    if report.key.first().is_some_and(converged::is_convergence_time) {
+        return None;
+    }
     let is_compared = report.sweep.combinations.len() > 1;
     over_time(report.sweep)
         .into_iter()
         .filter(|chart| !is_compared || chart.lines.len() > 1)
-        .min_by_key(|chart| (chart.key != wanted, chart.key != catalogue::HOSTS_FOUND.id))
-}
-
-pub(crate) fn subtitle(sweep: &Sweep) -> String {
-    let (seeds, same) = sweep.seeds_run();
-    let settings = match (sweep.combinations.len(), same) {
-        (1, _) => String::new(),
-        (n, true) => format!(" · {n} settings on the same seeds"),
-        (n, false) => format!(" · {n} settings, on different seeds"),
-    };
-    format!("{} · {}{settings}", sweep.title, pluralize(seeds, "seed"))
+        .min_by_key(|chart| {
+            (chart.key != CORRECT_LOOKUPS_CHART, chart.key != catalogue::HOSTS_FOUND.id)
+        })
 }
 
 /// Returns the metrics that deserve a chart when all files are written.
@@ -128,24 +139,21 @@ fn further_metrics<'a>(sweep: &Sweep, metrics: &'a [ComparedMetric]) -> Vec<&'a 
 
 /// Draws `metric` with a strip for each setting and a dot for each run.
 fn strip(sweep: &Sweep, metric: &ComparedMetric) -> Chart {
-    let title = capitalize(&metric.name);
-    let what = metric.name.clone();
-    // The name of the file does not depend on a caveat.
-    let name = metric.name.strip_suffix(&metric.mark);
-    let mut chart = Chart::strips(name.unwrap_or(&metric.name), title, what, &metric.unit);
-    let dots = " · dots: runs; shade: 10th to 90th percentile; line: median";
-    chart.subtitle = subtitle(sweep) + dots;
-    for (setting, label) in metric.distinct_settings(sweep) {
-        let runs = pluralize(sweep.rows_of(setting).len() as u64, "run");
-        let name = if sweep.axes.is_empty() { runs } else { label };
-        let note = strip_note(sweep, metric, setting);
-        let estimate = metric.spread(setting).map(|spread| (spread.median, spread.interval));
-        chart.add_strip(marks::series(name, metric.values(setting), estimate, note));
-    }
-    chart
+    let panels = vec![panel(sweep, metric)];
+    Chart { panels, ..empty_chart(sweep, unmarked(metric), capitalize(&metric.name)) }
 }
 
-/// Returns the lines of text beside the strip of `setting`.
+pub(super) fn panel(sweep: &Sweep, metric: &ComparedMetric) -> Panel {
+    let mut strips = Vec::new();
+    for (setting, values) in distinct_settings(sweep, metric) {
+        let interval = metric.spread(setting).map(|spread| spread.interval);
+        let note = strip_note(sweep, metric, setting);
+        strips.push(Strip::new(values, metric.values(setting), interval, note));
+    }
+    Panel::new(&quantity_name(sweep, metric), &metric.unit, strips)
+}
+
+/// Returns the lines of text below the strip of `setting`.
 fn strip_note(sweep: &Sweep, metric: &ComparedMetric, setting: usize) -> String {
     let Some(spread) = metric.spread(setting) else { return "not measured".to_string() };
     let mut note = format!("median {}", metric.describe(spread.median));
@@ -179,34 +187,17 @@ impl SeriesKey<'_> {
     }
 }
 
-/// Returns time charts that show the median of each series across the runs.
-///
-/// If the sweep compares settings, each series gets its own chart, with a line per setting.
-/// Otherwise, the series are grouped into charts as they are for a single run.
+/// Returns a time chart for each of [`TimeCharts::series`], with the median of each setting's runs.
 fn over_time(sweep: &Sweep) -> Vec<Chart> {
     let durations = sweep.combinations.iter().map(|setting| setting.duration.as_secs_f64());
     let builder = TimeCharts {
         sweep,
-        is_compared: sweep.combinations.len() > 1,
         has_several_runs: (0..sweep.combinations.len()).any(|index| sweep.rows_of(index).len() > 1),
         until: durations.fold(0.0, f64::max),
         faults: common_faults(sweep),
     };
 
-    let mut charts: Vec<Chart> = Vec::new();
-    for key in builder.series() {
-        if !builder.is_compared
-            && let Some(chart) =
-                charts.iter_mut().find(|chart| chart.key == key.chart && chart.unit == key.unit)
-        {
-            builder.add_lines(chart, key);
-        } else {
-            let mut chart = builder.empty_chart(key);
-            builder.add_lines(&mut chart, key);
-            charts.push(chart);
-        }
-    }
-
+    let mut charts = Vec::from_iter(builder.series().into_iter().map(|key| builder.chart(key)));
     charts.retain(|chart| !is_flat(chart));
     charts = sorted_by_key(charts, |chart| chart.key != CORRECT_LOOKUPS_CHART);
     charts.truncate(TIME_CHARTS_MAX);
@@ -223,8 +214,6 @@ fn over_time(sweep: &Sweep) -> Vec<Chart> {
 /// The facts that all time charts of a sweep share.
 struct TimeCharts<'a> {
     sweep: &'a Sweep,
-    /// Whether the sweep has several settings.
-    is_compared: bool,
     /// Whether any setting has more than one run.
     has_several_runs: bool,
     /// The end of the longest run, in seconds.
@@ -233,36 +222,32 @@ struct TimeCharts<'a> {
 }
 
 impl TimeCharts<'_> {
-    /// Returns the series to draw. The order is that of the runs, so that each line has the same
-    /// colour as in the charts of a single run.
+    /// Returns the series to draw. Those that repeat for each server or site are left to the charts of a
+    /// run, and the share of [`converged`] runs stands for those of the servers' databases.
     fn series(&self) -> Vec<SeriesKey<'_>> {
         let lines = self.sweep.rows.iter().flat_map(|row| &row.lines);
-        let mut keys = unique_in_order(lines.map(SeriesKey::of));
-        if self.has_several_runs {
-            // Only a quantity has a median over the runs.
-            keys.retain(|key| catalogue::is_quantity(key.unit));
-        }
-        if self.is_compared {
-            // Settings are compared by when no host had a role, and not by which host had it.
-            keys.retain(|key| {
-                catalogue::is_quantity(key.unit) || vacant_subject(key.line).is_some()
-            });
-            // Each series gets its own chart, and the overall one comes before those of the sites.
-            keys = sorted_by_key(keys, |key| key.line != ALL_SITES_LINE);
-        }
-        keys
+        let keys = unique_in_order(lines.map(SeriesKey::of));
+        let is_wanted = |key: &SeriesKey<'_>| {
+            if !catalogue::is_quantity(key.unit) {
+                // Only a quantity has a median. Single runs are compared by when no host had a role.
+                return !self.has_several_runs && vacant_subject(key.line).is_some();
+            }
+            let is_repeated = keys.iter().filter(|other| other.chart == key.chart).count() > 1;
+            // A series without a caption is one that the scenario has asked for.
+            let is_probe = self.sweep.catalogue.caption(key.chart).is_none();
+            (!is_repeated || is_probe || key.line == ALL_SITES_LINE)
+                && key.chart != catalogue::DIFFERING_RECORDS.id
+        };
+        keys.iter().copied().filter(is_wanted).collect()
     }
 
-    fn empty_chart(&self, key: SeriesKey<'_>) -> Chart {
+    fn chart(&self, key: SeriesKey<'_>) -> Chart {
         let sweep = self.sweep;
-        let line = if self.is_compared { key.line } else { "" };
-        let mut chart = Chart::over_time(&sweep.catalogue, key.chart, line, key.unit, self.until);
-        if self.is_compared && chart.has_lanes() {
-            // The lanes are now those of the settings, which the label does not describe.
-            chart.axis_label.clear();
-            if let Some(title) = vacancy_title(&sweep.catalogue, key) {
-                chart.title = title;
-            }
+        let mut chart =
+            Chart::over_time(&sweep.catalogue, key.chart, key.line, key.unit, self.until);
+        (chart.is_of_sweep, chart.setting_titles) = (true, setting_titles(sweep));
+        if let Some(title) = vacancy_title(&sweep.catalogue, key) {
+            chart.title = title;
         }
         if self.has_several_runs {
             chart.title += ", median of the runs";
@@ -277,50 +262,44 @@ impl TimeCharts<'_> {
         }
         chart.faults = self.faults.clone();
         chart.close_up_fault = common_close_up_fault(sweep, key.chart, &self.faults);
+        self.add_lines(&mut chart, key);
         chart
     }
 
     /// Adds the median of a series under each setting to `chart` and to its close-up.
     fn add_lines(&self, chart: &mut Chart, key: SeriesKey<'_>) {
         for (index, setting) in self.sweep.combinations.iter().enumerate() {
-            let name =
-                if self.is_compared { setting.label(&self.sweep.axes) } else { key.line.into() };
-            let median = |span| {
-                let line = median_line(self.sweep, index, key, span)?;
-                Some(ChartLine { name: name.clone(), ..line })
-            };
+            let empty = ChartLine::of_setting(setting_values(self.sweep, index));
+            let median = |span| median_line(self.sweep, index, key, span, empty.clone());
             let end = setting.duration.as_secs_f64();
             let fault = self.faults.get(chart.close_up_fault);
             let close = fault.and_then(|fault| close_up(key.chart, fault, end)).and_then(median);
 
             // A setting without data gets an empty line, so that the other lines keep their colors.
-            // That line has no entry in a legend, but a row needs its name.
-            let is_row = chart.has_rows || chart.has_lanes();
-            let label = if is_row { name.clone() } else { String::new() };
-            let whole = median((0.0, end)).unwrap_or(ChartLine::new(label, true, Vec::new()));
+            let whole = median((0.0, end)).unwrap_or(empty);
             chart.close_up_lines.push(close.unwrap_or_else(|| whole.clone()));
             chart.lines.push(whole);
         }
     }
 
-    /// Merges equal lines, drops bands that would cover each other, and completes the subtitle.
+    /// Merges equal lines, and adds the notes.
     fn tidy(&self, chart: &mut Chart) {
-        if self.is_compared && are_all_equal(&chart.lines) && are_all_equal(&chart.close_up_lines) {
+        if chart.lines.len() > 1
+            && are_all_equal(&chart.lines)
+            && are_all_equal(&chart.close_up_lines)
+        {
             chart.has_rows = false;
             for lines in [&mut chart.lines, &mut chart.close_up_lines] {
                 lines.truncate(1);
                 lines[0].name = EVERY_SETTING.to_string();
+                lines[0].setting = vec![EVERY_SETTING.to_string()];
             }
         }
-        if chart.lines.len() > OVERLAID_MAX && !chart.has_rows {
-            for line in chart.lines.iter_mut().chain(&mut chart.close_up_lines) {
-                line.band.clear();
-            }
-        } else if self.has_several_runs {
-            chart.subtitle.push_str(" · shade: 10th to 90th percentile");
+        if self.has_several_runs {
+            chart.notes.push("shade: 10th to 90th percentile".into());
         }
         if self.sweep.combinations.iter().any(|setting| setting.faults == CommonFaults::Different) {
-            chart.subtitle.push_str(" · fault times differ between runs");
+            chart.notes.push("fault times differ between runs".into());
         }
     }
 }
@@ -328,10 +307,9 @@ impl TimeCharts<'_> {
 /// Returns whether all `lines` have the same points and bands, including their gaps.
 fn are_all_equal(lines: &[ChartLine]) -> bool {
     let numbers = |line: &ChartLine| {
-        let points = line.points.iter().flat_map(|&(at, value)| [at, value]);
-        let band = line.band.iter().flat_map(|&(_, low, high)| [low, high]);
         // A gap is NaN, which equals itself only as bits.
-        Vec::from_iter(points.chain(band).map(f64::to_bits))
+        let bits = |(index, &(at, _))| (at, line.values_at(index).map(f64::to_bits));
+        Vec::from_iter(line.points.iter().enumerate().map(bits))
     };
     lines.windows(2).all(|pair| numbers(&pair[0]) == numbers(&pair[1]))
 }
@@ -356,9 +334,8 @@ fn common_change(sweep: &Sweep) -> Option<f64> {
 /// constant value.
 fn is_flat(chart: &Chart) -> bool {
     let lines = || chart.lines.iter().chain(&chart.close_up_lines);
-    let points = lines().flat_map(|line| &line.points).map(|&(_, value)| value);
-    let edges = lines().flat_map(|line| &line.band).flat_map(|&(_, low, high)| [low, high]);
-    let mut values = points.chain(edges).filter(|value| value.is_finite());
+    let values = lines().flat_map(|line| (0..line.points.len()).flat_map(|i| line.values_at(i)));
+    let mut values = values.filter(|value| value.is_finite());
     let first = values.next();
     values.all(|value| Some(value) == first)
 }
@@ -396,19 +373,19 @@ fn has_close_up_in_every_run(sweep: &Sweep, chart: &str, fault: &FaultSpan) -> b
     })
 }
 
-/// Returns a chart line that shows the median of a series across all runs of `combination`. `span`
+/// Fills the empty `line` with the median of a series across all runs of `combination`. `span`
 /// is the time range of the chart. Returns `None` if there is nothing to draw.
 fn median_line(
     sweep: &Sweep,
     combination: usize,
     key: SeriesKey<'_>,
     span: (f64, f64),
+    mut line: ChartLine,
 ) -> Option<ChartLine> {
     let same = |series: &&SampledSeries| SeriesKey::of(series) == key && series.has_span(span);
     let rows = sweep.rows_of(combination).iter();
     let runs: Vec<&SampledSeries> = rows.filter_map(|row| row.lines.iter().find(same)).collect();
     let first = runs.first()?;
-    let mut line = ChartLine::new(String::new(), true, Vec::new());
     let mut values = Vec::new();
     for (cell, &at) in first.times()[..CELLS].iter().enumerate() {
         // Most series are steps, and keep their value for many cells, so `values` is sorted again
@@ -501,18 +478,23 @@ mod tests {
     }
 
     #[test]
-    fn lines_have_the_colours_of_a_run_and_numbers_of_nodes_are_not_averaged() {
-        let lines = [("queue", "wins-b", "requests"), ("queue", "wins-a", "requests")];
-        let mut series = lines.map(|(chart, line, unit)| series(chart, line, unit)).to_vec();
-        series.push(self::series("owners-mars", "billing", catalogue::YES_OR_NO));
-        let names = |charts: &[Chart]| -> Vec<Vec<String>> {
-            charts.iter().map(|c| c.lines.iter().map(|l| l.name.clone()).collect()).collect()
-        };
-        let mut run = RunResult::default();
-        run.charts.series = series.clone();
-        let of_run = crate::charts(&run);
-        let of_sweep = over_time(&with_faults(&series, &[vec![], vec![]], 240));
-        assert_eq!(names(&of_run), [vec!["wins-b", "wins-a"], vec!["billing"]]);
-        assert_eq!(names(&of_sweep), [["wins-b", "wins-a"]]);
+    fn series_that_repeat_for_each_server_or_site_have_no_chart() {
+        let lines = [
+            ("names-known", "wins-a", "names"),
+            ("names-known", "wins-b", "names"),
+            ("differing-records", "", "records"),
+            ("resolution", "north", "%"),
+            ("resolution", ALL_SITES_LINE, "%"),
+            ("queue", "wins-a", "requests"),
+            ("owners-mars", "billing: (none)", catalogue::YES_OR_NO),
+            ("probe-load", "a", "1"),
+            ("probe-load", "b", "1"),
+        ];
+        let series = lines.map(|(chart, line, unit)| series(chart, line, unit));
+        let charts = over_time(&with_faults(&series, &[vec![], vec![]], 240));
+        assert_eq!(
+            Vec::from_iter(charts.iter().map(Chart::name)),
+            ["resolution-all-sites-within-1-s", "queue-wins-a", "probe-load-a", "probe-load-b"]
+        );
     }
 }

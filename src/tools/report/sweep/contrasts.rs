@@ -1,7 +1,8 @@
 //! The per-seed differences between the settings of a sweep, and heat maps over two axes.
 
-use super::marks;
-use crate::charts::chart::Chart;
+use super::titles::{empty_chart, setting_values};
+use crate::charts::chart::{Chart, setting_name};
+use crate::charts::strips::{Panel, Strip};
 use crate::document::{Column, Document, Text, TextKind, row};
 use crate::format::{unique_in_order, value};
 use crate::style::Paint;
@@ -9,7 +10,7 @@ use winstorm_base::SortedMap;
 use winstorm_explore::studies::results::axis_label;
 use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_results::labels::capitalize;
-use winstorm_results::statistics::{ComparedMetric, Sample, most_sensitive, tally};
+use winstorm_results::statistics::{Bounds, ComparedMetric, Sample, most_sensitive, tally};
 
 /// The maximum number of metrics that get a difference chart or a heat map.
 const METRICS_MAX: usize = 4;
@@ -29,31 +30,24 @@ pub(crate) fn difference_charts(sweep: &Sweep, metrics: &[ComparedMetric]) -> Ve
 
 /// Returns the difference chart of `metric`, or `None` if all differences are exactly zero.
 fn difference_chart(sweep: &Sweep, metric: &ComparedMetric) -> Option<Chart> {
-    let first = sweep.combinations.first()?.label(&sweep.axes);
-    let name = format!("difference {}", metric.name);
-    let what = format!("difference from {first}");
-    let title = format!("{}: difference on the same seed", capitalize(&metric.name));
-    let mut chart = Chart::strips(&name, title, what, &metric.unit);
-    chart.first_colour = 1;
-    chart.subtitle = format!(
-        "{} · compared with {first} · each dot is one seed; the line is the median",
-        sweep.title
-    );
-
-    for (index, combination) in sweep.combinations.iter().enumerate().skip(1) {
-        let difference = metric.difference(index);
+    let mut strips = Vec::new();
+    for setting in 1..sweep.combinations.len() {
+        let difference = metric.difference(setting);
         let note = match difference.map(|difference| metric.describe_difference(&difference)) {
             None => "no seed has a value under both settings".into(),
             Some([median, interval]) => format!("median {median}\n95 % CI: {interval}"),
         };
-        let name = combination.label(&sweep.axes);
-        let values = metric.differences(index);
-        let estimate = difference.map(|difference| (difference.median, difference.interval));
-        chart.add_strip(marks::series(name, &values, estimate, note));
+        let (values, interval) = (metric.differences(setting), difference.map(|own| own.interval));
+        strips.push(Strip::new(setting_values(sweep, setting), &values, interval, note));
     }
-    let differs =
-        chart.lines.iter().flat_map(|line| &line.points).any(|&point| point != (0.0, 0.0));
-    differs.then_some(chart)
+    let mut dots = strips.iter().flat_map(|strip| &strip.dots);
+    if dots.all(|&dot| dot == Bounds::exact(0.0)) {
+        return None;
+    }
+    let what = format!("Difference from \"{}\"", setting_name(&setting_values(sweep, 0)));
+    let title = format!("{}: difference on the same seed", capitalize(&metric.name));
+    let chart = empty_chart(sweep, &format!("difference {}", metric.name), title);
+    Some(Chart { panels: vec![Panel::new(&what, &metric.unit, strips)], first_colour: 1, ..chart })
 }
 
 /// Appends heat maps for each pair of varied axes: the share of failing runs, and the medians of

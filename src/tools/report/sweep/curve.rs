@@ -1,13 +1,12 @@
-//! Draws how a metric depends on a varied number: its median over the seeds, and the band of most runs.
+//! Finds how a metric depends on a varied number: its median over the seeds, and the band of most runs.
 
-use super::charts::subtitle;
+use super::charts::OVERLAID_MAX;
 use super::contrasts::values_on;
-use crate::charts::canvas::{Anchor, Colour, Shape, segment};
-use crate::charts::chart::{Chart, ChartLine, HEIGHT, Placement, WIDTH};
-use crate::charts::draw::{self, MARGIN, Plot, SOFT, TEXT, text};
-use crate::charts::ticks::{self, Tick};
+use super::titles::{axis_words, empty_chart, quantity_name, unmarked};
+use crate::charts::axis::{Axis, BINARY_BYTES, Unit};
+use crate::charts::chart::{Chart, ChartKind, ChartLine, Unfinished};
+use crate::charts::ticks::{Tick, plain};
 use crate::format::unique_in_order;
-use winstorm_explore::studies::results::axis_label;
 use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_language::values::quantity;
 use winstorm_results::labels::capitalize;
@@ -110,46 +109,77 @@ pub(super) fn first_reversal(sweep: &Sweep, metric: &ComparedMetric) -> Option<R
 
 /// Returns the chart of the [`Curves`] of `metric`, or `None` if no axis is numeric.
 pub(super) fn curve(sweep: &Sweep, metric: &ComparedMetric) -> Option<Chart> {
-    let Curves { axis, x_ticks, names, curves } = Curves::of(sweep, metric)?;
-    let name = metric.name.strip_suffix(&metric.mark).unwrap_or(&metric.name);
-    let title = format!(
-        "{}, depending on \"{}\"",
-        capitalize(&metric.name),
-        axis_label(&sweep.axes[axis], &sweep.axes)
-    );
-    let titles = [title, subtitle(sweep) + " · line: median; band: 10th to 90th percentile"];
-    let mut chart = Chart::drawing(name, titles, Placement::Charts, Vec::new(), (WIDTH, HEIGHT));
-    chart.lines = names.into_iter().map(|name| ChartLine::new(name, true, Vec::new())).collect();
+    let Curves { axis, x_ticks, curves, .. } = Curves::of(sweep, metric)?;
+    let words = axis_words(&sweep.axes[axis], &sweep.axes);
+    let title = format!("{} by {words}", capitalize(&metric.name));
+    let mut chart = empty_chart(sweep, unmarked(metric), title);
+    chart.kind = ChartKind::Curves;
+    chart.x_axis = varied_axis(chart.setting_titles.remove(axis), &x_ticks);
+    (chart.axis_label, chart.unit) = (quantity_name(sweep, metric), metric.unit.clone());
 
-    let mut out = Vec::new();
-    let top = draw::legend(&mut out, &chart, 84.0) + 24.0;
-    let spreads = || curves.iter().flatten().filter_map(|point| point.spread);
-    let highest = spreads().map(|spread| spread.p90.low).fold(0.0, f64::max);
-    let (y_top, y_ticks) = ticks::value(highest, &metric.unit, highest.fract() == 0.0);
-    let plot = plot_area(&x_ticks, &y_ticks, top, y_top);
-    draw::grid(&mut out, &plot, &x_ticks, &y_ticks, true);
-    for (index, points) in curves.iter().enumerate() {
-        one_curve(&mut out, &plot, points, draw::colour(index));
+    let has_bands = curves.len() <= OVERLAID_MAX;
+    for points in &curves {
+        // In a comparison, the settings of a sweep that does not vary `axis` are on no curve.
+        let Some(setting) = points.iter().find_map(|point| point.setting) else { continue };
+        let mut others = sweep.combinations[setting].values.clone();
+        others.remove(axis);
+        chart.lines.push(line(others, points, has_bands));
     }
-    let scale = if plot.log { " (logarithmic scale)" } else { "" };
-    let (x_name, y) =
-        (draw::shorten(&format!("{}{scale}", sweep.axes[axis]), TEXT, 520.0), plot.bottom + 42.0);
-    text(&mut out, (plot.right, y), &x_name, TEXT, Anchor::End, SOFT);
-    let mut notes = Vec::new();
+
+    let band = if has_bands { "; band: 10th to 90th percentile" } else { "" };
+    chart.notes.push(format!("line: median of the runs{band}"));
+    let spreads = || curves.iter().flatten().filter_map(|point| point.spread);
     if let Some(spread) = spreads().find(|spread| !spread.median.is_exact()) {
-        notes.push(format!(
-            "triangle: a lower bound, such as \"{}\"",
-            metric.describe(spread.median)
-        ));
+        chart
+            .notes
+            .push(format!("▲ a lower bound, such as \"{}\"", metric.describe(spread.median)));
     } else if spreads().any(|spread| spread.unfinished > 0) {
-        notes.push("triangle: some runs gave only a lower bound".into());
+        chart.notes.push("▲ some runs gave only a lower bound".into());
     }
     if curves.iter().flatten().any(|point| point.spread.is_none()) {
-        notes.push("no mark: not measured".into());
+        chart.notes.push("no mark: not measured".into());
     }
-    text(&mut out, (MARGIN, y + 20.0), &notes.join(" · "), TEXT, Anchor::Start, SOFT);
-    chart.shapes = out;
     Some(chart)
+}
+
+/// Returns the line through `points`, which have the values `setting` on the other axes.
+fn line(setting: Vec<String>, points: &[Point], has_band: bool) -> ChartLine {
+    let mut line = ChartLine::of_setting(setting);
+    for &Point { x, spread, .. } in points {
+        let figures = spread.map(|spread| [spread.median, spread.p10, spread.p90]);
+        let [median, p10, p90] = figures.map_or([f64::NAN; 3], |all| all.map(|figure| figure.low));
+        line.points.push((x, median));
+        line.band.extend(has_band.then_some((x, p10, p90)));
+
+        let names = &["median", "p10", "p90"][..if has_band { 3 } else { 1 }];
+        let named = figures.iter().flatten().zip(names);
+        let lower_bounds = named.filter(|(figure, _)| !figure.is_exact()).map(|(_, &name)| name);
+        let runs = spread.map_or(0, |spread| spread.unfinished);
+        line.unfinished.push(Unfinished { runs, lower_bounds: lower_bounds.collect() });
+    }
+    line
+}
+
+/// Returns the axis `name` for the result of [`numbers_on`], in the largest unit that keeps them whole.
+fn varied_axis(name: String, values: &[Tick]) -> Axis {
+    let ranges = Vec::from_iter(values.iter().filter_map(|(_, value)| quantity(value)));
+    let unit = ranges.iter().find(|&&(_, high, _)| high != 0.0).map_or("1", |&(.., unit)| unit);
+    let unit = Unit::largest(if unit == "bytes" { BINARY_BYTES } else { unit }, |size| {
+        let is_whole = |value: f64| (value / size - (value / size).round()).abs() < 1e-10;
+        ranges.iter().all(|&(low, high, _)| is_whole(low) && is_whole(high))
+    });
+    let mut ticks = Vec::new();
+    for (&(at, _), &(low, high, _)) in values.iter().zip(&ranges) {
+        let ends = unique_in_order([low, high].into_iter().map(|end| plain(end / unit.size)));
+        ticks.push((at, ends.join("–")));
+    }
+
+    // A margin keeps the outer markers within the plot.
+    let (low, high, is_log) = (ticks[0].0, ticks[ticks.len() - 1].0, is_logarithmic(&ticks));
+    let (factor, margin) = ((high / low).powf(0.025), (high - low) * 0.025);
+    let (from, until) =
+        if is_log { (low / factor, high * factor) } else { (low - margin, high + margin) };
+    Axis { name, unit, from, until, is_log, ticks }
 }
 
 /// Returns the values of `axis` in ascending order, if they are at least two different numbers of one unit.
@@ -172,49 +202,4 @@ fn numbers_on(sweep: &Sweep, axis: usize) -> Option<Vec<Tick>> {
 pub(super) fn is_logarithmic(ticks: &[Tick]) -> bool {
     let [low, middle, high] = [0, ticks.len() / 2, ticks.len() - 1].map(|index| ticks[index].0);
     low > 0.0 && middle < high * CROWDED_SHARE
-}
-
-fn plot_area(x_ticks: &[Tick], y_ticks: &[Tick], top: f64, y_top: f64) -> Plot {
-    let (low, high, log) = (x_ticks[0].0, x_ticks[x_ticks.len() - 1].0, is_logarithmic(x_ticks));
-    let (low, high) = if log { (low.ln(), high.ln()) } else { (low, high) };
-    let margin = (high - low) / 40.0;
-    Plot {
-        left: draw::left_edge(y_ticks),
-        right: f64::from(WIDTH) - MARGIN,
-        top,
-        bottom: f64::from(HEIGHT) - 74.0,
-        x: (low - margin, high + margin),
-        log,
-        y_top,
-    }
-}
-
-fn one_curve(out: &mut Vec<Shape>, plot: &Plot, points: &[Point], colour: Colour) {
-    for stretch in
-        points.split(|point| point.spread.is_none()).filter(|stretch| !stretch.is_empty())
-    {
-        let edge = |figure: fn(Spread) -> f64| {
-            Vec::from_iter(
-                stretch
-                    .iter()
-                    .filter_map(|point| Some((plot.x(point.x), plot.y(figure(point.spread?))))),
-            )
-        };
-        let mut band = edge(|spread| spread.p10.low);
-        band.extend(edge(|spread| spread.p90.low).into_iter().rev());
-        out.push(Shape::Polygon { points: band, colour, alpha: 0.16 });
-        let medians = edge(|spread| spread.median.low);
-        out.extend(medians.windows(2).map(|pair| segment(pair[0], pair[1], 3.0, colour)));
-        for (point, &(x, y)) in stretch.iter().zip(&medians) {
-            out.push(if point.spread.is_some_and(|spread| spread.unfinished > 0) {
-                Shape::Polygon {
-                    points: vec![(x - 8.0, y + 5.0), (x + 8.0, y + 5.0), (x, y - 10.0)],
-                    colour,
-                    alpha: 1.0,
-                }
-            } else {
-                Shape::Dot { at: (x, y), radius: 5.0, colour, alpha: 1.0 }
-            });
-        }
-    }
 }

@@ -1,6 +1,7 @@
 //! The data of the charts that `winstorm view` draws of a sweep, in which each run is a point to click.
 
 use super::curve::{Curves, is_logarithmic};
+use super::titles::setting_titles;
 use crate::charts::ticks::{self, Tick};
 use serde::Serialize;
 use ts_rs::TS;
@@ -140,7 +141,10 @@ fn columns(sweep: &Sweep, metric: &ComparedMetric) -> Columns {
         let count = sweep.combinations.len();
         let tick = |index: usize| ((index as f64 + 0.5) / count as f64, label(sweep, index));
         return Columns {
-            axis: Axis { title: sweep.axes.join(", "), ticks: (0..count).map(tick).collect() },
+            axis: Axis {
+                title: setting_titles(sweep).join(", "),
+                ticks: (0..count).map(tick).collect(),
+            },
             is_numeric: false,
             curves: vec![(String::new(), (0..count).map(Some).collect())],
         };
@@ -150,7 +154,7 @@ fn columns(sweep: &Sweep, metric: &ComparedMetric) -> Columns {
     let (low, high) = (scaled(x_ticks[0].0), scaled(x_ticks[x_ticks.len() - 1].0));
     let tick = |(x, label): Tick| ((scaled(x) - low) / (high - low), label);
     let note = if is_logarithmic { " (logarithmic scale)" } else { "" };
-    let title = format!("{}{note}", sweep.axes[axis]);
+    let title = format!("{}{note}", setting_titles(sweep)[axis]);
     let combinations =
         curves.iter().map(|points| points.iter().map(|point| point.setting).collect());
     Columns {

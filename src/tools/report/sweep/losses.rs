@@ -2,15 +2,17 @@
 //! three loss metrics (see [`winstorm_scenario::metrics::losses`]). Both are produced for every
 //! sweep that compares settings and recorded these metrics.
 
-use super::marks;
-use crate::charts::chart::{Chart, Panel};
-use crate::charts::panels::BARS_MAX;
+use super::charts::panel;
+use super::titles::empty_chart;
+use crate::charts::chart::Chart;
 use crate::document::{Column, Document, row};
 use winstorm_explore::studies::results::axis_label;
 use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_results::statistics::{ComparedMetric, EVERY_SETTING, label};
 
-/// The loss metrics, as (name, chart subtitle).
+/// The most settings for which the chart is drawn.
+const SETTINGS_MAX: usize = 8;
+/// The loss metrics, as (name, explanation).
 const LOSSES: [(&str, &str); 3] = [
     ("loss.unresolved_time", "summed over all clients"),
     ("loss.stale_answers", "addresses that led to no running owner"),
@@ -22,7 +24,7 @@ pub(crate) fn is_loss(name: &str) -> bool {
     LOSSES.iter().any(|(loss, ..)| *loss == name)
 }
 
-/// Returns the loss metrics that the sweep recorded, each with its chart subtitle. Returns an empty
+/// Returns the loss metrics that the sweep recorded, each with its explanation. Returns an empty
 /// list if the sweep has fewer than two combinations of settings to compare.
 fn loss_metrics<'a>(
     sweep: &Sweep,
@@ -68,27 +70,13 @@ pub(super) fn section(out: &mut Document, sweep: &Sweep, metrics: &[ComparedMetr
 /// Returns the chart that compares losses between settings, with a panel per loss metric. Returns
 /// `None` if no loss metric was recorded, or if the sweep has only one setting or too many to draw,
 /// or if the losses are the same under all settings.
-pub(super) fn chart(sweep: &Sweep, metrics: &[ComparedMetric], subtitle: String) -> Option<Chart> {
+pub(super) fn chart(sweep: &Sweep, metrics: &[ComparedMetric]) -> Option<Chart> {
     let metrics = loss_metrics(sweep, metrics);
     let count = sweep.combinations.len();
-    if count > BARS_MAX || !metrics.iter().any(|(metric, _)| metric.depends_on_setting()) {
+    if count > SETTINGS_MAX || !metrics.iter().any(|(metric, _)| metric.depends_on_setting()) {
         return None;
     }
-    let panel = |(metric, what): (&ComparedMetric, &str)| {
-        let line = |c: usize| {
-            let estimate = metric.spread(c).map(|spread| (spread.median, spread.interval));
-            let note = estimate.map(|(median, _)| metric.describe(median)).unwrap_or_default();
-            marks::series(label(sweep, c), metric.values(c), estimate, note)
-        };
-        Panel {
-            title: metric.name.clone(),
-            subtitle: what.to_string(),
-            unit: metric.unit.clone(),
-            lines: (0..count).map(line).collect(),
-        }
-    };
-    let panels = metrics.into_iter().map(panel).collect();
-    let mut chart = Chart::panels("losses", "Impact on clients".into(), panels);
-    chart.subtitle = subtitle + " · bars: median; whiskers: its 95 % CI; dots: runs";
-    Some(chart)
+    let panels = metrics.iter().map(|(metric, _)| panel(sweep, metric)).collect();
+    let notes = metrics.iter().map(|(metric, what)| format!("{}: {what}", metric.name)).collect();
+    Some(Chart { panels, notes, ..empty_chart(sweep, "losses", "Impact on clients".into()) })
 }

@@ -7,6 +7,7 @@ mod advice;
 mod baseline;
 mod charts;
 mod contrasts;
+mod converged;
 mod curve;
 mod details;
 mod headlines;
@@ -14,7 +15,6 @@ mod interactive;
 mod json;
 mod long;
 mod losses;
-mod marks;
 mod metric_tables;
 mod notes;
 mod reach;
@@ -24,6 +24,7 @@ mod tables;
 #[cfg(test)]
 mod tests;
 mod text;
+mod titles;
 
 pub use baseline::Comparison;
 pub use interactive::{SweepChart, sweep_charts};

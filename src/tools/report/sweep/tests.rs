@@ -79,5 +79,5 @@ fn a_comparison_claims_no_seed_that_was_not_run() {
     assert_eq!(low.seeds_run(), (1, true));
     let (_, page) = sweep_files(&apart, &Default::default(), crate::FileSet::All).remove(0);
     assert!(!String::from_utf8(page).expect("text").contains("the same seeds"));
-    assert!(crate::sweep::charts::subtitle(&apart).ends_with("on different seeds"));
+    assert!(crate::sweep::titles::subtitle(&apart).ends_with("on different seeds"));
 }

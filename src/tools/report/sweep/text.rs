@@ -115,7 +115,7 @@ impl<'a> SweepReport<'a> {
             }
             if is_compared {
                 let mentioned = self.mentioned_settings(&ranks, limits);
-                comparison(&mut out, sweep, key, &ranks, &mentioned, limits);
+                comparison(&mut out, self, &ranks, &mentioned, limits);
             } else {
                 verdict_counts(&mut out, sweep);
             }
@@ -312,19 +312,20 @@ fn extreme_settings(sweep: &Sweep, metric: Option<&ComparedMetric>) -> [usize; 2
 }
 
 /// Appends the table that compares settings by their verdicts and by the medians of the first few of the
-/// `key` metrics that differ. If there are too many settings, the table keeps the first, the best and the
+/// key metrics that differ. If there are too many settings, the table keeps the first, the best and the
 /// worst by the first metric, those `mentioned` elsewhere, and then those with the lowest `ranks`.
 fn comparison(
     out: &mut Document,
-    sweep: &Sweep,
-    key: &[ComparedMetric],
+    report: &SweepReport<'_>,
     ranks: &[usize],
     mentioned: &[usize],
     limits: Limits,
 ) {
+    let SweepReport { sweep, key, extras, .. } = report;
     let (mut metrics, mut same): (Vec<_>, Vec<_>) =
         key.iter().partition(|metric| differs_visibly(sweep, metric));
-    metrics.truncate(COMPARED_MAX.min(limits.metrics / 2));
+    let are_chosen = !extras.metrics.is_empty();
+    metrics.truncate(if are_chosen { COMPARED_MAX } else { COMPARED_MAX.min(limits.metrics / 2) });
     same.truncate(limits.metrics / 2);
     let settings = Vec::from_iter(0..sweep.combinations.len());
     let extremes = extreme_settings(sweep, metrics.first().copied());
@@ -337,7 +338,7 @@ fn comparison(
     let shown =
         select(&settings, rows_max, |setting| (!essential.contains(&setting), ranks[setting]));
 
-    let table = SettingsTable::new(sweep, &metrics, limits);
+    let table = SettingsTable { are_chosen, ..SettingsTable::new(sweep, &metrics, limits) };
     table.append_to(out, &shown);
     let omitted = settings.iter().filter(|setting| !shown.contains(setting));
     let failing = omitted.filter(|&&setting| has_verdict(sweep, setting, Verdict::Fail)).count();
@@ -366,6 +367,8 @@ struct SettingsTable<'a> {
     sweep: &'a Sweep,
     /// The metrics that have a column, most important first.
     metrics: &'a [&'a ComparedMetric],
+    /// Whether `--metric` has selected them, so that they stay in a narrow terminal.
+    are_chosen: bool,
     limits: Limits,
     shows_rates: bool,
     shows_passed: bool,
@@ -384,6 +387,7 @@ impl<'a> SettingsTable<'a> {
         SettingsTable {
             sweep,
             metrics,
+            are_chosen: false,
             limits,
             shows_rates: has_rate_intervals(sweep)
                 && (has_separate_intervals || occurs(Verdict::Fail)),
@@ -416,7 +420,8 @@ impl<'a> SettingsTable<'a> {
             // A narrow terminal drops the last metric first, and the interval last.
             columns.push(Column::optional("95 % interval", u8::MAX));
             for (place, metric) in (1..).zip(others) {
-                columns.push(Column::optional(&metric.name, u8::MAX - place));
+                let priority = (!self.are_chosen).then_some(u8::MAX - place);
+                columns.push(Column { priority, ..Column::number(&metric.name) });
             }
         }
         columns

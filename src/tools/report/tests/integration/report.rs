@@ -150,7 +150,11 @@ fn charts_come_in_order_as_text_and_as_pictures_of_1200_by_600() {
     assert!(
         svg.contains("sans-serif") && svg.contains("power cut of wins-a") && svg.contains("seed 1")
     );
-    assert!(svg.contains("100 %") && svg.contains("24:00") && svg.contains("north: right answer"));
+    assert!(
+        svg.contains("Share of lookups (%)")
+            && svg.contains("24:00")
+            && svg.contains("north: right answer")
+    );
     let png = charts[0].png();
     let reader = png::Decoder::new(png.as_slice()).read_info().expect("a PNG");
     assert_eq!((reader.info().width, reader.info().height), (1200, 600));
