@@ -84,7 +84,7 @@ fn the_convergence_curve_follows_the_pull_interval() {
         &["seeds 1 to 20", "pull_interval = 25min", "The same with every setting"],
     );
     let chart = lead_chart(&folder);
-    assert_contains(&chart, &["Convergence time (partition) by pull interval"]);
+    assert_contains(&chart, &["Convergence time (partition), by pull interval"]);
     assert_eq!(chart.matches("<circle").count(), 12);
     assert!(
         folder.files("out").len() <= 14

@@ -4,7 +4,8 @@ use crate::support::workspace::Workspace;
 use std::collections::BTreeMap;
 
 /// Up to eight servers. Runs end 30 min after the repair, which is too early for some of the star's.
-const SERVERS: &str = r#"duration = "70min"
+const SERVERS: &str = r#"title = "servers"
+duration = "70min"
 subnet.office = "10.0.0.0/24"
 host."wins-{1..8}" = { on = "office", wins.partners = "wins-*" }
 host.pc = { on = "office", boot = "35min", nbt.servers = ["wins-2"] }
@@ -21,7 +22,7 @@ type Row = BTreeMap<String, String>;
 fn swept(options: &str) -> Workspace {
     let folder = Workspace::with(&[]);
     folder.write("s.toml", SERVERS);
-    folder.run(0, &format!("sweep s.toml --seeds 1..10 --out out {options}"));
+    folder.run(0, format!("sweep s.toml --seeds 1..10 --out out {options}").trim_end());
     folder
 }
 
@@ -130,7 +131,7 @@ fn axes_and_legends_are_words_that_are_legible_in_a_column() {
     };
     let charts = ["convergence-time-cut", "convergence-time-cut-share"];
     insta::assert_snapshot!(charts.map(legible).join("\n"), @r"
-    Convergence time (cut) by number of wins hosts | Topology: | mesh | star | Number of wins hosts | Convergence time (min)
+    Convergence time (cut), by number of wins hosts | Topology: | mesh | star | Number of wins hosts | Convergence time (min)
     Convergence time (cut): share of converged runs | Topology, Number of wins hosts: | mesh, 2 | mesh, 4 | mesh, 8 | star, 2 | star, 4 | star, 8 | Time since the repair (min) | Runs that have converged (%)
     ");
 }

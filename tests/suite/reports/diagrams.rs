@@ -158,7 +158,7 @@ fn a_sweep_compares_settings_by_when_a_group_had_no_owner() {
     assert!(!page.contains("Group owners in") && !page.contains("median +0"));
     let place = |text| page.find(text).expect(text);
     assert!(
-        place("line: median; band") < place("difference on the same seed"),
+        place("line: median of the runs; band") < place("difference on the same seed"),
         "values come first"
     );
 }

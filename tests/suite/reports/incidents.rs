@@ -123,7 +123,7 @@ fn the_outage_of_clients_has_a_lane_and_each_state_its_own_color() {
 }
 
 #[test]
-fn a_sweep_shows_twelve_settings_and_leaves_out_the_start_up() {
+fn a_sweep_shows_twelve_settings_and_the_converged_runs_of_five() {
     let goal = "expect = [{ goal = 'agree', databases_agree = true, after = 'heal of split', within = '3min' }]";
     // The runs have no fault time in common.
     let folder =
@@ -137,9 +137,8 @@ fn a_sweep_shows_twelve_settings_and_leaves_out_the_start_up() {
     let rows =
         |text: &str| text.lines().filter(|line| line.starts_with("  pull_interval = ")).count();
     assert_eq!(rows(&sweep(16)), 12);
-    let chart = folder.read("out-16/charts/differing-records.svg");
-    // Only the three names of `late` differ during the split.
-    assert_contains(&chart, &["start-up not shown", "each row runs from 0 to 3"]);
+    let chart = folder.read("out-16/charts/convergence-time-split-share.svg");
+    assert_contains(&chart, &["5 of 12 settings"]);
 
     let text = sweep(24);
     assert!(rows(&text) < 20);

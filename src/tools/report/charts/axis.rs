@@ -105,11 +105,6 @@ impl Axis {
         self.unit.after(&self.name) + scale
     }
 
-    /// Returns the ends as [`Plot::x`](super::draw::Plot) holds them.
-    pub(crate) fn ends(&self) -> (f64, f64) {
-        if self.is_log { (self.from.ln(), self.until.ln()) } else { (self.from, self.until) }
-    }
-
     /// Creates a linear axis from ends and ticks that are given in `unit`.
     fn scaled(name: &str, unit: Unit, (from, until, ticks): (f64, f64, Vec<Tick>)) -> Axis {
         let ticks = ticks.into_iter().map(|(at, label)| (at * unit.size, label)).collect();

@@ -258,6 +258,11 @@ impl Chart {
         })
     }
 
+    /// Returns the horizontal position of each point of each line.
+    pub(crate) fn positions(&self) -> Vec<f64> {
+        self.lines.iter().flat_map(|line| &line.points).map(|&(at, _)| at).collect()
+    }
+
     /// Returns whether any line of a time chart, or its band, varies between `from` and `until`.
     pub(crate) fn changes_within(&self, from: f64, until: f64) -> bool {
         self.lines.iter().any(|line| {

@@ -83,7 +83,9 @@ pub(crate) struct Plot {
 impl Plot {
     /// Returns a plot whose horizontal `axis` runs from `left` to `right`. It has no height yet.
     pub(crate) fn along(axis: &Axis, left: f64, right: f64) -> Plot {
-        Plot { left, right, top: 0.0, bottom: 0.0, x: axis.ends(), log: axis.is_log, y_top: 1.0 }
+        let &Axis { from, until, is_log: log, .. } = axis;
+        let x = if log { (from.ln(), until.ln()) } else { (from, until) };
+        Plot { left, right, top: 0.0, bottom: 0.0, x, log, y_top: 1.0 }
     }
 
     /// Converts a value to a horizontal position within the plot.
@@ -512,9 +514,7 @@ fn x_axis(chart: &Chart) -> Axis {
             Axis::clock(from, until, if chart.is_of_sweep { 5 } else { 14 })
         }
         ChartKind::Distribution => {
-            let points = chart.lines.iter().flat_map(|line| &line.points);
-            let values = Vec::from_iter(points.map(|&(value, _)| value));
-            Axis::logarithmic(&chart.axis_label, &chart.unit, &values)
+            Axis::logarithmic(&chart.axis_label, &chart.unit, &chart.positions())
         }
         _ => chart.x_axis.clone(),
     }

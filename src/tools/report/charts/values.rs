@@ -70,9 +70,8 @@ fn lines(table: &mut CsvTable<'_>, chart: &Chart) -> io::Result<()> {
     for line in chart.lines.iter().take(lines_max) {
         for (index, at) in plotted_points(chart, line) {
             setting_cells(table, chart, &line.setting)?;
-            let columns = if has_bands { 3 } else { 1 };
             table.cells(&[Cell::Decimal(at)])?;
-            table.cells(&line.values_at(index).map(y_cell)[..columns])?;
+            table.cells(&line.values_at(index).map(y_cell)[..if has_bands { 3 } else { 1 }])?;
             if let Some(unfinished) = line.unfinished.get(index) {
                 let lower_bounds = unfinished.lower_bounds.join(" ");
                 let is_measured = line.points[index].1.is_finite();

@@ -478,6 +478,23 @@ mod tests {
     }
 
     #[test]
+    fn the_csv_of_a_time_chart_leaves_out_the_start_up_as_the_picture_does() {
+        let at = |secs: u64| winstorm_base::SimTime(secs * 1_000_000_000);
+        let faults = vec![FaultSpan { from: at(100), until: at(200), ..FaultSpan::default() }];
+        let points = vec![(0.0, 90.0), (10.0, 0.0), (120.0, 3.0), (210.0, 0.0)];
+        let series = [Series { points, ..series("queue", "wins", "requests") }];
+        let charts = over_time(&with_faults(&series, &[faults], 240));
+        assert!(charts[0].subtitle.ends_with("start-up not shown"));
+        let files = crate::charts::chart::chart_files(vec![charts[0].render()], FileSet::Main);
+        insta::assert_snapshot!(String::from_utf8_lossy(&files[1].1), @r"
+        Runs,Simulated time (s),Requests waiting
+        1,90.0,0.0
+        1,120.0,3.0
+        1,210.0,0.0
+        ");
+    }
+
+    #[test]
     fn series_that_repeat_for_each_server_or_site_have_no_chart() {
         let lines = [
             ("names-known", "wins-a", "names"),

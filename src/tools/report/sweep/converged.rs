@@ -54,9 +54,7 @@ pub(super) fn chart(sweep: &Sweep, metric: &ComparedMetric) -> Chart {
     if chart.lines.iter().any(|line| line.first_unfinished().is_some()) {
         chart.notes.push("▲ from here on a lower bound: a run ended before it converged".into());
     }
-    let points = chart.lines.iter().flat_map(|line| &line.points);
-    let times = Vec::from_iter(points.map(|&(at, _)| at));
-    chart.x_axis = Axis::from_zero("Time since the repair", &metric.unit, &times);
+    chart.x_axis = Axis::from_zero("Time since the repair", &metric.unit, &chart.positions());
     chart
 }
 

@@ -111,7 +111,7 @@ pub(super) fn first_reversal(sweep: &Sweep, metric: &ComparedMetric) -> Option<R
 pub(super) fn curve(sweep: &Sweep, metric: &ComparedMetric) -> Option<Chart> {
     let Curves { axis, x_ticks, curves, .. } = Curves::of(sweep, metric)?;
     let words = axis_words(&sweep.axes[axis], &sweep.axes);
-    let title = format!("{} by {words}", capitalize(&metric.name));
+    let title = format!("{}, by {words}", capitalize(&metric.name));
     let mut chart = empty_chart(sweep, unmarked(metric), title);
     chart.kind = ChartKind::Curves;
     chart.x_axis = varied_axis(chart.setting_titles.remove(axis), &x_ticks);
