@@ -114,10 +114,15 @@ pub(crate) fn main(
     search(plugins, &query, arguments)
 }
 
-/// Returns whether `text` contains every word of `query`, in any letter case.
+/// Returns whether every word of `query` begins a word of `text`, in any letter case. A capital begins a
+/// word too, as in `RefreshInterval`.
 pub(crate) fn has_words(text: &str, query: &str) -> bool {
-    let text = text.to_lowercase();
-    query.to_lowercase().split([' ', '_', '-', '.']).all(|word| text.contains(word))
+    let lowercase = text.to_ascii_lowercase();
+    let begins_word = |(at, _)| {
+        !text[..at].ends_with(char::is_alphabetic) || text[at..].starts_with(char::is_uppercase)
+    };
+    let query = query.to_ascii_lowercase();
+    query.split([' ', '_', '-', '.']).all(|word| lowercase.match_indices(word).any(begins_word))
 }
 
 fn search(plugins: &Plugins, query: &str, arguments: &HelpArguments) -> Result<Exit, Exit> {

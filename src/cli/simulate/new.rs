@@ -25,7 +25,7 @@ struct Template {
     vary: Option<&'static str>,
 }
 
-const TEMPLATES: [Template; 11] = [
+const TEMPLATES: [Template; 12] = [
     Template {
         name: "failover",
         description: "How long do clients wait when the primary WINS server loses power?",
@@ -55,6 +55,12 @@ const TEMPLATES: [Template; 11] = [
         description: "How long until every browse list has a new server, or has dropped a dead one?",
         text: include_str!("../templates/browse-lists.toml"),
         vary: Some("host.*.browser.master_periodicity=2min,6min,12min"),
+    },
+    Template {
+        name: "topology",
+        description: "Which WINS servers should replicate, how often, and at what cost on each line?",
+        text: include_str!("../templates/topology.toml"),
+        vary: Some("let.sites=2,4,6,8,12"),
     },
     Template {
         name: "cluster",

@@ -16,6 +16,13 @@ pub struct Span {
     pub member: u32,
 }
 
+impl Span {
+    /// Returns whether the text stands for a member of a template whose members differ.
+    pub fn is_in_template(self) -> bool {
+        self.member != 0
+    }
+}
+
 /// The texts that spans point into. `Span::source` numbers them in the order of the fields.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Sources {

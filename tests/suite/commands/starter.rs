@@ -13,7 +13,7 @@ use winstorm_test_size::sized;
 const SCHEMA: &str = "winstorm.schema.json";
 
 /// Each template, with sets of overrides that between them make all of its expectations fail.
-const TEMPLATES: [(&str, &[&[&str]]); 11] = [
+const TEMPLATES: [(&str, &[&[&str]]); 12] = [
     (
         "failover",
         &[
@@ -28,6 +28,10 @@ const TEMPLATES: [(&str, &[&[&str]]); 11] = [
         &[&["fault.outage.power_cut=node-*"], &["cluster.mars.checkpoint_save_delay=1min"]],
     ),
     ("browse-lists", &[&["host.*.browser.backup_periodicity=3h", "duration=8h"]]),
+    (
+        "topology",
+        &[&["host.wins-*.wins.pull_interval=10h"], &["host.wins-*.wins.pull_interval=10s"]],
+    ),
     (
         "cluster",
         &[
@@ -87,8 +91,9 @@ fn every_template_passes_without_warnings_and_each_expectation_can_fail() {
         let file = folder.path().join(format!("{name}.toml"));
         assert!((30..=60).contains(&read_file(&file).lines().count()), "{name}");
         assert_eq!(expect_code(0, &["check", arg(&file)]).stderr, "");
-        // These only limit what their fault costs, so nothing fails without it.
-        if !["convergence", "checkpoint", "browse-lists", "multi-site"].contains(&name) {
+        // These only limit what their fault or load costs, so nothing fails without it.
+        if !["convergence", "checkpoint", "browse-lists", "topology", "multi-site"].contains(&name)
+        {
             expect_code(0, &["check", "--each-entry", arg(&file)]);
         }
         let plan = plan_of(&file, &[]);

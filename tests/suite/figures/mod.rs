@@ -14,6 +14,7 @@ mod lookup_rules;
 mod metric_rules;
 mod metrics;
 mod storms;
+mod topologies;
 mod unfinished_intervals;
 mod verdicts;
 mod wins_figures;

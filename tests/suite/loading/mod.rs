@@ -10,3 +10,4 @@ mod language;
 mod reference;
 mod scenario_errors;
 mod service_descriptions;
+mod templates;

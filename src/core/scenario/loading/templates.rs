@@ -18,10 +18,10 @@ use crate::plugin::list::Plugins;
 use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::net::Ipv4Addr;
-use winstorm_base::{SortedMap, SortedSet, sort_by_key};
+use winstorm_base::{SortedMap, sort_by_key};
 use winstorm_language::Keys;
 use winstorm_language::diagnose::{Diagnostic, Diagnostics};
-use winstorm_language::document::{Entry, Item, Span, Table, Toml, write_value};
+use winstorm_language::document::{Entry, Item, Span, Table, Toml};
 use winstorm_language::expand::{self, TEXT_BYTES_MAX, covers, expand_first, size};
 use winstorm_language::paths::spell_out_subnet;
 use winstorm_language::placeholders::{
@@ -136,8 +136,6 @@ struct Context<'a> {
     member: Option<Member<'a>>,
     /// The value for [`Span::member`].
     number: u32,
-    /// Whether the string is in a host's table, whose arrays list neighbors.
-    is_in_host: bool,
     /// The names just beyond the ends of a host template that no host has.
     missing_neighbors: &'a [String],
     is_in_array: bool,
@@ -365,25 +363,26 @@ impl Expander<'_> {
         index: usize,
         before: usize,
     ) -> Option<Entry> {
-        if self.members.len() == COPIES_MAX {
-            let message = format!("templates can have at most {COPIES_MAX} members that differ");
-            let hint = "for many hosts at few sites, write \"pc-{1..10}-{1..5000}\"";
-            self.out.refuse(entry.key_span, message, hint);
-            return None;
-        }
-        self.spend(memory_of(&entry.node) + key.len(), entry.key_span)?;
         let values = &template.values;
         let at = |offset: usize| &*values[(index + offset) % values.len()];
         self.members.push(at(0).into());
+        if self.members.len() == COPIES_MAX + 1 {
+            let message = format!("templates can have at most {COPIES_MAX} members that differ");
+            let hint = "for many hosts at few sites, write \"pc-{1..10}-{1..5000}\"";
+            self.out.refuse(entry.key_span, message, hint);
+        }
+        if self.members.len() > COPIES_MAX {
+            return None;
+        }
+        self.spend(memory_of(&entry.node) + key.len(), entry.key_span)?;
         let context = Context {
             member: Some(Member { n: at(0), previous: at(values.len() - 1), next: at(1) }),
             number: self.members.len() as u32,
-            is_in_host: template.section == ScenarioKeys::HOST,
             missing_neighbors: &template.missing_neighbors,
             is_in_array: false,
         };
         let mut node = entry.node.clone();
-        if let (true, Toml::Table(keys)) = (context.is_in_host, &mut node.value) {
+        if let (ScenarioKeys::HOST, Toml::Table(keys)) = (template.section, &mut node.value) {
             for Entry { key, node, .. } in &mut keys.entries {
                 if key == HostKeys::ADDRESS || key == HostKeys::ALSO_ON {
                     self.skip_addresses(node, key == HostKeys::ADDRESS, before);
@@ -428,14 +427,7 @@ impl Expander<'_> {
         node.span.member = context.number;
         match &mut node.value {
             Toml::List(items) => {
-                let mut seen = SortedSet::new();
-                items.retain_mut(|item| {
-                    let is_neighbor =
-                        context.is_in_host && self.definitions.depends_on_member(item);
-                    // In a ring of two, `previous` and `next` are the same.
-                    self.fill(item, Context { is_in_array: true, ..context })
-                        && (!is_neighbor || seen.insert(write_value(item)))
-                });
+                items.retain_mut(|item| self.fill(item, Context { is_in_array: true, ..context }));
                 true
             }
             Toml::Table(table) => {

@@ -1,11 +1,12 @@
 //! Time series as stored in a sweep's rows: [`CELLS`] + 1 samples over the whole run, and as many
 //! again around a fault that would span only a few cells.
 
-use winstorm_base::SimDuration;
+use winstorm_base::{SimDuration, SortedMap, sorted_by_key};
 use winstorm_scenario::metrics::FaultSpan;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::metrics::Series;
 use winstorm_scenario::metrics::distribution::sort_samples;
+use winstorm_scenario::metrics::lookups::ALL_SITES_LINE;
 
 /// The number of intervals into which a time series is divided for sampling. A sampled series has
 /// `CELLS + 1` points.
@@ -91,7 +92,17 @@ pub fn sample(
         }
         kept
     };
-    series.iter().filter(finite).take(LINES_MAX).flat_map(one).collect()
+    let mut lines_by_chart = SortedMap::new();
+    for own in series {
+        *lines_by_chart.entry(&own.chart).or_insert(0) += 1;
+    }
+    // The series of many servers or sites must not crowd out those that a sweep draws.
+    let siblings =
+        |own: &Series| if own.line == ALL_SITES_LINE { 0 } else { lines_by_chart[&own.chart] };
+    let mut kept =
+        sorted_by_key(series.iter().filter(finite).enumerate(), |(_, own)| siblings(own));
+    kept.truncate(LINES_MAX);
+    sorted_by_key(kept, |&(index, _)| index).into_iter().flat_map(|(_, own)| one(own)).collect()
 }
 
 /// Returns the interval of a close-up, from shortly before `fault` until a while after it, in
@@ -157,6 +168,14 @@ mod tests {
 
     fn series(chart: &str, steps: bool, points: Vec<(f64, f64)>) -> Series {
         Series { chart: chart.into(), line: "l".into(), unit: "%".into(), steps, points }
+    }
+
+    #[test]
+    fn many_servers_leave_room_for_a_series_of_the_whole_network() {
+        let mut all = vec![series("of each server", true, vec![(0.0, 1.0)]); 2 * LINES_MAX];
+        all.push(series("of all", true, vec![(0.0, 1.0)]));
+        let kept = sample(&all, &[], SimDuration::from_secs(240));
+        assert_eq!((kept.len(), &*kept[LINES_MAX - 1].chart), (LINES_MAX, "of all"));
     }
 
     #[test]

@@ -238,7 +238,10 @@ fn read_servers(
     for node in keys.servers.value {
         let Some((address, server)) = builder.address_of(node) else { continue };
         if nbt.server_addresses.contains(&address) {
-            builder.report_error(node.span, "this server is listed twice");
+            // With `["wins-{n}", "wins-1"]`, the first site has only one server.
+            if !node.span.is_in_template() {
+                builder.report_error(node.span, "this server is listed twice");
+            }
             continue;
         }
         if let Some(server) = server {

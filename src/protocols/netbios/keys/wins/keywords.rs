@@ -58,7 +58,10 @@ pub struct ServerKeys<'a> {
     /// or Samba's nmbd, which cannot replicate. Default: `windows`; on a Samba host, `samba-ad` if
     /// the server lists partners and otherwise `nmbd`.
     pub software: Spanned<'a, Option<Software>>,
-    /// The servers that are both pull and push partners of this server. Default: none.
+    /// The servers that are both pull and push partners of this server. These lists make the topology:
+    /// `"wins-*"` for a mesh, `"wins-1"` for the spokes of a star and, in a template,
+    /// `["wins-{previous}", "wins-{next}"]` for a ring or `["wins-{n-1}", "wins-{n+1}"]` for a chain.
+    /// Default: none.
     #[key(setting, kind = Refs("WINS server"))]
     pub partners: Spanned<'a, &'a [Item]>,
     /// The servers that this server pulls records from. Default: none.

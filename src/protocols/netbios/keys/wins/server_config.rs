@@ -287,7 +287,7 @@ pub(crate) fn read_partners(
 
 /// Resolves the pull partners or the push partners of the server `own`: first those in `both_ways`,
 /// and then those in `one_way`. The function `read_settings` reads the settings of an entry.
-fn partners_for_direction<S: Clone>(
+fn partners_for_direction<S: Clone + PartialEq>(
     builder: &mut PlanBuilder<'_>,
     own: HostId,
     both_ways: &[Item],
@@ -295,7 +295,7 @@ fn partners_for_direction<S: Clone>(
     read_settings: impl Fn(&mut PlanBuilder<'_>, &Table) -> S,
 ) -> Vec<PartnerPlan<S>> {
     let mut all: Vec<PartnerPlan<S>> = Vec::new();
-    for (place, node) in both_ways.iter().chain(one_way).enumerate() {
+    for node in both_ways.iter().chain(one_way) {
         let Some(name) = node.or_key(PartnerKeys::HOST) else { continue };
         let hosts = read_partner(builder, own, name);
         if hosts.is_empty() {
@@ -303,12 +303,13 @@ fn partners_for_direction<S: Clone>(
         }
         let supported = without_windows_keys(builder, own, node.keys());
         let settings = read_settings(builder, supported.as_ref().unwrap_or(node.keys()));
-        let is_one_way = place >= both_ways.len();
         for host in hosts {
-            if is_one_way && all.iter().any(|known| known.host == host) {
-                builder.report_error(name.span, "this partner is listed twice");
+            match all.iter().find(|known| known.host == host) {
+                None => all.push(PartnerPlan { host, settings: settings.clone() }),
+                // In a ring of two, `previous` and `next` are the same.
+                Some(known) if name.span.is_in_template() && known.settings == settings => {}
+                Some(_) => builder.report_error(name.span, "this partner is listed twice"),
             }
-            all.push(PartnerPlan { host, settings: settings.clone() });
         }
     }
     all
