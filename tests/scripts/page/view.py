@@ -283,12 +283,12 @@ class Tests(unittest.TestCase):
         expect(view.panel).to_contain_text("press-1 cannot resolve")
 
     def test_replication_partners_have_their_own_graph(self):
-        view = self.view("scenarios/wins/topologies/hub-and-spoke.toml")
-        expect(view.node("subnet site-6")).to_be_in_viewport()
+        view = self.view("scenarios/wins/topologies/hub.toml")
+        expect(view.node("subnet site-4")).to_be_in_viewport()
         photograph(view, "sites")
         view.button("WINS replication partners").click()
-        expect(view.page.locator(".node")).to_have_count(6)
-        expect(view.page.locator(".flow")).to_have_count(10)
+        expect(view.page.locator(".node")).to_have_count(5)
+        expect(view.page.locator(".flow")).to_have_count(8)
         photograph(view, "replication")
 
     def test_markup_in_names_is_shown_as_text(self):

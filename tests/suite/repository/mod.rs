@@ -2,6 +2,7 @@
 
 mod kb;
 mod published_clusters;
+mod published_figures;
 mod readme;
 pub(crate) mod regressions;
 mod rule_coverage;

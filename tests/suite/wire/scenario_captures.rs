@@ -18,7 +18,7 @@ const RUNS: [(&str, &str); 12] = [
     ("wins/primary-failover.toml", "01:00"),
     ("wins/partition-heal.toml", "13:00"),
     ("wins/static-mappings.toml", "02:10"),
-    ("wins/topologies/chain.toml", "1h"),
+    ("wins/topologies/chain.toml", "14h"),
     ("storms/power-return.toml", "75s"),
     // A hundred clients get their addresses, followed by some behind a relay agent.
     ("dhcp/new-wins-by-option-44.toml", "07:50"),
