@@ -127,13 +127,10 @@ fn axes_and_legends_are_words_that_are_legible_in_a_column() {
     let legible = |name| {
         let mut texts = texts(&folder, name);
         texts.retain(|(size, words)| *size >= 6.5 && words.parse::<f64>().is_err());
-        Vec::from_iter(texts.into_iter().map(|(_, words)| words)).join(" | ")
+        Vec::from_iter(texts.into_iter().map(|(_, words)| words)).join("\n")
     };
     let charts = ["convergence-time-cut", "convergence-time-cut-share"];
-    insta::assert_snapshot!(charts.map(legible).join("\n"), @r"
-    Convergence time (cut), by number of wins hosts | Topology: | mesh | star | Number of wins hosts | Convergence time (min)
-    Convergence time (cut): share of converged runs | Topology, Number of wins hosts: | mesh, 2 | mesh, 4 | mesh, 8 | star, 2 | star, 4 | star, 8 | Time since the repair (min) | Runs that have converged (%)
-    ");
+    insta::assert_snapshot!(charts.map(legible).join("\n\n"));
 }
 
 #[test]

@@ -13,11 +13,17 @@ use winstorm_base::SortedMap;
 const LINES: &str = "title = 'two lines'
 duration = '3h'
 subnet = { head = '10.1.0.0/16', branch = '10.2.0.0/24', annex = '10.3.0.0/24' }
-link.wan = { joins = ['head', 'branch'], bandwidth = '64kbit/s', queue = '3KB', loss = '2%', duplicate = '2%' }
+link.wan.joins = ['head', 'branch']
+link.wan.bandwidth = '64kbit/s'
+link.wan.queue = '3KB'
+link.wan.loss = '2%'
+link.wan.duplicate = '2%'
 link.wan-2.joins = ['head', 'annex']
 host.near = { on = 'head', boot = '0s', wins.pull_from = ['far', 'side'] }
 host.far = { on = 'branch', boot = '0s', wins.pull_from = [{ host = 'near', at = '00:30' }] }
-host.side = { on = 'annex', boot = '5min', wins.pull_from = [{ host = 'near', interval = '20min', at = '00:10' }] }
+host.side.on = 'annex'
+host.side.boot = '5min'
+host.side.wins.pull_from = [{ host = 'near', interval = '20min', at = '00:10' }]
 host.'pc-{1..500}' = { on = 'head', boot = '10min..20min', nbt.servers = ['near'] }
 fault = [{ at = '00:30:05', lasts = '10min', link_down = 'wan' }]
 ";

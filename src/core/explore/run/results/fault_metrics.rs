@@ -61,7 +61,7 @@ pub(crate) fn idle_faults_warning(
     let (noun, pronoun) = if labels.len() == 1 { ("fault", "it") } else { ("faults", "they") };
     (!labels.is_empty()).then(|| {
         format!(
-            "the {noun} {} touched nothing: no simulated traffic used what {pronoun} hit",
+            "the {noun} {} touched nothing: no simulated traffic needed what {pronoun} hit",
             abbreviate_list(&labels)
         )
     })

@@ -213,8 +213,8 @@ pub struct Outcome {
     /// The servers between which new names no longer travel, the smallest group first.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replication_gaps: Vec<ReplicationGap>,
-    /// Clauses about the harm to replication, to lookups, to other services, and to the clients that are cut off.
-    /// The one about `replication_gaps` is first.
+    /// Clauses about the harm to replication, to lookups, to other services, and to the clients that
+    /// are cut off. The one about `replication_gaps` is first.
     pub losses: Vec<String>,
     /// Whether some clients stay out, but do not count because their site is lost or cut off.
     pub has_clients_apart: bool,
@@ -774,7 +774,7 @@ impl Outcome {
         }
     }
 
-    /// Returns the number of ordered pairs of servers that no longer replicate, and of hosts that lose a name.
+    /// Counts the ordered pairs of servers that no longer replicate, and the hosts that lose a name.
     fn extent(&self) -> [u64; 2] {
         let pairs = self.replication_gaps.iter().map(|gap| (gap.from.len() * gap.to.len()) as u64);
         [pairs.sum(), self.hosts_without_names]
