@@ -10,7 +10,7 @@ use winstorm_base::SimTime;
 use winstorm_sim::HostId;
 
 /// The circumstances of a violated expectation or invariant.
-#[derive(Clone, PartialEq, Eq, Debug)]
+#[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct Violation {
     /// The short name of the invariant, such as `one-holder`; `None` for an expectation of the
     /// scenario.
@@ -68,24 +68,7 @@ pub enum Excuse {
 impl Violation {
     /// Creates the violation of an expectation at the instant `at`, without hosts or objects.
     pub fn at(at: SimTime, description: String) -> Violation {
-        Violation {
-            invariant: None,
-            condition: None,
-            metric: None,
-            scope: None,
-            since: at,
-            until: at,
-            harm: None,
-            covers_until: None,
-            at,
-            hosts: Vec::new(),
-            host_names: Vec::new(),
-            objects: Vec::new(),
-            lookup: None,
-            excuse: None,
-            is_expected: false,
-            description,
-        }
+        Violation { since: at, until: at, at, description, ..Violation::default() }
     }
 
     /// Creates a violation of `invariant` at the instant `at`, without hosts or objects.

@@ -7,7 +7,7 @@ use winstorm_base::{Limit, SimTime, SortedMap, SortedSet};
 use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId, LogEntry, StopKind};
 
 /// The history of the hosts of a run, apart from their protocols.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub struct HostHistory {
     /// Whether any fault has begun.
     pub has_had_fault: bool,
@@ -93,19 +93,7 @@ impl HostHistory {
         let never = SimTime::MAX;
         let record =
             HostRecord { first_up: never, outage_from: never, outage_until: never, stop: None };
-        HostHistory {
-            has_had_fault: false,
-            fault_was_due: false,
-            hosts: vec![record; count],
-            unreachable: SortedMap::new(),
-            restores: SortedMap::new(),
-            wipes: SortedMap::new(),
-            overloads: SortedMap::new(),
-            program_stops: SortedMap::new(),
-            logged: SortedMap::new(),
-            limits: SortedMap::new(),
-            earlier_outages: SortedMap::new(),
-        }
+        HostHistory { hosts: vec![record; count], ..HostHistory::default() }
     }
 
     /// Records a host event.

@@ -36,7 +36,7 @@ pub(crate) struct ProgramConfig {
 }
 
 /// The programs of one host, by the index of their workload.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(crate) struct ProgramService {
     programs: SortedMap<usize, Program>,
     /// Whether the host has a DNS resolver. If not, NetBT resolves the names.
@@ -72,14 +72,7 @@ impl ProgramService {
         for (workload, config) in configs {
             programs.insert(workload, Program { config, is_wanted: false, client: None });
         }
-        ProgramService {
-            programs,
-            has_resolver,
-            has_booted: false,
-            streams: SortedMap::new(),
-            lookups: SortedMap::new(),
-            lookup_count: 0,
-        }
+        ProgramService { programs, has_resolver, ..ProgramService::default() }
     }
 
     /// Starts the program of `workload` after `delay`, or when the host next boots.

@@ -5,6 +5,7 @@ use crate::style::{Paint, verdict_paint, verdict_word};
 use winstorm_scenario::metrics::Verdict;
 
 /// A report: a title line, an opening without a heading, and sections.
+#[derive(Default)]
 pub(crate) struct Document {
     /// The verdict, `DONE` if there is nothing to judge, or `None` if the document only describes a state.
     pub(super) verdict: Option<Text>,
@@ -113,15 +114,7 @@ impl Document {
     }
 
     pub(crate) fn without_verdict(title: &str, facts: Vec<String>) -> Document {
-        Document {
-            verdict: None,
-            title: title.into(),
-            facts,
-            headlines: Vec::new(),
-            opening: Vec::new(),
-            sections: Vec::new(),
-            folds: false,
-        }
+        Document { title: title.into(), facts, ..Document::default() }
     }
 
     /// Starts a section, to which the following blocks belong.

@@ -19,7 +19,7 @@ const LOGGED: [(HarmKind, &str); 3] = [
 ];
 
 /// The history of the lookups of a run.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct LookupHistory {
     pub(crate) counts: LookupCounts,
     pub(crate) episodes: Episodes,
@@ -43,13 +43,8 @@ impl LookupHistory {
         let sites = plan.subnets.iter().map(|subnet| subnet.name.clone()).collect();
         LookupHistory {
             counts: LookupCounts::new(sites, window_of(plan.duration)),
-            episodes: Episodes::default(),
-            harmed: Default::default(),
-            losses: Losses::default(),
             impact: ImpactHistory::new(plan),
-            detection_times: SortedMap::new(),
-            begun: 0,
-            active: Vec::new(),
+            ..LookupHistory::default()
         }
     }
 

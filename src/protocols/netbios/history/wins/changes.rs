@@ -14,7 +14,7 @@ use winstorm_base::{NameInterner, SimTime, SortedMap};
 use winstorm_wire::NetbiosName;
 
 /// The changes of a run. Servers are identified by their indexes, and names by their numbers.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(crate) struct Changes {
     numbers: NameInterner,
     names: Vec<Name>,
@@ -92,15 +92,7 @@ impl ChangeId {
 
 impl Changes {
     pub(super) fn new(server_count: usize) -> Changes {
-        Changes {
-            numbers: NameInterner::default(),
-            names: Vec::new(),
-            all: Vec::new(),
-            servers: vec![Server::default(); server_count],
-            disputes: SortedMap::new(),
-            settled: Vec::new(),
-            keeps_each_lack: false,
-        }
+        Changes { servers: vec![Server::default(); server_count], ..Changes::default() }
     }
 
     /// Records that `server` has assigned a new version to `name`. Returns `true` if another server

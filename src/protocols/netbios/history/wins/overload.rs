@@ -78,7 +78,7 @@ impl Overloads {
 
 /// The queue that a server whose speed is a guess would have had at the published rates. It saves
 /// the rerun with those rates where they would make no difference.
-#[derive(Clone)]
+#[derive(Clone, Default)]
 pub(super) struct PublishedQueue {
     /// The time of a registration and of a query. It is zero if the scenario gives the value.
     registration: SimDuration,
@@ -90,12 +90,7 @@ pub(super) struct PublishedQueue {
 impl PublishedQueue {
     /// Returns `None` if the speed of `server` is published.
     pub(super) fn of(server: HostId, plan: &Plan) -> Option<PublishedQueue> {
-        let mut queue = PublishedQueue {
-            registration: SimDuration::ZERO,
-            query: SimDuration::ZERO,
-            idle_at: SimTime::ZERO,
-            longest_wait: SimDuration::ZERO,
-        };
+        let mut queue = PublishedQueue::default();
         for &host in plan.server_hosts(&server) {
             let given = plan.group_of(host).given_times;
             if given.registration.is_none() {
