@@ -11,7 +11,7 @@ use std::sync::{Arc, Mutex};
 use winstorm::RunResult;
 use winstorm::machine::{SimDuration, SimTime};
 use winstorm::plugin::InstalledService;
-use winstorm::sim::{CpuWork, HostContext, Received, Service, StopKind};
+use winstorm::sim::{HostContext, Service, StopKind};
 use winstorm_base::Outbox;
 use winstorm_browser::fetch::{
     FetchFailure, FetchRequest, ListQuestion, ListSessions, ListSource, SessionEvent,
@@ -321,14 +321,6 @@ impl Probe {
 }
 
 impl Service for Probe {
-    fn listens_on(&self, _: u16) -> bool {
-        false
-    }
-
-    fn on_datagram(&mut self, _: &Received<'_>, _: &mut HostContext<'_>) -> Option<CpuWork> {
-        None
-    }
-
     fn on_stream_event(&mut self, id: TcpStreamId, event: &StreamEvent, cx: &mut HostContext<'_>) {
         let Some((&stream, _)) = self.streams.iter().find(|&(_, &tcp)| tcp == id) else { return };
         let event = match event {

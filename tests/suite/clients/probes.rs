@@ -341,14 +341,6 @@ struct Stopwatch {
 }
 
 impl Service for Stopwatch {
-    fn listens_on(&self, _: u16) -> bool {
-        false
-    }
-
-    fn on_datagram(&mut self, _: &Received<'_>, _: &mut HostContext<'_>) -> Option<CpuWork> {
-        None
-    }
-
     fn next_deadline(&self) -> Option<SimTime> {
         None
     }

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use winstorm::language::{Keyword, Kind, key, keyword};
 use winstorm::machine::{SimDuration, SimTime};
 use winstorm::plugin::{InstalledService, Keywords, Plugin};
-use winstorm::sim::{CpuWork, HostContext, Received, Service, StopKind};
+use winstorm::sim::{HostContext, Service, StopKind};
 use winstorm_explore::{RunError, RunOptions, SweepOptions, begin_sweep, run, sweep};
 use winstorm_scenario::load_sweep;
 use winstorm_test_support::lab;
@@ -20,14 +20,6 @@ use winstorm_test_support::scaled::each;
 struct Spinner(Option<SimTime>);
 
 impl Service for Spinner {
-    fn listens_on(&self, _: u16) -> bool {
-        false
-    }
-
-    fn on_datagram(&mut self, _: &Received<'_>, _: &mut HostContext<'_>) -> Option<CpuWork> {
-        None
-    }
-
     fn boot(&mut self, cx: &mut HostContext<'_>) {
         self.on_deadline(cx);
     }

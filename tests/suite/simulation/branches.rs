@@ -6,7 +6,7 @@ use crate::lab::{plan, run_plan, running_scenarios, time_at};
 use std::sync::Arc;
 use winstorm::language::{Keyword, Kind, key, keyword};
 use winstorm::plugin::{InstalledService, Keywords, Plugin};
-use winstorm::sim::{Cloner, CpuWork, Handle, HostContext, Received, Service, StopKind};
+use winstorm::sim::{Cloner, Handle, HostContext, Service, StopKind};
 use winstorm_base::{Fork, RngFactory, RngStream, SimDuration, SimTime};
 use winstorm_explore::{EarlyEnd, RunOptions, Snapshots};
 use winstorm_language::document::write_value;
@@ -257,14 +257,6 @@ impl Service for Sleeper {
             _ => return None,
         }
         Some(Box::new(copy))
-    }
-
-    fn listens_on(&self, _: u16) -> bool {
-        false
-    }
-
-    fn on_datagram(&mut self, _: &Received<'_>, _: &mut HostContext<'_>) -> Option<CpuWork> {
-        None
     }
 
     fn boot(&mut self, cx: &mut HostContext<'_>) {

@@ -29,7 +29,9 @@ pub trait Service: Any + Debug + Send {
     }
 
     /// Returns `true` if the service receives datagrams sent to `port`.
-    fn listens_on(&self, port: u16) -> bool;
+    fn listens_on(&self, _port: u16) -> bool {
+        false
+    }
 
     /// Returns `true` if the service wants this datagram. When services share a port, the first one
     /// that accepts a datagram receives it.
@@ -67,8 +69,13 @@ pub trait Service: Any + Debug + Send {
     /// If handling the datagram takes processor time, returns the kind of work to queue on the
     /// processor. [`Service::on_served`] is then called when the work is done. If the queue is
     /// full, the datagram is dropped instead.
-    fn on_datagram(&mut self, received: &Received<'_>, cx: &mut HostContext<'_>)
-    -> Option<CpuWork>;
+    fn on_datagram(
+        &mut self,
+        _received: &Received<'_>,
+        _cx: &mut HostContext<'_>,
+    ) -> Option<CpuWork> {
+        None
+    }
 
     /// Handles a datagram after the processor has done the work requested by [`Service::on_datagram`].
     fn on_served(&mut self, _received: &Received<'_>, _cx: &mut HostContext<'_>) {}

@@ -11,9 +11,8 @@ use crate::machines::wire::{
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SimDuration, SimTime, SortedMap};
-use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{StreamEvent, TcpStreamId};
-use winstorm_sim::{Cloner, HostContext, Received, Service, StopKind};
+use winstorm_sim::{Cloner, HostContext, Service, StopKind};
 
 /// How long a node waits for a share that neither takes more of the request nor sends more of the
 /// response. This is a guess: it is longer than the redirector's 45 s, because one request stands for
@@ -70,14 +69,6 @@ struct Outstanding {
 impl Service for ShareServer {
     fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
         Some(Box::new(self.clone()))
-    }
-
-    fn listens_on(&self, _port: u16) -> bool {
-        false
-    }
-
-    fn on_datagram(&mut self, _: &Received<'_>, _: &mut HostContext<'_>) -> Option<CpuWork> {
-        None
     }
 
     fn on_stream_event(

@@ -19,10 +19,9 @@ use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
-use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{RetransmissionLimit, StreamEvent, TcpConfig, TcpStreamId};
 use winstorm_sim::{
-    Cloner, Host, HostContext, HostNotice, HostState, Received, Service, ServiceProcess, StopKind,
+    Cloner, Host, HostContext, HostNotice, HostState, Service, ServiceProcess, StopKind,
     same_program,
 };
 
@@ -265,14 +264,6 @@ impl SqlHost {
 impl Service for SqlHost {
     fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
         Some(Box::new(self.clone()))
-    }
-
-    fn listens_on(&self, _: u16) -> bool {
-        false
-    }
-
-    fn on_datagram(&mut self, _: &Received<'_>, _: &mut HostContext<'_>) -> Option<CpuWork> {
-        None
     }
 
     fn process(&self) -> Option<ServiceProcess> {

@@ -6,9 +6,8 @@ use std::any::Any;
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::{PlannedFailover, ServingEnded};
-use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{StreamEvent, TcpStreamId};
-use winstorm_sim::{Cloner, Host, HostContext, HostNotice, Received, Service, StopKind};
+use winstorm_sim::{Cloner, Host, HostContext, HostNotice, Service, StopKind};
 
 /// The interval at which the server looks whether it can complete a request that it keeps waiting.
 const RETRY_INTERVAL: SimDuration = SimDuration::from_millis(50);
@@ -107,14 +106,6 @@ impl Listener {
 impl Service for Listener {
     fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
         Some(Box::new(self.clone()))
-    }
-
-    fn listens_on(&self, _: u16) -> bool {
-        false
-    }
-
-    fn on_datagram(&mut self, _: &Received<'_>, _: &mut HostContext<'_>) -> Option<CpuWork> {
-        None
     }
 
     fn refuses_connection(&self, port: u16, at: Ipv4Addr, host: &Host) -> bool {

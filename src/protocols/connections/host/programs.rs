@@ -8,9 +8,8 @@ use crate::machines::client::{
 use std::any::Any;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{Machine, Now, Outbox, SimDuration, SimTime, SortedMap};
-use winstorm_sim::cpu::CpuWork;
 use winstorm_sim::net::{StreamEvent, TcpConfig, TcpStreamId};
-use winstorm_sim::{Cloner, HostContext, ProtocolEvent, Received, Service, StopKind};
+use winstorm_sim::{Cloner, HostContext, ProtocolEvent, Service, StopKind};
 use winstorm_wire::NetbiosName;
 use winstorm_wire::name_calls::{LookupSources, NameCall, NameReply};
 use winstorm_wire::name_notices::{ProgramLookup, ProgramLookupResult};
@@ -201,14 +200,6 @@ impl ProgramService {
 impl Service for ProgramService {
     fn try_clone(&self, _: &mut Cloner) -> Option<Box<dyn Service>> {
         Some(Box::new(self.clone()))
-    }
-
-    fn listens_on(&self, _: u16) -> bool {
-        false
-    }
-
-    fn on_datagram(&mut self, _: &Received<'_>, _: &mut HostContext<'_>) -> Option<CpuWork> {
-        None
     }
 
     fn on_stream_event(
