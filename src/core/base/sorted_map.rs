@@ -392,10 +392,6 @@ impl<'a, K, V> OccupiedEntry<'a, K, V> {
         &self.map.at(self.position).0
     }
 
-    pub fn get(&self) -> &V {
-        &self.map.at(self.position).1
-    }
-
     pub fn get_mut(&mut self) -> &mut V {
         &mut self.map.at_mut(self.position).1
     }

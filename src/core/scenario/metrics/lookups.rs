@@ -170,11 +170,6 @@ impl Lookup {
     pub fn harm(&self) -> Option<Harm> {
         Harm::of(self.answer, self.duration())
     }
-
-    /// Returns `true` if the name is neither a computer name nor a cluster name.
-    pub fn may_have_any_owner(&self) -> bool {
-        self.target > u32::MAX / 2
-    }
 }
 
 /// Lookup counts for one time window at one site.

@@ -1,7 +1,6 @@
-//! The history of the hosts: when each was up, stopped, paused or unreachable, when it lost its
-//! disks, and what it logged.
+//! The history of the hosts: when each was up, stopped or paused, when it lost its disks, and
+//! what it logged.
 
-use super::serving::Reachable;
 use std::net::Ipv4Addr;
 use winstorm_base::{Limit, SimTime, SortedMap, SortedSet};
 use winstorm_sim::{DiskWiped, HostEvent, HostEventKind, HostId, LogEntry, StopKind};
@@ -16,8 +15,6 @@ pub struct HostHistory {
     pub fault_was_due: bool,
     /// The record of each host, by index.
     hosts: Vec<HostRecord>,
-    /// The periods in which servers were unreachable, in order.
-    unreachable: SortedMap<HostId, Vec<(SimTime, Option<SimTime>)>>,
     /// The latest time at which each host's disks were restored from an image.
     restores: SortedMap<HostId, SimTime>,
     /// The latest time at which each host's disks were wiped.
@@ -116,15 +113,11 @@ impl HostHistory {
                 self.program_stops.insert((host, program.into()), at);
             }
             HostEventKind::Logged(entry) => self.add_log_entry(host, at, entry),
-            HostEventKind::Protocol(..) => {
-                if let Some(&Reachable(is_reachable)) = kind.protocol_event() {
-                    self.set_reachable(host, at, is_reachable);
-                } else if kind.disk_lost_since().is_some() {
-                    if kind.protocol_event::<DiskWiped>().is_some() {
-                        self.wipes.insert(host, at);
-                    } else {
-                        self.restores.insert(host, at);
-                    }
+            HostEventKind::Protocol(..) if kind.disk_lost_since().is_some() => {
+                if kind.protocol_event::<DiskWiped>().is_some() {
+                    self.wipes.insert(host, at);
+                } else {
+                    self.restores.insert(host, at);
                 }
             }
             _ => {}
@@ -174,12 +167,6 @@ impl HostHistory {
     ) -> Option<HostOutage> {
         self.outages_of(host)
             .find(|outage| outage.from <= until && outage.until.is_none_or(|end| since < end))
-    }
-
-    /// Returns the periods in which faults made the server `host`
-    /// [unreachable](super::serving::is_unreachable), in order.
-    pub fn unreachable_periods(&self, host: HostId) -> &[(SimTime, Option<SimTime>)] {
-        self.unreachable.get(&host).map_or(&[], Vec::as_slice)
     }
 
     /// Returns the latest time at which the local disks of `host` were wiped.
@@ -234,16 +221,6 @@ impl HostHistory {
         }
         let record = &mut self.hosts[host.index()];
         *record = HostRecord { outage_from: at, outage_until: SimTime::MAX, stop, ..*record };
-    }
-
-    fn set_reachable(&mut self, host: HostId, at: SimTime, is_reachable: bool) {
-        let periods = self.unreachable.entry(host).or_default();
-        if is_reachable {
-            let (_, until) = periods.last_mut().expect("a server starts out reachable");
-            *until = Some(at);
-        } else {
-            periods.push((at, None));
-        }
     }
 }
 

@@ -164,11 +164,6 @@ impl Occurrence {
         self.sent.map(|sent| sent.increase(total))
     }
 
-    /// Returns the label by which results and causes name the occurrence. It is empty until that begins.
-    pub fn label(&self) -> &str {
-        &self.label
-    }
-
     /// Returns `true` if the occurrence has begun and had an effect.
     pub fn took_effect(&self) -> bool {
         self.sent.is_some() && self.no_effect_reason.is_none()
@@ -192,11 +187,6 @@ impl Occurrence {
     /// Returns `true` if the occurrence adds a network rule, or takes a link or router down.
     pub fn acts_on_network(&self) -> bool {
         !self.rules.is_empty() || !self.broken.is_empty()
-    }
-
-    /// Returns `true` if the occurrence adds a rule for the packets on a link.
-    pub fn impairs_link(&self, world: &World) -> bool {
-        self.effects(world).any(|effect| effect.link().is_some())
     }
 
     /// Returns `true` if the occurrence acts on the packets between `a` and `b` at time `now`, or

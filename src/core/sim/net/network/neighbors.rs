@@ -107,14 +107,6 @@ impl Network {
             .find(|&station| caches.last_misdirected(address, station) >= Some(since))
     }
 
-    /// Returns whether an outdated entry in the ARP cache of `host` has sent a packet the wrong way at or
-    /// after `since`.
-    pub fn was_misled_by_arp(&self, host: ActorId, since: SimTime) -> bool {
-        let Neighbors { caches, virtual_addresses, .. } = &self.neighbors;
-        let last = |&address| caches.last_misdirected(address, Station::Host(host));
-        virtual_addresses.iter().any(|address| last(address) >= Some(since))
-    }
-
     /// Returns the number of ARP entries that the network keeps.
     pub fn arp_entry_count(&self) -> usize {
         self.neighbors.caches.len()

@@ -21,24 +21,14 @@ impl ServerType {
     pub const BDC: ServerType = ServerType(0x0000_0010);
     /// Time source.
     pub const TIME_SOURCE: ServerType = ServerType(0x0000_0020);
-    /// Apple file server.
-    pub const AFP: ServerType = ServerType(0x0000_0040);
-    /// Novell server.
-    pub const NOVELL: ServerType = ServerType(0x0000_0080);
-    /// Domain member.
-    pub const DOMAIN_MEMBER: ServerType = ServerType(0x0000_0100);
     /// Print server.
     pub const PRINT_QUEUE: ServerType = ServerType(0x0000_0200);
-    /// Dial-in server.
-    pub const DIAL_IN: ServerType = ServerType(0x0000_0400);
     /// Unix.
     pub const UNIX: ServerType = ServerType(0x0000_0800);
     /// A system of the NT family.
     pub const NT: ServerType = ServerType(0x0000_1000);
     /// Windows for Workgroups.
     pub const WFW: ServerType = ServerType(0x0000_2000);
-    /// File services for NetWare.
-    pub const NETWARE_SERVICES: ServerType = ServerType(0x0000_4000);
     /// An NT server that is not a domain controller.
     pub const NT_SERVER: ServerType = ServerType(0x0000_8000);
     /// Potential browser.
@@ -49,16 +39,8 @@ impl ServerType {
     pub const MASTER_BROWSER: ServerType = ServerType(0x0004_0000);
     /// Domain master browser.
     pub const DOMAIN_MASTER: ServerType = ServerType(0x0008_0000);
-    /// OSF.
-    pub const OSF: ServerType = ServerType(0x0010_0000);
-    /// VMS.
-    pub const VMS: ServerType = ServerType(0x0020_0000);
     /// Windows 95 or later.
     pub const WINDOWS_95: ServerType = ServerType(0x0040_0000);
-    /// DFS root.
-    pub const DFS: ServerType = ServerType(0x0080_0000);
-    /// Terminal server.
-    pub const TERMINAL_SERVER: ServerType = ServerType(0x0200_0000);
     /// In a list request, selects only the entries that were announced on the subnet.
     pub const LOCAL_LIST_ONLY: ServerType = ServerType(0x4000_0000);
     /// The entry is a domain. In a list request, selects domains instead of servers.
