@@ -92,13 +92,9 @@ pub struct DiskCounters {
     pub bytes_written: u64,
     /// Number of syncs issued.
     pub syncs: u64,
-    /// Reads that reached the disk.
-    pub reads: u64,
     /// Calls that failed because the disk was full, failed or stopped, or because the handle was
     /// invalid.
     pub refused: u64,
-    /// The number of crashes, power cuts and wipes.
-    pub losses: u64,
 }
 
 /// A handle to a simulated disk. Clones refer to the same disk.
@@ -376,7 +372,6 @@ impl Disk {
             state.files.iter_mut().for_each(|image| *image = FileImage::default());
         }
         state.generation += 1;
-        state.counters.losses += 1;
         state.operations_left = None;
         state.busy_until = now;
         state.read_cost = SimDuration::ZERO;
@@ -539,7 +534,6 @@ impl DiskState {
     }
 
     fn count_reads(&mut self, reads: u64, bytes: usize) {
-        self.counters.reads += reads;
         let cost = self.params.read + self.params.per_page * bytes as u64 / PAGE_BYTES as u64;
         self.read_cost += cost * reads;
     }

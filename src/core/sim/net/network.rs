@@ -614,7 +614,6 @@ impl Network {
         PacketView {
             header: self.packets.header(handle.0),
             payload: self.packets.payload(handle.0),
-            from: self.packets.slot(handle.0).from,
         }
     }
 
@@ -1011,10 +1010,9 @@ impl Network {
     /// Applies the rules that select single messages, and flips the payload bits that they corrupt.
     #[cold]
     fn apply_message_rules(&mut self, index: u32, now: SimTime, fate: &mut PacketFate) {
-        let slot = self.packets.slot(index);
         let ends = self.ends_of(index);
         let (header, payload) = (self.packets.header(index), self.packets.payload(index));
-        let message = PacketView { header, payload, from: slot.from };
+        let message = PacketView { header, payload };
         for bit in self.rules.apply_to_message(ends, message, now, fate) {
             self.packets.payload_mut(index)[bit / 8] ^= 1 << (bit % 8);
         }

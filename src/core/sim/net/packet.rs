@@ -109,8 +109,6 @@ pub struct PacketView<'a> {
     pub header: PacketHeader,
     /// The UDP or TCP payload.
     pub payload: &'a [u8],
-    /// The interface that sent the packet.
-    pub from: InterfaceId,
 }
 
 impl PacketHeader {

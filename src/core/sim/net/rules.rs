@@ -401,7 +401,7 @@ impl Rules {
     pub(super) fn apply_to_message(
         &mut self,
         (sender, receiver): (ActorId, Option<ActorId>),
-        PacketView { header, payload, .. }: PacketView<'_>,
+        PacketView { header, payload }: PacketView<'_>,
         now: SimTime,
         fate: &mut PacketFate,
     ) -> Vec<usize> {

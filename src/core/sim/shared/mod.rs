@@ -41,8 +41,7 @@ pub use faults::{BusFault, DiskDefect, MediaError};
 pub use params::{BusParams, BusQuirks};
 pub use types::{
     BootReport, BusAnswer, BusEvent, BusEventKind, BusViolation, Chkdsk, FileError, Flush,
-    Initiator, MountError, MountPhase, MountRule, Mounted, NodeCounters, ResetScope, ScsiError,
-    Signature,
+    Initiator, MountError, MountPhase, MountRule, Mounted, ResetScope, ScsiError, Signature,
 };
 
 use super::disk::{Disk, DiskParams};
@@ -111,7 +110,6 @@ struct BusNode {
     cable: bool,
     /// The value of the bus's `resets` counter at this node's most recent reset.
     last_reset: u64,
-    counters: NodeCounters,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -180,7 +178,6 @@ impl SharedBus {
             terminates,
             cable: true,
             last_reset: 0,
-            counters: NodeCounters::default(),
         });
         self.disks.iter_mut().for_each(|disk| disk.slots.push(NodeDiskState::default()));
         Initiator((self.nodes.len() - 1) as u8)
@@ -202,15 +199,6 @@ impl SharedBus {
     /// Returns the signatures of the disks in order of position.
     pub fn signatures(&self) -> impl Iterator<Item = Signature> + '_ {
         self.disks.iter().map(|disk| disk.signature)
-    }
-
-    /// Returns the counters of `node`.
-    ///
-    /// # Panics
-    ///
-    /// Panics if `node` is not attached to this bus.
-    pub fn counters(&self, node: Initiator) -> NodeCounters {
-        self.nodes[usize::from(node.0)].counters
     }
 
     /// Removes and returns the events recorded since the last call, in order.

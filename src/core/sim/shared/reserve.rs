@@ -16,11 +16,7 @@ impl SharedBus {
     /// [`FileError`]: super::FileError::Lost
     pub fn reserve(&mut self, node: Initiator, disk: Signature, now: SimTime) -> BusAnswer<()> {
         self.on_deadline(now);
-        let result = self.reach(node, disk);
-        if let Ok(_) | Err(ScsiError::Failed) = result {
-            self.counters_mut(node).reserves += 1;
-        }
-        let result = result.and_then(|i| self.claim(i, node, now));
+        let result = self.reach(node, disk).and_then(|i| self.claim(i, node, now));
         if let Err(why) = result
             && let Some(i) = self.index(disk)
         {
@@ -85,7 +81,6 @@ impl SharedBus {
     ) {
         self.resets += 1;
         self.nodes[usize::from(by.0)].last_reset = self.resets;
-        self.counters_mut(by).resets += 1;
         self.emit(now, disk, BusEventKind::Reset { by, dropped });
     }
 
@@ -143,14 +138,12 @@ impl SharedBus {
         if works { Ok(()) } else { Err(ScsiError::BusDown) }
     }
 
-    /// Checks that no other node has reserved the disk at index `i`. If another node has, adds a
-    /// conflict to the counters of `node` and fails.
+    /// Checks that no other node has reserved the disk at index `i`.
     #[inline]
-    pub(super) fn check_reservation(&mut self, i: usize, node: Initiator) -> Result<(), ScsiError> {
+    pub(super) fn check_reservation(&self, i: usize, node: Initiator) -> Result<(), ScsiError> {
         if self.disks[i].reserved_by.is_none_or(|holder| holder == node) {
             return Ok(());
         }
-        self.counters_mut(node).conflicts += 1;
         Err(ScsiError::Conflict)
     }
 
@@ -199,11 +192,6 @@ impl SharedBus {
         if why != ScsiError::Conflict || !self.params.quirks.loser_breaks_reservation {
             self.lose_mount(i, node, now);
         }
-    }
-
-    #[inline]
-    pub(super) fn counters_mut(&mut self, node: Initiator) -> &mut super::NodeCounters {
-        &mut self.nodes[usize::from(node.0)].counters
     }
 
     /// Returns the time at which the response to a command issued at `now` arrives. `failed` is the

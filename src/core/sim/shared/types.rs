@@ -233,46 +233,10 @@ pub enum BusViolation {
     },
 }
 
-/// Counts of a node's commands on the bus.
-#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
-pub struct NodeCounters {
-    /// The number of commands with which the node tried to make or renew a reservation.
-    pub reserves: u64,
-    /// The number of commands that encountered another node's reservation.
-    pub conflicts: u64,
-    /// The number of resets that the node sent.
-    pub resets: u64,
-}
-
 impl<T, E> BusAnswer<T, E> {
     /// Maps a successful result with `change`, keeping the response time.
     pub fn map<U>(self, change: impl FnOnce(T) -> U) -> BusAnswer<U, E> {
         BusAnswer { at: self.at, result: self.result.map(change) }
-    }
-}
-
-impl ScsiError {
-    /// Returns the Win32 error code that a cluster reports: 170 for a conflict, 2 for a missing
-    /// disk, or 21 for a disk that is not ready.
-    pub fn code(self) -> u32 {
-        match self {
-            ScsiError::Conflict => 170,
-            ScsiError::NoSuchDisk => 2,
-            ScsiError::BusDown | ScsiError::Failed | ScsiError::NodeDown => 21,
-        }
-    }
-}
-
-impl FileError {
-    /// Returns the corresponding Win32 error code.
-    pub fn code(self) -> u32 {
-        match self {
-            FileError::NotMounted => 21,
-            FileError::Lost(why) => why.code(),
-            FileError::NotFound => 2,
-            FileError::Full => 112,
-            FileError::Damaged => 23,
-        }
     }
 }
 

@@ -199,7 +199,6 @@ fn a_full_disk_is_an_error_value_and_a_slow_one_is_slow() {
     ] {
         assert_eq!(answer.result, Err(FileError::Full));
     }
-    assert_eq!(FileError::Full.code(), 112);
     assert!(take_event_kinds(&mut bus).contains(&lost(A, "a", 10)), "promised, and then no room");
     assert_eq!(bus.write_at(A, Q, "a", (0, b"4"), Flush::Through, now).result, Ok(()));
     assert_eq!(bus.phase(A, Q, now), MountPhase::Online);

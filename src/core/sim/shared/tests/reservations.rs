@@ -15,8 +15,6 @@ fn one_node_holds_a_disk_and_the_others_meet_a_conflict() {
     assert_eq!(bus.holder(Q), Some(A));
     assert_eq!(bus.release(A, Q, t(3003)).result, Ok(()));
     assert_eq!(bus.reserve(B, Q, t(3004)).result, Ok(()));
-    let counters = bus.counters(B);
-    assert_eq!((counters.reserves, counters.conflicts, counters.resets), (2, 2, 0));
     assert_eq!(bus.reserve(A, Signature(7), t(3005)).result, Err(ScsiError::NoSuchDisk));
 }
 
