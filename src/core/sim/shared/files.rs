@@ -17,7 +17,7 @@
 
 use super::volume::CachedWrite;
 use super::{
-    BusAnswer, BusEventKind, BusViolation, FileAnswer, FileError, Flush, Initiator, MountPhase,
+    BusAnswer, BusEvent, BusViolation, FileAnswer, FileError, Flush, Initiator, MountPhase,
     ScsiError, SharedBus, Signature,
 };
 use crate::disk::{Disk, DiskLease};
@@ -148,7 +148,7 @@ impl SharedBus {
             if bus.disks[i].platter.len_of(file) == 0 {
                 return Err(FileError::NotFound);
             }
-            bus.check_single_writer(i, node, now);
+            bus.check_single_writer(i, node);
             bus.disks[i].volume.unreadable.remove(file);
             bus.disks[i].platter.remove_file(file);
             Ok((bus.disks[i].platter.occupy(now, bus.params.command), ()))
@@ -212,7 +212,7 @@ impl SharedBus {
             Err(ScsiError::Conflict) if self.params.quirks.loser_breaks_reservation => {
                 self.disks[i].reserved_by = None;
                 self.disks[i].platter.stall(now + self.params.reset);
-                self.record_reset(node, Some(i), 1, now);
+                self.record_reset(node, 1);
                 Ok(())
             }
             Err(why) => {
@@ -321,7 +321,7 @@ impl SharedBus {
             match self.apply_write(i, node, &write.file, change, now) {
                 Ok(at) => outcome = outcome.map(|_| at),
                 Err(why) => {
-                    self.lost_write(i, node, write.file, write.bytes.len(), now);
+                    self.lost_write(node, write.file, write.bytes.len());
                     outcome = Err(why);
                 }
             }
@@ -342,7 +342,7 @@ impl SharedBus {
         change: FileChange<'_>,
         now: SimTime,
     ) -> Result<SimTime, FileError> {
-        let own = self.check_single_writer(i, node, now);
+        let own = self.check_single_writer(i, node);
         let disk = &mut self.disks[i];
         if matches!(change, FileChange::Replace(_) | FileChange::Overwrite(_)) {
             disk.volume.unreadable.remove(file);
@@ -364,12 +364,12 @@ impl SharedBus {
     /// has mounted the volume more recently.
     ///
     /// Otherwise marks the volume as damaged, emits `BusViolation::TwoWriters` and returns `false`.
-    fn check_single_writer(&mut self, i: usize, node: Initiator, now: SimTime) -> bool {
+    fn check_single_writer(&mut self, i: usize, node: Initiator) -> bool {
         let disk = &mut self.disks[i];
         let Some(owner) = disk.last_mounter.filter(|&owner| owner != node) else { return true };
         disk.volume.record_second_writer();
         let violation = BusViolation::TwoWriters { disk: disk.signature, nodes: [owner, node] };
-        self.emit(now, Some(i), BusEventKind::Violated(violation));
+        self.events.push(BusEvent::Violated(violation));
         false
     }
 }

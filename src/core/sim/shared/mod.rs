@@ -40,8 +40,8 @@ pub(crate) mod tests;
 pub use faults::{BusFault, DiskDefect, MediaError};
 pub use params::{BusParams, BusQuirks};
 pub use types::{
-    BootReport, BusAnswer, BusEvent, BusEventKind, BusViolation, Chkdsk, FileError, Flush,
-    Initiator, MountError, MountPhase, MountRule, Mounted, ResetScope, ScsiError, Signature,
+    BootReport, BusAnswer, BusEvent, BusViolation, Chkdsk, FileError, Flush, Initiator, MountError,
+    MountPhase, MountRule, Mounted, ResetScope, ScsiError, Signature,
 };
 
 use super::disk::{Disk, DiskParams};
@@ -254,11 +254,6 @@ impl SharedBus {
     #[inline]
     fn index(&self, signature: Signature) -> Option<usize> {
         self.disks.iter().position(|disk| disk.signature == signature)
-    }
-
-    fn emit(&mut self, at: SimTime, disk: Option<usize>, kind: BusEventKind) {
-        let disk = disk.map(|i| self.disks[i].signature);
-        self.events.push(BusEvent { at, disk, kind });
     }
 
     /// Returns the mount of a node that has just been granted access to the disk at index `i`.

@@ -5,7 +5,7 @@
 //! power. Commands take effect in call order.
 
 use super::{
-    BusAnswer, BusEventKind, BusNodeState, Initiator, ResetScope, ScsiError, SharedBus, Signature,
+    BusAnswer, BusEvent, BusNodeState, Initiator, ResetScope, ScsiError, SharedBus, Signature,
 };
 use winstorm_base::SimTime;
 
@@ -16,7 +16,7 @@ impl SharedBus {
     /// [`FileError`]: super::FileError::Lost
     pub fn reserve(&mut self, node: Initiator, disk: Signature, now: SimTime) -> BusAnswer<()> {
         self.on_deadline(now);
-        let result = self.reach(node, disk).and_then(|i| self.claim(i, node, now));
+        let result = self.reach(node, disk).and_then(|i| self.claim(i, node));
         if let Err(why) = result
             && let Some(i) = self.index(disk)
         {
@@ -59,7 +59,7 @@ impl SharedBus {
             dropped += u32::from(self.disks[i].reserved_by.take().is_some());
             self.disks[i].platter.stall(until);
         }
-        self.record_reset(node, disk, dropped, now);
+        self.record_reset(node, dropped);
         BusAnswer { at: until, result: Ok(()) }
     }
 
@@ -72,16 +72,10 @@ impl SharedBus {
     }
 
     /// Records a reset and emits its event.
-    pub(super) fn record_reset(
-        &mut self,
-        by: Initiator,
-        disk: Option<usize>,
-        dropped: u32,
-        now: SimTime,
-    ) {
+    pub(super) fn record_reset(&mut self, by: Initiator, dropped: u32) {
         self.resets += 1;
         self.nodes[usize::from(by.0)].last_reset = self.resets;
-        self.emit(now, disk, BusEventKind::Reset { by, dropped });
+        self.events.push(BusEvent::Reset { by, dropped });
     }
 
     /// Returns `true` if another node has sent a reset more recently than `node` has.
@@ -159,7 +153,7 @@ impl SharedBus {
     /// Fails if the node cannot reach the disk, or if another node has reserved the disk. Also
     /// fails if the node's mount is stale, which means that another node has mounted the volume
     /// more recently.
-    pub(super) fn admit(&mut self, i: usize, node: Initiator) -> Result<(), ScsiError> {
+    pub(super) fn admit(&self, i: usize, node: Initiator) -> Result<(), ScsiError> {
         let signature = self.disks[i].signature;
         self.reach(node, signature).and_then(|i| self.check_reservation(i, node))?;
         self.check_not_stale(i, node)
@@ -172,13 +166,13 @@ impl SharedBus {
         if self.is_stale(i, node) && !blind { Err(ScsiError::Conflict) } else { Ok(()) }
     }
 
-    fn claim(&mut self, i: usize, node: Initiator, now: SimTime) -> Result<(), ScsiError> {
+    fn claim(&mut self, i: usize, node: Initiator) -> Result<(), ScsiError> {
         self.check_reservation(i, node)?;
         self.check_not_stale(i, node)?;
         let disk = &mut self.disks[i];
         disk.reserved_by = Some(node);
         if let Some(last) = disk.last_mounter.filter(|&last| last != node) {
-            self.end_leases(i, last, now);
+            self.end_leases(i, last);
         }
         Ok(())
     }

@@ -180,18 +180,7 @@ pub struct BootReport {
 
 /// An observable event on a shared bus.
 #[derive(Clone, PartialEq, Eq, Debug)]
-pub struct BusEvent {
-    /// The simulation time of the event.
-    pub at: SimTime,
-    /// The affected disk, or `None` if the event concerns the whole bus.
-    pub disk: Option<Signature>,
-    /// The kind of event, with its details.
-    pub kind: BusEventKind,
-}
-
-/// The kind of a [`BusEvent`].
-#[derive(Clone, PartialEq, Eq, Debug)]
-pub enum BusEventKind {
+pub enum BusEvent {
     /// The bus or a disk was reset.
     Reset {
         /// The node that sent the reset.

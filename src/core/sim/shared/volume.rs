@@ -13,7 +13,7 @@
 //! leaves the volume unchanged.
 
 use super::{
-    BusAnswer, BusEventKind, BusParams, Chkdsk, FileAnswer, FileError, Initiator, MountError,
+    BusAnswer, BusEvent, BusParams, Chkdsk, FileAnswer, FileError, Initiator, MountError,
     MountPhase, MountRule, Mounted, ScsiError, SharedBus, Signature,
 };
 use crate::disk::SECTOR_BYTES;
@@ -152,7 +152,7 @@ impl SharedBus {
                     state.platter.write_raw(&file, offset, &zeros);
                 }
             }
-            self.emit(now, Some(i), BusEventKind::Checked { node, status });
+            self.events.push(BusEvent::Checked { node, status });
             if !status.leaves_clean() && rule.conditional_mount {
                 self.disks[i].volume.record_dismount(node, now);
                 self.slot(i, node).mount = None;
@@ -204,7 +204,7 @@ impl SharedBus {
         let phase = self.phase_at(i, node, now);
         if phase == MountPhase::Checking {
             let status = Chkdsk::Aborted;
-            self.emit(now, Some(i), BusEventKind::Checked { node, status });
+            self.events.push(BusEvent::Checked { node, status });
         }
         if phase == MountPhase::Online && self.params.quirks.loser_breaks_reservation {
             // With this driver the file system is not stopped, so it still flushes its cache.
@@ -232,11 +232,11 @@ impl SharedBus {
     pub(super) fn lose_mount(&mut self, i: usize, node: Initiator, now: SimTime) {
         let Some(mount) = self.slot(i, node).mount.take() else { return };
         for write in mount.cache {
-            self.lost_write(i, node, write.file, write.bytes.len(), now);
+            self.lost_write(node, write.file, write.bytes.len());
         }
         if self.disks[i].last_mounter == Some(node) {
             self.disks[i].volume.record_node_loss(node, now);
-            self.end_leases(i, node, now);
+            self.end_leases(i, node);
         }
     }
 
@@ -244,23 +244,15 @@ impl SharedBus {
     ///
     /// Any leased writes that have not yet been queued on the device are discarded and reported as
     /// lost writes of `node`.
-    pub(super) fn end_leases(&mut self, i: usize, node: Initiator, now: SimTime) {
+    pub(super) fn end_leases(&mut self, i: usize, node: Initiator) {
         let bytes = self.disks[i].platter.end_leases();
         if bytes > 0 {
-            self.lost_write(i, node, String::new(), bytes, now);
+            self.lost_write(node, String::new(), bytes);
         }
     }
 
-    pub(super) fn lost_write(
-        &mut self,
-        i: usize,
-        node: Initiator,
-        file: String,
-        bytes: usize,
-        now: SimTime,
-    ) {
-        let what = BusEventKind::LostDelayedWrite { node, file, bytes: bytes as u32 };
-        self.emit(now, Some(i), what);
+    pub(super) fn lost_write(&mut self, node: Initiator, file: String, bytes: usize) {
+        self.events.push(BusEvent::LostDelayedWrite { node, file, bytes: bytes as u32 });
     }
 }
 

@@ -14,7 +14,7 @@ use crate::kernel::Kernel;
 use crate::kind;
 use crate::net::InterfaceId;
 use crate::shared::{
-    BusEventKind, BusFault, BusParams, BusViolation, Flush, Initiator, ResetScope, SharedBus,
+    BusEvent, BusFault, BusParams, BusViolation, Flush, Initiator, ResetScope, SharedBus,
     SharedDiskSpec, Signature,
 };
 use std::net::Ipv4Addr;
@@ -150,17 +150,17 @@ impl World {
             None => sched.cancel(attached.timer),
         }
         for event in attached.bus.take_events() {
-            let (node, what) = match event.kind {
-                BusEventKind::Reset { by, dropped } => {
+            let (node, what) = match event {
+                BusEvent::Reset { by, dropped } => {
                     (by, HostEventKind::BusReset { dropped, is_fault })
                 }
-                BusEventKind::LostDelayedWrite { node, .. } => {
+                BusEvent::LostDelayedWrite { node, .. } => {
                     (node, HostEventKind::Logged(LOST_DELAYED_WRITE))
                 }
-                BusEventKind::Checked { node, status } => {
+                BusEvent::Checked { node, status } => {
                     (node, HostEventKind::VolumeChecked { status: status.code() })
                 }
-                BusEventKind::Violated(violation @ BusViolation::TwoWriters { nodes, .. }) => {
+                BusEvent::Violated(violation @ BusViolation::TwoWriters { nodes, .. }) => {
                     (nodes[1], HostEventKind::Violated(violation))
                 }
             };

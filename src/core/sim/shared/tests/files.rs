@@ -115,7 +115,7 @@ fn the_cache_is_written_back_in_order_and_is_lost_in_a_crash() {
     bus.stop(A, StopKind::Crash, later, &mut rng(1));
     let now = taken_by_b(&mut bus, t(10_000));
     assert_eq!(content(&mut bus, B, "log", now), Some(b"aBCd".to_vec()), "the rest was in memory");
-    assert_eq!(take_event_kinds(&mut bus).len(), 2, "a reset and a check");
+    assert_eq!(bus.take_events().len(), 2, "a reset and a check");
 }
 
 #[test]
@@ -139,7 +139,7 @@ fn a_node_that_loses_the_disk_loses_what_it_had_not_written() {
     bus.resume(A, now);
     assert_eq!(bus.next_deadline(), Some(now), "its cache is overdue");
     bus.on_deadline(now);
-    assert!(take_event_kinds(&mut bus).contains(&lost(A, "log", 5)), "event 26");
+    assert!(bus.take_events().contains(&lost(A, "log", 5)), "event 26");
     assert_eq!(bus.phase(A, Q, now), MountPhase::Offline);
     assert_eq!(bus.read(A, Q, "log", now).result, Err(FileError::NotMounted));
     assert_eq!(content(&mut bus, B, "log", now), Some(b"kept".to_vec()));
@@ -176,7 +176,7 @@ fn a_disk_that_cannot_be_reached_ends_the_mount() {
         assert!(file.write(0, b"y").is_err(), "{fault:?}");
         assert!(lease.is_valid(), "the loss has not been detected yet");
         bus.on_deadline(now + bus.params.lazy_write);
-        let events = take_event_kinds(&mut bus);
+        let events = bus.take_events();
         assert_eq!(events[0], lost(A, "log", 4), "{fault:?}");
         assert!(!lease.is_valid());
         let written = bus.replace(A, Q, "f", b"1", t(9000)).result;
@@ -199,7 +199,7 @@ fn a_full_disk_is_an_error_value_and_a_slow_one_is_slow() {
     ] {
         assert_eq!(answer.result, Err(FileError::Full));
     }
-    assert!(take_event_kinds(&mut bus).contains(&lost(A, "a", 10)), "promised, and then no room");
+    assert!(bus.take_events().contains(&lost(A, "a", 10)), "promised, and then no room");
     assert_eq!(bus.write_at(A, Q, "a", (0, b"4"), Flush::Through, now).result, Ok(()));
     assert_eq!(bus.phase(A, Q, now), MountPhase::Online);
     bus.fault(&BusFault::DiskFull { disk: Q, full: false }, now).expect("the disk exists");
@@ -266,7 +266,7 @@ fn a_database_that_was_not_written_yet_is_lost_with_the_disk() {
     lease.submit(now);
     file.write(0, b"new").expect("it works");
     let now = taken_from_paused_a(&mut bus, now);
-    assert!(take_event_kinds(&mut bus).contains(&lost(A, "", 3)));
+    assert!(bus.take_events().contains(&lost(A, "", 3)));
     assert_eq!(content(&mut bus, B, "wins.mdb", now), Some(b"old".to_vec()));
 }
 
@@ -276,7 +276,7 @@ fn a_dismount_submits_the_pending_writes_of_a_database() {
     let lease = bus.lease(A, Q, now).expect("it is online");
     lease.open("wins.mdb").write(0, b"new").expect("it works");
     let dismount = bus.dismount(A, Q, now);
-    assert!(!lease.is_valid() && take_event_kinds(&mut bus).is_empty());
+    assert!(!lease.is_valid() && bus.take_events().is_empty());
     let _ = bus.release(A, Q, dismount.at);
     let now = online(&mut bus, B, Q, dismount.at);
     assert_eq!(content(&mut bus, B, "wins.mdb", now), Some(b"new".to_vec()));
@@ -331,9 +331,9 @@ fn two_writers_are_found_at_the_write_and_only_under_the_quirks() {
     for (quirks, third_reset, violated) in table {
         let case = format!("{quirks:?} {third_reset}");
         let (mut bus, now) = stale_writer(quirks, third_reset);
-        let events = take_event_kinds(&mut bus);
+        let events = bus.take_events();
         let violation = BusViolation::TwoWriters { disk: Q, nodes: [B, A] };
-        assert_eq!(events.contains(&BusEventKind::Violated(violation)), violated, "{case}");
+        assert_eq!(events.contains(&BusEvent::Violated(violation)), violated, "{case}");
         assert_eq!(events.contains(&lost(A, "data", 5)), !violated, "{case}: or event 26");
         assert!(bus.needs_check(Q, now), "{case}: it is mounted");
         // B continues, because its renewal finds the disk free or still its own.

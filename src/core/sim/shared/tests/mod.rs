@@ -57,11 +57,6 @@ fn bus_online() -> (SharedBus, SimTime) {
     (bus, now)
 }
 
-/// Drains the bus's events and returns their kinds.
-fn take_event_kinds(bus: &mut SharedBus) -> Vec<BusEventKind> {
-    bus.take_events().into_iter().map(|event| event.kind).collect()
-}
-
-fn lost(node: Initiator, file: &str, bytes: u32) -> BusEventKind {
-    BusEventKind::LostDelayedWrite { node, file: file.to_owned(), bytes }
+fn lost(node: Initiator, file: &str, bytes: u32) -> BusEvent {
+    BusEvent::LostDelayedWrite { node, file: file.to_owned(), bytes }
 }

@@ -269,9 +269,9 @@ proptest! {
             prop_assert_eq!(bus.holder(Q), model.holder.map(|n| Initiator(n as u8)));
             let mounted = snapshot.disks[0].phases.iter().map(|&phase| phase != MountPhase::Offline);
             prop_assert_eq!(Vec::from_iter(mounted), model.mounted);
-            for event in take_event_kinds(&mut bus) {
-                violations += usize::from(matches!(event, BusEventKind::Violated(_)));
-                lost += usize::from(matches!(event, BusEventKind::LostDelayedWrite { .. }));
+            for event in bus.take_events() {
+                violations += usize::from(matches!(event, BusEvent::Violated(_)));
+                lost += usize::from(matches!(event, BusEvent::LostDelayedWrite { .. }));
             }
             prop_assert_eq!((violations, lost), (model.violations, model.lost), "{:?}", what);
         }

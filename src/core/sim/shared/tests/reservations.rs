@@ -29,8 +29,8 @@ fn a_reset_drops_reservations_and_keeps_the_bus_busy() {
     // Q234544: two seconds, plus five for each disk.
     assert_eq!(bus.reset(B, ResetScope::Bus, t(100)).at, t(12_100));
     assert_eq!(bus.holder(Q), None);
-    let event = BusEventKind::Reset { by: B, dropped: 2 };
-    assert_eq!(take_event_kinds(&mut bus), [event]);
+    let event = BusEvent::Reset { by: B, dropped: 2 };
+    assert_eq!(bus.take_events(), [event]);
     assert_eq!(bus.reserve(A, Q, t(3000)), BusAnswer { at: t(12_101), result: Ok(()) });
     assert_eq!(bus.reset(B, ResetScope::Target(Q), t(20_000)).at, t(27_000));
     assert_eq!((bus.holder(Q), bus.holder(D)), (None, None));

@@ -115,7 +115,7 @@ fn a_check_that_is_stopped_leaves_the_volume_as_it_was() {
         } else {
             bus.abandon_mount(A, Q, t(20_000));
             let status = Chkdsk::Aborted;
-            assert_eq!(take_event_kinds(&mut bus), [BusEventKind::Checked { node: A, status }]);
+            assert_eq!(bus.take_events(), [BusEvent::Checked { node: A, status }]);
         }
         assert_eq!(bus.finish_mount(A, Q, mount.at), Err(MountError::GivenUp));
         let _ = bus.reset(B, ResetScope::Bus, t(50_000));
@@ -205,6 +205,6 @@ fn a_raw_volume_is_not_dismounted_under_its_quirk() {
         let _ = bus.append(A, disk, "data", b"12345", Flush::Behind, now);
         assert_eq!(bus.dismount(A, disk, now).result, Ok(()));
         let expected = if quirk { vec![lost(A, "data", 5)] } else { vec![] };
-        assert_eq!(take_event_kinds(&mut bus), expected, "Q247065");
+        assert_eq!(bus.take_events(), expected, "Q247065");
     }
 }
