@@ -4,21 +4,11 @@
 //! Checkpointing this key is a known pitfall: it contains `Start`, so a service that was disabled
 //! while online can never start again (Q290651). Only its subkeys should be checkpointed.
 
-use super::{Parameter, constant_path, parameters};
-use crate::path::{KeyPath, PathError};
+use super::{Parameter, parameters};
 use crate::value::Value;
 
 /// The parent key of all service keys.
 pub const SERVICES: &str = r"System\CurrentControlSet\Services";
-
-/// Returns the path of the key for the service called `name`.
-///
-/// # Errors
-///
-/// Returns a [`PathError`] if `name` does not form a valid path.
-pub fn service_key(name: &str) -> Result<KeyPath, PathError> {
-    constant_path(SERVICES).join(name)
-}
 
 /// A service's start type, stored in the `Start` value.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]

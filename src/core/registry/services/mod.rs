@@ -14,7 +14,7 @@ mod profile;
 mod unread;
 pub mod wins;
 
-pub use generic::{SERVICES, ServiceEntry, StartType, service_key};
+pub use generic::{SERVICES, ServiceEntry, StartType};
 pub use profile::{Bounded, Conversion, Encoding, Milliseconds, Plain, ProfileValue, Seconds};
 pub use unread::{ServiceKey, UnreadEntry};
 

@@ -4,7 +4,7 @@ use super::*;
 use crate::services::wins::{
     ConsistencyCheck, PullPartner, PullRules, PushPartner, WinsParameters, WinsSettings,
 };
-use crate::services::{ServiceEntry, StartType, TimeOfDay, dhcp, service_key, wins};
+use crate::services::{SERVICES, ServiceEntry, StartType, TimeOfDay, dhcp, wins};
 use std::net::Ipv4Addr;
 
 const WINS_TEXT: &str = r#"Windows Registry Editor Version 5.00
@@ -139,7 +139,7 @@ fn an_empty_registry_yields_no_settings() {
 #[test]
 fn a_service_has_a_start_type_and_a_program() {
     let mut registry = Registry::with_hives();
-    let key = service_key("DHCPServer").expect("a path");
+    let key = path(SERVICES).join("DHCPServer").expect("a path");
     assert!(path(dhcp::PARAMETERS).is_within(&key));
     let entry = ServiceEntry {
         start: Some(StartType::Manual),
@@ -154,8 +154,8 @@ fn a_service_has_a_start_type_and_a_program() {
     let parsed = ServiceEntry::read(&registry, &key);
     assert_eq!(parsed.settings.start, None);
     assert_eq!(parsed.diagnostics[0].expected, "a REG_DWORD from 0 to 4");
-    assert!(service_key("").is_err());
-    assert!(service_key(r"\x").is_err());
+    assert!(path(SERVICES).join("").is_err());
+    assert!(path(SERVICES).join(r"\x").is_err());
 }
 
 #[test]

@@ -33,7 +33,7 @@ impl HostContext<'_> {
     ) -> Option<TcpStreamId> {
         let mut lacks_port = false;
         let opened = self.world.with_sockets(self.h, self.sched, |sockets, now, out| {
-            let opened = sockets.tcp.connect_with(config, local, to, now, out);
+            let opened = sockets.tcp.connect(config, local, to, now, out);
             match opened {
                 Some(stream) => _ = sockets.users.insert(stream, self.slot),
                 None => lacks_port = true,

@@ -305,21 +305,11 @@ impl TcpStack {
         Vec::from_iter(accepted.map(|c| c.id)).into_iter().for_each(|id| self.forget(id));
     }
 
-    /// Opens a stream to `remote`. A `Connected`, `Refused`, `Unreachable` or `TimedOut` event follows.
+    /// Opens a stream to `remote`, with its own `config`. A `Connected`, `Refused`, `Unreachable` or
+    /// `TimedOut` event follows.
     ///
     /// Returns `None` if every ephemeral port is in use.
     pub fn connect(
-        &mut self,
-        local: Ipv4Addr,
-        remote: SocketAddrV4,
-        now: SimTime,
-        out: &mut TcpOutbox,
-    ) -> Option<TcpStreamId> {
-        self.connect_with(self.config, local, remote, now, out)
-    }
-
-    /// Like [`TcpStack::connect`], for a stream with its own parameters.
-    pub(crate) fn connect_with(
         &mut self,
         config: TcpConfig,
         local: Ipv4Addr,

@@ -78,18 +78,6 @@ impl KindCounts {
             self.unique += 1;
         }
     }
-
-    /// Returns the sum of both counts.
-    pub const fn all(self) -> u64 {
-        self.unique + self.group
-    }
-}
-
-impl OutcomeCounts {
-    /// Returns the sum of both counts.
-    pub const fn all(self) -> u64 {
-        self.ok + self.failed
-    }
 }
 
 impl Counters {

@@ -157,7 +157,7 @@ impl Pair {
     }
 
     fn connect(&mut self) -> TcpStreamId {
-        self.act(0, |s, now, out| s.connect(CLIENT, SERVER, now, out)).unwrap()
+        self.act(0, |s, now, out| s.connect(s.config, CLIENT, SERVER, now, out)).unwrap()
     }
 
     /// Connects and returns both ends.
@@ -417,7 +417,7 @@ fn only_the_ports_limit_the_streams_of_a_host() {
     for _ in 0..USER_PORTS_LIMIT.max {
         pair.connect();
     }
-    assert_eq!(pair.act(0, |s, now, out| s.connect(CLIENT, SERVER, now, out)), None);
+    assert_eq!(pair.act(0, |s, now, out| s.connect(s.config, CLIENT, SERVER, now, out)), None);
     pair.run(SimDuration::from_secs(1));
     assert_eq!(pair.stacks[1].as_ref().unwrap().stream_count(), 3976);
 }

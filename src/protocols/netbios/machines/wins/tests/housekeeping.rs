@@ -38,7 +38,6 @@ fn requests_are_counted_by_kind_and_outcome() {
     assert_eq!(counters.conflicts, KindCounts { unique: 2, group: 1 });
     assert_eq!(counters.queries, OutcomeCounts { ok: 1, failed: 2 });
     assert_eq!(counters.releases, OutcomeCounts { ok: 1, failed: 1 });
-    assert_eq!((counters.registrations.all(), counters.queries.all()), (4, 3));
     assert_eq!(counters.last.initialisation, Some(WallTime(1_000_000_000_000_000)));
     // A restart resets the counters.
     bench.give(WinsInput::Stop);
