@@ -596,6 +596,16 @@ impl OptionFacts {
             alternatives: [own.alternatives, wider.alternatives].concat(),
         }
     }
+
+    /// Appends the WINS and DNS servers of `new` to these, and lets its other options take precedence.
+    pub(crate) fn append(&mut self, mut new: OptionFacts) {
+        for (known, more) in [(&mut self.wins, new.wins.take()), (&mut self.dns, new.dns.take())] {
+            if let Some(more) = more {
+                known.get_or_insert_default().extend(more);
+            }
+        }
+        *self = new.or(self);
+    }
 }
 
 impl Citation {

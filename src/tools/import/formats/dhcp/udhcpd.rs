@@ -78,12 +78,6 @@ fn option(options: &mut OptionFacts, name: &str, values: &[&str]) -> LineResult 
             new.set("", code, &Vec::from_iter(values.iter().map(String::as_str)))?;
         }
     }
-    for (known, more) in [(&mut options.wins, new.wins.take()), (&mut options.dns, new.dns.take())]
-    {
-        if let Some(more) = more {
-            known.get_or_insert_default().extend(more);
-        }
-    }
-    *options = new.or(options);
+    options.append(new);
     Ok(())
 }

@@ -134,15 +134,7 @@ impl<'e> Router<'e> {
     ) {
         let mut new = OptionFacts::default();
         self.export.ok_or_warn(line, new.set("", code, values));
-        for (all, more) in
-            [(&mut options.wins, new.wins.take()), (&mut options.dns, new.dns.take())]
-        {
-            if let Some(more) = more {
-                all.get_or_insert_default().extend(more);
-            }
-        }
-        let (wins, dns) = (options.wins.take(), options.dns.take());
-        *options = OptionFacts { wins, dns, ..new.or(options) };
+        options.append(new);
     }
 
     /// Like [`Router::add_option`], for a value in hexadecimal, such as `0a09.0001` or `0x08`.
