@@ -289,7 +289,8 @@ impl RngStream {
     }
 
     /// Returns the position of the next draw as (hash of the path, number of previous draws).
-    pub fn position(&self) -> (u64, u64) {
+    #[cfg(test)]
+    pub(crate) fn position(&self) -> (u64, u64) {
         (self.path_hash, self.ordinal)
     }
 

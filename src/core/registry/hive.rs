@@ -281,7 +281,8 @@ impl Registry {
     /// # Errors
     ///
     /// Fails if the hive is not mounted or is too large to be saved.
-    pub fn image(&self, id: HiveId) -> Result<Vec<u8>, RegistryError> {
+    #[cfg(test)]
+    pub(crate) fn image(&self, id: HiveId) -> Result<Vec<u8>, RegistryError> {
         Ok(self.snapshot(id)?.bytes())
     }
 

@@ -96,12 +96,14 @@ impl SharedBus {
     }
 
     /// Returns the disks that `node` can reach, in order of position.
-    pub fn visible(&self, node: Initiator) -> Vec<Signature> {
+    #[cfg(test)]
+    pub(crate) fn visible(&self, node: Initiator) -> Vec<Signature> {
         self.signatures().filter(|&disk| self.reach(node, disk).is_ok()).collect()
     }
 
     /// Returns the node that holds the reservation on `disk`, if any.
-    pub fn holder(&self, disk: Signature) -> Option<Initiator> {
+    #[cfg(test)]
+    pub(crate) fn holder(&self, disk: Signature) -> Option<Initiator> {
         self.index(disk).and_then(|i| self.disks[i].reserved_by)
     }
 

@@ -214,7 +214,8 @@ impl SharedBus {
     }
 
     /// Returns the mount phase of `disk` on `node`.
-    pub fn phase(&self, node: Initiator, disk: Signature, now: SimTime) -> MountPhase {
+    #[cfg(test)]
+    pub(crate) fn phase(&self, node: Initiator, disk: Signature, now: SimTime) -> MountPhase {
         self.index(disk).map_or(MountPhase::Offline, |i| self.phase_at(i, node, now))
     }
 

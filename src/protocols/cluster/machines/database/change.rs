@@ -182,7 +182,8 @@ impl Database {
     ///
     /// Returns error 5013 if the group does not exist, or 5002 if a dependency is not in the same
     /// group (Q171791).
-    pub fn create_resource(
+    #[cfg(test)]
+    pub(crate) fn create_resource(
         &self,
         resource: &ResourceConfig,
         config: &ClusterConfig,

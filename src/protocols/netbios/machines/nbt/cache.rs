@@ -85,6 +85,7 @@ impl Cache {
     }
 
     /// Returns the heap memory used, in bytes.
+    #[cfg(test)]
     pub(crate) fn heap_bytes(&self) -> usize {
         let more = |entry: &CacheEntry| size_of_val(&*entry.more);
         self.entries.capacity() * size_of::<CacheEntry>()

@@ -218,7 +218,8 @@ impl NbtClient {
 
     /// Returns the memory used in bytes, including the heap but excluding data shared with other
     /// hosts.
-    pub fn memory_bytes(&self) -> usize {
+    #[cfg(test)]
+    pub(crate) fn memory_bytes(&self) -> usize {
         size_of::<NbtClient>()
             + self.names.capacity() * size_of::<LocalName>()
             + self.queries.capacity() * size_of::<Query>()

@@ -101,6 +101,7 @@ impl PendingWork {
     }
 
     /// Returns a lower bound of the memory used, in bytes: this value and its lists of requests.
+    #[cfg(test)]
     pub(super) fn memory_bytes(&self) -> usize {
         size_of::<PendingWork>()
             + size_of_val(&*self.claims)
