@@ -30,7 +30,8 @@ Exit codes:
 /// the override, so it is not quoted.
 pub(crate) fn refuse_option(option: &str, errors: &Diagnostics) -> Exit {
     for Diagnostic { message, hint, help, notes, .. } in errors.sorted() {
-        let parts = [message].into_iter().chain(hint).chain(help).chain(notes);
+        let help = help.as_deref().map(String::from);
+        let parts = [message].into_iter().chain(hint).chain(&help).chain(notes);
         noteln!("error: {option}: {}", Vec::from_iter(parts.map(String::as_str)).join("\n  "));
     }
     Exit::InvalidInput

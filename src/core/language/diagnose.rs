@@ -52,7 +52,7 @@ pub struct Diagnostic {
     /// A suggested fix, shown to the right of the underline.
     pub hint: Option<String>,
     /// What to write instead, shown below the source and above the notes.
-    pub help: Option<String>,
+    pub help: Option<Box<str>>,
     /// Additional lines shown below the source, such as the allowed values.
     pub notes: Vec<String>,
     /// The location of the problem, if it is in another file that the scenario refers to. In that
@@ -208,7 +208,7 @@ impl Diagnostic {
 
     /// Sets the line below the source that says what to write instead.
     pub fn help(self, help: impl Into<String>) -> Diagnostic {
-        Diagnostic { help: Some(help.into()), ..self }
+        Diagnostic { help: Some(help.into().into()), ..self }
     }
 
     /// Says that the error occurs for the member of a template whose `{n}` is `n`.
@@ -345,6 +345,7 @@ impl Diagnostics {
 
     fn locate(&self, level: Level<'_>, diagnostic: &Diagnostic) -> Note {
         let place = self.location(diagnostic);
+        let help = diagnostic.help.as_deref().map(String::from);
         Note {
             file: place.name.to_string(),
             line: place.line as u32,
@@ -352,7 +353,7 @@ impl Diagnostics {
             length: place.marked as u32,
             message: diagnostic.message.clone(),
             hint: diagnostic.hint.clone(),
-            details: diagnostic.help.iter().chain(&diagnostic.notes).cloned().collect(),
+            details: help.into_iter().chain(diagnostic.notes.clone()).collect(),
             rendered: self.render(level, diagnostic),
             underlined: place.text.chars().skip(place.column - 1).take(place.marked).collect(),
             is_about_unsimulated_setting: diagnostic.is_about_unsimulated_setting,

@@ -151,8 +151,17 @@ fn select(
     let table = container.map(Item::keys).unwrap_or_default();
     let has_templates = matches!(parent, [top] if TEMPLATE_TABLES.contains(&&**top));
     let is_member = || TemplateIndex::of_written(root, &parent[0]).enclosing(&pattern).is_some();
-    if table.get(written).is_some() || has_templates && is_member() {
+    if table.get(written).is_some() {
         return Ok(vec![written.clone()]);
+    }
+    if has_templates && is_member() {
+        // The range becomes an override, which the overrides within it would hide.
+        let mut keys = Vec::from_iter(table.entries.iter().map(|entry| entry.key.clone()));
+        keys.retain(|key| {
+            let members = expand(&definitions.name_or_same(key));
+            members.is_ok_and(|all| all.iter().all(|member| covers(&pattern, &member.name)))
+        });
+        return Ok([vec![written.clone()], keys].concat());
     }
 
     let alternatives =
@@ -176,13 +185,23 @@ fn select(
     // An entry whose own name has a `*` is an error, which the loader reports later.
     for entry in table.entries.iter().filter(|entry| !entry.key.contains('*')) {
         let count = HostKeys::unchecked_count(entry.node.keys()).unwrap_or(usize::MAX);
-        let members =
-            expand_first(&definitions.name_or_same(&entry.key), count).unwrap_or_default();
+        let filled = definitions.name_or_same(&entry.key);
+        let members = expand_first(&filled, count).unwrap_or_default();
         let all = members.len();
         let mut names = Vec::from_iter(members.into_iter().map(|member| member.name));
         names.retain(|name| is_selected(name));
         if names.len() == all && all > 0 {
             keys.push(entry.key.clone());
+        } else if has_wildcard && filled != entry.key && !names.is_empty() {
+            // A list of today's members would be wrong once a later option changes `let`.
+            let last_braces = &entry.key[entry.key.rfind('{').expect("it has a placeholder")..];
+            let part = format!("{}{last_braces}", pattern.trim_end_matches('*'));
+            let members = expand(&definitions.name_or_same(&part)).unwrap_or_default();
+            if !members.iter().map(|member| &member.name).eq(&names) {
+                let message = format!("`{written}` matches only a part of `{}`", entry.key);
+                return Err(error(message).hint("its size can change, so write a range in braces"));
+            }
+            keys.push(part);
         } else {
             keys.extend_from_slice(&names);
         }

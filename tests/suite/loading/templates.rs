@@ -103,6 +103,39 @@ fn a_pattern_in_a_path_selects_in_every_table() {
 }
 
 #[test]
+fn a_pattern_or_an_override_means_the_same_at_every_size() {
+    let computers =
+        RING.replace("{1..2}", "{1..each}").replace("let.sites", "let.each = 2\nlet.sites");
+    let (off, more) = ("host.pc1-*.boot=off", "let.each=5");
+    assert_eq!(digest(&computers, &[off, more]), digest(&computers, &[more, off]));
+    let errors = try_load(&format!("{HEAD}{computers}"), &["host.pc*-1.boot=off"]).err();
+    assert_contains(&errors.expect("an error"), &["matches only a part of"]);
+
+    let early = format!("link.'l{{1..3}}'.delay = '1s'\n{RING}");
+    assert_eq!(
+        digest(&early, &["let.sites=3"]),
+        digest(RING, &["let.sites=3", "link.l*.delay=1s"])
+    );
+
+    let range = "link.l{2..3}.delay=2s";
+    assert_eq!(digest(&format!("{RING}link.l2.delay = '1s'"), &[range]), digest(RING, &[range]));
+}
+
+#[test]
+fn laptops_roam_among_the_subnets_of_a_pattern() {
+    let roaming =
+        |to| format!("{RING}workload.w.roaming = {{ hosts = 'pc*', every = '20min', to = {to} }}");
+    assert_eq!(digest(&roaming("'s*'"), &[]), digest(&roaming("['s1', 's2', 's3', 's4']"), &[]));
+}
+
+#[test]
+fn a_name_that_is_unused_or_misspelled_gets_a_warning() {
+    let warnings =
+        warnings_of(&format!("{HEAD}let.idle = 1\n{RING}host.'w{{1..2}}'.nbt.user = 'u{{N}}'"));
+    assert_contains(&warnings, &["`idle` has no effect", "`{N}` is not replaced", "`{n}`?"]);
+}
+
+#[test]
 fn an_error_points_to_the_line_and_gives_the_value_of_n() {
     for (more, expected) in [
         (
@@ -134,10 +167,6 @@ fn a_bad_option_says_what_is_wrong() {
         let errors = try_load(&format!("{HEAD}{RING}"), &[option]).err().expect(option);
         assert_contains(&errors, expected);
     }
-    assert_contains(
-        &warnings_of(&format!("{HEAD}let.idle = 1\n{RING}")),
-        &["`idle` has no effect"],
-    );
 }
 
 #[test]

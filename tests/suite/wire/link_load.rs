@@ -9,7 +9,7 @@ use pcap_file::pcapng::{Block, PcapNgReader};
 use serde_json::Value;
 use winstorm_base::SortedMap;
 
-/// A pull overflows the queue of a bad line, and the second fault begins in the middle of it.
+/// A pull overflows the queue of a bad line, which fails later.
 const LINES: &str = "title = 'two lines'
 duration = '3h'
 subnet = { head = '10.1.0.0/16', branch = '10.2.0.0/24', annex = '10.3.0.0/24' }
@@ -25,7 +25,7 @@ host.side.on = 'annex'
 host.side.boot = '5min'
 host.side.wins.pull_from = [{ host = 'near', interval = '20min', at = '00:10' }]
 host.'pc-{1..500}' = { on = 'head', boot = '10min..20min', nbt.servers = ['near'] }
-fault = [{ at = '00:30:05', lasts = '10min', link_down = 'wan' }]
+fault = [{ at = '00:58', lasts = '10min', link_down = 'wan' }]
 ";
 
 /// Runs [`LINES`] with a capture in `out`, and returns its metrics.
@@ -73,13 +73,37 @@ fn the_bytes_of_a_link_are_those_in_the_capture() {
     assert!(on("wan", "dropped: queue full") > 0 && on("wan", "dropped: lost") > 0);
     assert_eq!(figure(&metrics, "link.wan.bytes"), on("wan", ""));
     assert_eq!(figure(&metrics, "link.wan-2.bytes"), on("wan-2", ""));
-    assert_eq!(figure(&metrics, "net.busiest_link"), on("wan", "").max(on("wan-2", "")));
 
     // Without a capture, the packets on the plain link take the fast path.
     assert_eq!(here.run(0, "run case.toml --format json").json()["metrics"], metrics);
     // About 150 KB in one direction, of the 86 MB that it could carry in 3 h.
     let alone = here.run(0, "run case.toml -v --set host.side.boot=off").stdout;
     assert_contains(&alone, &["busiest link (wan, 0.1"]);
+}
+
+#[test]
+fn a_queue_that_a_failure_destroys_has_not_crossed_the_link() {
+    let here = Workspace::with(&[]);
+    let storm = "title = 'storm'\nduration = '20min'
+        subnet = { head = '10.1.0.0/16', branch = '10.2.0.0/16' }
+        link.wan = { joins = ['head', 'branch'], bandwidth = '9600bit/s' }
+        host.wins = { on = 'head', wins = true }
+        host.'pc-{1..500}' = { on = 'branch', boot = '10min', nbt.servers = ['wins'] }
+        fault = [{ at = '00:10:32', link_down = 'wan' }]";
+    here.write("case.toml", storm);
+    let metrics = here.run(0, "run case.toml --format json").json()["metrics"].take();
+    // The computers begin to send at 00:10:30, and each direction carries 1,200 bytes a second.
+    assert!((2000..=4800).contains(&figure(&metrics, "link.wan.bytes")));
+}
+
+#[test]
+fn the_busiest_link_is_the_fullest_for_its_bandwidth() {
+    let (here, _) = captured();
+    for (bandwidth, busiest) in [("9600bit/s", "link.wan-2.bytes"), ("2Mbit/s", "link.wan.bytes")] {
+        let line = format!("run case.toml --format json --set link.wan-2.bandwidth={bandwidth}");
+        let metrics = here.run(0, &line).json()["metrics"].take();
+        assert_eq!(figure(&metrics, "net.busiest_link"), figure(&metrics, busiest));
+    }
 }
 
 #[test]

@@ -67,8 +67,8 @@ pub struct FaultKeys<'a> {
     pub between: Spanned<'a, Option<RangeInclusive<SimTime>>>,
     #[key(flatten)]
     pub trigger: WhenKey<'a>,
-    /// Repeats the fault at this interval, measured from one start to the next. Default: the fault
-    /// occurs once.
+    /// Repeats the fault at this interval, measured from one start to the next, as for a line that
+    /// flaps. Default: the fault occurs once.
     pub every: Spanned<'a, Option<DurationRange>>,
     /// With `every`, the time from which the fault no longer starts. Default: the end of the run.
     pub until: Spanned<'a, Option<SimTime>>,

@@ -1,7 +1,7 @@
 //! Workloads that boot, shut down and move clients. Each host has its own random number stream.
 
-use crate::lower::PlanBuilder;
 use crate::lower::pace::PeriodKeys;
+use crate::lower::{NetworkPart, PlanBuilder};
 use crate::plan::facts::Moves;
 use crate::plan::workload::{NextWork, Work, Workload};
 use crate::plugin::keyword::{Keyword, table_keyword};
@@ -15,6 +15,7 @@ use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::key;
 use winstorm_language::parameters::keyword_enum;
 use winstorm_language::{Keys, Spanned};
+use winstorm_sim::net::SubnetId;
 use winstorm_sim::{HostState, StopKind};
 
 /// The built-in workload keywords, most common first.
@@ -206,7 +207,7 @@ fn churn(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
 struct RoamingKeys<'a> {
     #[key(flatten)]
     clients: ClientKeys<'a>,
-    /// The subnets between which the hosts move.
+    /// The subnets between which the hosts move, by name or by a pattern such as `branch-*`.
     #[key(required, kind = Refs("subnet"))]
     to: Spanned<'a, &'a [Item]>,
     /// The mean time for which a host stays on one subnet.
@@ -221,7 +222,10 @@ fn roaming(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
     let ops::Range { start: from, end: until } =
         builder.window(keys.period.from, keys.period.until);
     let hosts = keys.clients.hosts.and_then(|hosts| builder.clients(hosts));
-    let to: Vec<_> = keys.to.value.iter().filter_map(|name| builder.subnet(name)).collect();
+    let mut to = Vec::new();
+    for name in keys.to.value {
+        to.extend(builder.network_parts_in(name, NetworkPart::Subnet).into_iter().map(SubnetId));
+    }
     let every = keys.every?;
     let hosts = hosts?;
     let stuck = hosts.iter().find(|host| to == [builder.plan.hosts[host.index()].subnet]);

@@ -210,6 +210,7 @@ impl Expander<'_> {
         let mut table = Table::default();
         let mut positions = SortedMap::new();
         for mut entry in written.entries {
+            let is_computed = matches!(self.definitions.fill_name(&entry.key), Ok(Cow::Owned(_)));
             match self.definitions.fill_name(&entry.key) {
                 Ok(name) => entry.key = name.into_owned(),
                 Err(PlaceholderError::EmptyRange(_)) => continue,
@@ -223,12 +224,17 @@ impl Expander<'_> {
                 self.out.refuse(entry.key_span, message, error.why);
                 continue;
             }
-            // For three sites, `wins-{1..3}` overrides all of `wins-{1..sites}`.
-            let position = *positions.entry(entry.key.clone()).or_insert(table.entries.len());
-            match table.entries.get_mut(position) {
-                Some(earlier) => self.merge(section, &mut earlier.node, entry.node),
-                None => table.entries.push(entry),
+            // For three sites, `wins-{1..3}` overrides all of `wins-{1..sites}`, wherever it stands.
+            let own = (table.entries.len(), is_computed);
+            let (position, was_computed) = *positions.entry(entry.key.clone()).or_insert(own);
+            let Some(earlier) = table.entries.get_mut(position) else {
+                table.entries.push(entry);
+                continue;
+            };
+            if is_computed && !was_computed {
+                std::mem::swap(earlier, &mut entry);
             }
+            self.merge(section, &mut earlier.node, entry.node);
         }
         table
     }
@@ -462,6 +468,10 @@ impl Expander<'_> {
     fn fill_text(&mut self, text: &mut String, span: Span, context: Context<'_>) -> bool {
         if self.bytes > TEXT_BYTES_MAX {
             return true;
+        }
+        if let Some((wrong, right)) = self.definitions.misspelled_name(text) {
+            let warning = Diagnostic::new(span, format!("`{{{wrong}}}` is not replaced"));
+            self.out.warn(warning.hint(format!("did you mean `{{{right}}}`?")));
         }
         match self.definitions.fill(text, context.member) {
             Ok(Cow::Borrowed(_)) => {}

@@ -77,7 +77,7 @@ impl PlanBuilder<'_> {
         let data = parse_data(node);
         if data.is_none() {
             let mut error = Diagnostic::new(node.span, "invalid data for a registry value");
-            error.help = Some(format!("write {DATA_HELP}"));
+            error.help = Some(format!("write {DATA_HELP}").into());
             error.notes.extend(node.table().map(|_| RARE_DATA_HELP.to_string()));
             self.out.add(error.based_on(Basis::Literal));
         }

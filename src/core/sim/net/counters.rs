@@ -49,7 +49,7 @@ pub struct MediumCounters {
     pub delivered: u64,
     /// Bytes put on the medium, including IPv4 and UDP or TCP headers.
     pub bytes: u64,
-    /// The part of `bytes` that was dropped as it was put on the medium. A capture marks these packets.
+    /// The part of `bytes` that was lost, found the queue full, or was on the medium when that went down.
     pub bytes_dropped: u64,
     /// Packets that were sent twice.
     pub duplicated: u64,
@@ -84,8 +84,7 @@ impl fmt::Display for DropCause {
 }
 
 impl MediumCounters {
-    /// Returns the bytes that the medium has accepted, including those that are still on their way, or
-    /// were when it went down.
+    /// Returns the bytes that have crossed the medium, or are still on their way.
     pub fn bytes_carried(&self) -> u64 {
         self.bytes - self.bytes_dropped
     }

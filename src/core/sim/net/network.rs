@@ -505,6 +505,7 @@ impl Network {
         let medium = &mut self.media[slot.medium as usize];
         // The medium has gone down since the packet was put on it, even if it is up again.
         if medium.epoch != slot.epoch {
+            medium.counters.bytes_dropped += u64::from(slot.wire_bytes());
             self.drop_packet(index, DropCause::MediumDown);
             return None;
         }

@@ -47,7 +47,7 @@ fn a_star_needs_its_hub_but_a_ring_a_mesh_and_a_pair_need_no_server() {
     let star = table_of(&servers(9, |own| {
         format!("partners = '{}'", if own == 0 { "w{1..8}" } else { "w0" })
     }));
-    assert_eq!(stops(&star), ["w0"]);
+    assert_eq!(stops(&star), ["w0", "subnet lan"]);
     let clause =
         "new names no longer travel between 8 groups of servers: w1, w2, w3, w4 and 4 more";
     assert_eq!(star.alone("w0")["losses"][0], clause);
@@ -56,8 +56,20 @@ fn a_star_needs_its_hub_but_a_ring_a_mesh_and_a_pair_need_no_server() {
     for scenario in
         [ring, servers(4, |_| "partners = 'w*'".into()), servers(2, |_| "partners = 'w*'".into())]
     {
-        assert_eq!(stops(&table_of(&scenario)), [""; 0], "{scenario}");
+        assert_eq!(stops(&table_of(&scenario)), ["subnet lan"], "{scenario}");
     }
+}
+
+#[test]
+fn a_multihomed_server_stops_replicating_without_its_first_subnet() {
+    let table = table_of(
+        "title = 'multihomed'\nduration = '1h'
+        subnet = { a = '10.1.0.0/24', b = '10.2.0.0/24' }
+        router.r.on = ['a', 'b']
+        host.hub = { on = 'a', also_on = { b = '10.2.0.5' }, wins.partners = ['other'] }
+        host.other = { on = 'b', wins.partners = ['hub'] }",
+    );
+    assert_eq!(table.verdict("subnet a"), "replication-stops");
 }
 
 #[test]

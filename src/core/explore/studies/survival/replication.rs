@@ -55,7 +55,13 @@ pub(super) fn enter(
     let stopped = gaps(servers, |from, to| {
         usual[from].reaches.contains(&to) && !servers[from].reaches.contains(&to)
     });
-    outcome.outages[column] = if stopped.is_empty() { Outage::None } else { Outage::Endless };
+    // Without clients that are left, no other column shows the loss of all servers.
+    let is_all_lost = outcome.verdict == Survival::Survives && !servers.iter().any(|own| own.is_up);
+    if is_all_lost {
+        outcome.losses.insert(0, "no name server is left".into());
+    }
+    let goes_on = stopped.is_empty() && !is_all_lost;
+    outcome.outages[column] = if goes_on { Outage::None } else { Outage::Endless };
     outcome.verdict = Survival::of(&outcome.outages, &setting.columns);
     if !stopped.is_empty() {
         outcome.losses.insert(0, format!("new names no longer travel {}", describe(&stopped)));

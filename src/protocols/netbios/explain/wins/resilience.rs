@@ -13,7 +13,7 @@ use winstorm_scenario::{FindReplication, Plan, ReplicatingServer, Resilience};
 use winstorm_sim::net::InterfaceId;
 use winstorm_sim::{HostId, World};
 
-/// A server that runs, and whose own network works.
+/// A server that runs, and of whose subnets at least one works.
 struct LiveServer<'a> {
     wins: &'a WinsServer,
     address: Ipv4Addr,
@@ -122,9 +122,17 @@ impl<'a> LiveServer<'a> {
     fn find(server: HostId, plan: &Plan, world: &'a World, now: SimTime) -> Option<Self> {
         let wins = running_wins_at(server, plan, world)?;
         let address = wins.core().own.address();
-        let server = LiveServer { wins, address, adapter: world.net.interface_at(address)? };
-        // On a subnet that has failed, a server gets no new names, and nobody asks it for any.
-        server.reaches(&server, world, now).then_some(server)
+        let net = &world.net;
+        let adapter = net.interface_at(address)?;
+        let (_, _, host) = net.interface(adapter);
+        // If all its subnets have failed, a server gets no new names, and nobody asks it for any.
+        let all = (0..net.interface_count() as u32).map(InterfaceId);
+        let mut own = all.filter(|&other| net.interface(other).2 == host);
+        own.any(|own| net.can_deliver(own, own, now)).then_some(LiveServer {
+            wins,
+            address,
+            adapter,
+        })
     }
 
     /// Returns whether this server's settings let it exchange ordinary names with `peer`.
