@@ -131,7 +131,7 @@ fn laptops_roam_among_the_subnets_of_a_pattern() {
 #[test]
 fn a_name_that_is_unused_or_misspelled_gets_a_warning() {
     let warnings =
-        warnings_of(&format!("{HEAD}let.idle = 1\n{RING}host.'w{{1..2}}'.nbt.user = 'u{{N}}'"));
+        warnings_of(&format!("{HEAD}let.idle = 1\n{RING}host.'w{{1..2}}'.user = 'u{{N}}'"));
     assert_contains(&warnings, &["`idle` has no effect", "`{N}` is not replaced", "`{n}`?"]);
 }
 

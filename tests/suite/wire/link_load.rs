@@ -76,9 +76,9 @@ fn the_bytes_of_a_link_are_those_in_the_capture() {
 
     // Without a capture, the packets on the plain link take the fast path.
     assert_eq!(here.run(0, "run case.toml --format json").json()["metrics"], metrics);
-    // About 150 KB in one direction, of the 86 MB that it could carry in 3 h.
+    // About 80 kB in one direction, of the 86 MB that it could carry in 3 h.
     let alone = here.run(0, "run case.toml -v --set host.side.boot=off").stdout;
-    assert_contains(&alone, &["busiest link (wan, 0.1"]);
+    assert_contains(&alone, &["busiest link (wan, 0.09 % used)"]);
 }
 
 #[test]

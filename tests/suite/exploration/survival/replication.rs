@@ -106,10 +106,11 @@ fn a_clustered_hub_replicates_from_its_other_node() {
     for node in ["node-1", "node-2"] {
         assert!(table.alone(node)["replication_gaps"].is_null(), "{}", table.alone(node));
     }
+    // The hub keeps running on the private network.
     let without_hub = table.alone("subnet machine-room");
     assert_eq!(
         without_hub["losses"][0],
-        "new names no longer travel between wins-far and wins-near"
+        "new names no longer travel between 3 groups of servers: names, wins-far, wins-near"
     );
 }
 

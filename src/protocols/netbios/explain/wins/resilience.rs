@@ -128,11 +128,8 @@ impl<'a> LiveServer<'a> {
         // If all its subnets have failed, a server gets no new names, and nobody asks it for any.
         let all = (0..net.interface_count() as u32).map(InterfaceId);
         let mut own = all.filter(|&other| net.interface(other).2 == host);
-        own.any(|own| net.can_deliver(own, own, now)).then_some(LiveServer {
-            wins,
-            address,
-            adapter,
-        })
+        let through = |adapter| LiveServer { wins, address, adapter };
+        own.any(|own| through(own).reaches(&through(own), world, now)).then(|| through(adapter))
     }
 
     /// Returns whether this server's settings let it exchange ordinary names with `peer`.
