@@ -150,18 +150,17 @@ fn select(
     let container = find_written(root, parent).map(|(_, item)| item);
     let table = container.map(Item::keys).unwrap_or_default();
     let has_templates = matches!(parent, [top] if TEMPLATE_TABLES.contains(&&**top));
-    let is_member = || TemplateIndex::of_written(root, &parent[0]).enclosing(&pattern).is_some();
-    if table.get(written).is_some() {
+    // A range within a template becomes one override, unless other overrides would hide a part of it.
+    let is_one_override = || {
+        let templates = TemplateIndex::of_written(root, &parent[0]);
+        let around = Vec::from_iter(templates.lineage(templates.enclosing(&pattern)));
+        let others = table.entries.iter().enumerate().filter(|(index, _)| !around.contains(index));
+        let mut members =
+            others.flat_map(|(_, other)| expand(&definitions.name_or_same(&other.key))).flatten();
+        !around.is_empty() && !members.any(|member| covers(&pattern, &member.name))
+    };
+    if table.get(written).is_some() || has_templates && is_one_override() {
         return Ok(vec![written.clone()]);
-    }
-    if has_templates && is_member() {
-        // The range becomes an override, which the overrides within it would hide.
-        let mut keys = Vec::from_iter(table.entries.iter().map(|entry| entry.key.clone()));
-        keys.retain(|key| {
-            let members = expand(&definitions.name_or_same(key));
-            members.is_ok_and(|all| all.iter().all(|member| covers(&pattern, &member.name)))
-        });
-        return Ok([vec![written.clone()], keys].concat());
     }
 
     let alternatives =
@@ -185,23 +184,13 @@ fn select(
     // An entry whose own name has a `*` is an error, which the loader reports later.
     for entry in table.entries.iter().filter(|entry| !entry.key.contains('*')) {
         let count = HostKeys::unchecked_count(entry.node.keys()).unwrap_or(usize::MAX);
-        let filled = definitions.name_or_same(&entry.key);
-        let members = expand_first(&filled, count).unwrap_or_default();
+        let members =
+            expand_first(&definitions.name_or_same(&entry.key), count).unwrap_or_default();
         let all = members.len();
         let mut names = Vec::from_iter(members.into_iter().map(|member| member.name));
         names.retain(|name| is_selected(name));
         if names.len() == all && all > 0 {
             keys.push(entry.key.clone());
-        } else if has_wildcard && filled != entry.key && !names.is_empty() {
-            // A list of today's members would be wrong once a later option changes `let`.
-            let last_braces = &entry.key[entry.key.rfind('{').expect("it has a placeholder")..];
-            let part = format!("{}{last_braces}", pattern.trim_end_matches('*'));
-            let members = expand(&definitions.name_or_same(&part)).unwrap_or_default();
-            if !members.iter().map(|member| &member.name).eq(&names) {
-                let message = format!("`{written}` matches only a part of `{}`", entry.key);
-                return Err(error(message).hint("its size can change, so write a range in braces"));
-            }
-            keys.push(part);
         } else {
             keys.extend_from_slice(&names);
         }

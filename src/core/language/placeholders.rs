@@ -4,7 +4,6 @@
 //! of the `let` table, and [`MEMBER_NAMES`]. Any other braces are left as they are, because they may
 //! be a template such as `{north,south}`, a GUID, or part of a program's configuration.
 
-use crate::diagnose::nearest;
 use crate::document::{Item, Table, Toml};
 use crate::expand::TEXT_BYTES_MAX;
 use crate::tables::ScenarioKeys;
@@ -94,14 +93,6 @@ impl Definitions {
     pub fn needs_member(&self, text: &str) -> bool {
         let mut placeholders = braces_in(text).filter_map(|inner| self.placeholder(&text[inner]));
         placeholders.any(|tokens| tokens.iter().any(|token| MEMBER_NAMES.contains(token)))
-    }
-
-    /// Returns a word that stands alone in braces in `text` and resembles a known name, and that name.
-    pub fn misspelled_name<'t>(&self, text: &'t str) -> Option<(&'t str, &str)> {
-        let known = || self.0.keys().map(String::as_str).chain(MEMBER_NAMES);
-        let words = braces_in(text).map(|inner| &text[inner]).filter(|word| is_name(word));
-        let mut unknown = words.filter(|word| known().all(|name| name != *word));
-        unknown.find_map(|word| Some((word, nearest(&word.to_lowercase(), known())?)))
     }
 
     fn replace<'t>(

@@ -21,7 +21,7 @@ use crate::grammar::Vocabulary;
 use crate::keys::Keys;
 use crate::tables::{ImpactKeys, ManualKey, ScenarioKeys};
 use crate::values::slug;
-use winstorm_base::SortedMap;
+use winstorm_base::{SortedMap, sorted_by_key};
 
 /// The maximum length, in characters, of a varied value whose text is used as its name in reports.
 /// A longer value is named by its position in the list, as in `value 3`.
@@ -290,6 +290,13 @@ impl Variant {
         self.removed.is_empty() && self.set.is_empty()
     }
 
+    /// Returns the part of this variant that changes the table `let`.
+    pub fn definitions(&self) -> Variant {
+        let mut part = Variant { removed: Vec::new(), ..self.clone() };
+        part.set.retain(|entry| is_within(&entry.key, ScenarioKeys::DEFINITIONS));
+        part
+    }
+
     /// Returns the paths that this variant removes before it sets any.
     pub fn removals(&self) -> impl Iterator<Item = &str> {
         self.removed.iter().map(|removed| &*removed.path)
@@ -368,7 +375,9 @@ pub fn apply(
     for RemovedPath { path, span } in &variant.removed {
         take(&mut changed, path, *span)?;
     }
-    for Entry { key, key_span, node } in &variant.set {
+    // What a pattern selects depends on `let`, so that comes first.
+    let is_other = |entry: &&Entry| !is_within(&entry.key, ScenarioKeys::DEFINITIONS);
+    for Entry { key, key_span, node } in sorted_by_key(&variant.set, is_other) {
         put(vocabulary, &mut changed, key, *key_span, node.clone())?;
     }
     // The gaps are closed last, so that a removal does not renumber items that later paths name.
@@ -604,23 +613,13 @@ pub fn base(root: &Table) -> Table {
     base
 }
 
-/// Returns the document for one combination. `choice` holds the index of a variant for each axis.
-///
-/// # Errors
-///
-/// Returns a diagnostic if a path is invalid, which checking the variants would have found.
+/// Returns the variants of one combination. `choice` holds the index of a variant for each axis.
 ///
 /// # Panics
 ///
 /// Panics if an index in `choice` is out of range.
-pub fn combined(
-    vocabulary: &Vocabulary,
-    base: &Table,
-    axes: &[Axis],
-    choice: &[usize],
-) -> Result<Table, Diagnostic> {
-    let mut variants = axes.iter().zip(choice).map(|(axis, &index)| &axis.variants[index]);
-    variants.try_fold(base.clone(), |changed, variant| apply(vocabulary, &changed, variant))
+pub fn chosen<'a>(axes: &'a [Axis], choice: &[usize]) -> Vec<&'a Variant> {
+    axes.iter().zip(choice).map(|(axis, &index)| &axis.variants[index]).collect()
 }
 
 /// Returns all combinations of variant indices, with the last axis varying fastest. Returns one

@@ -1,8 +1,9 @@
 //! Tests templates of subnets, routers, links and hosts, their placeholders, and patterns in paths.
 
-use crate::lab::{errors_of, run_default, try_load, warnings_of};
+use crate::lab::{errors_of, plugins, run_default, try_load, warnings_of};
 use crate::support::assert_contains;
 use crate::support::workspace::Workspace;
+use winstorm_scenario::load_text;
 
 const HEAD: &str = "title = 't'\nduration = '3h'\n";
 /// Sites on a ring of lines, whose servers form a ring too.
@@ -103,22 +104,37 @@ fn a_pattern_in_a_path_selects_in_every_table() {
 }
 
 #[test]
-fn a_pattern_or_an_override_means_the_same_at_every_size() {
-    let computers =
-        RING.replace("{1..2}", "{1..each}").replace("let.sites", "let.each = 2\nlet.sites");
-    let (off, more) = ("host.pc1-*.boot=off", "let.each=5");
-    assert_eq!(digest(&computers, &[off, more]), digest(&computers, &[more, off]));
-    let errors = try_load(&format!("{HEAD}{computers}"), &["host.pc*-1.boot=off"]).err();
-    assert_contains(&errors.expect("an error"), &["matches only a part of"]);
+fn a_pattern_selects_among_the_members_of_the_final_size() {
+    let large = RING.replace("= 4", "= 6");
+    let alternative = "[vary.size.large]\n'link.l{5..6}.loss' = '1%'\n'let.sites' = 6";
+    for pattern in ["host.pc*-1.boot=off", "host.pc{2..sites}-*.boot=off", "link.l{1..4}.delay=1s"]
+    {
+        let expected = digest(&large, &[pattern]);
+        assert_eq!(digest(RING, &[pattern, "let.sites=6"]), expected, "{pattern}");
+        assert_eq!(
+            digest(&format!("{RING}{alternative}"), &[pattern, "vary.size=large"]),
+            digest(&large, &[pattern, "link.l{5..6}.loss=1%"])
+        );
 
+        let (text, varied) = (format!("{HEAD}{RING}"), ["let.sites=4,6".into()]);
+        let sweep = load_text(&plugins(), "t.toml".as_ref(), text, &[pattern.into()], &varied);
+        let plan = sweep.and_then(|sweep| sweep.combination(1));
+        let plan = plan.unwrap_or_else(|errors| panic!("{errors}"));
+        assert_eq!(run_default(&plan.into()).digest, expected, "{pattern}");
+    }
+}
+
+#[test]
+fn an_override_wins_wherever_it_stands_but_not_against_an_option() {
     let early = format!("link.'l{{1..3}}'.delay = '1s'\n{RING}");
     assert_eq!(
         digest(&early, &["let.sites=3"]),
         digest(RING, &["let.sites=3", "link.l*.delay=1s"])
     );
-
-    let range = "link.l{2..3}.delay=2s";
-    assert_eq!(digest(&format!("{RING}link.l2.delay = '1s'"), &[range]), digest(RING, &[range]));
+    for (own, range) in [("l2", "link.l{2..3}.delay=2s"), ("'l{3..4}'", "link.l{1..3}.delay=2s")] {
+        let text = format!("{RING}link.{own}.delay = '40ms'");
+        assert_eq!(digest(&text, &[range]), digest(RING, &[range]), "{own}");
+    }
 }
 
 #[test]
@@ -129,10 +145,9 @@ fn laptops_roam_among_the_subnets_of_a_pattern() {
 }
 
 #[test]
-fn a_name_that_is_unused_or_misspelled_gets_a_warning() {
-    let warnings =
-        warnings_of(&format!("{HEAD}let.idle = 1\n{RING}host.'w{{1..2}}'.user = 'u{{N}}'"));
-    assert_contains(&warnings, &["`idle` has no effect", "`{N}` is not replaced", "`{n}`?"]);
+fn a_name_that_is_unused_gets_a_warning() {
+    let warnings = warnings_of(&format!("{HEAD}let.idle = 1\n{RING}"));
+    assert_contains(&warnings, &["`idle` has no effect"]);
 }
 
 #[test]
@@ -164,7 +179,7 @@ fn a_bad_option_says_what_is_wrong() {
         ("link.wan-*.delay=1s", &["`wan-*` matches no link"]),
         ("link.l{1..5}.delay=1s", &["`l5`, which is no link"]),
     ] {
-        let errors = try_load(&format!("{HEAD}{RING}"), &[option]).err().expect(option);
+        let errors = try_load(&format!("{HEAD}{RING}"), &[option]).expect_err(option);
         assert_contains(&errors, expected);
     }
 }

@@ -185,7 +185,7 @@ fn a_retirement_page_lists_the_worst_plan_first_and_gives_each_plan_a_row() {
     let page = read_file(out.path().join("report.html"));
     let place = |text| page.find(text).expect(text);
     assert!(place(">harmful") < place(">harmless"));
-    assert_contains(&page, &["each row runs from 0 to 100 %", "the change begins"]);
+    assert_contains(&page, &["from 0 to 100 in each row", "the change begins"]);
 }
 
 #[test]

@@ -84,7 +84,7 @@ fn the_bytes_of_a_link_are_those_in_the_capture() {
 #[test]
 fn a_queue_that_a_failure_destroys_has_not_crossed_the_link() {
     let here = Workspace::with(&[]);
-    let storm = "title = 'storm'\nduration = '20min'
+    let storm = "title = 'storm'\nduration = '634s'
         subnet = { head = '10.1.0.0/16', branch = '10.2.0.0/16' }
         link.wan = { joins = ['head', 'branch'], bandwidth = '9600bit/s' }
         host.wins = { on = 'head', wins = true }
@@ -104,6 +104,11 @@ fn the_busiest_link_is_the_fullest_for_its_bandwidth() {
         let metrics = here.run(0, &line).json()["metrics"].take();
         assert_eq!(figure(&metrics, "net.busiest_link"), figure(&metrics, busiest));
     }
+    let idle = "--set link.wan.bandwidth= --set link.wan.queue= --set subnet.empty=10.9.0.0/24 --set link.spare={joins=['head','empty'],bandwidth='9600bit/s'}";
+    let metrics =
+        here.run(0, &format!("run case.toml --format json {idle}")).json()["metrics"].take();
+    assert_eq!(figure(&metrics, "link.spare.bytes"), 0);
+    assert_eq!(figure(&metrics, "net.busiest_link"), figure(&metrics, "link.wan-2.bytes"));
 }
 
 #[test]

@@ -13,7 +13,7 @@
 //! scenario's folder. A plan keeps the files that it has read, and is reloaded from those copies.
 
 use super::include::{Includer, OUTSIDE, ReadIncluded, confined, rebase_file_names};
-use super::overrides::{apply_edits, apply_options};
+use super::overrides::{SetOptions, apply_edits, apply_options};
 use super::required_plugins::check_required_plugins;
 use super::templates::Expanded;
 use super::variants::VariantChecker;
@@ -31,7 +31,7 @@ use winstorm_language::diagnose::{Basis, Diagnostic, Diagnostics};
 use winstorm_language::document::{Span, Table, span_of, with_unix_lines};
 use winstorm_language::paths::is_replaced;
 use winstorm_language::tables::ScenarioKeys;
-use winstorm_language::vary::{Axis, axes, base, combinations, combined, without_guesses};
+use winstorm_language::vary::{Axis, axes, base, chosen, combinations, without_guesses};
 
 /// The maximum size of a scenario file in bytes. Scenarios are written by hand, so a real one is
 /// far smaller.
@@ -65,6 +65,7 @@ struct Loaded {
     plan: Plan,
     /// The document as written, with includes merged and overrides applied.
     root: Table,
+    options: SetOptions,
     /// An empty collection of diagnostics that knows the document's sources.
     sources: Diagnostics,
 }
@@ -100,6 +101,7 @@ fn load_checked(
         return Err(diagnostics);
     }
 
+    let options = SetOptions::new(&root, overrides);
     apply_options(plugins, &mut root, overrides, varied, &mut diagnostics);
     let Some(expanded) = Expanded::of(plugins, &root, &mut diagnostics) else {
         return Err(diagnostics);
@@ -114,7 +116,8 @@ fn load_checked(
         plan.text += &format!("\n# Included: {path}\n{}", file.text);
     }
 
-    let variants = VariantChecker { plugins, start, read_file, no_errors: diagnostics.emptied() };
+    let no_errors = diagnostics.emptied();
+    let variants = VariantChecker { plugins, start, read_file, options: &options, no_errors };
     variants.check_vary(&root, plan.hosts.len(), &mut diagnostics);
     // An alternative may conflict with an override. That is reported when it is simulated.
     if overrides.is_empty() {
@@ -134,7 +137,7 @@ fn load_checked(
         files: files.take(),
         ..Default::default()
     });
-    Ok(Loaded { plan, root, sources })
+    Ok(Loaded { plan, root, options, sources })
 }
 
 impl Plan {
@@ -358,6 +361,7 @@ pub struct SweepPlan {
     loader: Loader,
     /// The document without its `vary` table.
     base: Table,
+    options: SetOptions,
     /// The varied settings, in the order of the plan's `vary` list.
     axes: Vec<Axis>,
 }
@@ -459,13 +463,14 @@ impl Loader {
 
     /// Adds the combinations of its sweep to a scenario that was read from `files`.
     fn sweep_plan(&self, loaded: Loaded, files: Vec<PathBuf>) -> SweepPlan {
-        let Loaded { mut plan, root, sources } = loaded;
+        let Loaded { mut plan, root, options, sources } = loaded;
         plan.files = files;
         Arc::make_mut(&mut plan.source).file_source = self.files;
         // The scenario has been checked, so its `vary` table has no errors.
         let axes = axes(self.plugins.vocabulary(), &root, &mut Diagnostics::default());
         let combinations = combinations(&axes);
-        SweepPlan { plan, combinations, sources, base: base(&root), loader: self.clone(), axes }
+        let (base, loader) = (base(&root), self.clone());
+        SweepPlan { plan, combinations, sources, base, options, loader, axes }
     }
 
     fn folder(&self) -> &Path {
@@ -535,8 +540,8 @@ impl SweepPlan {
     /// Panics if `index` is out of range.
     pub fn combination(&self, index: usize) -> Result<Plan, Diagnostics> {
         let plugins = &self.plan.plugins;
-        let changed =
-            combined(plugins.vocabulary(), &self.base, &self.axes, &self.combinations[index]);
+        let variants = chosen(&self.axes, &self.combinations[index]);
+        let changed = self.options.with_variants(plugins, &self.base, &variants);
         let mut diagnostics = self.sources.clone();
         let Ok(root) = changed.map_err(|error| diagnostics.add(error)) else {
             return Err(diagnostics);

@@ -11,7 +11,52 @@ use winstorm_language::document::{Span, Table, Toml, override_value, span_of};
 use winstorm_language::grammar::Vocabulary;
 use winstorm_language::paths::{put, remove_gaps, set, split_assignment, split_path, take};
 use winstorm_language::tables::ScenarioKeys;
-use winstorm_language::vary::{apply_vary, check_options, choose, pin};
+use winstorm_language::vary::{Variant, apply, apply_vary, base, check_options, choose, pin};
+
+/// The `--set` options of a scenario, and its document before them.
+///
+/// What a pattern selects depends on the table `let`, so the options are applied again for a variant that
+/// changes that table.
+#[derive(Clone)]
+pub(crate) struct SetOptions {
+    /// `None` if there is no option or no `let`.
+    before: Option<Table>,
+    overrides: Vec<String>,
+}
+
+impl SetOptions {
+    pub(crate) fn new(before: &Table, overrides: &[String]) -> SetOptions {
+        let is_needed = !overrides.is_empty() && before.get(ScenarioKeys::DEFINITIONS).is_some();
+        SetOptions { before: is_needed.then(|| before.clone()), overrides: overrides.to_vec() }
+    }
+
+    /// Returns `root`, to which the options have been applied, with `variants`.
+    ///
+    /// # Errors
+    ///
+    /// Fails if a path of a variant or an option does not exist.
+    pub(crate) fn with_variants(
+        &self,
+        plugins: &Plugins,
+        root: &Table,
+        variants: &[&Variant],
+    ) -> Result<Table, Diagnostic> {
+        let apply = |root: Table, variant: &Variant| apply(plugins.vocabulary(), &root, variant);
+        let mut definitions = Vec::from_iter(variants.iter().map(|variant| variant.definitions()));
+        definitions.retain(|variant| !variant.is_empty());
+        let mut root = definitions.iter().try_fold(root.clone(), apply)?;
+        if let Some(before) = self.before.as_ref().filter(|_| !definitions.is_empty()) {
+            let mut errors = Diagnostics::default();
+            let mut again = before.clone();
+            apply_each(plugins, &mut again, &root, &self.overrides, &[], &mut errors);
+            if let Some(&error) = errors.sorted().first() {
+                return Err(error.clone());
+            }
+            root = base(&again);
+        }
+        variants.iter().copied().try_fold(root, apply)
+    }
+}
 
 /// Applies the `--set` and `--vary` options to a normalized document, and normalizes the result.
 pub(crate) fn apply_options(
@@ -21,6 +66,30 @@ pub(crate) fn apply_options(
     varied: &[String],
     out: &mut Diagnostics,
 ) {
+    // A trial finds the last values of `let`, on which an earlier pattern may depend.
+    let mut trial = Table::default();
+    if root.get(ScenarioKeys::DEFINITIONS).is_some() {
+        trial = root.clone();
+        apply_each(plugins, &mut trial, &Table::default(), overrides, &[], &mut out.emptied());
+    }
+    apply_each(plugins, root, &trial, overrides, varied, out);
+}
+
+/// Like [`apply_options`], with the table `let` of the document `sized`, if that has one.
+fn apply_each(
+    plugins: &Plugins,
+    root: &mut Table,
+    sized: &Table,
+    overrides: &[String],
+    varied: &[String],
+    out: &mut Diagnostics,
+) {
+    let resize = |root: &mut Table| {
+        if let Some(own) = sized.get(ScenarioKeys::DEFINITIONS) {
+            *root.or_insert(ScenarioKeys::DEFINITIONS, own.span, own.value.clone()) = own.clone();
+        }
+    };
+    resize(root);
     let mut paths = Vec::new();
     for (n, text) in (1..).zip(overrides.iter().chain(varied)) {
         let path = text.split_once('=').map_or("", |(path, _)| path);
@@ -32,6 +101,7 @@ pub(crate) fn apply_options(
             vary_override(plugins.vocabulary(), root, n, text)
         };
         applied.unwrap_or_else(|error| out.add(error));
+        resize(root);
         Normalizer { plugins, out }.document(root);
         paths.push(path.to_string());
     }

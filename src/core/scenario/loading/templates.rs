@@ -27,15 +27,21 @@ use winstorm_language::paths::spell_out_subnet;
 use winstorm_language::placeholders::{
     Definitions, MEMBER_NAMES, Member, PlaceholderError, is_name, mentions,
 };
-use winstorm_language::tables::{HostKeys, ImpactKeys, ScenarioKeys, plugin_keys};
+use winstorm_language::tables::{HostKeys, ScenarioKeys, plugin_keys};
 use winstorm_language::templates::{TEMPLATE_TABLES, TemplateIndex};
 use winstorm_language::values::address;
 
 /// The maximum number of entries that the templates of a scenario are written out as.
 const COPIES_MAX: usize = 10_000;
-/// The top-level keys whose strings are definitions, or changes to the written document.
-const KEPT_AS_WRITTEN: [&str; 4] =
-    [ScenarioKeys::DEFINITIONS, ScenarioKeys::VARY, ScenarioKeys::SMALL, ScenarioKeys::KB];
+/// The top-level keys whose strings are definitions, changes to the written document, or quotations from
+/// imported files.
+const KEPT_AS_WRITTEN: [&str; 5] = [
+    ScenarioKeys::DEFINITIONS,
+    ScenarioKeys::IMPACT,
+    ScenarioKeys::VARY,
+    ScenarioKeys::SMALL,
+    ScenarioKeys::KB,
+];
 /// Keeps `{n}` for the code that reads the key, which then replaces it by itself.
 const UNCHANGED: Member<'_> = Member { n: "{n}", previous: "{previous}", next: "{next}" };
 
@@ -443,7 +449,7 @@ impl Expander<'_> {
                     self.fill_text(key, *key_span, Context { is_in_array: false, ..context });
                     if key == plugin_keys::CREATE_SHARES {
                         self.fill(node, Context { member: Some(UNCHANGED), ..context });
-                    } else if key != ImpactKeys::GUESS {
+                    } else {
                         exists &= self.fill(node, context);
                     }
                 }
@@ -468,10 +474,6 @@ impl Expander<'_> {
     fn fill_text(&mut self, text: &mut String, span: Span, context: Context<'_>) -> bool {
         if self.bytes > TEXT_BYTES_MAX {
             return true;
-        }
-        if let Some((wrong, right)) = self.definitions.misspelled_name(text) {
-            let warning = Diagnostic::new(span, format!("`{{{wrong}}}` is not replaced"));
-            self.out.warn(warning.hint(format!("did you mean `{{{right}}}`?")));
         }
         match self.definitions.fill(text, context.member) {
             Ok(Cow::Borrowed(_)) => {}

@@ -2,6 +2,7 @@
 //! alternative of `vary`, each combination of them, the small size, and both sides of a reproduced
 //! failure.
 
+use super::overrides::SetOptions;
 use super::templates::Expanded;
 use crate::lower::ReadFile;
 use crate::plugin::list::Plugins;
@@ -12,7 +13,7 @@ use winstorm_language::document::{Item, Span, Table, override_value};
 use winstorm_language::paths::{put, split_assignment};
 use winstorm_language::tables::{ManualKey, ScenarioKeys};
 use winstorm_language::vary::{
-    Axis, Variant, apply, axes, base, combinations, combined, guess_axes, small, without_guesses,
+    Axis, Variant, apply, axes, base, chosen, combinations, guess_axes, small, without_guesses,
 };
 use winstorm_language::vary_ranges::VALUES_MAX;
 use winstorm_language::{Keys, Spanned};
@@ -35,6 +36,7 @@ pub(crate) struct VariantChecker<'a> {
     /// The location at which errors about the whole file are reported.
     pub start: Span,
     pub read_file: &'a ReadFile<'a>,
+    pub options: &'a SetOptions,
     /// An empty collection of diagnostics for the scenario's sources.
     pub no_errors: Diagnostics,
 }
@@ -94,7 +96,7 @@ impl VariantChecker<'_> {
                 picks.collect::<Vec<_>>().join(", ")
             );
             let span = axes[last].variants[choice[last]].span;
-            match combined(self.plugins.vocabulary(), base, axes, &choice) {
+            match self.options.with_variants(self.plugins, base, &chosen(axes, &choice)) {
                 Ok(changed) => {
                     for error in new_errors(&changed) {
                         out.add(Diagnostic { span, ..error }.note(&with));
@@ -172,7 +174,7 @@ impl VariantChecker<'_> {
     ) {
         let new_errors = self.errors_added_to(root);
         for variant in all.filter(|variant| !variant.is_empty()) {
-            match apply(self.plugins.vocabulary(), root, variant) {
+            match self.options.with_variants(self.plugins, root, &[variant]) {
                 Ok(changed) => {
                     for error in new_errors(&changed) {
                         out.add(variant.locate(error));

@@ -49,8 +49,8 @@ pub struct MediumCounters {
     pub delivered: u64,
     /// Bytes put on the medium, including IPv4 and UDP or TCP headers.
     pub bytes: u64,
-    /// The part of `bytes` that was lost, found the queue full, or was on the medium when that went down.
-    pub bytes_dropped: u64,
+    /// Bytes that have reached the far end of the medium.
+    pub bytes_carried: u64,
     /// Packets that were sent twice.
     pub duplicated: u64,
     /// Packets sent out of order.
@@ -84,11 +84,6 @@ impl fmt::Display for DropCause {
 }
 
 impl MediumCounters {
-    /// Returns the bytes that have crossed the medium, or are still on their way.
-    pub fn bytes_carried(&self) -> u64 {
-        self.bytes - self.bytes_dropped
-    }
-
     /// Returns the number of packets dropped for `cause`.
     pub fn dropped(&self, cause: DropCause) -> u64 {
         self.drops[cause as usize]
@@ -104,7 +99,7 @@ impl MediumCounters {
         self.sent += other.sent;
         self.delivered += other.delivered;
         self.bytes += other.bytes;
-        self.bytes_dropped += other.bytes_dropped;
+        self.bytes_carried += other.bytes_carried;
         self.duplicated += other.duplicated;
         self.reordered += other.reordered;
         self.queue_bytes_peak = self.queue_bytes_peak.max(other.queue_bytes_peak);

@@ -505,10 +505,10 @@ impl Network {
         let medium = &mut self.media[slot.medium as usize];
         // The medium has gone down since the packet was put on it, even if it is up again.
         if medium.epoch != slot.epoch {
-            medium.counters.bytes_dropped += u64::from(slot.wire_bytes());
             self.drop_packet(index, DropCause::MediumDown);
             return None;
         }
+        medium.counters.bytes_carried += u64::from(slot.wire_bytes());
         // The outcome is unpredictable either way, and two comparisons resolve sooner than a jump
         // table.
         if kind == HopTarget::Router {
@@ -951,7 +951,6 @@ impl Network {
             });
         }
         if let Some(cause) = fate.dropped {
-            medium.counters.bytes_dropped += u64::from(bytes);
             return self.drop_packet(index, cause);
         }
         let payload = NETWORK_EVENT | index;

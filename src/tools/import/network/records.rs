@@ -5,6 +5,7 @@ use super::types::{ImportedNetwork, NameHolder, ScopedName, comma_list};
 use crate::facts::{Export, RecordFact};
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedMap, SortedSet};
+use winstorm_language::placeholders::Definitions;
 use winstorm_netbios::wins::{MEMBERS_MAX, NameKind, RecordState};
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
@@ -231,7 +232,7 @@ pub(super) fn can_be_written((name, scope): &ScopedName) -> bool {
     let text = name.text();
     let mut labels = scope.as_bytes().split(|&byte| byte == b'.');
     (scope.is_none() || labels.all(is_label))
-        && !text.contains("{n}")
+        && !Definitions::default().needs_member(&text)
         && text != "*"
         && !text.trim().is_empty()
 }

@@ -108,7 +108,9 @@ pub(crate) fn toml_array(items: impl IntoIterator<Item = impl Display>) -> Strin
 }
 
 pub(crate) fn name_text(name: &NetbiosName, page: CodePage) -> String {
-    toml_string(format_args!("{}#{:02X}", name.text_in(page), name.suffix().0))
+    // A brace could begin a placeholder, such as `{n}`.
+    let text = name.text_in(page).to_string().replace('{', r"\x7B");
+    toml_string(format_args!("{text}#{:02X}", name.suffix().0))
 }
 
 pub(crate) fn range_text((first, last): (Ipv4Addr, Ipv4Addr)) -> String {

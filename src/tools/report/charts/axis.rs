@@ -10,7 +10,7 @@ pub(crate) const BINARY_BYTES: &str = "B";
 /// An axis. Its ends and the positions of its ticks are in the unit of the data.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Axis {
-    /// The quantity in words, without its unit.
+    /// The name of the quantity, without its unit.
     pub name: String,
     pub unit: Unit,
     pub from: f64,

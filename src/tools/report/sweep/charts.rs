@@ -479,11 +479,11 @@ mod tests {
 
     #[test]
     fn the_csv_of_a_time_chart_leaves_out_the_start_up_as_the_picture_does() {
-        let at = |secs: u64| winstorm_base::SimTime(secs * 1_000_000_000);
-        let faults = vec![FaultSpan { from: at(100), until: at(200), ..FaultSpan::default() }];
         let points = vec![(0.0, 90.0), (10.0, 0.0), (120.0, 3.0), (210.0, 0.0)];
         let series = [Series { points, ..series("queue", "wins", "requests") }];
-        let charts = over_time(&with_faults(&series, &[faults], 240));
+        let mut sweep = with_faults(&series, &[vec![]], 240);
+        sweep.rows[0].first_disturbance = Some(winstorm_base::SimTime(100_000_000_000));
+        let charts = over_time(&sweep);
         assert!(charts[0].subtitle.ends_with("start-up not shown"));
         let files = crate::charts::chart::chart_files(vec![charts[0].render()], FileSet::Main);
         insta::assert_snapshot!(String::from_utf8_lossy(&files[1].1), @r"

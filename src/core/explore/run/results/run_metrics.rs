@@ -58,12 +58,13 @@ pub(crate) fn common_readings(
 fn add_link_metrics(end: SimTime, view: &View<'_>, out: &mut Readings) {
     let mut loads = Vec::new();
     for (id, link) in (0..).map(LinkId).zip(&view.plan.links) {
-        loads.push((link, view.world.net.link_counters(id).map(|way| way.bytes_carried())));
+        loads.push((link, view.world.net.link_counters(id).map(|way| way.bytes_carried)));
     }
     // A fast backbone may carry more than a slow line, and yet be idle. Of equal links, the first is named.
     let busiest = loads.iter().rev().max_by_key(|(link, [forward, back])| {
         let nanobits = u128::from(forward + back) * 8_000_000_000;
-        (link.medium.bandwidth_bits_per_s.map(|rate| nanobits / u128::from(rate)), nanobits)
+        let rate = link.medium.bandwidth_bits_per_s.filter(|_| nanobits > 0);
+        (rate.map(|rate| nanobits / u128::from(rate)), nanobits)
     });
     let Some(&(link, [forward, back])) = busiest else { return };
     if forward + back > 0 {
