@@ -14,8 +14,8 @@ metrics! {
         "The number of packets that were lost in transit, for any reason.";
     BUSIEST_LINK = "net.busiest_link", "Traffic on the busiest link", "bytes", Neither, has_link,
         "The `link.LINK.bytes` of the link that carried the most for its `bandwidth`. Links without one \
-         count only if the others are idle. A run names the link, and the share of its bandwidth that the busier \
-         direction used on average.";
+         count only if the others are idle. A run names the link, and the share of its bandwidth that \
+         the busier direction used on average.";
     LINK_BYTES = "link.LINK.bytes", "Traffic on link {LINK}", "bytes", Neither, has_link,
         "The size of the IP packets that crossed the link, in both directions. A duplicate counts. A \
          packet that was lost on the link, found its queue full, or was in it when it failed, does not.";
