@@ -149,12 +149,12 @@ struct Context<'a> {
 
 /// A template that is being written out.
 struct Template<'a> {
-    /// The top-level key of its table.
+    /// The top-level key of the table that has the template.
     section: &'a str,
-    /// The values of its first pair of braces.
+    /// The values of the first pair of braces in the name.
     values: Vec<String>,
     missing_neighbors: Vec<String>,
-    /// Its entries so far, and for each the index in `values`.
+    /// The entries written so far, and for each the index in `values`.
     copies: Table,
     indices: Vec<usize>,
 }

@@ -73,7 +73,7 @@ pub(super) fn quantity_name(sweep: &Sweep, metric: &ComparedMetric) -> String {
     }
 }
 
-/// Returns the varied path `axis`, which is one of `axes`, in words: its last key, as in `pull interval`.
+/// Returns the title of the varied path `axis`, which is one of `axes`: its last key, as in `pull interval`.
 /// The entry is named too if the key means nothing without it, or if another axis has the same key.
 pub(super) fn axis_words(axis: &str, axes: &[String]) -> String {
     let keys = keys_of(axis);

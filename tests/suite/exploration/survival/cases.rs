@@ -289,6 +289,24 @@ fn a_server_that_looks_up_names_itself_is_still_missed() {
 }
 
 #[test]
+fn a_lookup_that_fails_by_chance_is_no_lost_name() {
+    let lossy = "title = 'a lossy line'\nduration = '3h'
+        subnet = { hq = '10.1.0.0/24', branch = '10.2.0.0/24' }
+        link.line = { joins = ['hq', 'branch'], loss = '10%' }
+        host.'wins-{hq,branch}' = { on = '{n}', wins.partners = 'wins-*' }
+        host.'srv-{1..20}' = { on = 'hq', nbt.servers = ['wins-hq'] }
+        host.'pc-{1..40}' = { on = 'branch', nbt.servers = ['wins-branch', 'wins-hq'] }
+        workload.files.lookups = { hosts = 'pc-*', names = 'srv-*', every = '10min' }";
+    let table = Table::of(&with_scenario(lossy), "case.toml --weigh none");
+    assert_eq!(table.verdict("wins-branch"), "survives");
+    assert_contains(&table.alone("wins-branch")["losses"][0].to_string(), &["for a while"]);
+
+    let forgotten = format!("{lossy}\nhost.pc-1.nbt.servers = ['wins-branch']");
+    let table = Table::of(&with_scenario(&forgotten), "case.toml --weigh none");
+    assert_eq!(table.verdict("wins-branch"), "names-are-lost");
+}
+
+#[test]
 fn a_cache_that_outlasts_the_lookups_hides_no_failure() {
     let brief = BRANCH.replace("from =", "until = '12min', from =");
     let table = Table::of(&with_scenario(&brief), "case.toml --weigh none");

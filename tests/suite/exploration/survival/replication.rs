@@ -73,6 +73,28 @@ fn a_multihomed_server_stops_replicating_without_its_first_subnet() {
 }
 
 #[test]
+fn a_spare_line_that_loses_every_packet_carries_no_names() {
+    let table = table_of(
+        "title = 'a dead spare line'\nduration = '1h'
+        subnet = { a = '10.1.0.0/24', b = '10.2.0.0/24' }
+        link.main.joins = ['a', 'b']
+        link.spare = { joins = ['a', 'b'], loss = '100%', delay = '50ms' }
+        host.'wins-{a,b}' = { on = '{n}', wins.partners = 'wins-*' }",
+    );
+    let verdicts = ["link main", "link spare"].map(|link| table.verdict(link));
+    assert_eq!(verdicts, ["replication-stops", "survives"]);
+}
+
+#[test]
+fn replication_is_not_unharmed_when_all_servers_are_lost() {
+    let clients = "subnet.office = '10.2.0.0/24'\nrouter.r.on = ['lan', 'office']
+        host.'pc-{1..2}' = { on = 'office', nbt = { servers = ['w0', 'w1'], node_type = 'p' } }";
+    let table = table_of(&(servers(2, |_| "partners = 'w*'".into()) + clients));
+    assert_eq!(table.verdict("subnet lan"), "names-are-lost");
+    assert_eq!(table.alone("subnet lan")["outages"][1]["outage"], "hosts-lost");
+}
+
+#[test]
 fn servers_that_never_replicate_have_no_column() {
     let table = table_of(&format!(
         "{}host.'pc-{{1..2}}' = {{ on = 'lan', nbt.servers = ['w0'] }}",

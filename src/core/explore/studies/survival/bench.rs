@@ -6,7 +6,7 @@
 
 use super::exposure::{Absences, Status, clients};
 use super::failures::{PlannedFailure, failures, length_of, step_edits};
-use super::harm::{Reference, with_lookups};
+use super::harm::{Reference, repetition, with_lookups};
 use super::leases::{Renewal, renew};
 use super::observation::{HOSTS_DOWN, Observation, observe};
 use super::replication;
@@ -271,7 +271,19 @@ impl Bench {
         );
         let last_entry = since.max(fails_at + first.takes);
         let leg = Leg { edits: &edits, since, last_entry, wait: Wait::Everything };
-        let (seen, settled) = self.follow(&leg, &trunk.snapshot, runner)?;
+        let (mut seen, mut settled) = self.follow(&leg, &trunk.snapshot, runner)?;
+        // A host may never ask again for a name that it has missed by chance, so it is made to.
+        if seen.outcome.verdict == Survival::NamesAreLost
+            && let Some(steps) = repetition(&seen.lost_names, seen.ended, &self.plan)
+        {
+            let asking = [edits.clone(), self.cache_flushes(seen.ended), steps].concat();
+            let leg = Leg { edits: &asking, last_entry: seen.ended, ..leg };
+            let (again, snapshot) = self.follow(&leg, &settled, runner)?;
+            if again.outcome.verdict == Survival::Survives {
+                seen = Observation { last_change: seen.last_change, ..again };
+                (settled, edits) = (snapshot, asking);
+            }
+        }
 
         let mut trial = Trial {
             is_split: seen.has_split(),

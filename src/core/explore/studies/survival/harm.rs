@@ -1,6 +1,6 @@
 //! The harm to lookups, and to services outside clusters. Only what a run without the failure lacks counts.
 
-use super::start::Remarks;
+use super::start::{Remarks, lookups_with};
 use crate::run::RunOptions;
 use crate::run::results::lookups::{HarmedLookups, Lookups, effect_of};
 use crate::studies::comparison::Outage;
@@ -11,14 +11,17 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 use winstorm_base::figures::{abbreviate_list, grouped, pluralize};
 use winstorm_base::{SimDuration, SimTime, SortedSet, sort_by_key};
+use winstorm_language::document::{quoted, quoted_list};
 use winstorm_scenario::metrics::lookups::{Harm, NOTICEABLE};
 use winstorm_scenario::metrics::{HarmKind, HarmLog, RunResult};
-use winstorm_scenario::{Plan, describe_hosts};
+use winstorm_scenario::{Edit, Plan, describe_hosts};
 
 /// A failure is said to slow lookups only if it slows over this many times as many as it speeds up.
 const LUCK_FACTOR: usize = 3;
 /// The share of failed lookups from which name resolution counts as out even without a failure.
 const OUT_PERCENT: usize = 10;
+/// The most lookups that are repeated to tell lost names from bad luck.
+const REPEATED_MAX: usize = 200;
 
 /// The run without a failure.
 pub(super) struct Reference {
@@ -90,12 +93,13 @@ impl Reference {
     }
 
     /// Returns the outage of the lookups in the run `failed` from `since` on, and enters the details in
-    /// `outcome`.
+    /// `outcome`. The failures that no later lookup has ended are added to `lasting`.
     pub(super) fn lookups(
         &self,
         failed: &RunResult,
         since: SimTime,
         outcome: &mut Outcome,
+        lasting: &mut Vec<HarmedLookups>,
     ) -> Outage {
         let plan = &*self.plan;
         let Some((before, after)) = Lookups::of(plan, &self.result).zip(Lookups::of(plan, failed))
@@ -132,6 +136,7 @@ impl Reference {
             let (who, names) =
                 (describe_hosts(plan, &harmed.hosts), abbreviate_list(&harmed.names));
             losses.push((outage, format!("{who}: {what} {names}{extent}")));
+            lasting.extend((outage == Outage::Endless).then_some(harmed));
         }
         outcome.hosts_without_names = hosts_without_names.len() as u64;
         enter(losses, outcome)
@@ -162,6 +167,21 @@ impl Reference {
         }
         enter(losses, outcome)
     }
+}
+
+/// Returns the steps that repeat the `lasting` failures at the time `at`, if chance can explain them.
+pub(super) fn repetition(lasting: &[HarmedLookups], at: SimTime, plan: &Plan) -> Option<Vec<Edit>> {
+    let pairs: usize = lasting.iter().map(|harmed| harmed.hosts.len() * harmed.names.len()).sum();
+    // The log does not tell which kind of program has asked, and another kind may have more luck.
+    let is_repeatable =
+        lookups_with("by", plan).is_empty() && lasting.iter().all(|own| own.effect.is_failure());
+    let mut steps = Vec::new();
+    for HarmedLookups { hosts, names, .. } in lasting {
+        let hosts = quoted_list(hosts.iter().map(|&host| plan.name_of(host)));
+        let keys = |name: &String| format!("lookup = {{ on = {hosts}, name = {} }}", quoted(name));
+        steps.extend(names.iter().map(|name| Edit::step(at, &keys(name))));
+    }
+    (is_repeatable && pairs <= REPEATED_MAX).then_some(steps)
 }
 
 fn slow_lookups(all: &[HarmedLookups]) -> usize {

@@ -4,6 +4,7 @@ use super::harm::Reference;
 use super::setting::{JudgedKind, Setting, invariant_violations, same_clients, same_service};
 use crate::run::RunOptions;
 use crate::run::results::investigation::Investigation;
+use crate::run::results::lookups::HarmedLookups;
 use crate::studies::comparison::Outage;
 use crate::studies::results::survival::{ColumnKind, Outcome, Reason, RowCaveat, Survival};
 use crate::studies::runner::{TrialError, TrialRunner};
@@ -47,6 +48,8 @@ pub(super) struct Observation {
     pub memory: Memory,
     /// Empty unless replication is judged.
     pub servers: Vec<ReplicatingServer>,
+    /// The added failures of lookups that no later lookup has ended.
+    pub lost_names: Vec<HarmedLookups>,
     /// The number of simulation events since the time zero.
     pub events: u64,
 }
@@ -146,10 +149,11 @@ pub(super) fn observe(
     let reason = main_reason(&outages, &clients, &investigation, setting, plan);
     let mut outcome = Outcome { reason, lost_data_ns: lost_data(&services), ..Outcome::default() };
     outages.extend(clients.iter().map(|state| state.outage));
+    let mut lost_names = Vec::new();
     for column in &setting.columns[outages.len()..] {
         outages.push(match (column.kind, reference) {
             (ColumnKind::Lookups, Some(reference)) => {
-                reference.lookups(&result, since, &mut outcome)
+                reference.lookups(&result, since, &mut outcome, &mut lost_names)
             }
             (ColumnKind::OtherServices, Some(reference)) => {
                 reference.other_services(&result, since, &mut outcome)
@@ -181,6 +185,7 @@ pub(super) fn observe(
         running: running.keys().copied().collect(),
         memory,
         servers,
+        lost_names,
         events: result.events,
         assumptions: result.doubts.assumptions,
     })

@@ -55,17 +55,17 @@ pub(super) fn enter(
     let stopped = gaps(servers, |from, to| {
         usual[from].reaches.contains(&to) && !servers[from].reaches.contains(&to)
     });
-    // Without clients that are left, no other column shows the loss of all servers.
-    let is_all_lost = outcome.verdict == Survival::Survives && !servers.iter().any(|own| own.is_up);
-    if is_all_lost {
-        outcome.losses.insert(0, "no name server is left".into());
-    }
-    let goes_on = stopped.is_empty() && !is_all_lost;
-    outcome.outages[column] = if goes_on { Outage::None } else { Outage::Endless };
-    outcome.verdict = Survival::of(&outcome.outages, &setting.columns);
-    if !stopped.is_empty() {
+    outcome.outages[column] = if !stopped.is_empty() {
         outcome.losses.insert(0, format!("new names no longer travel {}", describe(&stopped)));
-    }
+        Outage::Endless
+    } else if servers.iter().any(|server| server.is_up) {
+        Outage::None
+    } else {
+        outcome.losses.insert(0, "no name server is left".into());
+        // The harm to clients is the better verdict, but they may all be lost too.
+        if outcome.verdict == Survival::Survives { Outage::Endless } else { Outage::HostsLost }
+    };
+    outcome.verdict = Survival::of(&outcome.outages, &setting.columns);
     outcome.replication_gaps = stopped;
 
     let unscheduled = gaps(servers, |from, to| {

@@ -83,15 +83,16 @@ pub(super) fn quiet_plan(
 /// Returns a sentence about the workloads of lookups that have an `until`. They are not prolonged, because
 /// they may be a burst.
 fn ending_lookups(plan: &Plan) -> Option<String> {
-    let mut names = Vec::new();
-    for entry in &plan.workloads {
-        let path =
-            path_of(&[ScenarioKeys::WORKLOAD, &entry.name, "lookups", "until"].map(String::from));
-        names.extend(plan.source.get(&path).map(|_| &entry.name));
-    }
-    let names = abbreviate_list(names);
+    let names = abbreviate_list(lookups_with("until", plan));
     (!names.is_empty())
         .then(|| format!("The lookups of {names} have an `until`, after which no harm shows."))
+}
+
+/// Returns the names of the workloads of lookups that have `key`.
+pub(super) fn lookups_with<'a>(key: &str, plan: &'a Plan) -> Vec<&'a str> {
+    let path = |name| path_of(&[ScenarioKeys::WORKLOAD, name, "lookups", key].map(String::from));
+    let names = plan.workloads.iter().map(|entry| &*entry.name);
+    names.filter(|name| plan.source.get(&path(name)).is_some()).collect()
 }
 
 /// Returns what is not in order in the `quiet` plan.

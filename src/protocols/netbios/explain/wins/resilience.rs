@@ -125,7 +125,7 @@ impl<'a> LiveServer<'a> {
         let net = &world.net;
         let adapter = net.interface_at(address)?;
         let (_, _, host) = net.interface(adapter);
-        // If all its subnets have failed, a server gets no new names, and nobody asks it for any.
+        // If all its subnets have failed, a server is as good as down.
         let all = (0..net.interface_count() as u32).map(InterfaceId);
         let mut own = all.filter(|&other| net.interface(other).2 == host);
         let through = |adapter| LiveServer { wins, address, adapter };
@@ -148,6 +148,6 @@ impl<'a> LiveServer<'a> {
             (subnet, host)
         });
         world.net.can_deliver(self.adapter, peer.adapter, now)
-            && !world.net.is_severed_on(Some(PORT), here, there, now)
+            && world.net.round_trip(here, there, Some(PORT), now).delivered_ppm > 0
     }
 }
