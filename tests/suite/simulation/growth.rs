@@ -77,8 +77,9 @@ growth_tests! {
     browsers: 400, |n| run(&leased_browsers(n));
     browser_subnets: 50, |n| run(&browser_subnets(n));
     browser_subnets_with_partitions: 50, |n| run(&partitioned_browsers(n));
-    // Between 100 and 200 groups, addresses begin to exceed the limits of a node, and then fail often.
-    cluster_groups: 50, |n| run(&scaled::cluster_groups(n));
+    // A node holds 64 addresses with NetBIOS. Further groups fail, which costs a rerun to assign the blame,
+    // so both sizes of a test must lie on the same side of that limit.
+    cluster_groups: 30, |n| run(&scaled::cluster_groups(n));
     cluster_groups_that_fail: 200, |n| run(&scaled::cluster_groups(n));
     cluster_groups_taken_offline: 100, |n| run(&offline_groups(n));
     // With 400 groups, the failover does not finish within the run, which would hide growth.
