@@ -105,12 +105,20 @@ pub(super) fn workload_per_host(n: usize) -> String {
     per_host(n, "[workload.HOST.lookups]\nhosts = 'HOST'\nnames = ['wins-a']\nevery = '10min'")
 }
 
+/// Returns a scenario with two probes for each of `n` clients.
+///
+/// The intervals of the lookups differ. Simultaneous lookups would overload the server, and from some
+/// size on, the run would be repeated to weigh an assumption about burst handling.
 pub(super) fn probe_per_host(n: usize) -> String {
-    per_host(
-        n,
-        "[[probe]]\nname = 'success-HOST'\nevery = '10min'\nsuccess = 'HOST'
-        [[probe]]\nname = 'lookup-HOST'\nevery = '10min'\nlookup = { on = 'HOST', name = 'wins-a' }",
-    )
+    let probe = |i| {
+        let (host, every) = (i + 1, 600_000 + i * 60_000 / n);
+        format!(
+            "[[probe]]\nname = 'lookup-pc-{host}'\nevery = '{every}ms'
+            lookup = {{ on = 'pc-{host}', name = 'wins-a' }}\n"
+        )
+    };
+    per_host(n, "[[probe]]\nname = 'success-HOST'\nevery = '10min'\nsuccess = 'HOST'")
+        + &each(n, probe)
 }
 
 pub(super) fn expectations(n: usize) -> String {
