@@ -83,13 +83,16 @@ pub(super) fn redundant_links(n: usize) -> String {
 
 /// Returns a scenario with a ring of `n` routers, in which four links fail. Each router has a subnet
 /// with a client, and a link to another router with eight subnets.
+///
+/// The clients boot at different times. Simultaneous registrations would overload the server, and from
+/// some size on, the run would be repeated to weigh an assumption about burst handling.
 pub(super) fn ring(n: usize) -> String {
     let site = |i| {
         let (floors, next) = (each(8, |j| format!("'s{}', ", 9 * i + 1 + j)), (i + 1) % n);
         format!(
             "[router.d{i}]\non = [{floors}]\n[router.c{i}]\non = 's{0}'
             [link.u{i}]\njoins = ['d{i}', 'c{i}']\n[link.r{i}]\njoins = ['c{i}', 'c{next}']
-            [host.pc{i}]\non = 's{0}'\nnbt.servers = ['wins']\n",
+            [host.pc{i}]\non = 's{0}'\nboot = '00:01..00:05'\nnbt.servers = ['wins']\n",
             9 * i
         )
     };
@@ -99,7 +102,7 @@ pub(super) fn ring(n: usize) -> String {
         + "[host.wins]\non = 's1'\nwins = true\n"
         + &each(n, site)
         + &each(4, fault)
-        + "[workload.day.lookups]\nhosts = 'pc*'\nnames = ['pc*']\nevery = '30s'\n"
+        + "[workload.day.lookups]\nhosts = 'pc*'\nnames = ['pc*']\nevery = '30s'\nfrom = '00:06'\n"
 }
 
 /// Returns a scenario with a chain of WINS servers that have no clients.
