@@ -87,7 +87,7 @@ struct Tracked {
     /// While no fault affects the server, no client is examined and the value is `Reached`.
     by_clients: Reach,
     /// The index of the client at which the search for one that reaches the server begins: the client
-    /// that the previous search found. The result does not depend on it.
+    /// that the previous search found, and at first a neighbor. The result does not depend on it.
     search_from: usize,
 }
 
@@ -131,6 +131,16 @@ impl Reachability {
             }
         }
         let clients = if can_change { Clients::new(plan, &has_server) } else { Clients::default() };
+
+        // A client on the server's own subnet needs no route, and no failing link cuts it off.
+        let subnet_of = |host: HostId| plan.hosts[host.index()].subnet.index();
+        let mut first_client_on = vec![0; plan.subnets.len()];
+        for (index, &client) in clients.hosts.iter().enumerate().rev() {
+            first_client_on[subnet_of(client)] = index;
+        }
+        for (&server, tracked) in &mut servers {
+            tracked.search_from = first_client_on[subnet_of(server)];
+        }
         Reachability { servers, clients }
     }
 

@@ -35,7 +35,7 @@ impl Network {
     /// Like [`Network::is_severed`], but considers only packets to `port`, if one is given.
     pub fn is_severed_on(&self, port: Option<u16>, a: Endpoint, b: Endpoint, now: SimTime) -> bool {
         let is_cut = || self.routes.cut_by(a.0.index(), b.0, &self.outages).is_some();
-        if self.outages.any() && is_cut() || self.rules.severs(port, a, b, now) {
+        if a.0 != b.0 && self.outages.any() && is_cut() || self.rules.severs(port, a, b, now) {
             return true;
         }
         // Routers do not notice that a link loses every packet, so another route is of no help.
