@@ -316,7 +316,9 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
         sentences.push(estimate.into());
     }
     if of_kind(ColumnKind::Lookups).next().is_some() {
-        sentences.push("A lookup succeeds even if the host that it finds is out of reach.".into());
+        let limits = "A lookup succeeds even if the host that it finds is out of reach, and a name that no \
+                      host asks for in that time is not missed.";
+        sentences.push(limits.into());
     }
     if of_kind(ColumnKind::NewConnections).next().is_some() {
         let new = "\"new\" is the longest unusual wait of a program that connects, with empty caches, once \

@@ -292,7 +292,7 @@ fn a_server_that_looks_up_names_itself_is_still_missed() {
 fn a_lookup_that_fails_by_chance_is_no_lost_name() {
     let lossy = "title = 'a lossy line'\nduration = '3h'
         subnet = { hq = '10.1.0.0/24', branch = '10.2.0.0/24' }
-        link.line = { joins = ['hq', 'branch'], loss = '10%' }
+        link.line = { joins = ['hq', 'branch'], loss = '20%' }
         host.'wins-{hq,branch}' = { on = '{n}', wins.partners = 'wins-*' }
         host.'srv-{1..20}' = { on = 'hq', nbt.servers = ['wins-hq'] }
         host.'pc-{1..40}' = { on = 'branch', nbt.servers = ['wins-branch', 'wins-hq'] }
@@ -304,6 +304,7 @@ fn a_lookup_that_fails_by_chance_is_no_lost_name() {
     let forgotten = format!("{lossy}\nhost.pc-1.nbt.servers = ['wins-branch']");
     let table = Table::of(&with_scenario(&forgotten), "case.toml --weigh none");
     assert_eq!(table.verdict("wins-branch"), "names-are-lost");
+    assert_eq!(table.alone("wins-branch")["hosts_without_names"], 1);
 }
 
 #[test]

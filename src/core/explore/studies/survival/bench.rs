@@ -35,6 +35,8 @@ use winstorm_sim::{HostId, World};
 
 /// The time by which the name caches are prepared before a failure. It suffices for a lookup.
 const CACHES_AHEAD: SimDuration = SimDuration::from_secs(2);
+/// The number of times that a host asks again for a name before that counts as lost.
+const REPETITIONS_MAX: usize = 3;
 /// The numbers of faults and steps that a case can add to a snapshot. One with more starts at time zero.
 const FAULTS_MAX: u32 = 3;
 const STEPS_MAX: u32 = 256;
@@ -273,16 +275,16 @@ impl Bench {
         let leg = Leg { edits: &edits, since, last_entry, wait: Wait::Everything };
         let (mut seen, mut settled) = self.follow(&leg, &trunk.snapshot, runner)?;
         // A host may never ask again for a name that it has missed by chance, so it is made to.
-        if seen.outcome.verdict == Survival::NamesAreLost
-            && let Some(steps) = repetition(&seen.lost_names, seen.ended, &self.plan)
-        {
-            let asking = [edits.clone(), self.cache_flushes(seen.ended), steps].concat();
-            let leg = Leg { edits: &asking, last_entry: seen.ended, ..leg };
+        for _ in 0..REPETITIONS_MAX {
+            let steps = repetition(&seen.lost_names, seen.ended, &self.plan);
+            let Some(steps) = steps.filter(|_| seen.outcome.verdict == Survival::NamesAreLost)
+            else {
+                break;
+            };
+            edits.extend(self.cache_flushes(seen.ended).into_iter().chain(steps));
+            let leg = Leg { edits: &edits, since, last_entry: seen.ended, wait: Wait::Everything };
             let (again, snapshot) = self.follow(&leg, &settled, runner)?;
-            if again.outcome.verdict == Survival::Survives {
-                seen = Observation { last_change: seen.last_change, ..again };
-                (settled, edits) = (snapshot, asking);
-            }
+            (seen, settled) = (Observation { last_change: seen.last_change, ..again }, snapshot);
         }
 
         let mut trial = Trial {
