@@ -72,6 +72,7 @@ pub use investigation::inquiry::{
     LeaseOption, MissingAddress, MissingName, ServiceSelector, UnavailableService, UnexpectedEvent,
     Unreachable,
 };
+pub use loading::additions::Additions;
 pub use loading::load::{Loader, SweepPlan, load, load_file, load_sweep, load_text, read_text};
 pub use lower::pace::{PaceKeys, WorkPace};
 pub use lower::{PlanBuilder, bundle_members, disk_params, netbios_uppercase};

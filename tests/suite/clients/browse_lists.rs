@@ -136,7 +136,7 @@ impl Network {
                 world.add_streams(host, TcpConfig::NT40);
                 world.add_service(host, Box::new(probe.clone()));
             });
-            plan.installed.push(InstalledPlan { hosts: vec![host], what });
+            plan.installed.push(InstalledPlan { hosts: vec![host], what: what.into() });
         }
         let result = winstorm_explore::run("check", &Arc::new(plan), RunOptions::default());
         (result.expect("a valid plan"), std::mem::take(&mut rounds.lock().unwrap()))

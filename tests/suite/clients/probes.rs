@@ -118,7 +118,7 @@ fn install_from(
         world.add_service(target, Box::new(service.clone()));
     });
     let hosts = vec![plan.host(carrier).expect("the scenario has the host")];
-    plan.installed.push(InstalledPlan { hosts, what });
+    plan.installed.push(InstalledPlan { hosts, what: what.into() });
 }
 
 /// The scenario and the observations, which the services of one run share.

@@ -38,6 +38,8 @@ pub struct TrialRunner<'a> {
 pub struct TrialCounts {
     /// The number of trials that were executed.
     pub runs: u64,
+    /// The number of those that began at time zero, rather than at a snapshot.
+    pub runs_from_zero: u64,
     /// The number of trials that were answered with an earlier result.
     pub skipped: u64,
     /// The number of events in the executed trials, without those that a snapshot has saved.
@@ -140,6 +142,7 @@ impl<'a> TrialRunner<'a> {
         let result = catch_panic(|| run(name, plan, options)).map_err(TrialError::Panicked)??;
         self.count(|counts| {
             counts.runs += 1;
+            counts.runs_from_zero += u64::from(result.work.inherited_events == 0);
             counts.events += result.events - result.work.inherited_events;
         });
         if is_stopped { Err(TrialError::Stopped) } else { Ok(result) }

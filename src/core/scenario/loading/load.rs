@@ -190,8 +190,7 @@ impl Plan {
         if self.steps.iter().all(|step| step.trigger.is_none()) {
             return self.clone();
         }
-        // A plan without a source cannot be loaded again, and is investigated as it is.
-        let Ok(mut plan) = self.with_overrides(&[]) else { return self.clone() };
+        let mut plan = Plan::clone(self);
         for (step, time) in plan.steps.iter_mut().zip(times) {
             if step.trigger.is_some() {
                 // A step that never ran is placed just after the end of the run.

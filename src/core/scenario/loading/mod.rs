@@ -1,5 +1,6 @@
 //! Turns the text of a scenario into a plan, or reports all its errors. Nothing here runs a world.
 
+pub(crate) mod additions;
 pub(crate) mod cascading_errors;
 pub(crate) mod expansion_limits;
 pub(crate) mod include;

@@ -75,7 +75,7 @@ impl PlanBuilder<'_> {
             let fault = FaultPlan {
                 label,
                 has_own_label,
-                what,
+                what: what.into(),
                 family,
                 schedule,
                 trigger,

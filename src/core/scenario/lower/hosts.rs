@@ -156,8 +156,9 @@ impl PlanBuilder<'_> {
     /// hosts keeps its name. The entry's groups and hosts start at the given indices.
     fn name_groups(&mut self, first_group: usize, first_host: usize) {
         let is_split = self.plan.groups.len() > first_group + 1;
-        for hosts in self.plan.world.hosts[first_host..].chunk_by(|a, b| a.group == b.group) {
-            let name = &mut self.plan.world.groups[hosts[0].group.index()].name;
+        let world = &mut *self.plan.world;
+        for hosts in world.hosts[first_host..].chunk_by(|a, b| a.group == b.group) {
+            let name = &mut world.groups[hosts[0].group.index()].name;
             match hosts {
                 [only] => name.clone_from(&only.name),
                 [first, .., last] if is_split => *name = format!("{}..{}", first.name, last.name),

@@ -88,7 +88,7 @@ impl PlanBuilder<'_> {
                         self.plan.add_service_to_group(host, service);
                     }
                 }
-                self.plan.installed.push(InstalledPlan { hosts: hosts.clone(), what });
+                self.plan.installed.push(InstalledPlan { hosts: hosts.clone(), what: what.into() });
             }
         }
     }

@@ -30,7 +30,7 @@ impl PlanBuilder<'_> {
         self.refuse_hosts_in_two_sites();
         infer_sites_of_subnets(&mut self.plan);
 
-        let plan = &mut self.plan.world;
+        let plan = &mut *self.plan.world;
         for (id, subnet) in (0..).map(SubnetId).zip(&plan.subnets) {
             if let Some(name) = subnet.site() {
                 site_mut(&mut plan.sites, name).subnets.push(id);
@@ -119,7 +119,7 @@ fn infer_sites_of_subnets(plan: &mut Plan) {
         is_active[host.index()] = true;
     }
 
-    let plan = &mut plan.world;
+    let plan = &mut *plan.world;
     let mut evidence = vec![Evidence::default(); plan.subnets.len()];
     for (id, host) in plan.host_refs().zip(&plan.hosts) {
         let site = plan.failure_domains.site_of(id);

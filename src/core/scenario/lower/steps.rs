@@ -56,8 +56,15 @@ impl PlanBuilder<'_> {
             self.step_labels.insert(unique.clone(), Some(StepRef(self.plan.steps.len() as u32)));
             let is_named = own_label.value.is_some();
             let background = keys.exemption.background;
-            let step =
-                StepPlan { label: unique, is_named, at, trigger, action: what, background, bundle };
+            let step = StepPlan {
+                label: unique,
+                is_named,
+                at,
+                trigger,
+                action: what.into(),
+                background,
+                bundle,
+            };
             self.plan.steps.push(step);
         }
     }

@@ -77,7 +77,7 @@ impl PlanBuilder<'_> {
                 }
                 self.plan.workloads.push(WorkloadPlan {
                     name: entry.key.clone(),
-                    workload: what,
+                    workload: what.into(),
                     background: keys.exemption.background,
                     is_estimated: keys.estimated,
                     observed_in: keys.observed_in.value,
@@ -101,7 +101,7 @@ impl PlanBuilder<'_> {
             }
             if let Some(probe) = probe {
                 let name = keys.name.unwrap_or_default();
-                self.plan.probes.push(ProbePlan { name, every, probe });
+                self.plan.probes.push(ProbePlan { name, every, probe: probe.into() });
             }
         }
     }

@@ -7,18 +7,18 @@ use crate::runtime::action_context::ActionContext;
 use crate::runtime::occurrence::{CounterSpan, Occurrence, Undo};
 use crate::world::target::HostTarget;
 use crate::world::types::{BundleRef, DurationRange};
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{Shared, SimDuration, SimTime};
 use winstorm_sim::{HostId, HostState, World};
 
 /// A fault of a scenario, with its schedule.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct FaultPlan {
     /// A unique label, given in the file or derived from the fault's action (`power_cut wins-a`).
     pub label: String,
     /// Whether the file gives the label.
     pub has_own_label: bool,
     /// The behavior of the fault.
-    pub what: Fault,
+    pub what: Shared<Fault>,
     /// The name of the family to which the fault belongs. A swarm uses the name to group related
     /// faults. `None` for a fault that is marked as `manual`.
     pub family: Option<String>,

@@ -2,6 +2,7 @@
 
 use super::facts::Facts;
 use crate::world::world_plan::WorldPlan;
+use winstorm_base::Shared;
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{HostId, World};
 
@@ -42,10 +43,10 @@ impl InstalledService {
 }
 
 /// A service together with the hosts on which it is installed.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct InstalledPlan {
     /// The hosts of one scenario entry, in order.
     pub hosts: Vec<HostId>,
     /// The service to install on each host.
-    pub what: InstalledService,
+    pub what: Shared<InstalledService>,
 }

@@ -22,11 +22,11 @@ use crate::world::world_plan::WorldPlan;
 use std::any::Any;
 use std::path::PathBuf;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_base::{Shared, SimDuration, SimTime, SortedSet};
 use winstorm_sim::HostId;
 
-/// A scenario, fully expanded and checked.
-#[derive(Default, Debug)]
+/// A scenario, fully expanded and checked. Clones share the [`Shared`] parts.
+#[derive(Clone, Default, Debug)]
 pub struct Plan {
     /// The plugins with which the scenario was loaded.
     pub plugins: Plugins,
@@ -48,7 +48,7 @@ pub struct Plan {
     /// captures and the timeline count from it.
     pub epoch_unix_s: u64,
     /// The network and its hosts.
-    pub world: WorldPlan,
+    pub world: Shared<WorldPlan>,
     /// The services that plugins install.
     pub installed: Vec<InstalledPlan>,
     /// The workloads, which generate client activity.
@@ -116,14 +116,20 @@ impl Plan {
         // These values do not follow from the rest of the source: commands change them after
         // loading, and the families of a swarm are those of its faults.
         let derived = |plan: &Plan| {
-            let common_steps = plan.steps.iter().take(self.steps.len());
-            let step_times = Vec::from_iter(common_steps.map(|step| step.at));
             let families = plan.swarm.iter().flat_map(|swarm| &swarm.families);
             let families = Vec::from_iter(families.map(|family| family.name.clone()));
-            (plan.duration, plan.impact_since, step_times, families)
+            (plan.duration, plan.impact_since, families)
         };
-        std::ptr::eq(self, other)
-            || derived(self) == derived(other) && self.source.is_continued_by(&other.source)
+        // The source lacks the steps that come from `Additions`.
+        let is_continued = |(index, own): (usize, &StepPlan)| {
+            other.steps.get(index).is_some_and(|other| {
+                (own.at, &own.action.description) == (other.at, &other.action.description)
+            })
+        };
+        derived(self) == derived(other)
+            && self.steps.iter().enumerate().all(is_continued)
+            && (Arc::ptr_eq(&self.source, &other.source)
+                || self.source.is_continued_by(&other.source))
     }
 
     /// Returns the hardware that the plugins have added, such as shared disks.
@@ -139,7 +145,7 @@ impl Plan {
     /// Returns the hosts whose workloads look up names or connect to a server.
     pub fn users(&self) -> SortedSet<HostId> {
         let mut users = SortedSet::new();
-        for Workload { facts, hosts, .. } in self.workloads.iter().map(|entry| &entry.workload) {
+        for Workload { facts, hosts, .. } in self.workloads.iter().map(|entry| &*entry.workload) {
             if facts.has::<PerformsLookups>()
                 || facts.has::<ConnectsTo>()
                 || facts.has::<ConnectsToHost>()

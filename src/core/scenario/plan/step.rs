@@ -8,11 +8,11 @@ use crate::runtime::action_context::ActionContext;
 use crate::world::types::{BundleRef, StepRef};
 use std::any::Any;
 use std::sync::Arc;
-use winstorm_base::SimTime;
+use winstorm_base::{Shared, SimTime};
 use winstorm_sim::{HostId, World};
 
 /// A scheduled action of an operator or user.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct StepPlan {
     /// The unique label, given in the file or derived from the action.
     pub label: String,
@@ -24,7 +24,7 @@ pub struct StepPlan {
     /// The event that the step waits for, if any, and the time from which it waits.
     pub trigger: Option<(Trigger, SimTime)>,
     /// The action to execute.
-    pub action: Step,
+    pub action: Shared<Step>,
     /// The scenario's explanation of why no expectation depends on this step. `None` unless the
     /// step is marked as background.
     pub background: Option<String>,

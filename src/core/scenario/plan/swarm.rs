@@ -8,7 +8,7 @@ use winstorm_base::{Odds, RngFactory, SimDuration, SimTime};
 use winstorm_sim::HostId;
 
 /// The swarm settings, which select a subset of a scenario's faults for each seed.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct SwarmPlan {
     /// The fault families, in file order.
     pub families: Vec<FaultFamily>,
@@ -22,7 +22,7 @@ pub struct SwarmPlan {
 }
 
 /// A set of faults that a seed enables either entirely or not at all.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct FaultFamily {
     /// The name of the family in the scenario.
     pub name: String,
@@ -31,7 +31,7 @@ pub struct FaultFamily {
 }
 
 /// A limit on the number and duration of faults.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct FaultBudget {
     /// The description shown to users.
     pub description: String,

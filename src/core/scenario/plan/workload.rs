@@ -9,17 +9,17 @@ use crate::runtime::action_context::ActionContext;
 use crate::world::failover::VirtualServerRef;
 use crate::world::world_plan::WorldPlan;
 use std::any::Any;
-use winstorm_base::{RngStream, SimDuration, SimTime};
+use winstorm_base::{RngStream, Shared, SimDuration, SimTime};
 use winstorm_sim::{HostId, World};
 use winstorm_wire::NetbiosName;
 
 /// A named workload in a plan.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct WorkloadPlan {
     /// The name of the workload in the scenario.
     pub name: String,
     /// The activity that the clients perform.
-    pub workload: Workload,
+    pub workload: Shared<Workload>,
     /// The scenario's explanation of why no expectation depends on this workload. `None` unless the
     /// workload is marked as background.
     pub background: Option<String>,
@@ -98,14 +98,14 @@ impl super::scenario_plan::Plan {
 }
 
 /// A named probe in a plan, sampled at a fixed interval.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct ProbePlan {
     /// The name of the probe's series in the chart.
     pub name: String,
     /// The sampling interval.
     pub every: SimDuration,
     /// The quantity to sample.
-    pub probe: Probe,
+    pub probe: Shared<Probe>,
 }
 
 /// A quantity that is sampled periodically during a run.

@@ -510,7 +510,7 @@ fn disable_steps(plan: &mut Plan) {
     for step in &mut plan.steps {
         let facts = &step.action.facts;
         if !facts.has::<PerformsLookups>() && !facts.has::<Boots>() {
-            step.action = Step::new(String::new(), |_| {});
+            step.action = Step::new(String::new(), |_| {}).into();
         }
     }
 }

@@ -28,8 +28,8 @@ use winstorm_language::tables::ScenarioKeys;
 use winstorm_scenario::metrics::CaveatKind;
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{
-    Alternative, Assumption, AssumptionKind, Edit, InvalidEdit, Plan, Procedure, ReplicatingServer,
-    Resilience, ServiceRole, Variation, describe_hosts, path_of,
+    Additions, Alternative, Assumption, AssumptionKind, Edit, InvalidEdit, Plan, Procedure,
+    ReplicatingServer, Resilience, ServiceRole, Variation, describe_hosts, path_of,
 };
 use winstorm_sim::{HostId, World};
 
@@ -48,13 +48,15 @@ pub(super) struct Bench {
     /// The edits that lead from the quiet plan to `plan`.
     edits: Vec<Edit>,
     pub plan: Arc<Plan>,
+    /// Makes the plans of all runs, so that each can resume from a snapshot of another.
+    pub additions: Additions,
     pub setting: Setting,
     pub failures: Vec<PlannedFailure>,
     /// The run without failures at [`Setting::fails_at`].
     pub healthy: Arc<Trunk>,
     /// Sentences about the judged clients that have to wait even in that run.
     pub slow_clients: Vec<String>,
-    reference: Option<Reference>,
+    pub reference: Option<Reference>,
     client_steps: ClientSteps,
     /// The new leases without a failure, if hosts need any.
     usual_renewal: Option<Renewal>,
@@ -160,6 +162,7 @@ impl Bench {
             usual_servers: replication::at(watched_until, &plan, setting.replication, runner)?,
             usual_waits: Vec::new(),
             trunks: Mutex::default(),
+            additions: Additions::to(plan.clone()),
             plan,
             setting,
         };
@@ -169,9 +172,8 @@ impl Bench {
             bench.usual_waits = bench.client_outages(&seen.outcome);
         }
         if bench.lease_column().is_some() {
-            let Bench { plan, setting, healthy, .. } = &bench;
-            bench.usual_renewal =
-                Some(renew(plan, &[], setting.fails_at, &healthy.snapshot, None, setting, runner)?);
+            let (at, snapshot) = (bench.setting.fails_at, &bench.healthy.snapshot);
+            bench.usual_renewal = Some(renew(&bench, &[], at, snapshot, None, runner)?);
         }
         Ok(bench)
     }
@@ -234,7 +236,7 @@ impl Bench {
         if let Some((_, trunk)) = lock(&self.trunks).iter().find(|(key, _)| *key == (first, at)) {
             return Ok(trunk.clone());
         }
-        let plan = Arc::new(self.plan.varied(&self.edits_before(first, at))?);
+        let plan = self.additions.plan(&self.edits_before(first, at))?;
         let (trunk, _) = Trunk::of(&plan, at, &self.healthy.snapshot, &self.setting, runner)?;
         let trunk = Arc::new(trunk);
         let mut trunks = lock(&self.trunks);
@@ -300,15 +302,7 @@ impl Bench {
             self.try_new_connections(&mut trial, seen.can_connect, &settled, runner)?;
         }
         if let Some(usual) = &self.usual_renewal {
-            let renewal = renew(
-                &self.plan,
-                &edits,
-                seen.ended,
-                &settled,
-                Some(usual),
-                &self.setting,
-                runner,
-            )?;
+            let renewal = renew(self, &edits, seen.ended, &settled, Some(usual), runner)?;
             self.enter_renewal(renewal, usual, &mut trial);
         }
         let has_nodes = trial.outcome.reason.as_ref().is_some_and(|own| own.code != HOSTS_DOWN);
@@ -527,54 +521,71 @@ impl Bench {
         runner: &TrialRunner<'_>,
     ) -> Result<(Observation, Snapshots), TrialError> {
         let setting = &self.setting;
-        let plan = Arc::new(self.plan.varied(edits)?);
-        let reference = self.reference.as_ref().filter(|_| wait == Wait::Everything);
+        let plan = self.additions.plan(edits)?;
+        let run_stage = |until, trunk: &Snapshots| {
+            let (mut seen, next) = self.run_stage(&plan, wait, since, until, trunk, runner)?;
+            seen.last_change = seen.last_change.max(last_entry);
+            Ok::<_, TrialError>((seen, next))
+        };
         let reacted = last_entry + setting.reaction_time;
-        let mut until = match wait {
+        let until = match wait {
             Wait::Services | Wait::Clients => reacted,
             Wait::NewConnections => last_entry + MATERIAL_DIFFERENCE,
             Wait::Everything => reacted.max(setting.fails_at + setting.watch.unwrap_or_default()),
         };
-        let mut previous = None;
-        loop {
-            let trunk = previous.as_ref().unwrap_or(trunk);
-            let (mut seen, next) = self.run_stage(&plan, reference, since, until, trunk, runner)?;
-            seen.last_change = seen.last_change.max(last_entry);
+        let (mut seen, mut snapshot) = run_stage(until, trunk)?;
 
-            let is_unsettled = match wait {
-                Wait::NewConnections => seen.awaits_clients,
-                _ => {
-                    seen.outcome.verdict == Survival::StaysDown
-                        || until < seen.last_change + STAGE_MIN
-                }
-            };
-            let mut deadline = until;
-            if is_unsettled {
-                deadline = deadline.max(last_entry + setting.patience);
+        // A service that is down mostly stays down, which one long stage can show.
+        let deadline_of = |seen: &Observation| self.deadline(seen, last_entry, wait);
+        let is_down = |seen: &Observation| seen.outcome.verdict == Survival::StaysDown;
+        if is_down(&seen) && wait != Wait::NewConnections && deadline_of(&seen) > until {
+            let (late, end) = run_stage(deadline_of(&seen), &snapshot)?;
+            if is_down(&late)
+                && late.last_change == seen.last_change
+                && deadline_of(&late) == late.ended
+            {
+                return Ok((late, end));
             }
-            let may_fail_late = setting.clients_fail_late && seen.can_connect;
-            let awaits_clients = match wait {
-                Wait::Everything => seen.awaits_clients || may_fail_late,
-                Wait::Clients => seen.awaits_clients,
-                Wait::Services | Wait::NewConnections => false,
-            };
-            if awaits_clients {
-                deadline = deadline.max(last_entry + setting.client_patience);
-            }
-            if deadline == until {
-                return Ok((seen, next));
-            }
-            // The stages grow, which bounds the work for a world that cannot be cloned.
-            until = deadline.min(next_minute(until + STAGE_MIN.max(until.since(last_entry) / 4)));
-            previous = Some(next);
         }
+        while seen.ended < deadline_of(&seen) {
+            // The stages grow, which bounds the work for a world that cannot be cloned.
+            let length = STAGE_MIN.max(seen.ended.since(last_entry) / 4);
+            (seen, snapshot) =
+                run_stage(deadline_of(&seen).min(next_minute(seen.ended + length)), &snapshot)?;
+        }
+        Ok((seen, snapshot))
+    }
+
+    /// Returns the time until which a run must go on, unless it settles before. That is the end of the stage
+    /// that was `seen`, if it has settled.
+    fn deadline(&self, seen: &Observation, last_entry: SimTime, wait: Wait) -> SimTime {
+        let setting = &self.setting;
+        let is_unsettled = match wait {
+            Wait::NewConnections => seen.awaits_clients,
+            _ => {
+                seen.outcome.verdict == Survival::StaysDown
+                    || seen.ended < seen.last_change + STAGE_MIN
+            }
+        };
+        let may_fail_late = setting.clients_fail_late && seen.can_connect;
+        let awaits_clients = match wait {
+            Wait::Everything => seen.awaits_clients || may_fail_late,
+            Wait::Clients => seen.awaits_clients,
+            Wait::Services | Wait::NewConnections => false,
+        };
+        let patience = match (awaits_clients, is_unsettled) {
+            (true, _) => setting.client_patience,
+            (false, true) => setting.patience,
+            (false, false) => SimDuration::ZERO,
+        };
+        seen.ended.max(last_entry + patience)
     }
 
     /// Runs `plan` from `trunk` to the time `until`. Also returns the snapshot of that moment.
     pub(super) fn run_stage(
         &self,
         plan: &Arc<Plan>,
-        reference: Option<&Reference>,
+        wait: Wait,
         since: SimTime,
         until: SimTime,
         trunk: &Snapshots,
@@ -582,7 +593,7 @@ impl Bench {
     ) -> Result<(Observation, Snapshots), TrialError> {
         let mut next = wanted_snapshot(until, &self.setting);
         let options = stage(until, trunk, &mut next, &self.setting);
-        Ok((observe(plan, &self.setting, reference, since, options, runner)?, next))
+        Ok((observe(plan, self, wait, since, options, runner)?, next))
     }
 }
 

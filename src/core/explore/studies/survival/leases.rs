@@ -1,15 +1,14 @@
 //! Finds the hosts that get no usable lease after a failure. A lease can last for weeks, so instead of
 //! waiting for its end, the hosts lose their disks and start again.
 
+use super::bench::Bench;
 use super::harm::with_lookups;
-use super::setting::Setting;
 use crate::run::RunOptions;
 use crate::run::results::lookups::effect_of;
 use crate::run::snapshots::Snapshots;
 use crate::studies::results::survival::{Column, ColumnKind};
 use crate::studies::runner::{TrialError, TrialRunner};
 use std::net::Ipv4Addr;
-use std::sync::Arc;
 use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_language::document::quoted_list;
@@ -63,15 +62,14 @@ pub(super) fn column(plan: &Plan) -> Option<Column> {
     (count > 0).then(|| Column { kind: ColumnKind::NewLeases, name: "leases".into(), description })
 }
 
-/// Continues the run of `plan` with `edits` from its `snapshot` at the time `at`, with hosts that have no
+/// Continues the run of a bench with `edits` from its `snapshot` at the time `at`, with hosts that have no
 /// lease. `usual` is the renewal without a failure, unless this is the one.
 pub(super) fn renew(
-    plan: &Plan,
+    Bench { plan, additions, setting, .. }: &Bench,
     edits: &[Edit],
     at: SimTime,
     snapshot: &Snapshots,
     usual: Option<&Renewal>,
-    setting: &Setting,
     runner: &TrialRunner<'_>,
 ) -> Result<Renewal, TrialError> {
     let hosts = lessees(plan);
@@ -83,7 +81,7 @@ pub(super) fn renew(
         leases: SortedMap::new(),
         unserved: SortedSet::new(),
     };
-    let varied = Arc::new(plan.varied(&renewal.edits)?);
+    let varied = additions.plan(&renewal.edits)?;
     let boot =
         hosts.iter().map(|&host| plan.group_of(host).boot_takes.high).max().unwrap_or_default();
     for wait in WAITS {

@@ -1,6 +1,6 @@
 //! Runs one stage of a case, and reads its outcome from the result, the final world and the investigators.
 
-use super::harm::Reference;
+use super::bench::{Bench, Wait};
 use super::setting::{JudgedKind, Setting, invariant_violations, same_clients, same_service};
 use crate::run::RunOptions;
 use crate::run::results::investigation::Investigation;
@@ -45,6 +45,7 @@ pub(super) struct Observation {
     pub clients: Vec<ClientKind>,
     /// The hosts of the programs that are running.
     pub running: SortedSet<HostId>,
+    /// Empty except with [`Wait::Clients`], because reading it is slow.
     pub memory: Memory,
     /// Empty unless replication is judged.
     pub servers: Vec<ReplicatingServer>,
@@ -85,15 +86,16 @@ struct ClientState {
 }
 
 /// Runs `plan` with `options`, which must have an end. Only the outages that last beyond `since` count.
-/// Without a `reference`, lookups and other services are not measured.
+/// Lookups and other services are measured only if the run has to `wait` for everything.
 pub(super) fn observe(
     plan: &Arc<Plan>,
-    setting: &Setting,
-    reference: Option<&Reference>,
+    Bench { setting, reference, .. }: &Bench,
+    wait: Wait,
     since: SimTime,
     options: RunOptions<'_>,
     runner: &TrialRunner<'_>,
 ) -> Result<Observation, TrialError> {
+    let reference = reference.as_ref().filter(|_| wait == Wait::Everything);
     let ended = options.until.expect("a stage has an end");
     let mut investigation = Investigation::default();
     for service in setting.services.iter().filter(|_| !setting.is_for_estimate) {
@@ -107,7 +109,7 @@ pub(super) fn observe(
     let mut servers = Vec::new();
     let mut at_end = |world: &World| {
         servers.extend(setting.replication.into_iter().flat_map(|find| find(plan, world, ended)));
-        for remember in &setting.memories {
+        for remember in setting.memories.iter().filter(|_| wait == Wait::Clients) {
             remember(plan, world, ended, &mut memory);
         }
         running = running_clients(plan, setting, world, ended);

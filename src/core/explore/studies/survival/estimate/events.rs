@@ -360,8 +360,8 @@ impl<'a> Simulator<'a> {
         until: SimTime,
         trunk: &Snapshots,
     ) -> Result<(Observation, Snapshots), TrialError> {
-        let plan = Arc::new(self.bench.plan.varied(&script.edits(&self.bench))?);
-        self.bench.run_stage(&plan, None, until, until, trunk, self.runner)
+        let plan = self.bench.additions.plan(&script.edits(&self.bench))?;
+        self.bench.run_stage(&plan, Wait::Clients, until, until, trunk, self.runner)
     }
 
     fn settle(
