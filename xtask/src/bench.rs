@@ -98,6 +98,14 @@ const RERUNS: &[(&str, Job)] = &[
     ("search-site-5000", Reruns("search", GuessedSite(LARGE_SITE))),
     ("search-cluster", Reruns("search", Shipped("scenarios/cluster/failover.toml"))),
     ("survive-multi-site", Reruns("survive", Shipped("src/cli/templates/multi-site.toml"))),
+    ("survive-pairs", Reruns("survive --depth=2", Shipped("src/cli/templates/multi-site.toml"))),
+    (
+        "survive-estimate",
+        Reruns(
+            "survive --depth=2 --set=reliability={}",
+            Shipped("src/cli/templates/multi-site.toml"),
+        ),
+    ),
     ("survive-five", Reruns("survive", Shipped("xtask/measure/five-nodes.toml"))),
     ("onset", Reruns("why --onset", Extended(second_outage))),
     (

@@ -11,14 +11,17 @@ use crate::cli::shared::run_selection::RunSelection;
 use crate::cli::shared::scenario_files::{ScenarioFile, name_beside, with_inputs};
 use crate::cli::shared::signals::Signals;
 use crate::cli::shared::stored::keep_modes;
-use crate::cli::shared::trials::{JobsOption, with_runner};
+use crate::cli::shared::trials::{JobsOption, with_runner_and_bar};
 use clap::{Args, ValueEnum, value_parser};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock};
 use winstorm_base::SimDuration;
 use winstorm_base::figures::pluralize;
 use winstorm_console::folder_of;
-use winstorm_explore::{FinishedCase, SurvivalError, SurvivalOptions, SurvivalStudy, TrialError};
+use winstorm_explore::studies::results::survival::SurvivalTable;
+use winstorm_explore::{
+    SurvivalError, SurvivalOptions, SurvivalProgress, SurvivalStudy, TrialError,
+};
 use winstorm_report::{SummaryExtras, SurvivalComparison, SurvivalReport};
 use winstorm_results::command::path_argument;
 use winstorm_results::saved::{Folder, OutputError, SurvivalHeader};
@@ -36,7 +39,8 @@ pub(crate) struct SurviveArguments {
     #[command(flatten)]
     run: RunSelection,
     /// With 2, also try every pair of failures, at once and in turn, and every failure while a node is down
-    /// for patching. A cluster then gets an estimate of its minutes of outage a year.
+    /// for patching. With `[reliability]`, a cluster then gets an experimental estimate of its minutes of
+    /// outage a year.
     #[arg(long, value_name = "1|2", default_value_t = 1, value_parser = value_parser!(u8).range(1..=2))]
     depth: u8,
     /// Weigh only these kinds of assumption, separated by commas. That is faster [default: all].
@@ -158,14 +162,35 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SurviveArguments) -> Result
     }
     let journal = Mutex::new(journal);
     let has_warned = OnceLock::new();
-    let save = |case: &FinishedCase| {
-        let line = serde_json::to_string(case).expect("plain data") + "\n";
-        if let Err(error) = journal.lock().expect("writing does not panic").append(&line) {
-            has_warned.get_or_init(|| noteln!("warning: the progress is not saved: {error}"));
-        }
+    let report_of = |table: &SurvivalTable, gate| SurvivalReport {
+        scenario: run.name(),
+        options: arguments.words(),
+        table: table.clone(),
+        gate,
     };
-    let outcome = with_runner(&signals, &loaded.plan, arguments.jobs, |runner| {
-        match SurvivalStudy::run(&loaded, &options, finished, &save, runner) {
+    let shown = OnceLock::new();
+    let outcome = with_runner_and_bar(&signals, &loaded.plan, arguments.jobs, |runner, bar| {
+        let report = |progress: SurvivalProgress<'_>| match progress {
+            SurvivalProgress::Case(case) => {
+                let line = serde_json::to_string(case).expect("plain data") + "\n";
+                if let Err(error) = journal.lock().expect("writing does not panic").append(&line) {
+                    has_warned
+                        .get_or_init(|| noteln!("warning: the progress is not saved: {error}"));
+                }
+            }
+            // The other formats, and the full summary, have later results among the single failures.
+            SurvivalProgress::Singles(table) => {
+                if arguments.format == ReportFormat::Text
+                    && !arguments.verbose
+                    && bar
+                        .suspend(|| print_styled(&report_of(table, None).opening(style())))
+                        .is_ok()
+                {
+                    shown.get_or_init(|| table.clone());
+                }
+            }
+        };
+        match SurvivalStudy::run(&loaded, &options, finished, &report, runner) {
             Err(SurvivalError::Trial(error)) if !matches!(error, TrialError::Invalid(_)) => {
                 Err(error)
             }
@@ -191,14 +216,8 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SurviveArguments) -> Result
             noteln!("warning: --accept has no effect, because the table has no failure `{title}`");
         }
     }
-    let report = SurvivalReport {
-        scenario: run.name(),
-        options: arguments.words(),
-        table: study.table.clone(),
-        gate: arguments
-            .fail_if
-            .map(|limit| SurvivalGate::new(&study.table, &arguments.accept, limit.outage_max)),
-    };
+    let gate = |limit: Limit| SurvivalGate::new(&study.table, &arguments.accept, limit.outage_max);
+    let report = report_of(&study.table, arguments.fail_if.map(gate));
     let written = signals.finishing(|| write_files(&study, &report, folder_of(&run.file), &folder));
     let extras = SummaryExtras {
         wall_s: Some(started.elapsed().as_secs_f64()),
@@ -207,7 +226,8 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SurviveArguments) -> Result
         is_markdown: arguments.format == ReportFormat::Markdown,
         ..SummaryExtras::default()
     };
-    let exit = show(&report, written.is_ok().then_some(&dir), &extras, arguments.format);
+    let exit =
+        show(&report, shown.get(), written.is_ok().then_some(&dir), &extras, arguments.format);
     written.and_then(|_| journal.remove(&folder)).map_err(output_failure)?;
     exit
 }
@@ -219,7 +239,7 @@ pub(crate) fn compare(
     format: ReportFormat,
 ) -> Result<Exit, Exit> {
     let (base, new) = match folders {
-        [dir] => return show(&read(dir)?, Some(dir), extras, format),
+        [dir] => return show(&read(dir)?, None, Some(dir), extras, format),
         [base, new] => (base, new),
         _ => return Err(usage_error!("only two survival tables can be compared, BASE and NEW")),
     };
@@ -250,6 +270,7 @@ fn read(dir: &Path) -> Result<SurvivalReport, Exit> {
 
 fn show(
     report: &SurvivalReport,
+    shown: Option<&SurvivalTable>,
     dir: Option<&Path>,
     extras: &SummaryExtras,
     format: ReportFormat,
@@ -257,7 +278,7 @@ fn show(
     if format == ReportFormat::Json {
         print_json(&report.json(dir, extras.wall_s))?;
     } else {
-        print_styled(&report.text(dir, extras, style()))?;
+        print_styled(&report.text(shown, dir, extras, style()))?;
     }
     Ok(report.gate.as_ref().map_or(Exit::Success, |gate| verdict_exit_code(gate.verdict)))
 }

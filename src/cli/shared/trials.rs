@@ -4,6 +4,7 @@ use super::exit::{Exit, progress_bar, report_fatal};
 use super::memory::{available, jobs};
 use super::signals::Signals;
 use clap::{Args, value_parser};
+use indicatif::ProgressBar;
 use std::fmt::Display;
 use winstorm_explore::{TrialCounts, TrialRunner};
 use winstorm_scenario::Plan;
@@ -39,17 +40,27 @@ pub(crate) fn with_runner<T, E: Display>(
     jobs: JobsOption,
     work: impl FnOnce(&TrialRunner<'_>) -> Result<T, E>,
 ) -> Result<T, Exit> {
+    with_runner_and_bar(signals, plan, jobs, |runner, _| work(runner))
+}
+
+/// Like [`with_runner`], for `work` that must suspend the progress bar to print.
+pub(crate) fn with_runner_and_bar<T, E: Display>(
+    signals: &Signals,
+    plan: &Plan,
+    jobs: JobsOption,
+    work: impl FnOnce(&TrialRunner<'_>, &ProgressBar) -> Result<T, E>,
+) -> Result<T, Exit> {
     let threads = jobs.threads(plan)?;
     let stopped = || signals.received().is_some();
     let bar = progress_bar(u64::MAX, "{spinner} {elapsed}, runs so far: {human_pos}");
     let progress = |counts: TrialCounts| bar.set_position(counts.runs);
     let runner =
         TrialRunner::new(threads, &stopped).with_progress(&progress).with_memory(available()?);
-    let outcome = signals.interruptible(|| work(&runner));
+    let outcome = signals.interruptible(|| work(&runner, &bar));
     bar.finish_and_clear();
     outcome.map_err(|error| match signals.received() {
         Some(exit) => {
-            noteln!("interrupted before there was an answer");
+            noteln!("interrupted before the answer was complete");
             exit
         }
         None => report_fatal(error),

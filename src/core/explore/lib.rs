@@ -46,6 +46,7 @@ pub use studies::shrink::{
     ScenarioSize, ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink,
 };
 pub use studies::survival::{
-    Downtime, FinishedCase, SurvivalError, SurvivalOptions, SurvivalStudy, predict_outages,
+    Downtime, FinishedCase, SurvivalError, SurvivalOptions, SurvivalProgress, SurvivalStudy,
+    predict_outages,
 };
 pub use studies::sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep};

@@ -6,6 +6,7 @@
 //! | a verdict or figure without a caveat | another owner, seed or guess that changes it |
 //! | a remedy cures | a cured case that is still fatal, or harm that is not among the effects |
 //! | replication goes on, or stops | a name that is registered after the failure; see [`replication`] |
+//! | a lost race is no certain hour | a pause or cut that costs a `retry_period` without a caveat; see [`takeover`] |
 //! | an estimate of minutes a year | a plain run of a long random history; see [`estimate`] |
 //!
 //! These tests must share no list and no helper with the code that makes the table, or they would share its
@@ -14,6 +15,7 @@
 mod estimate;
 mod network;
 mod replication;
+mod takeover;
 
 use crate::lab::{plugins, run_default, try_load};
 use crate::support::campaign::for_each_scenario;
@@ -148,6 +150,7 @@ impl Claims {
     /// Looks for another value of one assumption that changes a case without a caveat.
     fn refute_survives(&self) -> Vec<Refutation> {
         let random = &mut RngFactory::new(self.network.seed).stream("alternatives");
+        let pins = self.pins();
         let mut found = Vec::new();
         for part in self.parts(&[]) {
             let case = self.case_of(&part).filter(|case| case.outcome.caveats.is_empty());
@@ -159,9 +162,15 @@ impl Claims {
                 {
                     continue;
                 }
-                let run = self.settle(slice::from_ref(&part.fault), slice::from_ref(alternative));
+                // A row names the role of its node, so another owner changes places with the present one.
+                let swapped = self.with_same_role(&part, alternative);
+                let mut overrides =
+                    if alternative.starts_with("seed=") { pins.clone() } else { Vec::new() };
+                overrides.push(alternative.clone());
+                let run = self
+                    .settle(slice::from_ref(&swapped.as_ref().unwrap_or(&part).fault), &overrides);
 
-                if let Some(problem) = self.contradiction(outcome, &run) {
+                if let Some(problem) = self.contradiction(outcome, &run, swapped.is_some()) {
                     let problem = format!("survives: with {alternative}, {problem}");
                     found.push(run.refutation(&part, problem));
                     break;
@@ -214,8 +223,38 @@ impl Claims {
         found
     }
 
-    /// Returns a clause about a material difference between `run` and the outcome that is `shown`.
-    fn contradiction(&self, shown: &Outcome, run: &PlainRun) -> Option<String> {
+    /// Returns the part that has the role of `part` with the override `alternative`, if that is another one.
+    fn with_same_role(&self, part: &Part, alternative: &str) -> Option<Part> {
+        let prefix = pin("sales", "");
+        let new = alternative.strip_prefix(&prefix)?;
+        let pins = self.pins();
+        let old = pins.iter().find_map(|own| own.strip_prefix(&prefix))?;
+        let swap = |word| {
+            if word == old {
+                new
+            } else if word == new {
+                old
+            } else {
+                word
+            }
+        };
+        let title = Vec::from_iter(part.title.split(' ').map(swap));
+        // A cable is named after its network too, which may differ.
+        let is_twin =
+            |other: &Part| other.title.split(' ').take(3).eq(title.iter().take(3).copied());
+        let mut twins = Vec::from_iter(self.parts(&[]).into_iter().filter(is_twin));
+        twins.sort_by_key(|other| other.title != title.join(" "));
+        twins.into_iter().next().filter(|twin| twin.title != part.title)
+    }
+
+    /// Returns a clause about a material difference between `run` and the outcome that is `shown`. A row says
+    /// nothing of a run that `may_be_better`.
+    fn contradiction(
+        &self,
+        shown: &Outcome,
+        run: &PlainRun,
+        may_be_better: bool,
+    ) -> Option<String> {
         if run.is_fatal() && shown.verdict == Survival::Survives {
             return Some("the loss is fatal".into());
         }
@@ -227,7 +266,8 @@ impl Claims {
                 Some(Outage::Endless) => ENDLESS,
                 _ => return Some(format!("{kind:?} has a figure, which the table lacks")),
             };
-            let is_better = is_much_longer(claimed, measured) && shown.at_best.is_none();
+            let is_better =
+                is_much_longer(claimed, measured) && shown.at_best.is_none() && !may_be_better;
             if is_better || is_much_longer(measured, claimed) {
                 return Some(format!("{kind:?} is {}, not {}", words(measured), words(claimed)));
             }
@@ -377,7 +417,7 @@ fn a_table_without_the_implied_routers_is_refuted() {
 }
 
 #[test]
-fn a_table_that_holds_only_for_the_present_owner_is_refuted() {
+fn an_owners_row_that_does_not_hold_for_another_owner_is_refuted() {
     let mut claims = two_nodes();
     claims.network.alternatives = vec![pin("sales", "node-2")];
     assert_refuted(&claims.refute_survives(), &[]);
@@ -386,15 +426,12 @@ fn a_table_that_holds_only_for_the_present_owner_is_refuted() {
         claims.table.rows.iter_mut().flat_map(|row| &mut row.cases)
     {
         let title = &claims.table.failures[case.first()].title;
-        if title.starts_with("node-") {
+        if title == "node-1" {
             outcome.caveats.clear();
-            outcome.at_best = None;
-        }
-        if title == "node-2" {
             outcome.outages.fill(Outage::None);
         }
     }
-    assert_refuted(&claims.refute_survives(), &["node-1", "node-2"]);
+    assert_refuted(&claims.refute_survives(), &["node-1"]);
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod clients;
 mod command;
 mod estimate;
 mod replication;
+mod usual_designs;
 
 use crate::support::assert_contains;
 use crate::support::files::read_file;

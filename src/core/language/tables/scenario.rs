@@ -86,8 +86,8 @@ pub struct ScenarioKeys<'a> {
     /// Adds a table to runs and sweeps that shows which clients can no longer resolve which names
     /// after a change. Default: no such table.
     pub impact: Option<ImpactKeys<'a>>,
-    /// How often parts fail and how long repairs take, for the estimate of `winstorm survive --depth 2`.
-    /// Default: guessed rates for the usual parts.
+    /// How often parts fail and how long repairs take, for the experimental estimate of
+    /// `winstorm survive --depth 2`. An empty table has guessed rates. Default: no estimate.
     #[key(kind = Table(ReliabilityKeys::SPEC))]
     pub reliability: Option<&'a Item>,
     /// The documented failure that the scenario reproduces. Default: none.

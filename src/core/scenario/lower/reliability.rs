@@ -1,7 +1,7 @@
 //! Lowers `[reliability]`.
 
 use super::PlanBuilder;
-use crate::plan::reliability::{DEFAULTS, OPERATOR, Rate};
+use crate::plan::reliability::{DEFAULTS, OPERATOR, Rate, Reliability};
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::{Entry, Item, Toml};
 use winstorm_language::tables::{PatchingKeys, RateKeys, ReliabilityKeys, ScenarioKeys};
@@ -11,7 +11,9 @@ const RATE_HINT: &str = r#"write a rate such as { mttf = "5y", mttr = "4h" }"#;
 
 impl PlanBuilder<'_> {
     pub(super) fn reliability(&mut self) {
-        let keys = ReliabilityKeys::read(self.root.inner(ScenarioKeys::RELIABILITY));
+        let Some(table) = self.root.get(ScenarioKeys::RELIABILITY) else { return };
+        let keys = ReliabilityKeys::read(table.keys());
+        let mut rates = Reliability::default();
         for (key, item) in [
             (ReliabilityKeys::SERVER, keys.server),
             (ReliabilityKeys::SITE, keys.site),
@@ -29,18 +31,19 @@ impl PlanBuilder<'_> {
                 Some(item) => self.rate(key, item, default),
                 None => default.filter(|_| keys.defaults),
             };
-            self.plan.reliability.kinds.extend(rate.map(|rate| (key, rate)));
+            rates.kinds.extend(rate.map(|rate| (key, rate)));
         }
         for entry in &keys.part.entries {
             self.check_part_title(entry);
             let rate = self.rate(ReliabilityKeys::PART, &entry.node, None);
-            self.plan.reliability.parts.insert(entry.key.clone(), rate);
+            rates.parts.insert(entry.key.clone(), rate);
         }
 
         let written = keys.operator.and_then(|item| item.parse(values::interval));
         let is_guessed = keys.operator.map_or(keys.defaults, is_true);
-        self.plan.reliability.operator = written.or(is_guessed.then_some(OPERATOR));
-        self.plan.reliability.is_operator_guessed = is_guessed;
+        rates.operator = written.or(is_guessed.then_some(OPERATOR));
+        rates.is_operator_guessed = is_guessed;
+        self.plan.reliability = Some(rates);
     }
 
     /// Reads the value of `key`. Returns `None` if that is `false` or invalid.

@@ -77,8 +77,8 @@ pub struct Plan {
     pub impact_guesses: Vec<ImpactGuess>,
     /// The input that was not read or not checked, which the impact analysis therefore ignores.
     pub impact_unread: Vec<Unread>,
-    /// The failure rates. They have no influence on a run.
-    pub reliability: Reliability,
+    /// The failure rates, if the scenario has the table `reliability`. They have no influence on a run.
+    pub reliability: Option<Reliability>,
     /// The settings that a sweep may vary.
     pub vary: Vec<VaryPlan>,
     /// The documented failure that the scenario reproduces.

@@ -94,6 +94,19 @@ impl Step {
         Step { performed_by: hosts.to_vec(), ..step }
     }
 
+    /// Makes the step depend on `condition`. If that does not hold, the timeline shows `why_not`.
+    pub fn only_if(
+        self,
+        why_not: &'static str,
+        condition: impl Fn(&World) -> bool + Send + Sync + 'static,
+    ) -> Step {
+        let act = move |context: &mut ActionContext<'_>| match condition(context.world) {
+            true => (self.act)(context),
+            false => context.note(format!("no effect: {why_not}")),
+        };
+        Step { act: Box::new(act), ..self }
+    }
+
     /// Attaches `fact` to the step's metadata.
     pub fn with_fact(mut self, fact: impl Any + Send + Sync) -> Step {
         self.facts.add(fact);

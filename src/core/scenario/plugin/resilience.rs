@@ -157,6 +157,8 @@ pub struct Maintenance {
     pub host: HostId,
     /// The steps, in order of time.
     pub steps: Vec<TimedStep>,
+    /// Whether the steps include a failover by hand, for the case that the host runs a service.
+    pub has_failover: bool,
     /// The time from the first step until the host is shut down.
     pub takes: SimDuration,
 }

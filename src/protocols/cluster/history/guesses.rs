@@ -8,17 +8,18 @@ use super::questions::{ClusterCheck, Subject};
 use crate::host::events::ClusterProtocolEvent;
 use crate::host::events::ClusterProtocolEvent::{Down, Observed, Replica, ResourceError};
 use crate::host::events::ExitReason::{Halted, HangTimedOut};
-use crate::host::resources::codes::LEASE_EXPIRED;
+use crate::host::resources::codes::{ADDRESS_IN_USE, DUPLICATE_NAME, LEASE_EXPIRED};
 use crate::keys::plan::ClusterPlan;
 use crate::machines::availability::ReplicaEvent;
-use crate::machines::config::{ClusterConfig, WitnessKind};
-use crate::machines::io::{ClusterObservation, HaltReason, ResourceState};
+use crate::machines::config::{ClusterConfig, ResourceKind, WitnessKind};
+use crate::machines::io::{ClusterObservation, FailureReason, HaltReason, ResourceState};
 use crate::machines::membership::HeartbeatTiming;
 use crate::machines::profile::{ClusterProfile, ClusterVersion, IdOrder, PruningRule};
 use crate::machines::votes::{Electorate, VoteRule};
 use crate::machines::wire::{NodeId, NodeSet, ResourceId, Weights};
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, keyword_of};
 use winstorm_scenario::{Assumption, AssumptionKind, Edit, Plan, Variation};
+use winstorm_sim::shared::Initiator;
 
 /// The longest `vote_adjustment_delay` that is taken to be plausible.
 const SLOW_ADJUSTMENT: SimDuration = SimDuration::from_secs(10);
@@ -57,6 +58,8 @@ enum Guess {
     DeletedKey,
     HangTimeout,
     StalledMember,
+    /// A new owner has given up a resource that another node still held. No source says who wins that race.
+    LostRace,
     RetryPeriod,
     RestartPeriod,
     ServiceRestart,
@@ -93,10 +96,11 @@ impl Guesses {
                 continue;
             }
             let (key, alternative) = guess.alternative(cluster, plan);
-            if plan.source.get(&cluster.path_of(key)).is_some() {
-                continue;
-            }
-            let subject = format!("`{key}`");
+            let subject = match guess {
+                Guess::LostRace => "the race at a takeover".into(),
+                _ if plan.source.get(&cluster.path_of(key)).is_some() => continue,
+                _ => format!("`{key}`"),
+            };
             let alternative = alternative.into();
             if let Some(known) = assumptions.iter_mut().find(|known| known.subject == subject) {
                 if !known.alternatives.contains(&alternative) {
@@ -122,7 +126,7 @@ impl Guesses {
     ) {
         use ClusterObservation::{
             ArbitrationBegan, CheckpointSkipped, GaveUp, Joined, QuorumAchieved, Resource,
-            VotesAssigned, VotesCounted,
+            ResourceFailed, VotesAssigned, VotesCounted,
         };
         let config = &now.plan.config;
         if matches!(event, Down(_)) && now.world.host(now.plan.host(node)).is_running() {
@@ -156,6 +160,14 @@ impl Guesses {
             }
             Down(HangTimedOut) => {
                 self.used.insert(Guess::HangTimeout);
+            }
+            ResourceError { error: ADDRESS_IN_USE | DUPLICATE_NAME, .. } => {
+                self.used.insert(Guess::LostRace);
+            }
+            Observed(ResourceFailed { resource, why: FailureReason::Disk, was_starting: true })
+                if is_sound_disk(resource, node, now) =>
+            {
+                self.used.insert(Guess::LostRace);
             }
             ResourceError { error: LEASE_EXPIRED, .. } => {
                 self.used.insert(Guess::Lease);
@@ -307,7 +319,7 @@ impl Guess {
             Guess::IsolatedOwner => set(
                 ClusterProfile::ISOLATED_OWNER_YIELDS,
                 "false",
-                "a node without a network keeps the disk witness",
+                "a node without a network keeps claiming the witness",
             ),
             Guess::RestartPeriod => set(
                 ClusterProfile::RESTART_PERIOD,
@@ -371,6 +383,11 @@ impl Guess {
                 &plan.duration.to_exact_string(),
                 "a node with a stalled disk stays a member",
             ),
+            Guess::LostRace => set(
+                ClusterProfile::RETRY_PERIOD,
+                "5s",
+                "the new owner keeps trying until the former one has let go",
+            ),
             Guess::RetryPeriod => set(
                 ClusterProfile::RETRY_PERIOD,
                 "10min",
@@ -394,6 +411,16 @@ impl Tie {
             _ => None,
         }
     }
+}
+
+/// Returns `true` if `resource` is a disk that works for `node`, so that only another node can keep it.
+fn is_sound_disk(resource: ResourceId, node: NodeId, now: &ClusterStateView) -> bool {
+    let config = now.plan.config.resources.get(usize::from(resource.0));
+    let Some(&ResourceKind::PhysicalDisk { disk, .. }) = config.map(|own| &own.kind) else {
+        return false;
+    };
+    let defect = |disk| now.site.bus(now.world).defect(Initiator(node.0 - 1), disk);
+    now.site.spec().signature(disk).and_then(defect).is_none()
 }
 
 /// Returns `true` if an expectation tests who has a vote.

@@ -155,13 +155,16 @@ impl Owners {
 }
 
 impl OpenGroup<'_> {
-    /// Returns `true` if `node` is a possible owner, and is on the subnets that the group needs.
+    /// Returns `true` if `node` is a possible owner, is on the subnets that the group needs, and can get the
+    /// group without a forced failover.
     fn can_run_on(&self, node: NodeId, cluster: &ClusterPlan) -> bool {
         let is_usable = |id| !cluster.config.is_foreign_address(cluster.kind(id), node);
         self.resources.iter().all(|&id| {
             let all = self.resources.iter().map(|&other| cluster.resource(other));
             let dependents = all.filter(|other| other.depends_on.contains(&id));
+            let replicas = cluster.resource(id).availability_group();
             cluster.resource(id).listed_owners().contains(node)
+                && replicas.is_none_or(|own| own.is_synchronous_pair(self.first_owner, node))
                 && (is_usable(id) || ResourceConfig::is_replaceable(id, dependents, is_usable))
         })
     }

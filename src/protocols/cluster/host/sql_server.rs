@@ -406,13 +406,22 @@ impl Environment for Node<'_, '_> {
         self.cx.own_host().cluster().is_some_and(ClusterHost::is_awake)
     }
 
-    fn is_unplugged(&self) -> bool {
+    fn has_writers(&self, resource: ResourceId) -> bool {
         let world = self.cx.world();
-        let adapters = world.clusters()[self.site].access.adapters.iter();
+        let access = &world.clusters()[self.site].access;
+        if access.was_calm {
+            return true;
+        }
+        let group = self.spec.config.resources[usize::from(resource.0)].group;
+        if !access.client_set(group).is_assumed() {
+            return access.is_reached(group, self.me, world);
+        }
+        // A group without named clients is assumed to have writers beside its primary.
+        let adapters = access.adapters.iter();
         let mut own = adapters.filter(|own| own.node == self.me && own.carries_clients).peekable();
         // Only a fault of the whole subnet or host separates an adapter from itself.
         let is_dead = |end| world.net.is_severed(end, end, self.cx.sim_time());
-        own.peek().is_some() && own.all(|own| own.is_unplugged(world) || is_dead(own.endpoint()))
+        own.peek().is_none() || own.any(|own| !own.is_unplugged(world) && !is_dead(own.endpoint()))
     }
 
     fn is_out_of_contention(&self, resource: ResourceId, node: NodeId) -> bool {

@@ -365,7 +365,7 @@ pub(crate) struct AvailabilityKeys<'a> {
 
 #[derive(Keys)]
 #[keys(table = "an availability replica")]
-pub(super) struct ReplicaKeys<'a> {
+pub(crate) struct ReplicaKeys<'a> {
     /// Whether the primary waits for this replica. Only a replica with synchronous commit is ever
     /// synchronized.
     #[key(setting, default = "synchronous-commit")]
@@ -381,13 +381,13 @@ pub(super) struct ReplicaKeys<'a> {
 }
 
 #[derive(Copy, Clone, PartialEq)]
-pub(super) enum AvailabilityMode {
+pub(crate) enum AvailabilityMode {
     Synchronous,
     Asynchronous,
 }
 
 #[derive(Copy, Clone, PartialEq)]
-pub(super) enum FailoverMode {
+pub(crate) enum FailoverMode {
     Automatic,
     Manual,
 }

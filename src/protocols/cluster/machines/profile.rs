@@ -350,8 +350,8 @@ profile! {
     trusts_announced_shutdown: bool = version == W2k3;
 
     /// Whether a quorum owner without a working client network lets another node take the quorum
-    /// disk (KB 286342). From Server 2008 R2, a node without any network halts instead of using a disk
-    /// witness (event 1554).
+    /// disk (KB 286342). From Server 2008 R2, a node without any network halts instead of claiming the
+    /// witness, of whatever kind (event 1554).
     ///
     /// The details are not published. In this model, the owner releases its reservation for the
     /// maximum arbitration time, and reserves the disk again if no node has taken it.

@@ -95,7 +95,14 @@ pub(crate) fn client_kind(
 
     let entry =
         whole.workloads.iter().find(|own| own.name == plan.name).expect("it is in the plan");
+    let was_idle = |wait: &Wait| {
+        let all = service_outages(plan, wait.host, services);
+        wait.lost.is_some() && overlapping(wait, all).next().is_none() && !all.is_empty()
+    };
+    let recovery = (plan.recovers_when_idle && waits.iter().any(was_idle))
+        .then_some("the real driver may reconnect an idle connection without an error");
     let caveats = entry.is_estimated.then_some("estimated").into_iter().chain(plan.caveat(whole));
+    let caveats = caveats.chain(recovery);
     let caveat = Vec::from_iter(caveats).join("; ");
     ClientKind {
         workload: plan.name.clone(),

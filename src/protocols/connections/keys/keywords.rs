@@ -218,6 +218,14 @@ fn read_plan(
         server,
         server_name,
         preset,
+        recovers_when_idle: matches!(
+            keys.client?,
+            Driver::Odbc
+                | Driver::SqlClient
+                | Driver::Jdbc
+                | Driver::WindowsOdbc
+                | Driver::WindowsSqlClient
+        ),
         has_multi_subnet_failover: with_option.is_some(),
         behavior,
         usage: Usage {

@@ -19,6 +19,8 @@ pub(crate) struct ConnectionsPlan {
     pub server_name: NetbiosName,
     pub preset: Preset,
     pub has_multi_subnet_failover: bool,
+    /// Whether the real driver logs in again if its idle connection has been closed. That is not simulated.
+    pub recovers_when_idle: bool,
     /// The preset's behavior with the changes that the scenario makes.
     pub behavior: Behavior,
     pub usage: Usage,

@@ -102,6 +102,17 @@ impl Draft<'_> {
         if group.replicas.values().any(|replica| replica.number(required) > Some(0)) {
             contents.not_simulated.push("REQUIRED_SYNCHRONIZED_SECONDARIES_TO_COMMIT".into());
         }
+        let has = |group: &Group, wanted| {
+            group.resources.iter().any(|own| own.resource_type() == Some(wanted))
+        };
+        if has(group, ResourceType::AvailabilityGroup)
+            && group.replicas.is_empty()
+            && self.description.groups.iter().any(|other| has(other, ResourceType::SqlServer))
+        {
+            contents
+                .not_simulated
+                .push("a replica on a failover cluster instance, if it has one".into());
+        }
         let object = &group.object;
         if contents.candidates.is_empty() {
             self.warnings.push(format!(

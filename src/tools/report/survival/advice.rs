@@ -1,6 +1,7 @@
 //! Lists the remedies that have a net gain, each with its side effects first.
 
 use super::SurvivalReport;
+use super::text::is_terse;
 use super::wording::{SHOWN_ELSEWHERE, change_verb, effect_words};
 use crate::document::{Document, Row, Text, row};
 use crate::limits::Limits;
@@ -8,7 +9,7 @@ use crate::style::Paint;
 use winstorm_explore::studies::results::survival::{Advice, Change, Section};
 
 /// The number of remedies in the short summary.
-pub(super) const SHOWN_MAX: usize = 3;
+const SHOWN_MAX: usize = 3;
 /// The number of effects of one kind, and of caveats, that the short summary describes.
 const EFFECTS_MAX: usize = 2;
 
@@ -21,7 +22,14 @@ pub(super) fn append(out: &mut Document, report: &SurvivalReport, limits: Limits
     let pairs = if has_pairs { " and at least one pair of each row" } else { "" };
     out.section_with("advice", &format!("each was tried on every single failure{pairs}"));
 
-    let shown = if limits.verbose { table.advice.len() } else { SHOWN_MAX };
+    let is_terse = is_terse(table, limits);
+    let shown = if limits.verbose {
+        table.advice.len()
+    } else if is_terse {
+        1
+    } else {
+        SHOWN_MAX
+    };
     for (number, advice) in (1..).zip(table.advice.iter().take(shown)) {
         out.list(remedy(number, advice, report, limits));
     }

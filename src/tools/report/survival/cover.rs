@@ -1,8 +1,6 @@
 //! The first screen of the page. It is for a reader who has not run winstorm, and may read nothing else.
 
-use super::wording::{
-    OTHER_STATES, explains, lacks_gain, minutes, occurrence, prospects, risk_title,
-};
+use super::wording::{OTHER_STATES, explains, minutes, occurrence, prospects, risk_title};
 use super::{estimate, text};
 use crate::document::Document;
 use crate::format::escape;
@@ -26,12 +24,9 @@ const GUESSES_MAX: usize = 8;
 /// Appends the first screen. `picture` is the map as SVG.
 pub(super) fn append(out: &mut Document, table: &SurvivalTable, picture: Option<&str>) {
     let estimates = table.availability.iter().take(SHOWN_MAX).map(estimate::statement);
-    let answer = if table.availability.is_empty() {
-        text::about_singles(table)
-    } else {
-        estimates.collect()
-    };
-    for statement in text::about_start(table).into_iter().chain(answer) {
+    for statement in
+        [text::about_start(table), text::about_singles(table), estimates.collect()].concat()
+    {
         out.headline(capitalize(&statement));
     }
 
@@ -76,22 +71,10 @@ fn risks(table: &SurvivalTable) -> Vec<String> {
         let mut figures = format!("{} a year", minutes(risk.minutes_per_year));
         figures.extend((table.availability.len() > 1).then(|| format!(" for {}", risk.clients)));
         figures.extend(occurrence(risk).map(|text| format!(" ({text})")));
-        // The first remedy counts that saves at least half as much as any other.
-        let rests = table.advice.iter().filter_map(|advice| table.remaining(risk, advice));
-        let halfway = rests.fold(risk.minutes_per_year, f64::min).midpoint(risk.minutes_per_year);
-        let limit = halfway.min(HELPS_BELOW * risk.minutes_per_year);
-        let helps = |advice| table.remaining(risk, advice).filter(|&rest| rest < limit);
-        let remedy = table
-            .advice
-            .iter()
-            .enumerate()
-            .find_map(|(index, advice)| Some((index, helps(advice)?)));
-        let remedy = match remedy {
-            Some((0, rest)) => format!("With the remedy below: {}.", minutes(rest)),
-            Some((other, rest)) => {
-                format!("Remedy: {} ({}).", table.advice[other].description, minutes(rest))
-            }
-            None => NO_REMEDY.into(),
+        let rest = table.advice.first().and_then(|best| table.remaining(risk, best));
+        let remedy = match rest.filter(|&rest| rest < HELPS_BELOW * risk.minutes_per_year) {
+            Some(rest) => format!("With the remedy below: {}.", minutes(rest)),
+            None => risk.row.map_or(NO_REMEDY.into(), |index| remedy_for(index, table)),
         };
         let reasons = match risk.row.map(|row| &table.rows[row]) {
             Some(row) if explains(row, risk) => reasons(row),
@@ -107,14 +90,24 @@ fn risks(table: &SurvivalTable) -> Vec<String> {
             outage @ Outage::Ended { .. } => format!("an outage of {outage}"),
             Outage::None | Outage::NotMeasured | Outage::HostsLost => continue,
         };
-        let helps = |effect: &Effect| effect.row == Some(index) && !effect.change.is_harm();
-        let remedy = table.advice.iter().find(|advice| advice.effects.iter().any(helps));
-        let remedy =
-            remedy.map_or(NO_REMEDY.into(), |advice| format!("Remedy: {}.", advice.description));
-        items.push(item(&case.title(&table.failures), &figures, reasons(row), remedy));
+        if !case.is_outside(outcome.verdict, &table.failures) {
+            items.push(item(
+                &case.title(&table.failures),
+                &figures,
+                reasons(row),
+                remedy_for(index, table),
+            ));
+        }
     }
     items.truncate(SHOWN_MAX);
     items
+}
+
+/// Returns a sentence that names the first remedy which helps the row at `index`.
+fn remedy_for(index: usize, table: &SurvivalTable) -> String {
+    let helps = |effect: &Effect| effect.row == Some(index) && !effect.change.is_harm();
+    let remedy = table.advice.iter().find(|advice| advice.effects.iter().any(helps));
+    remedy.map_or(NO_REMEDY.into(), |advice| format!("Remedy: {}.", advice.description))
 }
 
 /// Returns sentences that say why the outage of `row` occurs, and what an operator must do about it.
@@ -143,10 +136,10 @@ fn item(title: &str, figures: &str, mut sentences: Vec<String>, remedy: String) 
 
 /// Returns the best remedy with its gain and its costs, as HTML.
 fn best_remedy(table: &SurvivalTable) -> String {
-    let Some(best) = table.advice.first() else { return "None has a net gain.".into() };
-    if lacks_gain(best, table) {
-        return "None lowers the estimate noticeably.".into();
-    }
+    let Some(best) = table.advice.first() else {
+        return capitalize(&text::about_best_remedy(table).unwrap_or("none has a net gain".into()))
+            + ".";
+    };
     let mut gain = prospects(best, table);
     gain.truncate(SHOWN_MAX);
     let gain =

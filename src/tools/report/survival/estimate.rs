@@ -1,7 +1,6 @@
 //! The sections on the minutes of outage a year, and on patching.
 
-use super::advice;
-use super::wording::{figure, frequency, minutes, occurrence, prospects, risk_title};
+use super::wording::{BRIEF_OUTAGE_MAX, figure, frequency, minutes, occurrence, risk_title};
 use crate::document::{Column, Document, row};
 use crate::format::{duration, pluralize};
 use crate::limits::Limits;
@@ -11,29 +10,26 @@ use winstorm_base::SimDuration;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_explore::studies::comparison::Outage;
 use winstorm_explore::studies::results::availability::{Availability, Basis, NOTABLE_SHARE};
-use winstorm_explore::studies::results::survival::{
-    Case, CaseResult, ColumnKind, Survival, SurvivalTable,
-};
+use winstorm_explore::studies::results::survival::{Case, ColumnKind, Survival, SurvivalTable};
 use winstorm_scenario::YEAR;
 
 /// The number of risks in the short summary, and in the full one.
 const RISKS_MAX: [usize; 2] = [5, 10];
-/// The longest outage with which a node may be patched without a second thought.
-const BRIEF_OUTAGE_MAX: SimDuration = SimDuration::from_mins(2);
 
-/// Returns a clause such as `the clients "office" are out for about 41 min a year (4.1 nines), in 2 outages`.
+/// Says for how long the clients of `kind` are out in a year, and how often.
 pub(super) fn statement(kind: &Availability) -> String {
     let Availability { clients, minutes_per_year, bound_minutes_per_year, .. } = kind;
     let of = if kind.kind == ColumnKind::Service { " of" } else { "" };
     let subject = format!("the clients{of} \"{clients}\"");
     let outages = figure(kind.outages_per_year);
     let noun = if outages == "1" { "outage" } else { "outages" };
-    let mut text = match kind.nines {
-        Some(nines) => format!(
-            "{subject} are out for about {} a year ({nines:.1} nines), in {outages} {noun}",
-            minutes(*minutes_per_year)
-        ),
-        None => format!("no failure with a rate was found to put {subject} out"),
+    let nines = kind.nines.map(|nines| format!(" ({nines:.1} nines)")).unwrap_or_default();
+    let mut text = String::from("experimental estimate: ");
+    text += &if *minutes_per_year > 0.0 {
+        let time = minutes(*minutes_per_year);
+        format!("{subject} are out for about {time} a year{nines}, in {outages} {noun}")
+    } else {
+        format!("no failure with a rate was found to put {subject} out")
     };
     if *bound_minutes_per_year > NOTABLE_SHARE * minutes_per_year {
         text += &format!(
@@ -52,13 +48,8 @@ pub(super) fn statement(kind: &Availability) -> String {
 
 /// Returns a clause about the failures that are not survived, and that the estimate leaves out.
 pub(super) fn about_missing_parts(table: &SurvivalTable) -> Option<String> {
-    let basis = table.basis.as_ref().filter(|_| !table.availability.is_empty())?;
-    let is_missing = |result: &CaseResult| {
-        matches!(result.case, Case::Alone { first } if basis.left_out.contains(&first))
-            && result.outcome.verdict != Survival::Survives
-    };
-    let count = table.cases().filter(|(_, result)| is_missing(result)).count() as u64;
-    (count > 0).then(|| {
+    let count = table.unrated_outages() as u64;
+    (count > 0 && !table.availability.is_empty()).then(|| {
         format!(
             "that leaves out {} with a lasting outage, for lack of a rate",
             pluralize(count, "failure")
@@ -76,7 +67,10 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, limits: Limits) 
         return;
     }
 
-    out.section_with("estimate", "minutes of outage a year, as a mean over many years");
+    out.section_with(
+        "estimate",
+        "minutes of outage a year, as a mean over many years (experimental)",
+    );
     let part = |value: f64| if value > 0.0 { figure(value) } else { String::new() };
     let mut rows = Vec::new();
     for kind in &table.availability {
@@ -126,20 +120,6 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, limits: Limits) 
     if !rows.is_empty() {
         out.section_with("largest risks", "each for the clients that it hits hardest");
         out.table(Column::all(&["row", "failure", "clients", "outages"], &["min/year"]), rows);
-    }
-}
-
-/// Appends the remedies with their minutes, without their effects on the rows.
-pub(super) fn append_remedies(out: &mut Document, table: &SurvivalTable, limits: Limits) {
-    if table.availability.is_empty() || table.advice.is_empty() {
-        return;
-    }
-    out.section_with("remedies", "the advice below has their side effects");
-    let shown = if limits.verbose { usize::MAX } else { advice::SHOWN_MAX };
-    for (number, advice) in (1..).zip(table.advice.iter().take(shown)) {
-        out.item(
-            row![format!("{number}."), &advice.description].with_notes(prospects(advice, table)),
-        );
     }
 }
 
@@ -291,6 +271,9 @@ pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits:
         };
         if answer.is_doubtful {
             text += " The row's caveats say that it may be worse.";
+        }
+        if answer.needs_failover && answer.verdict == Survival::Survives {
+            text = format!("After a manual failover. {text}");
         }
         let mut line = row![answer.node, paint.text(word), text];
         if answer.verdict == Survival::Survives && !answer.single_points.is_empty() {

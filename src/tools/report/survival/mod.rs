@@ -76,10 +76,26 @@ impl SurvivalReport {
         (format!("{}: {}", case.title(&table.failures), outcome.verdict.words()), lines)
     }
 
+    /// Renders the part of the short summary that needs only the single failures, and an empty line.
+    pub fn opening(&self, style: Style) -> String {
+        text::opening(self, limits::generous(false)).terminal(style) + "\n"
+    }
+
     /// Renders the terminal summary, with a trailing newline. `folder` is the output folder, if the rows'
-    /// scenarios have been written to it.
-    pub fn text(&self, folder: Option<&Path>, extras: &SummaryExtras, style: Style) -> String {
-        let mut out = text::summary(self, limits::generous(extras.verbose));
+    /// scenarios have been written to it. If the [opening](Self::opening) of the table `shown` has been
+    /// printed, only the rest is rendered.
+    pub fn text(
+        &self,
+        shown: Option<&SurvivalTable>,
+        folder: Option<&Path>,
+        extras: &SummaryExtras,
+        style: Style,
+    ) -> String {
+        let limits = limits::generous(extras.verbose);
+        let mut out = match shown {
+            Some(shown) => text::ending(self, shown.warnings.len(), limits),
+            None => text::summary(self, limits),
+        };
         out.gap();
         out.labelled("runs", self.facts() + &extras.in_wall_time());
         if let Some(folder) = folder {

@@ -1,7 +1,7 @@
 //! The document of a survival table: the answer, the rows, the advice, and the caveats.
 
 use super::wording::{
-    OTHER_STATES, SHOWN_ELSEWHERE, change_verb, effect_words, explains, figure, lacks_gain,
+    BRIEF_OUTAGE_MAX, OTHER_STATES, SHOWN_ELSEWHERE, change_verb, effect_words, explains, figure,
     minutes, occurrence, prospects, return_words, risk_title, verdict_paint,
 };
 use super::{SurvivalReport, advice, cover, estimate, matrix};
@@ -18,31 +18,54 @@ use winstorm_explore::studies::results::survival::{
     SurvivalRow, SurvivalTable,
 };
 use winstorm_explore::studies::results::sweep::VERSION;
-use winstorm_results::labels::capitalize;
 
 /// The number of fatal single failures that the answer names.
 const FATAL_NAMED_MAX: usize = 12;
 /// The number of caveats, and of the losses of one row, in the short summary.
 const DETAILS_MAX: usize = 3;
 /// The number of rows of pairs in the short summary. Single failures are never left out.
-const PAIR_ROWS_MAX: usize = 6;
+const PAIR_ROWS_MAX: usize = 3;
 /// The number of further cases that a row of pairs names, except on a page.
 const LIKE_CASES_MAX: usize = 2;
 
-/// Returns the document for a terminal.
+/// Returns the whole document for a terminal.
 pub(super) fn summary(report: &SurvivalReport, limits: Limits) -> Document {
     let table = &report.table;
+    let mut out = verdict(report, statements(table), &table.warnings);
+    append_singles(&mut out, table, limits);
+    append_rest(&mut out, report, limits);
+    out
+}
+
+/// Returns the part of the [`summary`] that needs only the single failures.
+pub(super) fn opening(report: &SurvivalReport, limits: Limits) -> Document {
+    let table = &report.table;
+    let mut out = Document::without_verdict(title(report), Vec::new());
+    append_answer(&mut out, [about_start(table), about_singles(table)].concat(), &table.warnings);
+    append_singles(&mut out, table, limits);
+    out
+}
+
+/// Returns the rest of the [`summary`], after an [`opening`] that has had the first `warnings`.
+pub(super) fn ending(report: &SurvivalReport, warnings: usize, limits: Limits) -> Document {
+    let mut out = verdict(report, conclusions(&report.table), &report.table.warnings[warnings..]);
+    append_rest(&mut out, report, limits);
+    out
+}
+
+fn verdict(report: &SurvivalReport, mut statements: Vec<String>, warnings: &[String]) -> Document {
     let mut out =
         Document::new(report.gate.as_ref().map(|gate| gate.verdict), title(report), Vec::new());
-    let gate = report.gate.iter().map(|gate| gate.statement.clone());
-    for statement in statements(table).into_iter().chain(gate) {
-        out.headline(statement);
-    }
-    for warning in &table.warnings {
+    statements.extend(report.gate.iter().map(|gate| gate.statement.clone()));
+    append_answer(&mut out, statements, warnings);
+    out
+}
+
+fn append_answer(out: &mut Document, statements: Vec<String>, warnings: &[String]) {
+    statements.into_iter().for_each(|statement| out.headline(statement));
+    for warning in warnings {
         out.paragraph(Paint::Open.text(format!("warning: {warning}")));
     }
-    append_details(&mut out, report, limits);
-    out
 }
 
 /// Returns the document for a page, with the map `picture` as SVG.
@@ -59,7 +82,8 @@ pub(super) fn page(report: &SurvivalReport, picture: Option<&str>) -> Document {
         out.headline(gate.statement.clone());
     }
     cover::append(&mut out, table, picture);
-    append_details(&mut out, report, limits::PAGE);
+    append_singles(&mut out, table, limits::PAGE);
+    append_rest(&mut out, report, limits::PAGE);
     out
 }
 
@@ -67,31 +91,37 @@ fn title(report: &SurvivalReport) -> &str {
     if report.table.title.is_empty() { &report.scenario } else { &report.table.title }
 }
 
-fn append_details(out: &mut Document, report: &SurvivalReport, limits: Limits) {
-    let table = &report.table;
-    estimate::append(out, table, limits);
-    estimate::append_remedies(out, table, limits);
-    estimate::append_patching(out, table, limits);
-    if limits.verbose {
-        estimate::append_rates(out, table);
-    }
+/// Returns whether there is too much to say for the short summary, which then has only the essentials.
+pub(super) fn is_terse(table: &SurvivalTable, limits: Limits) -> bool {
+    !limits.verbose && table.failures.iter().any(|failure| failure.is_patching)
+}
 
+fn append_singles(out: &mut Document, table: &SurvivalTable, limits: Limits) {
     let rows = RowWriter { table, limits, caveats: ranked_caveats(table) };
     let at = clock(seconds(table.fails_at_ns));
     out.section_with("single failures", &format!("each part is lost at {at}, for good"));
-    if limits.is_page && !table.availability.is_empty() {
-        for statement in about_singles(table) {
-            out.paragraph(capitalize(&statement) + ".");
-        }
-    }
-    rows.append(out, Section::Singles, usize::MAX);
+    // Patching has its own answers.
+    let is_shown = |row: &SurvivalRow| {
+        row.section == Section::Singles
+            && !(is_terse(table, limits) && is_patching(row.first(), table))
+    };
+    rows.append(out, |row| is_shown(row) && !is_outside(row.first(), table), usize::MAX);
+    out.section("outside the cluster");
+    rows.append(out, |row| is_outside(row.first(), table), usize::MAX);
+    rows.append_caveats(out, Section::Singles);
+}
+
+fn append_rest(out: &mut Document, report: &SurvivalReport, limits: Limits) {
+    let table = &report.table;
+    let rows = RowWriter { table, limits, caveats: ranked_caveats(table) };
+    estimate::append_patching(out, table, limits);
     if cases_in(table, Section::WorsePairs).next().is_some() {
         out.section_with(
             "pairs",
             "those that are worse than either failure alone; + means at once",
         );
         let shown = if limits.verbose { usize::MAX } else { PAIR_ROWS_MAX };
-        rows.append(out, Section::WorsePairs, shown);
+        rows.append(out, |row| row.section == Section::WorsePairs, shown);
     }
     if limits.is_page {
         matrix::append(out, table);
@@ -99,16 +129,19 @@ fn append_details(out: &mut Document, report: &SurvivalReport, limits: Limits) {
     if limits.verbose && cases_in(table, Section::OtherPairs).next().is_some() {
         out.fold(true);
         out.section_with("other pairs", "those that are no worse than one of their failures alone");
-        rows.append(out, Section::OtherPairs, usize::MAX);
+        rows.append(out, |row| row.section == Section::OtherPairs, usize::MAX);
         out.fold(false);
     }
-    out.section("caveats");
-    let shown = if limits.verbose { usize::MAX } else { DETAILS_MAX };
-    let numbered = (1..).zip(rows.caveats.iter().take(shown));
-    out.list(numbered.map(|(number, caveat)| row![format!("[{number}]"), &caveat.text]).collect());
-    out.more(rows.caveats.len(), shown, SHOWN_ELSEWHERE);
+    rows.append_caveats(out, Section::WorsePairs);
+    estimate::append(out, table, limits);
+    if limits.verbose {
+        estimate::append_rates(out, table);
+    }
 
     advice::append(out, report, limits);
+    if is_terse(table, limits) {
+        return;
+    }
     out.section("notes");
     if limits.verbose && !table.guessed.is_empty() {
         out.paragraph(format!("The scenario marks as guessed: {}.", table.guessed.join("; ")));
@@ -123,19 +156,22 @@ fn append_details(out: &mut Document, report: &SurvivalReport, limits: Limits) {
 
 /// Returns the answer in a few sentences, the most important first.
 pub(super) fn statements(table: &SurvivalTable) -> Vec<String> {
-    let mut statements = about_start(table);
+    [about_start(table), about_singles(table), conclusions(table)].concat()
+}
+
+/// Returns the [`statements`] that need more than the single failures.
+fn conclusions(table: &SurvivalTable) -> Vec<String> {
+    let mut statements = Vec::from_iter(about_best_remedy(table));
     statements.extend(table.availability.first().map(estimate::statement));
     statements.extend(estimate::about_missing_parts(table));
     if let Some(risk) = table.largest_risks().first() {
         let (title, minutes) = (risk_title(risk, table), minutes(risk.minutes_per_year));
         statements.push(format!("the largest risk: {title}; {minutes} a year"));
     }
-    statements.extend(about_singles(table));
     // Most pairs are far too rare to matter, which only an estimate can tell.
     if table.availability.is_empty() {
         statements.extend(about_pairs(table));
     }
-    statements.extend(about_best_remedy(table));
     statements
 }
 
@@ -165,30 +201,52 @@ fn about_pairs(table: &SurvivalTable) -> Option<String> {
     })
 }
 
-/// Returns the verdict on the single failures, followed by its reservations.
+/// Says which single failures are survived and at what cost, which are not, and with what reservations.
 pub(super) fn about_singles(table: &SurvivalTable) -> Vec<String> {
-    let (patched, singles): (Vec<_>, Vec<_>) =
+    let (patched, mut singles): (Vec<_>, Vec<_>) =
         cases_in(table, Section::Singles).partition(|result| is_patching(result, table));
-    let all = pluralize(singles.len() as u64, "single failure");
+    let outside = Vec::from_iter(singles.extract_if(.., |result| is_outside(result, table)));
+    let count = |results: &[&CaseResult]| pluralize(results.len() as u64, "single failure");
     let title = |result: &CaseResult| &table.failures[result.case.first()].title;
     let (lost, survived): (Vec<_>, Vec<_>) =
         singles.iter().copied().partition(|result| is_fatal(result));
+    let survived = sorted_by_key(survived, |result| result.case);
     let survived_where = |test: fn(&Outcome) -> bool| {
         abbreviate_list(survived.iter().copied().filter(|result| test(&result.outcome)).map(title))
     };
+    let named = |results: &[&CaseResult]| {
+        let named =
+            Vec::from_iter(results.iter().take(FATAL_NAMED_MAX).map(|own| title(own).as_str()));
+        named.join(", ") + if named.len() < results.len() { ", ..." } else { "" }
+    };
     let doubtful = survived_where(Outcome::is_doubtful);
     let partial = survived_where(|outcome| outcome.has_clients_apart);
-    let answer = if !lost.is_empty() {
-        let named =
-            Vec::from_iter(lost.iter().take(FATAL_NAMED_MAX).map(|result| title(result).as_str()));
-        let rest = if named.len() < lost.len() { ", ..." } else { "" };
-        format!("not survived: {} of {all} ({}{rest})", lost.len(), named.join(", "))
-    } else if doubtful.is_empty() && partial.is_empty() && table.warnings.is_empty() {
-        format!("all {all} are survived")
-    } else {
-        format!("the {all} that were tried are survived, with these reservations")
-    };
-    let mut statements = vec![answer];
+
+    let mut statements = Vec::new();
+    let all = count(&singles);
+    if lost.is_empty() && outside.is_empty() {
+        statements.push(
+            if doubtful.is_empty() && partial.is_empty() && table.warnings.is_empty() {
+                format!("all {all} are survived")
+            } else {
+                format!("the {all} that were tried are survived, with these reservations")
+            },
+        );
+    } else if has_cluster(table) {
+        statements.push(match &survived[..] {
+            [] => "the cluster survives no single failure".into(),
+            _ => format!("the cluster survives {}: {}", count(&survived), survived_where(|_| true)),
+        });
+    }
+    if let Some(worst) = survived.iter().rev().max_by_key(|result| result.outcome.longest_outage())
+        && let outage @ Outage::Ended { .. } = worst.outcome.longest_outage()
+        && has_cluster(table)
+    {
+        statements.push(format!("its clients are then out for up to {outage} ({})", title(worst)));
+    }
+    if !lost.is_empty() {
+        statements.push(format!("not survived: {} of {all} ({})", lost.len(), named(&lost)));
+    }
     if !doubtful.is_empty() {
         statements.push(format!("may not be survived, as the caveats explain: {doubtful}"));
     }
@@ -202,22 +260,30 @@ pub(super) fn about_singles(table: &SurvivalTable) -> Vec<String> {
     if !nodes.is_empty() {
         statements.push(format!("not survived either: a drain and shutdown of {nodes}"));
     }
+    if !outside.is_empty() {
+        statements
+            .push(format!("outside the cluster, the clients also depend on: {}", named(&outside)));
+    }
     statements
 }
 
-/// Names the best remedy, if any, and the harm that it does.
-fn about_best_remedy(table: &SurvivalTable) -> Option<String> {
-    let best = table.advice.first()?;
-    let has_fatal_single = cases_in(table, Section::Singles)
-        .any(|result| is_fatal(result) && !is_patching(result, table));
+/// Names the best remedy and the harm that it does, or says that a cluster needs none.
+pub(super) fn about_best_remedy(table: &SurvivalTable) -> Option<String> {
+    let own = || cases_in(table, Section::Singles).filter(|result| !is_outside(result, table));
+    let Some(best) = table.advice.first() else {
+        let is_sound = |CaseResult { outcome, .. }: &CaseResult| {
+            !outcome.is_doubtful() && outcome.longest_outage() <= Outage::of(BRIEF_OUTAGE_MAX)
+        };
+        let is_in_order = has_cluster(table) && about_start(table).is_empty();
+        return (is_in_order && own().all(is_sound))
+            .then(|| "no change is needed in the cluster".into());
+    };
+    let has_fatal_single = own().any(|result| is_fatal(result) && !is_patching(result, table));
     let mut effects = table.advice.iter().flat_map(|advice| &advice.effects);
     let cures_a_single = effects.any(|effect| {
         effect.change == Change::Cures
             && effect.row.is_some_and(|row| table.rows[row].section == Section::Singles)
     });
-    if lacks_gain(best, table) {
-        return Some("no remedy that was tried lowers the estimate noticeably".into());
-    }
     let opening = if has_fatal_single && !cures_a_single && best.restores.is_empty() {
         "no remedy cures a single failure; the best is"
     } else {
@@ -253,6 +319,14 @@ fn has_rate(row: &SurvivalRow, table: &SurvivalTable) -> bool {
 
 fn is_patching(result: &CaseResult, table: &SurvivalTable) -> bool {
     table.failures[result.case.first()].is_patching
+}
+
+fn has_cluster(table: &SurvivalTable) -> bool {
+    table.columns.iter().any(|column| column.kind == ColumnKind::Service)
+}
+
+fn is_outside(result: &CaseResult, table: &SurvivalTable) -> bool {
+    result.case.is_outside(result.outcome.verdict, &table.failures)
 }
 
 fn is_fatal(result: &CaseResult) -> bool {
@@ -306,7 +380,8 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
     if measures_lost_data(table) {
         sentences.push(format!(
             "\"{LOST_DATA}\" is the span of the confirmed writes that failovers lose, including the \
-             operator's, to within a second. A primary is assumed to have writers on its own subnet."
+             operator's, to within a second. The writers are the group's clients or, if it names none, beside \
+             its primary."
         ));
     }
     if !table.availability.is_empty() {
@@ -314,6 +389,11 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
                         owners change. A row that is \"too rare\" was not simulated for it, and is covered by \
                         the bound. Failovers during patching count in both of those columns.";
         sentences.push(estimate.into());
+    }
+    if table.basis.is_none() && table.failures.iter().any(|failure| failure.is_patching) {
+        sentences.push(
+            "For an experimental estimate of the minutes a year, add `[reliability]`.".into(),
+        );
     }
     if of_kind(ColumnKind::Lookups).next().is_some() {
         let limits = "A lookup succeeds even if the host that it finds is out of reach, and a name that no \
@@ -379,8 +459,9 @@ pub(super) fn notes(table: &SurvivalTable, row: &SurvivalRow, limits: Limits) ->
     }
 
     let opening = if outcome.operator.is_empty() { "" } else { "after that, " };
-    notes.extend(row.returns.iter().map(|part| format!("{opening}{}", return_words(part))));
-    if let Some(risk) = &row.risk
+    let returns = row.returns.iter().filter(|_| limits.verbose);
+    notes.extend(returns.map(|part| format!("{opening}{}", return_words(part))));
+    if let Some(risk) = row.risk.as_ref().filter(|_| limits.verbose)
         && let Some(occurrence) = occurrence(risk)
     {
         let clients = if table.availability.len() > 1 {
@@ -440,8 +521,26 @@ struct RowWriter<'a> {
 }
 
 impl RowWriter<'_> {
-    /// Appends the first `shown` rows of `section`.
-    fn append(&self, out: &mut Document, section: Section, shown: usize) {
+    /// Appends the caveats of the single failures or, for any other `section`, those that only pairs have.
+    fn append_caveats(&self, out: &mut Document, section: Section) {
+        let of_singles = |caveat| {
+            cases_in(self.table, Section::Singles).any(|own| own.outcome.caveats.contains(caveat))
+        };
+        let mut all = Vec::from_iter((1..).zip(&self.caveats));
+        all.retain(|&(_, &caveat): &(u32, _)| of_singles(caveat) == (section == Section::Singles));
+        out.section(if section == Section::Singles { "caveats" } else { "caveats of pairs" });
+        let shown = if self.limits.verbose { usize::MAX } else { DETAILS_MAX };
+        out.list(
+            all.iter()
+                .take(shown)
+                .map(|(number, own)| row![format!("[{number}]"), &own.text])
+                .collect(),
+        );
+        out.more(all.len(), shown, SHOWN_ELSEWHERE);
+    }
+
+    /// Appends the first `shown` rows that are `wanted`.
+    fn append(&self, out: &mut Document, wanted: impl Fn(&SurvivalRow) -> bool, shown: usize) {
         let table = self.table;
         let headings = Vec::from_iter(
             cells(table, &table.rows[0].first().outcome).into_iter().map(|(title, _)| title),
@@ -452,7 +551,7 @@ impl RowWriter<'_> {
             columns.push(Column::text("scenario"));
         }
         let mut all = Vec::from_iter(table.rows.iter().enumerate());
-        all.retain(|(_, row)| row.section == section);
+        all.retain(|(_, row)| wanted(row));
         let rows = all.iter().take(shown).map(|&(index, row)| self.row(index, row)).collect();
         out.table(columns, rows);
         out.more(all.len(), shown, SHOWN_ELSEWHERE);
@@ -482,6 +581,10 @@ impl RowWriter<'_> {
         if self.limits.is_page {
             line = line.and([Text::of_kind(TextKind::File, SurvivalReport::row_file(index))]);
         }
-        line.with_notes(notes(self.table, row, self.limits))
+        let mut notes = notes(self.table, row, self.limits);
+        if is_terse(self.table, self.limits) && row.section != Section::Singles {
+            notes.truncate(1);
+        }
+        line.with_notes(notes)
     }
 }

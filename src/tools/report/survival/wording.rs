@@ -2,6 +2,7 @@
 
 use crate::format::pluralize;
 use crate::style::Paint;
+use winstorm_base::SimDuration;
 use winstorm_base::figures::two_digits;
 use winstorm_explore::studies::comparison::Outage;
 use winstorm_explore::studies::results::availability::{
@@ -17,8 +18,8 @@ pub(super) const SHOWN_ELSEWHERE: &str = ", which --verbose and the report show"
 /// The origin of the outages that their row does not [explain](explains).
 pub(super) const OTHER_STATES: &str = "when groups or votes have moved to other nodes";
 
-/// The share of an estimate that a remedy must save for the gain to exceed the precision of its own estimate.
-const GAIN_MIN: f64 = 0.05;
+/// The longest outage that is no reason to change a cluster, or to hesitate before patching a node.
+pub(super) const BRIEF_OUTAGE_MAX: SimDuration = SimDuration::from_mins(2);
 
 pub(super) fn verdict_paint(verdict: Survival) -> Paint {
     match verdict {
@@ -121,16 +122,6 @@ pub(super) fn prospects(advice: &Advice, table: &SurvivalTable) -> Vec<String> {
         phrases.push(phrase);
     }
     phrases
-}
-
-/// Returns whether the table has an estimate, and `advice` lowers it noticeably for no kind of client.
-/// A repair is worth making whatever it saves.
-pub(super) fn lacks_gain(advice: &Advice, table: &SurvivalTable) -> bool {
-    let is_small =
-        |pair: (&Availability, &Prospect)| saving(pair) <= GAIN_MIN * pair.0.minutes_per_year;
-    advice.restores.is_empty()
-        && !table.availability.is_empty()
-        && table.availability.iter().zip(&advice.availability).all(is_small)
 }
 
 /// Returns the minutes a year that a remedy saves.

@@ -4,7 +4,7 @@ use super::cases::BRANCH;
 use super::{Table, one_subnet, with_scenario};
 use crate::support::assert_contains;
 use std::sync::Mutex;
-use winstorm_explore::{FinishedCase, SurvivalOptions, SurvivalStudy, TrialRunner};
+use winstorm_explore::{SurvivalOptions, SurvivalProgress, SurvivalStudy, TrialRunner};
 use winstorm_results::saved::{Folder, SurvivalHeader};
 
 #[test]
@@ -46,7 +46,11 @@ fn an_interrupted_table_resumes_and_keeps_other_work_out() {
             .unwrap();
     let options = SurvivalOptions::default();
     let saved = Mutex::new(Vec::new());
-    let save = |case: &FinishedCase| saved.lock().unwrap().push(case.clone());
+    let save = |progress: SurvivalProgress<'_>| {
+        if let SurvivalProgress::Case(case) = progress {
+            saved.lock().unwrap().push(case.clone());
+        }
+    };
     let stopped = || saved.lock().unwrap().len() == 4;
     assert!(
         SurvivalStudy::run(&loaded, &options, Vec::new(), &save, &TrialRunner::new(1, &stopped))

@@ -23,7 +23,7 @@ pub struct Availability {
     /// The most that the combinations of failures which were not simulated could add.
     pub bound_minutes_per_year: f64,
     /// The negative decimal logarithm of the share of time that the clients are out, such as 3 for 99.9 %,
-    /// rounded to a tenth. `None` if no outage was found.
+    /// rounded to a tenth. `None` if no outage was found, or if a lasting one is left out.
     pub nines: Option<f64>,
     /// The number of outages.
     pub outages_per_year: f64,

@@ -14,7 +14,7 @@ use winstorm_scenario::metrics::CaveatKind;
 pub const LOST_DATA: &str = "lost data";
 
 /// The results of all cases that were tried. Times are in nanoseconds.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub struct SurvivalTable {
     /// The scenario's title.
     pub title: String,
@@ -40,14 +40,14 @@ pub struct SurvivalTable {
     /// What is judged, in the order of [`Outcome::outages`].
     pub columns: Vec<Column>,
     /// The rows of single failures, then those of pairs that are worse than either failure alone, and
-    /// then the other pairs. Within each of these, the largest risk is first or, without an estimate, the
-    /// worst outcome.
+    /// then the other pairs. The worst outcome is first or, of pairs with an estimate, the largest risk.
+    /// Of the single failures, those [outside](Case::is_outside) the cluster and then patching are last.
     pub rows: Vec<SurvivalRow>,
     /// The estimate for each kind of client, the worst first. Empty without a `basis` that has some rate.
     pub availability: Vec<Availability>,
-    /// What the estimate rests on. `None` if no pairs were tried, or if there is no cluster.
+    /// What the estimate rests on. `None` without pairs, a cluster and the table `reliability`.
     pub basis: Option<Basis>,
-    /// The remedies with a net gain, the best first. With an estimate, that leaves the fewest minutes.
+    /// The remedies with a net gain, the best first.
     pub advice: Vec<Advice>,
     /// The other remedies that were tried.
     pub rejected: Vec<Advice>,
@@ -58,7 +58,7 @@ pub struct SurvivalTable {
 }
 
 /// The loss of one part for good, a failure of an application, or a node that is taken down for patching.
-#[derive(Clone, Debug, Serialize, Deserialize)]
+#[derive(Clone, Default, Debug, Serialize, Deserialize)]
 pub struct Failure {
     /// The kind of part, such as `node`, `witness`, `link` or `site`.
     pub kind: String,
@@ -70,6 +70,10 @@ pub struct Failure {
     pub role: Option<String>,
     /// Whether the part is a node that is drained and shut down.
     pub is_patching: bool,
+    /// Whether the patching of this node begins with a failover by hand.
+    pub needs_failover: bool,
+    /// Whether the scenario has a cluster, and the part is none of its own, as a router or a DNS server is.
+    pub is_outside: bool,
     /// Whether the failure is also tried together with others, if pairs are tried.
     pub is_paired: bool,
 }
@@ -125,11 +129,10 @@ pub struct SurvivalRow {
     /// The outages that the cases give the kind of client which they hit hardest. `None` if the estimate
     /// includes none of the cases.
     pub risk: Option<Risk>,
-    /// What happens when each part of the first case returns, or each node that is patched. Empty without a
-    /// [`SurvivalTable::basis`].
+    /// What happens when each part of the first case returns, or each node that is patched. Empty without
+    /// pairs and a cluster.
     pub returns: Vec<Return>,
-    /// The cases. There is at least one. The first has the most minutes a year or, without an estimate, the
-    /// worst outcome.
+    /// The cases. There is at least one. They are ordered as the rows are.
     pub cases: Vec<CaseResult>,
 }
 
@@ -157,6 +160,8 @@ pub struct PatchAnswer<'a> {
     pub node: &'a str,
     /// The index of the row for the node's drain and shutdown.
     pub row: usize,
+    /// See [`Failure::needs_failover`].
+    pub needs_failover: bool,
     /// The verdict on that.
     pub verdict: Survival,
     /// Whether a caveat of the row says that the verdict may be worse.
@@ -301,8 +306,8 @@ pub struct Advice {
     pub caveats: Vec<String>,
     /// The cases that the remedy changes, the worst side effect first.
     pub effects: Vec<Effect>,
-    /// The estimate with the change, in the order of [`SurvivalTable::availability`]. Empty if the table has
-    /// no estimate, or if the remedy has no net gain.
+    /// The estimate with the change, in the order of [`SurvivalTable::availability`]. Empty except for the
+    /// best remedy of a table with an estimate.
     pub availability: Vec<Prospect>,
 }
 
@@ -366,6 +371,16 @@ impl SurvivalTable {
         rows.flat_map(|(index, row)| row.cases.iter().map(move |result| (index, result)))
     }
 
+    /// Counts the single failures that are not survived, and that the estimate leaves out for lack of a rate.
+    pub fn unrated_outages(&self) -> usize {
+        let left_out = self.basis.as_ref().map_or(&[][..], |basis| &basis.left_out);
+        let is_missing = |(_, result): &(usize, &CaseResult)| {
+            matches!(result.case, Case::Alone { first } if left_out.contains(&first))
+                && result.outcome.verdict != Survival::Survives
+        };
+        self.cases().filter(is_missing).count()
+    }
+
     /// Returns the risks of all kinds of client, the largest first. Each row is listed once. A pair that
     /// is no worse than one of its failures alone is left out, if it would only repeat a larger risk.
     pub fn largest_risks(&self) -> Vec<&Risk> {
@@ -411,6 +426,7 @@ impl SurvivalTable {
                     on_return: own.map_or(Outage::NotMeasured, |own| own.outage),
                     caveats_on_return: own.map_or(&[], |own| &own.caveats),
                     node: &self.failures[first].name,
+                    needs_failover: self.failures[first].needs_failover,
                     row,
                     verdict: outcome.verdict,
                     is_doubtful: outcome.is_doubtful(),
@@ -585,6 +601,13 @@ impl Case {
             Case::Alone { .. } => None,
             Case::AtOnce { second, .. } | Case::InTurn { second, .. } => Some(second),
         }
+    }
+
+    /// Returns whether this is a single failure outside the cluster, with a `verdict` that the cluster could
+    /// not have avoided. What an operator can bring back, a better cluster might have kept up.
+    pub fn is_outside(self, verdict: Survival, failures: &[Failure]) -> bool {
+        matches!(self, Case::Alone { first } if failures[first].is_outside)
+            && !matches!(verdict, Survival::Survives | Survival::NeedsOperator)
     }
 
     /// Returns a phrase for the case, such as `node-2 (idle node)` or `link wan, then node-1`.

@@ -76,10 +76,9 @@ pub(super) fn try_remedies(
         let tried = judge_of_change(context, bench, &variation.edits, &common).and_then(|judge| {
             advice.caveats.clone_from(&judge.bench.slow_clients);
             advice.caveats.retain(|text| !bench.slow_clients.contains(text));
-            try_remedy(&judge, bench, folds, kinds, table, &mut advice)?;
-            Ok(judge)
+            try_remedy(&judge, bench, folds, kinds, table, &mut advice)
         });
-        let changed = match tried {
+        match tried {
             Err(TrialError::Invalid(why)) => {
                 table
                     .notes
@@ -87,7 +86,7 @@ pub(super) fn try_remedies(
                 continue;
             }
             tried => tried?,
-        };
+        }
         if is_repair && !table.already_out.is_empty() {
             let repaired = Arc::new(context.quiet.varied(&variation.edits)?);
             let mut remarks = Remarks::default();
@@ -105,27 +104,14 @@ pub(super) fn try_remedies(
             table.rejected.push(advice);
             continue;
         };
-        if let Some(baseline) = baseline {
-            advice.availability = baseline.prospects(&changed, &[])?;
-        }
-        offered.push((Merit { is_repair, ..merit }, advice));
+        offered.push((Merit { is_repair, ..merit }, advice, variation.edits));
     }
-    sort_by_key(&mut offered, |&(merit, _)| Reverse(merit));
-    // What is out from the start is missing from the estimate, and a repair costs no change of the design.
-    let precedence = |merit: &Merit| Reverse((merit.restored, merit.is_repair));
-    let minutes = |advice: &Advice| -> f64 {
-        advice
-            .availability
-            .iter()
-            .map(|own| own.minutes_per_year + own.apart_minutes_per_year)
-            .sum()
-    };
-    offered.sort_by(|(one_merit, one), (other_merit, other)| {
-        precedence(one_merit)
-            .cmp(&precedence(other_merit))
-            .then(minutes(one).total_cmp(&minutes(other)))
-    });
-    table.advice = offered.into_iter().map(|(_, advice)| advice).collect();
+    sort_by_key(&mut offered, |&(merit, ..)| Reverse(merit));
+    if let (Some(baseline), Some((_, best, edits))) = (baseline, offered.first_mut()) {
+        best.availability =
+            baseline.prospects(&judge_of_change(context, bench, edits, &common)?, &[])?;
+    }
+    table.advice = offered.into_iter().map(|(_, advice, _)| advice).collect();
     Ok(())
 }
 

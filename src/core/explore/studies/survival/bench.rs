@@ -10,7 +10,9 @@ use super::harm::{Reference, repetition, with_lookups};
 use super::leases::{Renewal, renew};
 use super::observation::{HOSTS_DOWN, Observation, observe};
 use super::replication;
-use super::setting::{STAGE_MIN, START_MAX, Setting, TIMER_MAX, next_minute, slow_clients};
+use super::setting::{
+    STAGE_MIN, START_MAX, Setting, TIMER_MAX, next_minute, same_service, slow_clients,
+};
 use super::start::contributions;
 use crate::run::RunOptions;
 use crate::run::results::investigation::Investigation;
@@ -81,6 +83,8 @@ pub(super) struct Trunk {
     pub snapshot: Snapshots,
     /// The edits that make every group start where it is now.
     pub pins: Vec<Edit>,
+    /// The node that runs each judged service.
+    servers: Vec<Option<HostId>>,
     /// A digest for each idle node. Nodes with equal digests are interchangeable.
     pub roles: SortedMap<HostId, u64>,
 }
@@ -97,6 +101,8 @@ pub(super) struct Trial {
     pub settles_in_ns: u64,
     /// Whether some service has run on two nodes at once.
     is_split: bool,
+    /// Whether other nodes than those of the case have failed; see [`Bench::with_roles_of`].
+    pub is_swapped: bool,
     /// The assumptions that the run has consulted.
     #[serde(skip)]
     pub assumptions: Vec<Assumption>,
@@ -219,6 +225,38 @@ impl Bench {
         })
     }
 
+    /// Returns `case` with the roles that its nodes have in `original`: if a service has moved from one node
+    /// to another, the failures of those two change places.
+    pub(super) fn with_roles_of(&self, original: &Bench, mut case: Case) -> Case {
+        let servers = original.healthy.servers.iter().zip(&self.healthy.servers);
+        let Some((old, new)) =
+            servers.filter_map(|(old, new)| old.zip(*new)).find(|(old, new)| old != new)
+        else {
+            return case;
+        };
+        let failures = match &mut case {
+            Case::Alone { first } => vec![first],
+            Case::AtOnce { first, second } | Case::InTurn { first, second, .. } => {
+                vec![first, second]
+            }
+        };
+        for index in failures {
+            let label = &self.failures[*index].label;
+            let alike = |node| {
+                (0..self.failures.len()).filter(move |&other| {
+                    let other = &self.failures[other];
+                    other.is_of(node)
+                        && (&other.label.kind, other.label.is_patching)
+                            == (&label.kind, label.is_patching)
+                })
+            };
+            let mut twins =
+                alike(old).zip(alike(new)).flat_map(|(old, new)| [(old, new), (new, old)]);
+            *index = twins.find(|&(own, _)| own == *index).map_or(*index, |(_, twin)| twin);
+        }
+        case
+    }
+
     /// Returns the time by which the failure of the trial `alone` has been dealt with. A failure that has
     /// no visible effect needs the most time: it must first be noticed, and only then is it reacted to.
     pub(super) fn time_of_second_failure(&self, alone: &Trial) -> SimTime {
@@ -291,6 +329,7 @@ impl Bench {
 
         let mut trial = Trial {
             is_split: seen.has_split(),
+            is_swapped: false,
             outcome: seen.outcome,
             edits: edits.clone(),
             ended_ns: seen.ended.nanos(),
@@ -310,8 +349,10 @@ impl Bench {
             let clause = "no operator can help: clients reach no node that could run the service";
             trial.outcome.losses.push(clause.into());
         }
+        // Nothing is forced for planned work. The clients wait for the node instead.
+        let is_planned = first.label.is_patching && case.second().is_none();
         for procedure in seen.procedures {
-            if trial.outcome.verdict == Survival::StaysDown {
+            if trial.outcome.verdict == Survival::StaysDown && !is_planned {
                 self.try_procedure(&mut trial, procedure, since, &settled, runner)?;
             }
         }
@@ -648,7 +689,9 @@ impl Trunk {
             ..stage(at, earlier, &mut snapshot, setting)
         };
         let result = runner.run("", plan, options)?;
-        Ok((Trunk { snapshot, pins, roles }, result))
+        let servers =
+            setting.services.iter().map(|own| same_service(own, &result)?.served_by).collect();
+        Ok((Trunk { snapshot, pins, servers, roles }, result))
     }
 }
 

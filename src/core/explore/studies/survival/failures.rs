@@ -7,7 +7,7 @@ use crate::studies::results::survival::Failure;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime, sort_by_key};
 use winstorm_language::document::quoted;
-use winstorm_scenario::metrics::ClusteredService;
+use winstorm_scenario::metrics::{ClusteredService, EquipmentPlace};
 use winstorm_scenario::{ApplicationFailure, Edit, Maintenance, NodesAndWitness, Plan, TimedStep};
 use winstorm_sim::HostId;
 
@@ -39,17 +39,18 @@ pub(super) fn failures(plan: &Plan, services: &[ClusteredService]) -> Vec<Planne
     for plugin in contributions(plan) {
         for ApplicationFailure { name, title, fault } in plugin.application_failures {
             let kind = "application".into();
-            let label =
-                Failure { kind, name, title, role: None, is_patching: false, is_paired: false };
+            let label = Failure { kind, name, title, ..Failure::default() };
             let (steps, takes, part, hosts, includes) = Default::default();
             all.push(PlannedFailure { label, steps, fault, takes, part, hosts, includes });
         }
-        for Maintenance { host, steps, takes } in plugin.maintenance {
+        for Maintenance { host, steps, has_failover, takes } in plugin.maintenance {
             let part = Some(Part::Server(host));
             let Some(node) = all.iter().find(|failure| failure.part == part) else { continue };
             let title = format!("patching {}", node.label.name);
+            let needs_failover =
+                has_failover && services.iter().any(|own| own.served_by == Some(host));
             all.push(PlannedFailure {
-                label: Failure { title, is_patching: true, ..node.label.clone() },
+                label: Failure { title, is_patching: true, needs_failover, ..node.label.clone() },
                 steps,
                 fault: format!("reboot = {}", quoted(&node.label.name)),
                 takes,
@@ -92,6 +93,11 @@ impl PlannedFailure {
         [step_edits(&self.steps, at), vec![fault]].concat()
     }
 
+    /// Returns whether this is a failure of `node` alone: its loss, that of a cable, or its patching.
+    pub(super) fn is_of(&self, node: HostId) -> bool {
+        self.hosts == [node] && matches!(self.part, Some(Part::Server(_) | Part::Equipment(_)))
+    }
+
     /// Returns whether `second` is worth trying with or after this failure.
     pub(super) fn pairs_with(&self, second: &PlannedFailure) -> bool {
         self.label.is_paired
@@ -105,8 +111,19 @@ impl PlannedFailure {
 fn loss_of(loss: Loss, plan: &Plan, services: &[ClusteredService]) -> PlannedFailure {
     let Loss { part, title, hosts, includes, is_paired, .. } = loss;
     let (kind, name) = part.named(plan);
+    let is_of_cluster = match part {
+        Part::Equipment(index) => {
+            !matches!(plan.equipment()[index].place, EquipmentPlace::Network(..))
+        }
+        _ => plan
+            .parts
+            .of()
+            .iter()
+            .any(|NodesAndWitness(own)| own.iter().any(|host| hosts.contains(host))),
+    };
+    let is_outside = !services.is_empty() && !is_of_cluster;
     let mut label =
-        Failure { kind: kind.into(), name, title, role: None, is_patching: false, is_paired };
+        Failure { kind: kind.into(), name, title, is_outside, is_paired, ..Failure::default() };
     if let Part::Server(host) = part {
         label = host_label(host, label, plan, services);
     }

@@ -1,7 +1,8 @@
 //! Judges a case: runs it, and weighs the assumptions that it has consulted.
 //!
 //! Owners and luck vary in the real system, so the worst of them is the result. A guess is either right or
-//! wrong, so one that changes the result becomes a caveat.
+//! wrong, so one that changes the result becomes a caveat. A node keeps the role that its row names: with
+//! another owner, the two nodes change places in the case, and a worse result is a caveat too.
 
 use super::bench::{Bench, Trial};
 use super::estimate::{Effort, Estimate, estimate};
@@ -235,13 +236,13 @@ impl<'a> Judge<'a> {
             left_out.extend(weighing.left_out.iter().map(ToString::to_string));
             Ok::<_, TrialError>(weighing.tried)
         };
-        let first_round = self.assumptions_of(worst, case, kinds);
+        let first_round = self.assumptions_of(worst, case, kinds)?;
         let mut second_round;
         let mut tried = vary(&first_round, worst)?;
         let adopted = adopt_worst(worst, &tried);
         tried.retain(|other| matters(other, plain));
         if let Some(adopted) = adopted.filter(|_| case.second().is_none()) {
-            second_round = self.assumptions_of(worst, case, kinds);
+            second_round = self.assumptions_of(worst, case, kinds)?;
             second_round.retain(|assumption| assumption.subject != adopted.subject);
             let mut further = vary(&second_round, worst)?;
             further.retain(|other| matters(other, &worst.outcome));
@@ -266,7 +267,7 @@ impl<'a> Judge<'a> {
 
     /// Enters in the outcome that is `shown` how the `plain` outcome and those `tried` differ from it.
     fn add_reservations(&self, shown: &mut Outcome, plain: &Outcome, tried: &[Weighed<'_, Trial>]) {
-        let others = tried.iter().filter(|other| other.alternative.is_routine);
+        let others = tried.iter().filter(|other| is_routine(other));
         let routine =
             Vec::from_iter([plain].into_iter().chain(others.map(|other| &other.outcome.outcome)));
         shown.longest_otherwise = routine.iter().map(|other| other.longest_outage()).max();
@@ -297,7 +298,12 @@ impl<'a> Judge<'a> {
             let other = &weighed.outcome.outcome;
             let Some(kind) = caveat_kind(shown, other, weighed.assumption.kind) else { continue };
             let column = other.longer_outage(shown).or(shown.longer_outage(other));
-            let mut text = weighed.caveat(&self.describe(other, shown, column)) + ".";
+            let swap = if weighed.outcome.is_swapped {
+                ", with the roles of the nodes swapped,"
+            } else {
+                ""
+            };
+            let mut text = weighed.caveat(&(self.describe(other, shown, column) + swap)) + ".";
             text[..1].make_ascii_uppercase();
             let found = (other.severity(), kind, text);
             let known = by_subject.entry(&weighed.assumption.subject).or_insert(found.clone());
@@ -340,10 +346,11 @@ impl<'a> Judge<'a> {
         trial: &Trial,
         case: Case,
         kinds: &[AssumptionKind],
-    ) -> Vec<Assumption> {
+    ) -> Result<Vec<Assumption>, TrialError> {
         let mut all = [&trial.assumptions[..], &self.common].concat();
         if case.second().is_none() {
-            all.push(timing(self.context.quiet.seed));
+            let (bench, _) = self.counterpart(case, &trial.outcome.worst_if)?;
+            all.push(timing(self.context.quiet.seed, &bench.healthy.pins));
             // A program that keeps its connection does not use the cache.
             let mut programs = self.bench.setting.columns_of(ColumnKind::OpenConnections);
             if programs.any(|column| matches!(trial.outcome.outages[column], Outage::Ended { .. }))
@@ -354,7 +361,7 @@ impl<'a> Judge<'a> {
         }
         all.retain(|assumption| kinds.contains(&assumption.kind));
         if self.context.is_exhaustive {
-            return all;
+            return Ok(all);
         }
         // One of several like nodes stands for the others, unless the case tells them apart.
         let failures =
@@ -370,7 +377,7 @@ impl<'a> Judge<'a> {
                 ))
             });
         }
-        all
+        Ok(all)
     }
 
     fn edits_with(&self, given: &[Variation]) -> Vec<Edit> {
@@ -386,8 +393,10 @@ impl<'a> Judge<'a> {
         if let Some(known) = lock(&self.singles).get(&key) {
             return Ok(known.clone());
         }
-        let (bench, case) = self.counterpart(case, given)?;
+        let (bench, named) = self.counterpart(case, given)?;
+        let case = bench.with_roles_of(&self.bench, named);
         let mut trial = bench.try_case(case, self.context.runner)?;
+        trial.is_swapped = case != named;
         trial.outcome.worst_if = given.to_vec();
         if case.second().is_none() {
             lock(&self.singles).insert(key, trial.clone());
@@ -424,6 +433,11 @@ impl<'a> Judge<'a> {
     }
 }
 
+/// Returns whether an alternative occurs in normal operation, and so can stand in the row.
+fn is_routine(weighed: &Weighed<'_, Trial>) -> bool {
+    weighed.alternative.is_routine && !weighed.outcome.is_swapped
+}
+
 /// Returns whether an alternative says anything that the outcome from which it `departs` does not.
 fn matters(weighed: &Weighed<'_, Trial>, departs: &Outcome) -> bool {
     let other = &weighed.outcome.outcome;
@@ -434,9 +448,9 @@ fn matters(weighed: &Weighed<'_, Trial>, departs: &Outcome) -> bool {
 /// returns its assumption.
 fn adopt_worst<'a>(worst: &mut Trial, tried: &[Weighed<'a, Trial>]) -> Option<&'a Assumption> {
     let mut adopted = None;
-    for Weighed { assumption, alternative, outcome: trial } in tried {
-        if alternative.is_routine
-            && trial.outcome.is_worse_than(&worst.outcome)
+    for Weighed { assumption, outcome: trial, .. } in tried.iter().filter(|other| is_routine(other))
+    {
+        if trial.outcome.is_worse_than(&worst.outcome)
             && trial.outcome.severity() > worst.outcome.severity()
         {
             *worst = trial.clone();
@@ -446,11 +460,12 @@ fn adopt_worst<'a>(worst: &mut Trial, tried: &[Weighed<'a, Trial>]) -> Option<&'
     adopted
 }
 
-/// Returns the assumption of all the small choices that `seed` makes, such as the phases of timers.
-fn timing(seed: u64) -> Assumption {
+/// Returns the assumption of all the small choices that `seed` makes, such as the phases of timers. The
+/// `pins` keep the owners, which are an assumption of their own.
+fn timing(seed: u64, pins: &[Edit]) -> Assumption {
     let alternatives = (1..).filter(|&other| other != seed).take(OTHER_SEEDS).map(|other| {
-        let variation =
-            Variation::new(format!("the seed is {other}"), [Edit::set(ScenarioKeys::SEED, other)]);
+        let edits = [pins, &[Edit::set(ScenarioKeys::SEED, other)]].concat();
+        let variation = Variation::new(format!("the seed is {other}"), edits);
         Alternative { variation, host: None, is_routine: true }
     });
     Assumption {

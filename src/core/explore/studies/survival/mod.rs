@@ -7,7 +7,7 @@
 //! | run a case until it settles, and read its outcome | [`bench`], [`observation`], [`harm`], [`leases`], [`replication`] |
 //! | repeat it with other owners, luck and guesses | [`judge`] |
 //! | do so for pairs, and fold like cases into rows | [`pairs`], [`rows`] |
-//! | estimate the minutes of outage a year, and order the rows by them | [`estimate`], [`exposure`], [`risks`] |
+//! | estimate the minutes of outage a year, and order the pairs by them | [`estimate`], [`exposure`], [`risks`] |
 //! | try the remedies | [`advice`] |
 //!
 //! [`singles`] takes the same steps for the fix that `why` has found.
@@ -44,7 +44,7 @@ use super::scenario_text::layout::pretty_toml_of;
 use super::scenario_text::node::ScenarioNode;
 use bench::{Bench, Trial};
 use estimate::{Effort, Estimate};
-use judge::{Context, Judge, OTHER_SEEDS};
+use judge::{Context, Judge, Judged, OTHER_SEEDS};
 use risks::Baseline;
 use setting::Setting;
 use start::Remarks;
@@ -60,7 +60,8 @@ use winstorm_scenario::{AssumptionKind, Edit, Plan, SweepPlan};
 pub struct SurvivalOptions {
     /// The seed, or `None` for the scenario's own.
     pub seed: Option<u64>,
-    /// Whether to try pairs of failures and failures during patching, and to estimate the minutes of outage.
+    /// Whether to try pairs of failures and failures during patching. With the table `reliability`, the
+    /// minutes of outage a year are then estimated too.
     pub tries_pairs: bool,
     /// Whether to run the cases for which a like one could stand.
     pub is_exhaustive: bool,
@@ -85,6 +86,14 @@ pub enum SurvivalError {
     /// A run has no result.
     #[error(transparent)]
     Trial(#[from] TrialError),
+}
+
+/// What a study reports before its end.
+pub enum SurvivalProgress<'a> {
+    /// A case that was not among the finished ones of an earlier study.
+    Case(&'a FinishedCase),
+    /// The table of the single failures, whose rows and warnings will be the first of the whole table.
+    Singles(&'a SurvivalTable),
 }
 
 /// A survival table, and the scenarios that reproduce its rows.
@@ -144,9 +153,8 @@ impl SurvivalOptions {
 }
 
 impl SurvivalStudy {
-    /// Tries the failures of `loaded`, and then the remedies. Each case is passed to `save` when it is
-    /// finished, unless it is among the `finished` cases of an earlier study with the same
-    /// [digest](SurvivalOptions::digest).
+    /// Tries the failures of `loaded`, and then the remedies. The `finished` cases are those of an earlier
+    /// study with the same [digest](SurvivalOptions::digest).
     ///
     /// # Errors
     ///
@@ -155,7 +163,7 @@ impl SurvivalStudy {
         loaded: &SweepPlan,
         options: &SurvivalOptions,
         finished: Vec<FinishedCase>,
-        save: &(dyn Fn(&FinishedCase) + Sync),
+        report: &(dyn Fn(SurvivalProgress<'_>) + Sync),
         runner: &TrialRunner<'_>,
     ) -> Result<SurvivalStudy, SurvivalError> {
         let original = &loaded.plan;
@@ -181,41 +189,17 @@ impl SurvivalStudy {
         );
         options.describe(&mut remarks);
 
-        let context = Context::new(&quiet, options.is_exhaustive, runner, finished, save);
+        let save = |case: &FinishedCase| report(SurvivalProgress::Case(case));
+        let context = Context::new(&quiet, options.is_exhaustive, runner, finished, &save);
         let judge = Judge::new(&context, bench.clone(), Vec::new(), original.guesses());
         let mut failures = bench.labels();
         // Patching comes last, so the others keep their indices.
         failures.retain(|failure| options.tries_pairs || !failure.is_patching);
         let singles = Vec::from_iter((0..failures.len()).map(|first| Case::Alone { first }));
         let mut cases = runner.map(&singles, |&case| judge.judge(case, &[], &options.kinds))?;
-        if options.tries_pairs {
-            cases.extend(pairs::judge_pairs(&judge, &cases, &options.kinds)?);
-        }
-        remarks.warnings.extend(cases.iter().flat_map(|judged| judged.left_out.clone()));
-
-        let mut folds = rows::fold(cases, &bench);
+        let left_out =
+            |cases: &[Judged]| Vec::from_iter(cases.iter().flat_map(|own| own.left_out.clone()));
         let setting = &bench.setting;
-        let (mut baseline, mut basis) = (None, None);
-        if options.tries_pairs && !setting.services.is_empty() {
-            let reliability = &original.reliability;
-            let Estimate { kinds, basis: mut own, .. } =
-                judge.estimate(&[], reliability, Effort::FULL)?;
-            if !own.rates.is_empty() {
-                let availability = risks::rank(&mut folds, &kinds, &failures);
-                let found =
-                    baseline.insert(Baseline { judge: &judge, reliability, availability, kinds });
-                own.caveats.splice(0..0, found.weigh_guesses(&folds)?);
-            }
-            basis = Some(own);
-        }
-        let mut rows = Vec::from_iter(folds.iter().map(rows::Fold::to_row));
-        if basis.is_some() {
-            for (row, returns) in
-                rows.iter_mut().zip(runner.map(&folds, |fold| judge.try_returns(fold))?)
-            {
-                row.returns = returns;
-            }
-        }
         let mut table = SurvivalTable {
             title: original.title.clone(),
             designs: contributions(&quiet).into_iter().flat_map(|plugin| plugin.designs).collect(),
@@ -228,14 +212,43 @@ impl SurvivalStudy {
             already_out: remarks.already_out,
             failures,
             columns: setting.columns.clone(),
-            rows,
-            availability: baseline.as_ref().map(|own| own.availability.clone()).unwrap_or_default(),
-            basis,
-            advice: Vec::new(),
-            rejected: Vec::new(),
-            warnings: unique_in_order(remarks.warnings.into_iter()),
+            rows: rows::fold(cases.clone(), &bench).iter().map(rows::Fold::to_row).collect(),
+            warnings: unique_in_order(remarks.warnings.into_iter().chain(left_out(&cases))),
             notes: unique_in_order(remarks.notes.into_iter()),
+            ..SurvivalTable::default()
         };
+        report(SurvivalProgress::Singles(&table));
+
+        if options.tries_pairs {
+            cases.extend(pairs::judge_pairs(&judge, &cases, &options.kinds)?);
+            table.warnings = unique_in_order(table.warnings.drain(..).chain(left_out(&cases)));
+        }
+        let mut folds = rows::fold(cases, &bench);
+        let has_returns = options.tries_pairs && !setting.services.is_empty();
+        let mut baseline = None;
+        if let Some(reliability) = original.reliability.as_ref().filter(|_| has_returns) {
+            let Estimate { kinds, mut basis, .. } =
+                judge.estimate(&[], reliability, Effort::FULL)?;
+            if !basis.rates.is_empty() {
+                table.availability = risks::rank(&mut folds, &kinds, &table.failures);
+                let availability = table.availability.clone();
+                let found =
+                    baseline.insert(Baseline { judge: &judge, reliability, availability, kinds });
+                basis.caveats.splice(0..0, found.weigh_guesses(&folds)?);
+            }
+            table.basis = Some(basis);
+        }
+        table.rows = folds.iter().map(rows::Fold::to_row).collect();
+        if table.unrated_outages() > 0 {
+            table.availability.iter_mut().for_each(|kind| kind.nines = None);
+        }
+        if has_returns {
+            for (row, returns) in
+                table.rows.iter_mut().zip(runner.map(&folds, |fold| judge.try_returns(fold))?)
+            {
+                row.returns = returns;
+            }
+        }
         advice::try_remedies(
             &judge,
             original,

@@ -132,6 +132,7 @@ pub(super) fn observe(
     let mut clients = Vec::new();
     let mut kinds = Vec::new();
     let mut can_connect = false;
+    let mut caveats = Vec::new();
     for judged in &setting.clients {
         let server = match judged.service {
             Some(index) => services[index].served_by.map_or(Server::Down, Server::Node),
@@ -144,12 +145,18 @@ pub(super) fn observe(
         }
         can_connect |=
             server != Server::Down && !state.is_cut_off && state.outage != Outage::HostsLost;
+        // The legend has the caveat that holds without a failure.
+        if let Some(caveat) = kind.caveat.as_ref().filter(|_| kind.caveat != judged.kind.caveat) {
+            let text = format!("The outage of `{}` may be shorter: {caveat}.", kind.workload);
+            caveats.push(RowCaveat { kind: CaveatKind::BetterFigure, text });
+        }
         clients.push(state);
         kinds.push(kind.clone());
     }
 
     let reason = main_reason(&outages, &clients, &investigation, setting, plan);
-    let mut outcome = Outcome { reason, lost_data_ns: lost_data(&services), ..Outcome::default() };
+    let mut outcome =
+        Outcome { reason, caveats, lost_data_ns: lost_data(&services), ..Outcome::default() };
     outages.extend(clients.iter().map(|state| state.outage));
     let mut lost_names = Vec::new();
     for column in &setting.columns[outages.len()..] {

@@ -5,7 +5,7 @@ use super::estimate::{Causes, Effort, Tally, lend_to_new_parts};
 use super::judge::{Doubt, Judge, Judged};
 use super::rows::Fold;
 use crate::studies::results::availability::{Availability, Prospect, Risk, differ_materially};
-use crate::studies::results::survival::{Case, Failure};
+use crate::studies::results::survival::{Case, Failure, Section};
 use crate::studies::runner::TrialError;
 use crate::studies::weighing::weigh;
 use std::cmp::Reverse;
@@ -19,7 +19,7 @@ const GUESSES_MAX: usize = 4;
 /// The share of the estimate that a row of pairs must have for its guesses to be weighed.
 const PAIR_SHARE_MIN: f64 = 0.05;
 
-/// Orders `folds` within their sections, and the cases of each, by their minutes. Returns the estimate of
+/// Orders the `folds` of pairs within their sections, and the cases of each, by their minutes. Returns the estimate of
 /// each kind of client with its risks, the worst kind first.
 pub(super) fn rank(
     folds: &mut [Fold],
@@ -32,14 +32,16 @@ pub(super) fn rank(
         let risks = kinds.iter().filter_map(|(own, causes)| risk_of(cases, own, causes, failures));
         risks.map(|risk| risk.minutes_per_year).reduce(f64::max).unwrap_or(f64::MIN_POSITIVE)
     };
-    for fold in folds.iter_mut() {
+    // The single failures have been shown already.
+    let singles = folds.partition_point(|fold| fold.section == Section::Singles);
+    for fold in &mut folds[singles..] {
         // A case for which another one was run has no scenario of its own, so it cannot head the row.
         fold.cases.sort_by(|one, other| {
             let by_minutes = minutes(from_ref(other)).total_cmp(&minutes(from_ref(one)));
             one.stand_in.is_some().cmp(&other.stand_in.is_some()).then(by_minutes)
         });
     }
-    folds.sort_by(|one, other| {
+    folds[singles..].sort_by(|one, other| {
         one.section.cmp(&other.section).then(minutes(&other.cases).total_cmp(&minutes(&one.cases)))
     });
 

@@ -31,19 +31,25 @@ impl Fold {
 pub(super) fn fold(cases: Vec<Judged>, bench: &Bench) -> Vec<Fold> {
     let sections = Vec::from_iter(cases.iter().map(|judged| section_of(judged, &cases)));
     let mut sorted = Vec::from_iter(sections.into_iter().zip(cases));
+    // Patching is planned, and so has other remedies than a failure.
+    let labels = bench.labels();
+    let is_patching = |judged: &Judged| labels[judged.case.first()].is_patching;
+    let is_outside =
+        |judged: &Judged| judged.case.is_outside(judged.worst.outcome.verdict, &labels);
     sort_by_key(&mut sorted, |(section, judged)| {
         let outcome = &judged.worst.outcome;
         let badness = (outcome.severity(), outcome.losses.len(), outcome.caveats.len());
-        (*section, Reverse(badness), judged.stand_in.is_some(), outcome.worst_if.len(), judged.case)
+        let place =
+            (*section, *section == Section::Singles && is_patching(judged), is_outside(judged));
+        (place, Reverse(badness), judged.stand_in.is_some(), outcome.worst_if.len(), judged.case)
     });
 
-    // Patching is planned, and so has other remedies than a failure.
-    let is_patching = |judged: &Judged| bench.failures[judged.case.first()].label.is_patching;
     let mut folds: Vec<Fold> = Vec::new();
     for (section, judged) in sorted {
         let is_home = |fold: &&mut Fold| {
             fold.section == section
                 && is_patching(&fold.cases[0]) == is_patching(&judged)
+                && is_outside(&fold.cases[0]) == is_outside(&judged)
                 && are_alike(&fold.cases[0].worst.outcome, &judged.worst.outcome)
         };
         match folds.iter_mut().find(is_home) {

@@ -109,9 +109,11 @@ impl Reader<'_> {
     fn replicas(&mut self) {
         let config = &self.cluster.config;
         for (id, resource) in (0..).map(ResourceId).zip(&config.resources) {
-            if resource.availability_group().is_none() {
-                continue;
-            }
+            let Some(replicas) = resource.availability_group() else { continue };
+            // A forced failover has left the group at its recovery site, from which it has to be moved back.
+            let owner = self.site.owner(resource.group);
+            self.memory.defects +=
+                u32::from(owner.is_some_and(|own| !replicas.synchronous.contains(own)));
             let has_replica = |&node: &NodeId| resource.listed_owners().contains(node);
             for node in config.node_ids().filter(has_replica) {
                 let state = state_of(id, node, self.site, self.world);

@@ -6,10 +6,11 @@ mod placement;
 mod recovery;
 mod remedies;
 
+use crate::explain::topology::reference;
 use crate::host::resources::can_crash;
 use crate::keys::describe::{describe_profile, risks_of, witness_noun};
 use crate::keys::grammar::ClusterKeys;
-use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
+use crate::keys::plan::{ClusterPlan, ClusterPlanExt, group_key};
 use crate::machines::config::{FIRST_OWNER_WAIT, HostRecord, ResourceConfig, ResourceKind};
 use crate::machines::membership::HeartbeatTiming;
 use crate::machines::profile::ClusterVersion;
@@ -35,6 +36,8 @@ const LIKE_SHARES_MAX: usize = 3;
 
 /// The causes that permanent failures lead to, those that tell the most first.
 const REASONS: &[(&str, &str)] = &[
+    // The cluster has not stopped then, whatever has happened to the nodes that clients can reach.
+    ("cluster.owner-unreachable", "Clients cannot reach the node that has the group."),
     (
         "cluster.odd-vote",
         "The cluster stops: with no witness to break a tie, the lost half had the deciding vote.",
@@ -64,7 +67,6 @@ const REASONS: &[(&str, &str)] = &[
     ),
     ("cluster.quorum-disk", "The cluster stops, because no node can use the quorum disk."),
     ("cluster.pruned", "The cluster removes nodes that cannot reach all other members."),
-    ("cluster.owner-unreachable", "Clients cannot reach the node that has the group."),
     (
         "cluster.interface-failed",
         "The group's address fails on a node that reaches no other from its subnet.",
@@ -277,19 +279,50 @@ fn early_boots(plan: &Plan, cluster: &ClusterPlan) -> Option<Variation> {
 fn maintenance(plan: &Plan, cluster: &ClusterPlan, host: HostId) -> Maintenance {
     let node = quoted(plan.name_of(host));
     let step = |after, keys| TimedStep { after, keys };
-    let steps = if cluster.config.profile.version >= ClusterVersion::W2012 {
-        let drain = format!("pause_node = {{ node = {node}, drain = true }}");
-        let mut steps = vec![step(SimDuration::ZERO, drain)];
+    let mut steps = planned_failovers(plan, cluster, host);
+    let has_failover = !steps.is_empty();
+    let start = if has_failover { DRAIN_TIME / 2 } else { SimDuration::ZERO };
+    if cluster.config.profile.version >= ClusterVersion::W2012 {
+        steps.push(step(start, format!("pause_node = {{ node = {node}, drain = true }}")));
         // After the restart, the cluster may be down, and could then not resume the node.
         if !cluster.config.paused.iter().any(|paused| cluster.host(paused) == host) {
             let last_second = DRAIN_TIME - SimDuration::from_secs(1);
             steps.push(step(last_second, format!("resume_node = {node}")));
         }
-        steps
     } else {
-        vec![step(SimDuration::ZERO, format!("stop_cluster_service = {node}"))]
-    };
-    Maintenance { host, steps, takes: DRAIN_TIME }
+        steps.push(step(start, format!("stop_cluster_service = {node}")));
+    }
+    Maintenance { host, steps, has_failover, takes: DRAIN_TIME }
+}
+
+/// Returns the steps that fail over the availability groups on `host` which a drain would not move. That is
+/// Microsoft's procedure ("Upgrade availability group replicas").
+fn planned_failovers(plan: &Plan, cluster: &ClusterPlan, host: HostId) -> Vec<TimedStep> {
+    let config = &cluster.config;
+    let from = config.node_ids().find(|&node| cluster.host(node) == host).expect("it is a node");
+    let mut steps = Vec::new();
+    for resource in &config.resources {
+        let Some(replicas) = resource.availability_group() else { continue };
+        let mut targets = Vec::from_iter(config.node_ids());
+        targets.retain(|&node| {
+            node != from
+                && replicas.is_synchronous_pair(from, node)
+                && !config.paused.contains(node)
+                && plan.hosts[cluster.host(node).index()].boot != Boot::Off
+        });
+        let is_automatic =
+            |node| replicas.automatic.contains(from) && replicas.automatic.contains(node);
+        if !targets.iter().copied().any(is_automatic)
+            && let Some(&to) = targets.first()
+        {
+            let group = group_key(&config.groups[usize::from(resource.group.0)].name);
+            let group = reference(plan, cluster, group);
+            let [from, to] = [from, to].map(|node| quoted(plan.name_of(cluster.host(node))));
+            let keys = format!("move_group = {{ group = {group}, from = {from}, to = {to} }}");
+            steps.push(TimedStep { after: SimDuration::ZERO, keys });
+        }
+    }
+    steps
 }
 
 fn paused_nodes(plan: &Plan, cluster: &ClusterPlan) -> Vec<Defect> {

@@ -1,27 +1,27 @@
 //! The changes that administrators usually make to a failover cluster that survives too little: its
-//! witness, its preferred site, its thresholds, and the DNS settings of its names.
+//! witness, its preferred site, its failover modes, and the DNS settings of its names.
 //!
 //! A remedy is only a candidate. The survival table simulates it, and reports what it does.
 
 use crate::history::replicas::describe_rate;
 use crate::keys::clients::assumes_clients;
-use crate::keys::grammar::{ClusterKeys, PropertyKeys, VotingKeys};
+use crate::keys::grammar::{
+    AvailabilityKeys, AvailabilityMode, ClusterKeys, FailoverMode, PropertyKeys, ReplicaKeys,
+    VotingKeys,
+};
 use crate::keys::plan::{ClusterPlan, ClusterPlanExt};
 use crate::machines::config::ResourceKind;
-use crate::machines::membership::{HeartbeatTiming, RouteScope};
-use crate::machines::profile::{ClusterProfile, ClusterVersion};
+use crate::machines::profile::ClusterVersion;
 use crate::machines::wire::ResourceId;
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, SimDuration, unique_in_order};
+use winstorm_base::{Prefix, keyword_of, unique_in_order};
+use winstorm_language::Keys;
 use winstorm_language::document::{Item, quoted, quoted_key, quoted_list};
 use winstorm_language::expand;
 use winstorm_language::tables::{RouterKeys, SubnetKeys};
 use winstorm_scenario::{Edit, Plan, Remedy, Variation};
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
-
-/// The lowest heartbeat threshold that is proposed, which was the default up to Server 2012 R2.
-const THRESHOLD_MIN: u32 = 5;
 
 /// The time to live that is proposed for names that change their address, in seconds.
 const SHORT_TTL: u32 = 60;
@@ -40,7 +40,7 @@ pub(super) fn remedies(plan: &Plan, cluster: &ClusterPlan) -> Vec<Remedy> {
         Advisor { plan, cluster, sites: unique_in_order(sites), remedies: Vec::new() };
     advisor.witnesses();
     advisor.preferred_sites();
-    advisor.thresholds();
+    advisor.automatic_failover();
     advisor.host_records();
     advisor.remedies
 }
@@ -233,36 +233,31 @@ impl Advisor<'_> {
         }
     }
 
-    /// Proposes half the thresholds, with leases that still end before a silent node is removed.
-    fn thresholds(&mut self) {
-        let config = &self.cluster.config;
+    /// Proposes automatic failover for the synchronous replicas that lack it.
+    fn automatic_failover(&mut self) {
         let mut edits = Vec::new();
-        let mut detection = SimDuration::MAX;
-        for timing in HeartbeatTiming::of_all_routes(config) {
-            let key = match timing.scope {
-                RouteScope::SameSubnet => ClusterProfile::SAME_SUBNET_THRESHOLD,
-                RouteScope::CrossSubnet => ClusterProfile::CROSS_SUBNET_THRESHOLD,
-                RouteScope::CrossSite => ClusterProfile::CROSS_SITE_THRESHOLD,
+        for (id, resource) in (0..).map(ResourceId).zip(&self.cluster.config.resources) {
+            let can_fail_over =
+                resource.availability_group().is_some_and(|own| own.synchronous.len() > 1);
+            let Some(table) = self.cluster.path_of_resource(id).filter(|_| can_fail_over) else {
+                continue;
             };
-            let threshold = THRESHOLD_MIN.max(timing.threshold / 2).min(timing.threshold);
-            detection = detection.min(HeartbeatTiming { threshold, ..timing }.timeout());
-            if threshold < timing.threshold {
-                edits.push(Edit::set(self.cluster.path_of(key), threshold));
+            let path = format!("{table}.{}", AvailabilityKeys::REPLICA);
+            for entry in self.plan.source.get(&path).iter().flat_map(|item| &item.keys().entries) {
+                let keys = ReplicaKeys::read(entry.node.keys());
+                if keys.availability_mode == AvailabilityMode::Synchronous
+                    && keys.failover_mode.value == Some(FailoverMode::Manual)
+                {
+                    let key =
+                        format!("{path}.{}.{}", quoted_key(&entry.key), ReplicaKeys::FAILOVER_MODE);
+                    edits.push(Edit::set(key, keyword_of(FailoverMode::Automatic)));
+                }
             }
         }
-        if edits.is_empty() {
-            return;
-        }
-        let leases = self.cluster.leases_within(detection);
-        let description = if leases.is_empty() {
-            "lower the heartbeat thresholds"
-        } else {
-            "lower the heartbeat thresholds and the lease timeout"
-        };
-        edits.extend(leases.into_iter().map(|(path, timeout)| Edit::set(path, timeout)));
-        if let Some(remedy) = self.add(description.into(), unique_in_order(edits.into_iter())) {
-            remedy.drawback =
-                Some("Shorter interruptions of the network or of a node then cause a failover.");
+        if let Some(remedy) =
+            self.add("let the synchronous replicas fail over automatically".into(), edits)
+        {
+            remedy.drawback = Some("A short interruption of the primary then causes a failover.");
         }
     }
 

@@ -60,6 +60,16 @@ impl Measurement<'_> {
                     ..Headline::new(Subject::Convergence, metric.name.clone())
                 });
             }
+            // No bandwidth would change a figure that is next to nothing.
+            let floors = [(&catch_up, TICK.as_secs_f64()), (&lost, 0.0)];
+            for (metric, floor) in
+                floors.into_iter().filter_map(|(own, floor)| own.as_ref().zip(Some(floor)))
+            {
+                if metric.max > floor {
+                    out.metric_caveats
+                        .insert(metric.name.clone(), self.bandwidth_caveat(histories).into());
+                }
+            }
             out.under(Heading::FAILOVER).extend(catch_up.into_iter().chain(lost));
 
             if self.downtime_of(group).first_served().is_some() {
@@ -71,35 +81,39 @@ impl Measurement<'_> {
                     out.examined(&CATCH_UP_TIME, &parts);
                 }
             }
-            if let Some(caveat) = self.bandwidth_caveat(histories) {
-                for metric in [&CATCH_UP_TIME, &LOST_DATA] {
-                    out.metric_caveats.insert(metric.named(&parts), caveat.into());
-                }
-            }
         }
         out.headlines.extend(loss_headline.into_iter().chain(catch_up_headline));
     }
 
-    /// Returns the reason why a limited bandwidth may have the wrong effect on the figures of `histories`.
-    fn bandwidth_caveat(&self, histories: &[ReplicaHistory]) -> Option<&'static str> {
+    /// Returns what the figures of `histories` assume about the rate at which the log is sent. Neither flow
+    /// control nor disks limit it in the model, although they often do in reality.
+    fn bandwidth_caveat(&self, histories: &[ReplicaHistory]) -> &'static str {
         let scenario = self.view.plan;
         let subnets = scenario.subnets.iter().map(|subnet| &subnet.medium);
         let mut media = subnets.chain(scenario.links.iter().map(|link| &link.medium));
         if media.clone().all(|medium| medium.bandwidth_bits_per_s.is_none()) {
-            return None;
+            "if neither bandwidth nor disks limit the log"
+        } else if histories.iter().any(|history| history.write_rate == 0) {
+            "approximate without `write_rate`"
+        } else if media.any(|medium| medium.delay.1 * 2 >= TICK) {
+            // The next batch waits for the reply to the last, and so misses a tick.
+            "too high if a round trip takes over 1 s"
+        } else {
+            "if the real `log_send_rate` can fill the line"
         }
-        if histories.iter().any(|history| history.write_rate == 0) {
-            return Some("approximate without `write_rate`");
-        }
-        // The next batch waits for the reply to the last, and so misses a tick.
-        let is_slow = media.any(|medium| medium.delay.1 * 2 >= TICK);
-        is_slow.then_some("too high if a round trip takes over 1 s")
     }
 
     /// Returns a sentence for each reason why `group` may lose more than [`Measurement::lost_data`].
     pub(in crate::history) fn lost_data_caveats(&self, group: &GroupHistory) -> Vec<String> {
+        let histories = &self.observed.replicas[usize::from(group.id.0)];
         let mut sentences = Vec::new();
-        for history in &self.observed.replicas[usize::from(group.id.0)] {
+        if self.lost_data(group).is_some_and(|lost| !lost.is_zero()) {
+            sentences.push(format!(
+                "The figure for lost data has a reservation: {}.",
+                self.bandwidth_caveat(histories)
+            ));
+        }
+        for history in histories {
             let mut promotions = history.promotions.iter();
             if promotions.any(|own| history.loss(own, self.plan, self.view.world).may_grow) {
                 let text =

@@ -354,6 +354,9 @@ struct MoveGroupKeys<'a> {
     /// The cluster group to move.
     #[key(required, kind = Ref("group"))]
     group: Option<&'a Item>,
+    /// Moves the group only if it is on this node. Default: wherever it is.
+    #[key(kind = Ref("host"))]
+    from: Option<&'a Item>,
     /// The node to which the group is moved. Default: the best available other node.
     #[key(kind = Ref("host"))]
     to: Option<&'a Item>,
@@ -386,12 +389,19 @@ fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
         control = Control::ForceFailover { group, to: to? };
         what += ", allowing data loss";
     }
+    let from = keys.from.and_then(|node| read_member(builder, cluster, node));
+    what.extend(
+        from.map(|from| format!(", if it is on {}", node_names(builder, cluster, &[from]))),
+    );
     let step = recipient.step(what, control, move |view| {
         let is_there = to.is_some() && view.site.owner(group) == to;
         // An availability group may be waiting there for the administrator's decision.
         let may_start = has_replicas && !group_online(group, view.site, view.world);
         (is_there && !may_start)
             .then_some(format!("{} is already on that node", view.group(group)?))
+    });
+    let step = step.only_if("the group is on another node", move |world| {
+        from.is_none() || world.clusters()[cluster.index()].owner(group) == from
     });
     Some(step.with_change_check(move |world| -> EffectCheck {
         let now = move |world: &World| {

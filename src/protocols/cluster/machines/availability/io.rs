@@ -10,8 +10,8 @@ pub(crate) trait Environment {
     fn group(&self, resource: ResourceId) -> Option<AvailabilityGroup>;
     /// Returns `true` if the cluster service runs and does not hang.
     fn is_cluster_awake(&self) -> bool;
-    /// Returns `true` if none of the node's adapters for clients is connected to a working subnet.
-    fn is_unplugged(&self) -> bool;
+    /// Returns `true` if some client of the availability group `resource` can reach this node.
+    fn has_writers(&self, resource: ResourceId) -> bool;
     /// Returns `true` if this node owns the group, and `node` is in no position to take it over.
     fn is_out_of_contention(&self, resource: ResourceId, node: NodeId) -> bool;
     /// Takes up to `bits` from the capacity of the route to `peer`, and returns how many it has got.

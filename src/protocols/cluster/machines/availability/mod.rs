@@ -112,7 +112,7 @@ impl ReplicaRecord {
 
 impl AvailabilityGroup {
     /// Returns `true` if commits on one of these replicas wait for the other, which takes that mode on both.
-    fn is_synchronous_pair(&self, one: NodeId, other: NodeId) -> bool {
+    pub(crate) fn is_synchronous_pair(&self, one: NodeId, other: NodeId) -> bool {
         self.synchronous.contains(one) && self.synchronous.contains(other)
     }
 

@@ -228,14 +228,13 @@ impl SqlServer {
             self.check_health(cx);
         }
         self.deadline = self.next_tick;
-        let has_writers = !cx.env.is_unplugged();
-        for primary in self.primaries.values_mut() {
+        for (&resource, primary) in self.primaries.iter_mut() {
             if renews_leases {
                 primary.lease_expires = now + primary.settings.lease(cx.profile);
             }
             if is_tick {
                 primary.write(cx);
-                primary.has_writers = has_writers;
+                primary.has_writers = cx.env.has_writers(resource);
             }
             primary.review(cx);
             self.deadline = self.deadline.min(primary.lease_expires);

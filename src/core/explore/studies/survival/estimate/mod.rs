@@ -68,7 +68,7 @@ impl Effort {
     /// The effort for the scenario itself.
     pub(super) const FULL: Effort =
         Effort { tolerance: 0.01, work_max: 100_000_000, states_max: 2_000 };
-    /// The effort for each remedy and guess.
+    /// The effort for the best remedy, and for each guess.
     pub(super) const BRIEF: Effort =
         Effort { tolerance: 0.05, work_max: 50_000_000, states_max: 1_000 };
 }
@@ -129,7 +129,10 @@ pub(super) fn estimate(
 fn ways_back(chain: &Chain<'_>, rates: &Rates) -> Vec<(usize, Event)> {
     let mut jobs = Vec::new();
     for (index, state) in chain.states.iter().enumerate() {
-        let has_operator = rates.operator.is_some() && state.moment.has_procedures();
+        // Nothing is forced for planned work.
+        let failures = &chain.simulator.bench.failures;
+        let is_planned = matches!(state.failed[..], [only] if failures[only].label.is_patching);
+        let has_operator = rates.operator.is_some() && state.moment.has_procedures() && !is_planned;
         let events = state
             .failed
             .iter()
@@ -319,8 +322,9 @@ fn caveats(
 
     let mut disordered = chain.states.iter().filter(|state| solution.is_left_in_disorder(state));
     if rates.operator.is_some() && disordered.next().is_some() {
-        let assumed = "Some failures leave the cluster out of order even after their repair. The operator is \
-                       assumed to put that right without an outage, which was not simulated.";
+        let assumed = "Some failures leave the cluster out of order, or a group at its recovery site, even \
+                       after their repair. The operator is assumed to put that right without an outage, \
+                       which was not simulated.";
         sentences.push(assumed.into());
     } else if disordered.any(has_clients_out) {
         let stuck = "Some failures leave clients out even after their repair. Without an `operator`, they \

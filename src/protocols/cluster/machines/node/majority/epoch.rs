@@ -237,11 +237,8 @@ impl Service {
         if !leading.needs_witness {
             return self.prepare(taken + 1, cx);
         }
-        // With the disk witness, a node that no client reaches would win against those that have a network.
-        if cx.config.witness_disk().is_some()
-            && cx.config.profile.isolated_owner_yields
-            && self.membership.has_no_network(cx)
-        {
+        // A node that no client reaches would win a disk witness, or defend its other disks while it tries.
+        if cx.config.profile.isolated_owner_yields && self.membership.has_no_network(cx) {
             return self.halt(HaltReason::NoNetwork, cx);
         }
         leading.phase = LeaderPhase::Claiming;

@@ -1,0 +1,200 @@
+//! Tests that the tables of usual designs say what an administrator would.
+
+use super::{Table, list, text, with_scenario};
+use crate::support::assert_contains;
+use crate::support::program::winstorm;
+use crate::support::workspace::Workspace;
+use serde_json::Value;
+use std::io::{BufRead, BufReader};
+use std::process::Stdio;
+use winstorm_explore::{SurvivalOptions, SurvivalStudy, TrialRunner};
+
+/// Two replicas and a witness, as the manuals describe them.
+const PAIR: &str = r#"title = "a pair"
+duration = "30min"
+subnet = { servers = "10.1.0.0/24", office = "10.3.0.0/24" }
+router.core.on = ["servers", "office"]
+[host]
+"sql-{1..2}" = { on = "servers", profile = "w2022", dns = { servers = ["dc"], domain = "corp.example" } }
+dc = { on = "servers", profile = "w2022", dns_server.zones = [{ name = "corp.example" }] }
+app = { on = "office", profile = "w2022", dns = { servers = ["dc"], domain = "corp.example" } }
+files = { on = "servers", profile = "w2022" }
+[cluster.prod]
+nodes = "sql-*"
+networks.servers = "all"
+file_share_witness = "files"
+[cluster.prod.group.sales.resource]
+ip = { type = "ip-address", address = "10.1.0.50" }
+listener = { type = "network-name", name = "SALES", depends_on = ["ip"] }
+ag = { type = "availability-group", depends_on = ["listener"], starts_in = "10s" }
+[workload]
+app.connections = { hosts = "app", to = "SALES", client = "windows-sqlclient" }
+"#;
+
+/// Adds an asynchronous replica without a vote to [`PAIR`], in a site of its own.
+const RECOVERY_SITE: &str = r#"include = "pair.toml"
+subnet.dr = "10.2.0.0/24"
+link.wan = { joins = ["core", "dr"], delay = "15ms", bandwidth = "100Mbit/s" }
+host.sql-dr = { on = "dr", profile = "w2022", dns = { servers = ["dc"], domain = "corp.example" } }
+workload.app.connections.multi_subnet_failover = true
+[cluster.prod]
+sites = { main = "sql-{1..2}", dr = "sql-dr" }
+networks.dr = "all"
+node_weight.sql-dr = 0
+[cluster.prod.group.sales.resource]
+ip-dr = { type = "ip-address", address = "10.2.0.50" }
+listener.depends_on = ["ip or ip-dr"]
+ag = { write_rate = "10Mbit/s", replica.sql-dr.availability_mode = "asynchronous-commit" }
+"#;
+
+const MANUAL: &str =
+    "--set cluster.prod.group.sales.resource.ag.replica={'sql-*'={failover_mode='manual'}}";
+const ESTIMATED: &str = "case.toml --depth 2 --weigh none --set reliability={}";
+
+fn with_recovery_site() -> Workspace {
+    let here = with_scenario(RECOVERY_SITE);
+    here.write("pair.toml", PAIR);
+    here
+}
+
+fn seconds(outage: &Value) -> f64 {
+    outage["duration_ns"].as_f64().unwrap_or(0.0) / 1e9
+}
+
+#[test]
+fn a_sound_pair_reads_as_sound_on_one_screen() {
+    let output = with_scenario(PAIR).run(0, "survive case.toml --depth 2").stdout;
+    assert!(output.lines().count() <= 60, "{output}");
+    insta::assert_snapshot!(output.split_once("\nruns ").expect("a footer").0);
+}
+
+#[test]
+fn another_owner_that_fares_worse_is_a_caveat_of_the_owners_row() {
+    let here = with_scenario(PAIR);
+    let slow = "--set host.sql-1.service.Slow.starts_in=2min --set host.sql-2.service.Slow.starts_in=1s \
+                --set cluster.prod.group.sales.resource.slow={type='generic-service',service='Slow'} \
+                --set cluster.prod.group.sales.resource.ag.depends_on=['slow']";
+    let table = Table::of(&here, &format!("case.toml --weigh owners {slow}"));
+    let [owner, idle] = ["sql-1", "sql-2"].map(|node| table.alone(node));
+    assert!(seconds(&owner["outages"][0]) < 60.0 && seconds(&idle["outages"][0]) < 15.0);
+    assert_contains(
+        &owner["caveats"].to_string(),
+        &["roles of the nodes swapped, if sql-2 runs sales"],
+    );
+    assert_eq!(list(&idle["caveats"]).len(), 0);
+}
+
+#[test]
+fn a_recovery_site_is_no_owner_and_its_rows_are_true() {
+    let table = Table::of(&with_recovery_site(), "case.toml --weigh owners");
+    assert!(!table.0["rows"].to_string().contains("sql-dr runs sales"));
+    let cut = table.alone("site main cut off");
+    assert_eq!(cut["reason"]["code"], "cluster.owner-unreachable");
+    // The only program cannot reach the former primary, and so writes nothing that could be lost.
+    assert!(cut["lost_data_ns"].as_f64().expect("it is measured") <= 2e9, "{cut}");
+}
+
+#[test]
+fn manual_failover_is_planned_before_a_patch_and_automatic_failover_is_the_remedy() {
+    let table = Table::of(&with_scenario(PAIR), &format!("{ESTIMATED} {MANUAL}"));
+    let answer = &table.0["patching"][0];
+    assert_eq!((text(&answer["verdict"]), &answer["needs_failover"]), ("survives", &true.into()));
+    assert!((10.0..20.0).contains(&seconds(&answer["outage"])), "{answer}");
+    // The primary fails once a year, and the operator needs half an hour.
+    let estimate = &table.0["availability"][0];
+    assert!((25.0..40.0).contains(&estimate["minutes_per_year"].as_f64().unwrap()), "{estimate}");
+    assert_eq!(table.advice(), ["let the synchronous replicas fail over automatically"]);
+    // The only router has no rate.
+    assert_eq!(estimate["nines"], Value::Null);
+}
+
+#[test]
+#[ignore = "slow"]
+fn no_patch_forces_a_failover_and_a_group_returns_from_the_recovery_site() {
+    let single = "--set cluster.prod.group.sales.resource.ag.possible_owners=['sql-1','sql-dr']";
+    let table = Table::of(&with_recovery_site(), &format!("{ESTIMATED} {single}"));
+    assert_eq!(table.verdict("patching sql-1"), "stays-down");
+    // The primary and its site each fail once a year, but there are twelve patches.
+    let caveats = table.0["basis"]["caveats"].to_string();
+    let (_, often) = caveats.split_once("counts on about ").expect("failovers lose data");
+    assert!(often.split(' ').next().unwrap().parse::<f64>().unwrap() < 2.5, "{caveats}");
+    let risks = list(&table.0["availability"][0]["risks"]).iter();
+    let of_link = risks.filter(|risk| list(&risk["causes"]).contains(&"link wan".into()));
+    assert!(of_link.map(|risk| risk["minutes_per_year"].as_f64().unwrap()).sum::<f64>() < 1.0);
+    let advice = list(&table.0["advice"]).iter();
+    assert!(advice.skip(1).all(|other| list(&other["availability"]).is_empty()));
+}
+
+#[test]
+fn the_estimate_needs_its_table_and_compare_notices_its_absence() {
+    let here = with_scenario(PAIR);
+    let output = here.run(0, &format!("survive {ESTIMATED} --out with")).stdout;
+    assert_contains(&output, &["experimental estimate: "]);
+    let table = Table::of(&here, "case.toml --depth 2 --weigh none --out without");
+    assert_eq!((&table.0["basis"], list(&table.0["patching"]).len()), (&Value::Null, 2));
+    assert_contains(&here.run(5, "compare with without").stdout, &["no longer measured"]);
+    here.run(0, "compare without with");
+}
+
+#[test]
+fn a_cluster_of_one_node_survives_nothing() {
+    let here = super::one_subnet("w2022", 1, false);
+    let broken = "--set cluster.prod.group.shop.resource.app={type='physical-disk'} \
+                  --set cluster.prod.disk.app.letter=F";
+    let table = Table::of(&here, &format!("case.toml --weigh none {broken}"));
+    assert_eq!(table.0["statements"][0], "the cluster survives no single failure");
+}
+
+#[test]
+fn the_single_failures_come_before_the_pairs_are_tried_and_a_closed_pipe_loses_nothing() {
+    let here = with_scenario(PAIR);
+    let mut command =
+        winstorm(&["survive", "case.toml", "--depth", "2", "--jobs", "1", "--out", "out"]);
+    let mut child = command.current_dir(here.path("")).stdout(Stdio::piped()).spawn().unwrap();
+    let mut lines = BufReader::new(child.stdout.take().unwrap()).lines().map(Result::unwrap);
+    assert!(lines.any(|line| line.contains("sql-2 (idle node)")));
+    assert!(!here.path("out/survival.json").exists());
+    drop(lines);
+    assert!(child.wait().unwrap().success() && here.path("out/survival.json").exists());
+}
+
+#[test]
+fn few_runs_start_at_time_zero() {
+    let here = with_scenario(PAIR);
+    let loaded =
+        winstorm_scenario::load_sweep(&winstorm::plugins(), &here.path("case.toml"), &[], &[]);
+    let options =
+        SurvivalOptions { tries_pairs: true, kinds: Vec::new(), ..SurvivalOptions::default() };
+    let runner = TrialRunner::new(1, &|| false);
+    SurvivalStudy::run(&loaded.ok().unwrap(), &options, Vec::new(), &|_| {}, &runner).unwrap();
+    let counts = runner.counts();
+    assert!(counts.runs_from_zero * 5 < counts.runs, "{counts:?}");
+}
+
+/// Returns the text of `winstorm run` for [`PAIR`] with `options`, on one line.
+fn summary(options: &str) -> String {
+    let output = with_scenario(PAIR).run(0, &format!("run case.toml --verbose {options}")).stdout;
+    Vec::from_iter(output.split_whitespace()).join(" ")
+}
+
+#[test]
+fn catching_up_and_lost_data_say_on_which_bandwidth_they_rest() {
+    let absent = "--set cluster.prod.group.sales.resource.ag.write_rate=8Mbit/s \
+                  --set fault=[{at='5min',lasts='10min',power_cut='sql-2'}]";
+    assert_contains(&summary(absent), &["if neither bandwidth nor disks limit the log"]);
+    let limited = "--set subnet.servers={network='10.1.0.0/24',bandwidth='1Gbit/s'}";
+    assert_contains(
+        &summary(&format!("{absent} {limited}")),
+        &["`log_send_rate` can fill the line"],
+    );
+}
+
+#[test]
+fn an_outage_that_a_real_driver_would_hide_is_marked() {
+    let idle = "--set step=[{at='5min',move_group={group='sales',to='sql-2'}}] \
+                --set workload.app.connections.every=2min --set workload.app.connections.from=270s \
+                --set workload.app.connections.retry_after=1min --set workload.app.connections.client";
+    let mark = "the real driver may reconnect an idle connection";
+    assert!(summary(&format!("{idle}=odbc")).contains(mark));
+    assert!(!summary(&format!("{idle}=tedious")).contains(mark));
+}
