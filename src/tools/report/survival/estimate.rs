@@ -240,6 +240,7 @@ pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits:
         let mut text = match (answer.verdict, answer.outage) {
             (Survival::Survives, Outage::None) => "No outage".into(),
             (Survival::Survives, outage) => format!("An outage of up to {outage}"),
+            (Survival::StaysDown, _) => "Clients are out until it is back".into(),
             (verdict, _) => format!("Not survived: {}", verdict.words()),
         };
         text += &format!(" (row {row}){at_best}.");

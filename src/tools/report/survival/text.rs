@@ -97,7 +97,7 @@ pub(super) fn is_terse(table: &SurvivalTable, limits: Limits) -> bool {
 }
 
 fn append_singles(out: &mut Document, table: &SurvivalTable, limits: Limits) {
-    let rows = RowWriter { table, limits, caveats: ranked_caveats(table) };
+    let mut rows = RowWriter::new(table, limits);
     let at = clock(seconds(table.fails_at_ns));
     out.section_with("single failures", &format!("each part is lost at {at}, for good"));
     // Patching has its own answers.
@@ -108,12 +108,12 @@ fn append_singles(out: &mut Document, table: &SurvivalTable, limits: Limits) {
     rows.append(out, |row| is_shown(row) && !is_outside(row.first(), table), usize::MAX);
     out.section("outside the cluster");
     rows.append(out, |row| is_outside(row.first(), table), usize::MAX);
-    rows.append_caveats(out, Section::Singles);
+    rows.append_caveats(out, "caveats", 0);
 }
 
 fn append_rest(out: &mut Document, report: &SurvivalReport, limits: Limits) {
     let table = &report.table;
-    let rows = RowWriter { table, limits, caveats: ranked_caveats(table) };
+    let mut rows = RowWriter::new(table, limits);
     estimate::append_patching(out, table, limits);
     if cases_in(table, Section::WorsePairs).next().is_some() {
         out.section_with(
@@ -132,7 +132,8 @@ fn append_rest(out: &mut Document, report: &SurvivalReport, limits: Limits) {
         rows.append(out, |row| row.section == Section::OtherPairs, usize::MAX);
         out.fold(false);
     }
-    rows.append_caveats(out, Section::WorsePairs);
+    let of_singles = cases_in(table, Section::Singles).flat_map(|own| &own.outcome.caveats);
+    rows.append_caveats(out, "caveats of pairs", unique_in_order(of_singles).len());
     estimate::append(out, table, limits);
     if limits.verbose {
         estimate::append_rates(out, table);
@@ -242,7 +243,7 @@ pub(super) fn about_singles(table: &SurvivalTable) -> Vec<String> {
         && let outage @ Outage::Ended { .. } = worst.outcome.longest_outage()
         && has_cluster(table)
     {
-        statements.push(format!("its clients are then out for up to {outage} ({})", title(worst)));
+        statements.push(format!("clients are then out for up to {outage} ({})", title(worst)));
     }
     if !lost.is_empty() {
         statements.push(format!("not survived: {} of {all} ({})", lost.len(), named(&lost)));
@@ -518,17 +519,20 @@ struct RowWriter<'a> {
     table: &'a SurvivalTable,
     limits: Limits,
     caveats: Vec<&'a RowCaveat>,
+    /// The numbers to which the rows have referred so far.
+    cited: Vec<usize>,
 }
 
-impl RowWriter<'_> {
-    /// Appends the caveats of the single failures or, for any other `section`, those that only pairs have.
-    fn append_caveats(&self, out: &mut Document, section: Section) {
-        let of_singles = |caveat| {
-            cases_in(self.table, Section::Singles).any(|own| own.outcome.caveats.contains(caveat))
-        };
-        let mut all = Vec::from_iter((1..).zip(&self.caveats));
-        all.retain(|&(_, &caveat): &(u32, _)| of_singles(caveat) == (section == Section::Singles));
-        out.section(if section == Section::Singles { "caveats" } else { "caveats of pairs" });
+impl<'a> RowWriter<'a> {
+    fn new(table: &'a SurvivalTable, limits: Limits) -> Self {
+        RowWriter { table, limits, caveats: ranked_caveats(table), cited: Vec::new() }
+    }
+
+    /// Appends the caveats of the rows that have been appended, except the first `earlier` of the table.
+    fn append_caveats(&self, out: &mut Document, heading: &str, earlier: usize) {
+        let mut all = Vec::from_iter((1..).zip(&self.caveats).skip(earlier));
+        all.retain(|(number, _)| self.cited.contains(number));
+        out.section(heading);
         let shown = if self.limits.verbose { usize::MAX } else { DETAILS_MAX };
         out.list(
             all.iter()
@@ -540,7 +544,7 @@ impl RowWriter<'_> {
     }
 
     /// Appends the first `shown` rows that are `wanted`.
-    fn append(&self, out: &mut Document, wanted: impl Fn(&SurvivalRow) -> bool, shown: usize) {
+    fn append(&mut self, out: &mut Document, wanted: impl Fn(&SurvivalRow) -> bool, shown: usize) {
         let table = self.table;
         let headings = Vec::from_iter(
             cells(table, &table.rows[0].first().outcome).into_iter().map(|(title, _)| title),
@@ -557,10 +561,11 @@ impl RowWriter<'_> {
         out.more(all.len(), shown, SHOWN_ELSEWHERE);
     }
 
-    fn row(&self, index: usize, row: &SurvivalRow) -> Row {
+    fn row(&mut self, index: usize, row: &SurvivalRow) -> Row {
         let CaseResult { case, outcome, .. } = row.first();
         let own = (1..).zip(&self.caveats).filter(|(_, caveat)| outcome.caveats.contains(caveat));
-        let numbers = Vec::from_iter(own.map(|(number, _): (u32, _)| number.to_string()));
+        self.cited.extend(own.clone().map(|(number, _)| number));
+        let numbers = Vec::from_iter(own.map(|(number, _): (usize, _)| number.to_string()));
         let mut result = outcome.verdict.words().to_string();
         if !numbers.is_empty() {
             result += &format!(" [{}]", numbers.join(","));
@@ -582,7 +587,8 @@ impl RowWriter<'_> {
             line = line.and([Text::of_kind(TextKind::File, SurvivalReport::row_file(index))]);
         }
         let mut notes = notes(self.table, row, self.limits);
-        if is_terse(self.table, self.limits) && row.section != Section::Singles {
+        let is_main = row.section == Section::Singles && !is_outside(row.first(), self.table);
+        if is_terse(self.table, self.limits) && !is_main {
             notes.truncate(1);
         }
         line.with_notes(notes)

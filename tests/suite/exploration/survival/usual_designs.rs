@@ -92,6 +92,9 @@ fn a_recovery_site_is_no_owner_and_its_rows_are_true() {
     assert_eq!(cut["reason"]["code"], "cluster.owner-unreachable");
     // The only program cannot reach the former primary, and so writes nothing that could be lost.
     assert!(cut["lost_data_ns"].as_f64().expect("it is measured") <= 2e9, "{cut}");
+    // The only DNS server is in the main site.
+    let losses = table.alone("site main")["losses"].to_string();
+    assert_contains(&losses, &["leaves programs out", "name resolution"]);
 }
 
 #[test]
@@ -181,7 +184,7 @@ fn summary(options: &str) -> String {
 fn catching_up_and_lost_data_say_on_which_bandwidth_they_rest() {
     let absent = "--set cluster.prod.group.sales.resource.ag.write_rate=8Mbit/s \
                   --set fault=[{at='5min',lasts='10min',power_cut='sql-2'}]";
-    assert_contains(&summary(absent), &["if neither bandwidth nor disks limit the log"]);
+    assert_contains(&summary(absent), &["neither bandwidth nor disks limit the log"]);
     let limited = "--set subnet.servers={network='10.1.0.0/24',bandwidth='1Gbit/s'}";
     assert_contains(
         &summary(&format!("{absent} {limited}")),

@@ -19,7 +19,7 @@ use crate::run::results::investigation::Investigation;
 use crate::run::snapshots::Snapshots;
 use crate::studies::comparison::{MATERIAL_DIFFERENCE, Outage};
 use crate::studies::results::survival::{
-    Case, ColumnKind, Failure, Outcome, Return, RowCaveat, Survival,
+    Case, ColumnKind, Failure, Outcome, Reason, Return, RowCaveat, Survival,
 };
 use crate::studies::runner::{TrialError, TrialRunner, lock};
 use serde::{Deserialize, Serialize};
@@ -353,7 +353,7 @@ impl Bench {
         let is_planned = first.label.is_patching && case.second().is_none();
         for procedure in seen.procedures {
             if trial.outcome.verdict == Survival::StaysDown && !is_planned {
-                self.try_procedure(&mut trial, procedure, since, &settled, runner)?;
+                self.try_procedure(case, &mut trial, procedure, since, &settled, runner)?;
             }
         }
         trial.edits = [&self.edits[..], &trial.edits].concat();
@@ -508,9 +508,10 @@ impl Bench {
         Ok(())
     }
 
-    /// Lets an operator follow `procedure` at the end of `trial`, which is changed only if that helps.
+    /// Lets an operator follow `procedure` at the end of the `trial` of `case`, which is changed only if that helps.
     fn try_procedure(
         &self,
+        case: Case,
         trial: &mut Trial,
         procedure: Procedure,
         since: SimTime,
@@ -521,13 +522,22 @@ impl Bench {
         let edits = [trial.edits.clone(), step_edits(&procedure.steps, start)].concat();
         let last_entry = start + length_of(&procedure.steps);
         let leg = Leg { edits: &edits, since, last_entry, wait: Wait::Services };
-        let (helped, _) = self.follow(&leg, settled, runner)?;
+        let (helped, snapshot) = self.follow(&leg, settled, runner)?;
         if helped.outcome.verdict == Survival::StaysDown {
             return Ok(());
         }
 
         trial.is_split |= helped.has_split();
         let outcome = &mut trial.outcome;
+        // The lost part may have taken the clients' only DNS server with it.
+        if case.second().is_none() && self.reconnects() && helped.can_connect {
+            let (_, new) = self.reconnect(&edits, helped.ended, &snapshot, runner)?;
+            let reason =
+                new.outcome.reason.filter(|_| new.outcome.verdict == Survival::ClientsStayOut);
+            let clause =
+                |own: Reason| format!("even an operator's help leaves programs out. {}", own.brief);
+            outcome.losses.extend(reason.map(clause));
+        }
         outcome.verdict = Survival::NeedsOperator;
         outcome.operator = unique_in_order(procedure.actions.into_iter().map(String::from));
         outcome.lost_data_ns = helped.outcome.lost_data_ns;

@@ -154,7 +154,7 @@ pub(super) fn observe(
         kinds.push(kind.clone());
     }
 
-    let reason = main_reason(&outages, &clients, &investigation, setting, plan);
+    let reason = main_reason(&services, &outages, &clients, &investigation, setting, plan);
     let mut outcome =
         Outcome { reason, caveats, lost_data_ns: lost_data(&services), ..Outcome::default() };
     outages.extend(clients.iter().map(|state| state.outage));
@@ -211,6 +211,7 @@ fn lost_data(services: &[&ClusteredService]) -> Option<u64> {
 /// Returns the reason for the longest outage. `outages` has an entry per service, and so has
 /// `investigation`, if it was asked at all.
 fn main_reason(
+    services: &[&ClusteredService],
     outages: &[Outage],
     clients: &[ClientState],
     investigation: &Investigation,
@@ -219,8 +220,10 @@ fn main_reason(
 ) -> Option<Reason> {
     // The clients are the reason only where they make the longest outage materially longer.
     let worst = (0..outages.len()).rev().max_by_key(|&index| outages[index]);
-    let mut reason = worst
-        .and_then(|worst| service_reason(&investigation.answers.get(worst)?.causes, setting, plan));
+    let mut reason = worst.and_then(|worst| {
+        let runs_on = services[worst].outages.last().is_some_and(|last| last.is_out_of_reach);
+        service_reason(&investigation.answers.get(worst)?.causes, runs_on, setting, plan)
+    });
     if let Some(state) = clients.iter().rev().max_by_key(|state| state.outage)
         && state.outage.exceeds(worst.map_or(Outage::None, |worst| outages[worst]))
     {
@@ -382,13 +385,19 @@ fn client_reason(
 }
 
 /// Returns the reason for an outage: of the `causes` with the greatest role, the one that the plugins list
-/// first, or else the first.
-fn service_reason(causes: &[Cause], setting: &Setting, plan: &Plan) -> Option<Reason> {
+/// first, or else the first. If the service `runs_on` out of reach, the role does not count: what has stopped
+/// elsewhere has not stopped the service.
+fn service_reason(
+    causes: &[Cause],
+    runs_on: bool,
+    setting: &Setting,
+    plan: &Plan,
+) -> Option<Reason> {
     let mut details = unique_in_order(causes.iter().map(|cause| cause.summary.clone()));
     for text in &mut details {
         plan.code_page.decode_escapes(text);
     }
-    let causes = causes.chunk_by(|one, next| one.role == next.role).next()?;
+    let causes = causes.chunk_by(|one, next| runs_on || one.role == next.role).next()?;
     for &(code, brief) in &setting.reasons {
         if causes.iter().any(|cause| cause.code == code) {
             return Some(Reason { code: code.into(), brief: brief.into(), details });

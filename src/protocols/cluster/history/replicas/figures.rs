@@ -92,14 +92,14 @@ impl Measurement<'_> {
         let subnets = scenario.subnets.iter().map(|subnet| &subnet.medium);
         let mut media = subnets.chain(scenario.links.iter().map(|link| &link.medium));
         if media.clone().all(|medium| medium.bandwidth_bits_per_s.is_none()) {
-            "if neither bandwidth nor disks limit the log"
+            "assumes that neither bandwidth nor disks limit the log"
         } else if histories.iter().any(|history| history.write_rate == 0) {
             "approximate without `write_rate`"
         } else if media.any(|medium| medium.delay.1 * 2 >= TICK) {
             // The next batch waits for the reply to the last, and so misses a tick.
             "too high if a round trip takes over 1 s"
         } else {
-            "if the real `log_send_rate` can fill the line"
+            "assumes that the real `log_send_rate` can fill the line"
         }
     }
 
@@ -108,10 +108,7 @@ impl Measurement<'_> {
         let histories = &self.observed.replicas[usize::from(group.id.0)];
         let mut sentences = Vec::new();
         if self.lost_data(group).is_some_and(|lost| !lost.is_zero()) {
-            sentences.push(format!(
-                "The figure for lost data has a reservation: {}.",
-                self.bandwidth_caveat(histories)
-            ));
+            sentences.push(format!("Lost data: {}.", self.bandwidth_caveat(histories)));
         }
         for history in histories {
             let mut promotions = history.promotions.iter();
