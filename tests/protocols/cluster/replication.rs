@@ -208,12 +208,13 @@ fn a_run_without_harm_meets_any_limit() {
 
 #[test]
 fn the_figures_are_marked_without_a_write_rate_and_over_a_slow_round_trip() {
-    let is_marked = |more: &[&str]| {
-        run(&[cut(240, 60)], &[], more).result.doubts.metric_caveats.contains_key(CATCH_UP)
+    let mark = |more: &[&str]| {
+        run(&[cut(240, 60)], &[], more).result.doubts.metric_caveats[CATCH_UP].clone()
     };
-    assert!(!is_marked(&[]));
-    assert!(is_marked(&["link.wan.delay=600ms"]));
-    assert!(is_marked(&["cluster.prod.group.sales.resource.other.type=availability-group"]));
+    assert!(mark(&[]).contains("log_send_rate"));
+    assert!(mark(&["link.wan.delay=600ms"]).contains("round trip"));
+    let other = "cluster.prod.group.sales.resource.other.type=availability-group";
+    assert!(mark(&[other]).contains("without `write_rate`"));
 }
 
 #[test]

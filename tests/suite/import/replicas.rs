@@ -188,6 +188,14 @@ fn replicas_that_cannot_be_used_are_reported_and_remain_a_guess() {
 }
 
 #[test]
+fn a_group_whose_replica_may_be_on_a_clustered_instance_is_marked() {
+    let instance = format!("{NODES}{RESOURCES}Engine  Kiln          SQL Server\n");
+    let mark = "a replica on a failover cluster instance";
+    assert!(import_text(0, &instance, &[]).contains(mark));
+    assert!(!import_text(0, &format!("{instance}\n{}", LISTINGS[1]), &[]).contains(mark));
+}
+
+#[test]
 fn automatic_failover_on_an_asynchronous_replica_is_refused() {
     let output = import_with(2, &SCRIPT.replace("=manual", "=automatic"));
     assert_contains(&output, &["paste.txt:38: automatic failover needs synchronous commit"]);

@@ -29,6 +29,8 @@ pub struct ClusteredService {
     /// The node on which clients can use the service at the end of the run, or `None` if one of
     /// `outages` is open.
     pub served_by: Option<HostId>,
+    /// Whether some clients have no path to any node at the end of the run.
+    pub has_stranded_clients: bool,
     /// Whether the service has run on two nodes at once.
     pub ran_twice: bool,
     /// The span of the confirmed writes that all failovers together have lost, or `None` if the service has

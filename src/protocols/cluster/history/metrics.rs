@@ -207,7 +207,12 @@ impl Measurement<'_> {
         }
         let outages = downtime.outages();
         let server = downtime.server().filter(|_| downtime.open_outage().is_none());
+        let world = self.view.world;
+        let access = &world.clusters()[self.cluster.index()].access;
+        let is_stranded =
+            |cohort| !self.plan.config.node_ids().any(|node| access.reaches(cohort, node, world));
         ClusteredService {
+            has_stranded_clients: access.cohorts(group.id).iter().any(is_stranded),
             cluster: self.plan.name.clone(),
             name: group_key(self.group_name(group)).into(),
             is_built_in: self.group_name(group) == CLUSTER_GROUP_NAME,

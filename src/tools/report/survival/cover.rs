@@ -90,7 +90,7 @@ fn risks(table: &SurvivalTable) -> Vec<String> {
             outage @ Outage::Ended { .. } => format!("an outage of {outage}"),
             Outage::None | Outage::NotMeasured | Outage::HostsLost => continue,
         };
-        if !case.is_outside(outcome.verdict, &table.failures) {
+        if !outcome.is_outside {
             items.push(item(
                 &case.title(&table.failures),
                 &figures,

@@ -1,6 +1,8 @@
 //! The sections on the minutes of outage a year, and on patching.
 
-use super::wording::{BRIEF_OUTAGE_MAX, figure, frequency, minutes, occurrence, risk_title};
+use super::wording::{
+    BRIEF_OUTAGE_MAX, OTHER_STATES, explains, figure, frequency, minutes, occurrence, risk_title,
+};
 use crate::document::{Column, Document, row};
 use crate::format::{duration, pluralize};
 use crate::limits::Limits;
@@ -109,13 +111,16 @@ pub(super) fn append(out: &mut Document, table: &SurvivalTable, limits: Limits) 
 
     let mut rows = Vec::new();
     for risk in table.largest_risks().into_iter().take(RISKS_MAX[usize::from(limits.verbose)]) {
-        rows.push(row![
+        let is_explained = risk.row.is_none_or(|index| explains(&table.rows[index], risk));
+        let reason = Vec::from_iter((!is_explained).then(|| OTHER_STATES.to_string()));
+        let row = row![
             risk.row.map(|index| (index + 1).to_string()).unwrap_or_default(),
             risk_title(risk, table),
             if table.availability.len() > 1 { &risk.clients } else { "" },
             occurrence(risk).unwrap_or_default(),
             figure(risk.minutes_per_year)
-        ]);
+        ];
+        rows.push(row.with_notes(reason));
     }
     if !rows.is_empty() {
         out.section_with("largest risks", "each for the clients that it hits hardest");

@@ -105,9 +105,9 @@ fn append_singles(out: &mut Document, table: &SurvivalTable, limits: Limits) {
         row.section == Section::Singles
             && !(is_terse(table, limits) && is_patching(row.first(), table))
     };
-    rows.append(out, |row| is_shown(row) && !is_outside(row.first(), table), usize::MAX);
-    out.section("outside the cluster");
-    rows.append(out, |row| is_outside(row.first(), table), usize::MAX);
+    rows.append(out, |row| is_shown(row) && !row.first().outcome.is_outside, usize::MAX);
+    out.section(&format!("outside {}", table.subject.as_deref().unwrap_or_default()));
+    rows.append(out, |row| row.first().outcome.is_outside, usize::MAX);
     rows.append_caveats(out, "caveats", 0);
 }
 
@@ -206,7 +206,7 @@ fn about_pairs(table: &SurvivalTable) -> Option<String> {
 pub(super) fn about_singles(table: &SurvivalTable) -> Vec<String> {
     let (patched, mut singles): (Vec<_>, Vec<_>) =
         cases_in(table, Section::Singles).partition(|result| is_patching(result, table));
-    let outside = Vec::from_iter(singles.extract_if(.., |result| is_outside(result, table)));
+    let outside = Vec::from_iter(singles.extract_if(.., |result| result.outcome.is_outside));
     let count = |results: &[&CaseResult]| pluralize(results.len() as u64, "single failure");
     let title = |result: &CaseResult| &table.failures[result.case.first()].title;
     let (lost, survived): (Vec<_>, Vec<_>) =
@@ -233,15 +233,15 @@ pub(super) fn about_singles(table: &SurvivalTable) -> Vec<String> {
                 format!("the {all} that were tried are survived, with these reservations")
             },
         );
-    } else if has_cluster(table) {
+    } else if let Some(subject) = &table.subject {
         statements.push(match &survived[..] {
-            [] => "the cluster survives no single failure".into(),
-            _ => format!("the cluster survives {}: {}", count(&survived), survived_where(|_| true)),
+            [] => format!("{subject} survives no single failure"),
+            _ => format!("{subject} survives {}: {}", count(&survived), survived_where(|_| true)),
         });
     }
     if let Some(worst) = survived.iter().rev().max_by_key(|result| result.outcome.longest_outage())
         && let outage @ Outage::Ended { .. } = worst.outcome.longest_outage()
-        && has_cluster(table)
+        && table.subject.is_some()
     {
         statements.push(format!("clients are then out for up to {outage} ({})", title(worst)));
     }
@@ -261,23 +261,27 @@ pub(super) fn about_singles(table: &SurvivalTable) -> Vec<String> {
     if !nodes.is_empty() {
         statements.push(format!("not survived either: a drain and shutdown of {nodes}"));
     }
-    if !outside.is_empty() {
+    if let Some(subject) = table.subject.as_ref().filter(|_| !outside.is_empty()) {
         statements
-            .push(format!("outside the cluster, the clients also depend on: {}", named(&outside)));
+            .push(format!("outside {subject}, the clients also depend on: {}", named(&outside)));
     }
     statements
 }
 
 /// Names the best remedy and the harm that it does, or says that a cluster needs none.
 pub(super) fn about_best_remedy(table: &SurvivalTable) -> Option<String> {
-    let own = || cases_in(table, Section::Singles).filter(|result| !is_outside(result, table));
+    let own = || cases_in(table, Section::Singles).filter(|result| !result.outcome.is_outside);
     let Some(best) = table.advice.first() else {
         let is_sound = |CaseResult { outcome, .. }: &CaseResult| {
             !outcome.is_doubtful() && outcome.longest_outage() <= Outage::of(BRIEF_OUTAGE_MAX)
         };
-        let is_in_order = has_cluster(table) && about_start(table).is_empty();
-        return (is_in_order && own().all(is_sound))
-            .then(|| "no change is needed in the cluster".into());
+        let subject = table.subject.as_ref()?;
+        let is_sound = about_start(table).is_empty() && own().all(is_sound);
+        return Some(if is_sound {
+            format!("no change is needed in {subject}")
+        } else {
+            "no remedy was found".into()
+        });
     };
     let has_fatal_single = own().any(|result| is_fatal(result) && !is_patching(result, table));
     let mut effects = table.advice.iter().flat_map(|advice| &advice.effects);
@@ -320,14 +324,6 @@ fn has_rate(row: &SurvivalRow, table: &SurvivalTable) -> bool {
 
 fn is_patching(result: &CaseResult, table: &SurvivalTable) -> bool {
     table.failures[result.case.first()].is_patching
-}
-
-fn has_cluster(table: &SurvivalTable) -> bool {
-    table.columns.iter().any(|column| column.kind == ColumnKind::Service)
-}
-
-fn is_outside(result: &CaseResult, table: &SurvivalTable) -> bool {
-    result.case.is_outside(result.outcome.verdict, &table.failures)
 }
 
 fn is_fatal(result: &CaseResult) -> bool {
@@ -381,8 +377,8 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
     if measures_lost_data(table) {
         sentences.push(format!(
             "\"{LOST_DATA}\" is the span of the confirmed writes that failovers lose, including the \
-             operator's, to within a second. The writers are the group's clients or, if it names none, beside \
-             its primary."
+             operator's, to within a second. The writers are the group's clients or, if it names none, \
+             beside its primary."
         ));
     }
     if !table.availability.is_empty() {
@@ -391,10 +387,9 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
                         the bound. Failovers during patching count in both of those columns.";
         sentences.push(estimate.into());
     }
-    if table.basis.is_none() && table.failures.iter().any(|failure| failure.is_patching) {
-        sentences.push(
-            "For an experimental estimate of the minutes a year, add `[reliability]`.".into(),
-        );
+    if table.basis.is_none() && table.subject.is_some() {
+        let more = "`--depth 2` tries pairs and patching. With `[reliability]`, it adds an experimental estimate.";
+        sentences.push(more.into());
     }
     if of_kind(ColumnKind::Lookups).next().is_some() {
         let limits = "A lookup succeeds even if the host that it finds is out of reach, and a name that no \
@@ -587,8 +582,9 @@ impl<'a> RowWriter<'a> {
             line = line.and([Text::of_kind(TextKind::File, SurvivalReport::row_file(index))]);
         }
         let mut notes = notes(self.table, row, self.limits);
-        let is_main = row.section == Section::Singles && !is_outside(row.first(), self.table);
-        if is_terse(self.table, self.limits) && !is_main {
+        if is_terse(self.table, self.limits) && row.section != Section::Singles {
+            notes.clear();
+        } else if is_terse(self.table, self.limits) && outcome.is_outside {
             notes.truncate(1);
         }
         line.with_notes(notes)

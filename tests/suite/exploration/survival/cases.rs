@@ -356,10 +356,11 @@ fn a_quick_failover_does_not_hide_the_cached_address() {
 
 #[test]
 fn a_node_that_boots_late_is_tried_as_the_owner() {
-    let here = one_subnet("w2019", 2, true);
+    // Without a witness, node-2 has the only vote, so it matters whether that is the owner.
+    let here = one_subnet("w2019", 2, false);
     let late = "case.toml --set duration=10min --set host.node-2.boot=5min";
     let table = Table::of(&here, &format!("{late} --weigh owners"));
-    assert_contains(&table.alone("node-2")["worst_if"].to_string(), &["node-2 runs"]);
+    assert_contains(&table.alone("node-1")["caveats"].to_string(), &["node-2 runs"]);
     let check = format!("check {late} --set cluster.prod.group.cluster-group.starts_on=node-2");
     assert_contains(&here.run(0, &check).stderr, &["boots late"]);
 }

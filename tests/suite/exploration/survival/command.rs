@@ -17,7 +17,8 @@ fn compare_shows_the_rows_that_got_worse() {
         &["FAIL", "node-2 (idle node)", "needs an operator"],
     );
     assert_contains(&here.run(0, "compare base base").stdout, &["0 worse and 0 better"]);
-    assert!(here.run(0, "compare base").stdout.starts_with(first.split_once("\nruns ").unwrap().0));
+    let rows = first.split("\n\n").find(|part| part.starts_with("single failures")).unwrap();
+    assert_contains(&here.run(0, "compare base").stdout, &[rows]);
 
     here.edit("new/survival.json", "\"first\": 1", "\"first\": 991");
     assert_contains(&here.run(2, "compare base new").stderr, &["damaged"]);

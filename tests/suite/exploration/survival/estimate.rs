@@ -195,7 +195,7 @@ fn two_nodes_without_a_witness_are_no_better_than_one_server() {
     assert_near(risks.iter().map(|risk| number(&risk["minutes_per_year"])).sum(), minutes, 0.001);
     assert_near(number(&risks[0]["outages_per_year"]), 2.0, 0.02);
     assert_near(number(&risks[0]["minutes_each"]), 240.0, 0.02);
-    assert_eq!(table.0["rows"][0]["risk"], risks[0]);
+    assert_eq!(table.row_of(&["node-2"])["risk"], risks[0]);
     let on_return = &table.row_of(&["subnet lan"])["returns"][0];
     assert_eq!(on_return["were_out"], true, "{on_return}");
     let rate_that_matters = &table.0["availability"][0]["sensitivities"][0];
@@ -493,10 +493,10 @@ fn failovers_that_lose_data_are_named_beside_the_minutes_and_compare_sees_the_mi
     let here = one_subnet("w2022", 2, true);
     let replicas = "--set cluster.prod.group.sales={resource={ag={type='availability-group',\
                     replica={node-2={availability_mode='asynchronous-commit'}}}}}";
-    let table = Table::of(&here, &format!("{QUICK} {replicas} --out base"));
+    let table = Table::of(&here, &format!("{QUICK} {replicas} --set reliability={{}} --out base"));
     assert_contains(&table.caveats_of_estimate(), &["failovers a year that lose data"]);
 
-    // The group stays where it was forced to, so each of the two nodes has it half of the time.
+    // The group is moved back after each repair, so node-1 has it nearly all the time.
     let rates = "--set reliability={defaults=false,operator='5min',server={mttf='730h',mttr='4h'}} \
                  --set cluster.prod.group.sales.starts_on=node-1";
     let table = Table::of(&here, &format!("{QUICK} {replicas} {rates}"));

@@ -94,7 +94,7 @@ fn a_recovery_site_is_no_owner_and_its_rows_are_true() {
     assert!(cut["lost_data_ns"].as_f64().expect("it is measured") <= 2e9, "{cut}");
     // The only DNS server is in the main site.
     let losses = table.alone("site main")["losses"].to_string();
-    assert_contains(&losses, &["leaves programs out", "name resolution"]);
+    assert_contains(&losses, &["new programs cannot connect without dc (DNS server)"]);
 }
 
 #[test]
@@ -140,12 +140,44 @@ fn the_estimate_needs_its_table_and_compare_notices_its_absence() {
 }
 
 #[test]
+fn what_a_better_cluster_would_survive_is_not_outside() {
+    let is_sound =
+        |table: &Table| table.0["statements"].to_string().contains("no change is needed");
+    let three = super::one_subnet("w2022", 3, false);
+    let table = Table::of(&three, "case.toml --weigh none --set host.node-*.power=pdu");
+    assert!(table.alone("power supply pdu")["is_outside"] == false && !is_sound(&table));
+
+    // The listener has no address in the subnet of the third replica.
+    let here = with_recovery_site();
+    let resources = "cluster.prod.group.sales.resource";
+    let one_address = format!(
+        "--set {resources}.ip-dr= --set {resources}.listener.depends_on=['ip'] --set host.dc.on=office"
+    );
+    let table = Table::of(&here, &format!("case.toml --weigh none {one_address}"));
+    assert_eq!(table.verdict("subnet servers"), "stays-down");
+    let outside = ["subnet servers", "router core"].map(|title| &table.alone(title)["is_outside"]);
+    assert_eq!(outside, [false, true]);
+}
+
+#[test]
+fn the_operator_passes_over_a_replica_that_cannot_start() {
+    let replicas = "--set cluster.prod.group.sales={starts_on='node-1',resource={ag={type='availability-group',\
+                    replica={'node-*'={failover_mode='manual'},node-2={start_fails=true}}}}}";
+    let here = super::one_subnet("w2022", 3, false);
+    let table = Table::of(&here, &format!("case.toml --depth 2 --weigh none {replicas}"));
+    let verdicts =
+        ["patching node-1", "application ag cannot start"].map(|title| table.verdict(title));
+    assert_eq!(verdicts, ["survives", "needs-operator"]);
+}
+
+#[test]
 fn a_cluster_of_one_node_survives_nothing() {
     let here = super::one_subnet("w2022", 1, false);
     let broken = "--set cluster.prod.group.shop.resource.app={type='physical-disk'} \
                   --set cluster.prod.disk.app.letter=F";
     let table = Table::of(&here, &format!("case.toml --weigh none {broken}"));
     assert_eq!(table.0["statements"][0], "the cluster survives no single failure");
+    assert_contains(&table.0["statements"].to_string(), &["node-1", "no remedy was found"]);
 }
 
 #[test]
@@ -186,10 +218,7 @@ fn catching_up_and_lost_data_say_on_which_bandwidth_they_rest() {
                   --set fault=[{at='5min',lasts='10min',power_cut='sql-2'}]";
     assert_contains(&summary(absent), &["neither bandwidth nor disks limit the log"]);
     let limited = "--set subnet.servers={network='10.1.0.0/24',bandwidth='1Gbit/s'}";
-    assert_contains(
-        &summary(&format!("{absent} {limited}")),
-        &["`log_send_rate` can fill the line"],
-    );
+    assert_contains(&summary(&format!("{absent} {limited}")), &["log_send_rate can fill the line"]);
 }
 
 #[test]

@@ -18,6 +18,8 @@ pub const LOST_DATA: &str = "lost data";
 pub struct SurvivalTable {
     /// The scenario's title.
     pub title: String,
+    /// What runs the judged services, such as `the cluster`. `None` if there are no such services.
+    pub subject: Option<String>,
     /// A phrase for each cluster, such as `cluster prod: 2 nodes of Server 2022, with no witness`.
     pub designs: Vec<String>,
     /// The subjects of the values that the scenario's comments mark as guessed.
@@ -41,7 +43,7 @@ pub struct SurvivalTable {
     pub columns: Vec<Column>,
     /// The rows of single failures, then those of pairs that are worse than either failure alone, and
     /// then the other pairs. The worst outcome is first or, of pairs with an estimate, the largest risk.
-    /// Of the single failures, those [outside](Case::is_outside) the cluster and then patching are last.
+    /// Of the single failures, those [outside](Outcome::is_outside) the cluster and then patching are last.
     pub rows: Vec<SurvivalRow>,
     /// The estimate for each kind of client, the worst first. Empty without a `basis` that has some rate.
     pub availability: Vec<Availability>,
@@ -72,8 +74,6 @@ pub struct Failure {
     pub is_patching: bool,
     /// Whether the patching of this node begins with a failover by hand.
     pub needs_failover: bool,
-    /// Whether the scenario has a cluster, and the part is none of its own, as a router or a DNS server is.
-    pub is_outside: bool,
     /// Whether the failure is also tried together with others, if pairs are tried.
     pub is_paired: bool,
 }
@@ -221,6 +221,9 @@ pub struct Outcome {
     /// Clauses about the harm to replication, to lookups, to other services, and to the clients that
     /// are cut off. The one about `replication_gaps` is first.
     pub losses: Vec<String>,
+    /// Whether this is a single failure that is not survived, and that no cluster could survive: the part is
+    /// none of the cluster's own, and the services run or their clients can reach no node at all.
+    pub is_outside: bool,
     /// Whether some clients stay out, but do not count because their site is lost or cut off.
     pub has_clients_apart: bool,
     /// The cause of the worst outage, if there is an outage and its cause was found.
@@ -601,13 +604,6 @@ impl Case {
             Case::Alone { .. } => None,
             Case::AtOnce { second, .. } | Case::InTurn { second, .. } => Some(second),
         }
-    }
-
-    /// Returns whether this is a single failure outside the cluster, with a `verdict` that the cluster could
-    /// not have avoided. What an operator can bring back, a better cluster might have kept up.
-    pub fn is_outside(self, verdict: Survival, failures: &[Failure]) -> bool {
-        matches!(self, Case::Alone { first } if failures[first].is_outside)
-            && !matches!(verdict, Survival::Survives | Survival::NeedsOperator)
     }
 
     /// Returns a phrase for the case, such as `node-2 (idle node)` or `link wan, then node-1`.

@@ -19,11 +19,12 @@ use crate::run::results::investigation::Investigation;
 use crate::run::snapshots::Snapshots;
 use crate::studies::comparison::{MATERIAL_DIFFERENCE, Outage};
 use crate::studies::results::survival::{
-    Case, ColumnKind, Failure, Outcome, Reason, Return, RowCaveat, Survival,
+    Case, ColumnKind, Failure, Outcome, Return, RowCaveat, Survival,
 };
 use crate::studies::runner::{TrialError, TrialRunner, lock};
 use serde::{Deserialize, Serialize};
 use std::sync::{Arc, Mutex};
+use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime, SortedMap, hash_bytes, unique_in_order};
 use winstorm_language::document::write_value;
 use winstorm_language::tables::ScenarioKeys;
@@ -356,6 +357,11 @@ impl Bench {
                 self.try_procedure(case, &mut trial, procedure, since, &settled, runner)?;
             }
         }
+        let mut down = seen.services.iter().filter(|service| service.served_by.is_none());
+        trial.outcome.is_outside = case.second().is_none()
+            && first.is_foreign
+            && !matches!(trial.outcome.verdict, Survival::Survives | Survival::NeedsOperator)
+            && down.all(|service| service.has_stranded_clients);
         trial.edits = [&self.edits[..], &trial.edits].concat();
         Ok(trial)
     }
@@ -508,7 +514,7 @@ impl Bench {
         Ok(())
     }
 
-    /// Lets an operator follow `procedure` at the end of the `trial` of `case`, which is changed only if that helps.
+    /// Lets an operator follow `procedure` at the end of the `trial` of `case`. Changes it only if that helps.
     fn try_procedure(
         &self,
         case: Case,
@@ -532,11 +538,22 @@ impl Bench {
         // The lost part may have taken the clients' only DNS server with it.
         if case.second().is_none() && self.reconnects() && helped.can_connect {
             let (_, new) = self.reconnect(&edits, helped.ended, &snapshot, runner)?;
-            let reason =
-                new.outcome.reason.filter(|_| new.outcome.verdict == Survival::ClientsStayOut);
-            let clause =
-                |own: Reason| format!("even an operator's help leaves programs out. {}", own.brief);
-            outcome.losses.extend(reason.map(clause));
+            if new.outcome.verdict == Survival::ClientsStayOut {
+                let lost = &self.failures[case.first()].hosts;
+                let is_lost = |own: &&PlannedFailure| {
+                    own.is_foreign && lost.iter().any(|&host| own.is_of(host))
+                };
+                let role = |own: &PlannedFailure| {
+                    Some(format!("{} ({})", own.label.name, own.label.role.as_ref()?))
+                };
+                let servers =
+                    abbreviate_list(self.failures.iter().filter(is_lost).filter_map(role));
+                let without =
+                    if servers.is_empty() { servers } else { format!(" without {servers}") };
+                outcome
+                    .losses
+                    .push(format!("even after the operator, new programs cannot connect{without}"));
+            }
         }
         outcome.verdict = Survival::NeedsOperator;
         outcome.operator = unique_in_order(procedure.actions.into_iter().map(String::from));

@@ -24,6 +24,8 @@ pub(super) struct PlannedFailure {
     pub takes: SimDuration,
     /// The part that is lost, if any.
     pub part: Option<Part>,
+    /// Whether there is a cluster, and the part is none of its own, as a router or a DNS server is.
+    pub is_foreign: bool,
     /// See [`Loss::hosts`].
     pub hosts: Vec<HostId>,
     /// See [`Loss::includes`].
@@ -40,8 +42,17 @@ pub(super) fn failures(plan: &Plan, services: &[ClusteredService]) -> Vec<Planne
         for ApplicationFailure { name, title, fault } in plugin.application_failures {
             let kind = "application".into();
             let label = Failure { kind, name, title, ..Failure::default() };
-            let (steps, takes, part, hosts, includes) = Default::default();
-            all.push(PlannedFailure { label, steps, fault, takes, part, hosts, includes });
+            let (steps, takes, part, is_foreign, hosts, includes) = Default::default();
+            all.push(PlannedFailure {
+                label,
+                steps,
+                fault,
+                takes,
+                part,
+                is_foreign,
+                hosts,
+                includes,
+            });
         }
         for Maintenance { host, steps, has_failover, takes } in plugin.maintenance {
             let part = Some(Part::Server(host));
@@ -55,6 +66,7 @@ pub(super) fn failures(plan: &Plan, services: &[ClusteredService]) -> Vec<Planne
                 fault: format!("reboot = {}", quoted(&node.label.name)),
                 takes,
                 part,
+                is_foreign: false,
                 hosts: vec![host],
                 includes: node.includes.clone(),
             });
@@ -115,21 +127,18 @@ fn loss_of(loss: Loss, plan: &Plan, services: &[ClusteredService]) -> PlannedFai
         Part::Equipment(index) => {
             !matches!(plan.equipment()[index].place, EquipmentPlace::Network(..))
         }
-        _ => plan
-            .parts
-            .of()
-            .iter()
-            .any(|NodesAndWitness(own)| own.iter().any(|host| hosts.contains(host))),
+        _ => {
+            hosts.iter().any(|&host| plan.failover_set_of(host).is_some() || is_witness(host, plan))
+        }
     };
-    let is_outside = !services.is_empty() && !is_of_cluster;
-    let mut label =
-        Failure { kind: kind.into(), name, title, is_outside, is_paired, ..Failure::default() };
+    let is_foreign = !services.is_empty() && !is_of_cluster;
+    let mut label = Failure { kind: kind.into(), name, title, is_paired, ..Failure::default() };
     if let Part::Server(host) = part {
         label = host_label(host, label, plan, services);
     }
     let (fault, _) = part.failure(plan);
     let (steps, takes) = Default::default();
-    PlannedFailure { label, steps, fault, takes, part: Some(part), hosts, includes }
+    PlannedFailure { label, steps, fault, takes, part: Some(part), is_foreign, hosts, includes }
 }
 
 /// Completes the `label` of a server with its role.
@@ -146,7 +155,11 @@ fn host_label(host: HostId, label: Failure, plan: &Plan, services: &[ClusteredSe
         let all = (plugin.reporting.topology)(plan).roles;
         roles.extend(all.into_iter().filter(|(actor, _)| actor.0 == host.0).map(|(_, role)| role));
     }
-    let is_witness = plan.parts.of().iter().any(|NodesAndWitness(hosts)| hosts.contains(&host));
-    let kind = if is_witness { "witness".into() } else { label.kind };
+    let kind = if is_witness(host, plan) { "witness".into() } else { label.kind };
     Failure { kind, role: (!roles.is_empty()).then(|| roles.join(", ")), ..label }
+}
+
+/// Returns whether `host`, which is no node, serves as a witness.
+fn is_witness(host: HostId, plan: &Plan) -> bool {
+    plan.parts.of().iter().any(|NodesAndWitness(hosts)| hosts.contains(&host))
 }

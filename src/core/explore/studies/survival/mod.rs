@@ -202,6 +202,10 @@ impl SurvivalStudy {
         let setting = &bench.setting;
         let mut table = SurvivalTable {
             title: original.title.clone(),
+            subject: setting.services.first().map(|first| {
+                let is_alone = setting.services.iter().all(|other| other.cluster == first.cluster);
+                if is_alone { "the cluster" } else { "the set of clusters" }.into()
+            }),
             designs: contributions(&quiet).into_iter().flat_map(|plugin| plugin.designs).collect(),
             guessed: original.guessed_values(),
             seed,

@@ -19,8 +19,8 @@ const GUESSES_MAX: usize = 4;
 /// The share of the estimate that a row of pairs must have for its guesses to be weighed.
 const PAIR_SHARE_MIN: f64 = 0.05;
 
-/// Orders the `folds` of pairs within their sections, and the cases of each, by their minutes. Returns the estimate of
-/// each kind of client with its risks, the worst kind first.
+/// Orders the `folds` of pairs within their sections, and the cases of each, by their minutes. Returns the
+/// estimate of each kind of client with its risks, the worst kind first.
 pub(super) fn rank(
     folds: &mut [Fold],
     kinds: &[(Availability, Causes)],

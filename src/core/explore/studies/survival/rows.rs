@@ -32,15 +32,12 @@ pub(super) fn fold(cases: Vec<Judged>, bench: &Bench) -> Vec<Fold> {
     let sections = Vec::from_iter(cases.iter().map(|judged| section_of(judged, &cases)));
     let mut sorted = Vec::from_iter(sections.into_iter().zip(cases));
     // Patching is planned, and so has other remedies than a failure.
-    let labels = bench.labels();
-    let is_patching = |judged: &Judged| labels[judged.case.first()].is_patching;
-    let is_outside =
-        |judged: &Judged| judged.case.is_outside(judged.worst.outcome.verdict, &labels);
+    let is_patching = |judged: &Judged| bench.failures[judged.case.first()].label.is_patching;
     sort_by_key(&mut sorted, |(section, judged)| {
         let outcome = &judged.worst.outcome;
         let badness = (outcome.severity(), outcome.losses.len(), outcome.caveats.len());
         let place =
-            (*section, *section == Section::Singles && is_patching(judged), is_outside(judged));
+            (*section, *section == Section::Singles && is_patching(judged), outcome.is_outside);
         (place, Reverse(badness), judged.stand_in.is_some(), outcome.worst_if.len(), judged.case)
     });
 
@@ -49,7 +46,6 @@ pub(super) fn fold(cases: Vec<Judged>, bench: &Bench) -> Vec<Fold> {
         let is_home = |fold: &&mut Fold| {
             fold.section == section
                 && is_patching(&fold.cases[0]) == is_patching(&judged)
-                && is_outside(&fold.cases[0]) == is_outside(&judged)
                 && are_alike(&fold.cases[0].worst.outcome, &judged.worst.outcome)
         };
         match folds.iter_mut().find(is_home) {
@@ -68,6 +64,7 @@ pub(super) fn are_alike(first: &Outcome, second: &Outcome) -> bool {
     let is_measured = |outage: &Outage| matches!(outage, Outage::Ended { .. });
     let mut outages = first.outages.iter().zip(&second.outages);
     first_code == second_code
+        && first.is_outside == second.is_outside
         && first.operator == second.operator
         && first.caveats == second.caveats
         && first.losses == second.losses

@@ -307,7 +307,7 @@ fn planned_failovers(plan: &Plan, cluster: &ClusterPlan, host: HostId) -> Vec<Ti
         targets.retain(|&node| {
             node != from
                 && replicas.is_synchronous_pair(from, node)
-                && !config.paused.contains(node)
+                && !config.paused.union(replicas.failing).contains(node)
                 && plan.hosts[cluster.host(node).index()].boot != Boot::Off
         });
         let is_automatic =

@@ -106,7 +106,7 @@ impl Situation<'_> {
         sort_by_key(&mut usable, |&node| {
             let loses_data = self.down.iter().any(|&group| self.loses_data(group, node));
             let log = loses_data.then(|| Reverse(self.log_length(node)));
-            (!self.is_member(node), loses_data, log, has_failed(node))
+            (!self.is_member(node), self.refuses_groups(node), loses_data, log, has_failed(node))
         });
 
         let mut procedures = Vec::new();
@@ -213,6 +213,15 @@ impl Situation<'_> {
     fn resources(&self, group: GroupId) -> impl Iterator<Item = (ResourceId, &ResourceConfig)> {
         let all = (0..).map(ResourceId).zip(&self.cluster.config.resources);
         all.filter(move |(_, resource)| resource.group == group)
+    }
+
+    /// Returns whether `node` is paused, or is known not to start a replica of a group that is down.
+    fn refuses_groups(&self, node: NodeId) -> bool {
+        let mut replicas = self
+            .down
+            .iter()
+            .filter_map(|&group| self.cluster.resource(self.replicas(group)?).availability_group());
+        self.cluster.config.paused.contains(node) || replicas.any(|own| own.failing.contains(node))
     }
 
     fn is_member(&self, node: NodeId) -> bool {

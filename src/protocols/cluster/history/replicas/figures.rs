@@ -99,7 +99,7 @@ impl Measurement<'_> {
             // The next batch waits for the reply to the last, and so misses a tick.
             "too high if a round trip takes over 1 s"
         } else {
-            "assumes that the real `log_send_rate` can fill the line"
+            "assumes that SQL Server's log_send_rate can fill the line"
         }
     }
 
