@@ -12,6 +12,19 @@ pub trait BinaryFormatError {
     fn truncated(len: usize) -> Self;
 }
 
+/// Implements [`BinaryFormatError`] for an enum whose variant `Truncated` holds the input's length.
+#[macro_export]
+macro_rules! binary_format_error {
+    ($type:ident, big_endian = $is_big_endian:literal) => {
+        impl $crate::BinaryFormatError for $type {
+            const BIG_ENDIAN: bool = $is_big_endian;
+            fn truncated(len: usize) -> $type {
+                $type::Truncated(len)
+            }
+        }
+    };
+}
+
 /// A minimal error for formats that only need to report that the input ended too early.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub struct TruncatedInput<const IS_BIG_ENDIAN: bool>;

@@ -28,6 +28,7 @@ mod hash_index;
 mod large_pages;
 mod limit;
 mod machine;
+mod option;
 mod order;
 pub mod parse;
 mod prefetch;
@@ -53,6 +54,7 @@ pub use hash_index::{HashIndex, NameHash, NameInterner};
 pub use large_pages::reserve_in_large_pages;
 pub use limit::Limit;
 pub use machine::{ByteRange, CpuWork, Machine, Now, Outbox, SpareOutbox, earliest};
+pub use option::try_map;
 pub use order::{sort_by_key, sorted_by_key, unique_in_order};
 pub use prefetch::{prefetch, prefetch_all};
 pub use prefix::Prefix;
@@ -75,6 +77,18 @@ macro_rules! index_type {
             /// Returns the index as a `usize`, for indexing slices.
             pub const fn index(self) -> usize {
                 self.0 as usize
+            }
+        }
+    };
+}
+
+/// Implements `Debug` for a type so that it writes the same text as `Display`.
+#[macro_export]
+macro_rules! debug_as_display {
+    ($type:ty) => {
+        impl ::std::fmt::Debug for $type {
+            fn fmt(&self, f: &mut ::std::fmt::Formatter<'_>) -> ::std::fmt::Result {
+                write!(f, "{self}")
             }
         }
     };

@@ -94,8 +94,4 @@ impl fmt::Display for EventId {
         write!(f, "#{}.{}", self.lane().0, self.sequence())
     }
 }
-impl fmt::Debug for EventId {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{self}")
-    }
-}
+crate::debug_as_display!(EventId);

@@ -539,6 +539,28 @@ impl<K: Ord, V> Extend<(K, V)> for SortedMap<K, V> {
     }
 }
 
+impl<K: Ord, V> SortedMap<K, Vec<V>> {
+    /// Groups the values of `pairs` by their keys. The values of each key keep their order.
+    pub fn grouped(pairs: impl IntoIterator<Item = (K, V)>) -> Self {
+        let mut groups = Self::new();
+        for (key, value) in pairs {
+            groups.entry(key).or_default().push(value);
+        }
+        groups
+    }
+}
+
+impl<K: Ord> SortedMap<K, usize> {
+    /// Counts how often each of `keys` occurs.
+    pub fn counted(keys: impl IntoIterator<Item = K>) -> Self {
+        let mut counts = Self::new();
+        for key in keys {
+            *counts.entry(key).or_default() += 1;
+        }
+        counts
+    }
+}
+
 impl<K: Ord, V> FromIterator<(K, V)> for SortedMap<K, V> {
     fn from_iter<I: IntoIterator<Item = (K, V)>>(entries: I) -> Self {
         let mut map = Self::new();

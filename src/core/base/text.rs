@@ -8,6 +8,12 @@ pub fn one_line(text: &str) -> String {
     clean.split_whitespace().collect::<Vec<_>>().join(" ")
 }
 
+/// Returns `text` without `prefix`, or `None` if it does not start with it. Ignores ASCII case.
+pub fn strip_prefix_ignore_case<'a>(text: &'a str, prefix: &str) -> Option<&'a str> {
+    let (start, rest) = text.split_at_checked(prefix.len())?;
+    start.eq_ignore_ascii_case(prefix).then_some(rest)
+}
+
 /// Returns the width of `text` on a terminal, assuming one column per character.
 pub fn columns(text: &str) -> usize {
     text.chars().count()

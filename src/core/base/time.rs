@@ -39,6 +39,11 @@ impl SimTime {
         SimDuration(self.0.saturating_sub(earlier.0))
     }
 
+    /// Returns the time `length` before `self`, or the start of the run if that is later.
+    pub const fn saturating_sub(self, length: SimDuration) -> SimTime {
+        SimTime(self.0.saturating_sub(length.0))
+    }
+
     /// Returns the seconds since the start of the run. Use only for charts and text, never for
     /// simulation decisions.
     pub fn as_secs_f64(self) -> f64 {
@@ -235,16 +240,8 @@ impl fmt::Display for SimDuration {
     }
 }
 
-impl fmt::Debug for SimTime {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{self}")
-    }
-}
-impl fmt::Debug for SimDuration {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{self}")
-    }
-}
+crate::debug_as_display!(SimTime);
+crate::debug_as_display!(SimDuration);
 impl fmt::Debug for WallTime {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "wall {}", SimTime(self.0))

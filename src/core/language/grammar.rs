@@ -158,11 +158,6 @@ pub struct Choice {
 }
 
 impl Choice {
-    /// Creates a choice whose alternatives are all the keywords of the given `kind`.
-    pub const fn among(decides: &'static str, kind: KeywordKind) -> Choice {
-        Choice { decides, keywords: Some(kind), fixed: &[] }
-    }
-
     /// Returns all alternatives.
     pub fn keys(&self, vocabulary: &Vocabulary) -> Vec<&'static Key> {
         vocabulary.keywords_of(self.keywords).chain(self.fixed).collect()

@@ -346,12 +346,14 @@ impl<Q: Queue, const DIGEST: bool> Engine<Q, DIGEST> {
     }
 
     /// Returns the time of the next event, if any is pending.
-    pub fn next_time(&mut self) -> Option<SimTime> {
+    #[cfg(test)]
+    pub(crate) fn next_time(&mut self) -> Option<SimTime> {
         self.queue.next_time()
     }
 
     /// Returns the deadline of `timer`, or `None` if it is not armed.
-    pub fn deadline(&self, timer: TimerId) -> Option<SimTime> {
+    #[cfg(test)]
+    pub(crate) fn deadline(&self, timer: TimerId) -> Option<SimTime> {
         self.queue.deadline(timer)
     }
 

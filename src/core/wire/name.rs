@@ -355,11 +355,7 @@ pub mod first_level {
     }
 }
 
-impl fmt::Debug for NetbiosName {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{self}")
-    }
-}
+winstorm_base::debug_as_display!(NetbiosName);
 impl fmt::Debug for Suffix {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "<{:02X}>", self.0)

@@ -18,7 +18,7 @@ pub use node_status::{NameFlags, NodeStatistics, NodeStatus, NodeStatusName};
 use super::name::{NetbiosName, ScopeId};
 use std::net::Ipv4Addr;
 use thiserror::Error;
-use winstorm_base::enum_names;
+use winstorm_base::{enum_codes, enum_names};
 
 /// UDP port of the name service.
 pub const PORT: u16 = 137;
@@ -191,67 +191,26 @@ pub(crate) const TYPE_A: u16 = 0x0001;
 /// The Internet class, IN.
 pub const CLASS_IN: u16 = 1;
 
-impl Opcode {
-    /// Converts the low four bits of `code` to an opcode.
-    pub const fn from_code(code: u8) -> Opcode {
-        match code & 0x0F {
-            0 => Opcode::Query,
-            5 => Opcode::Registration,
-            6 => Opcode::Release,
-            7 => Opcode::Wack,
-            8 => Opcode::Refresh,
-            9 => Opcode::RefreshAlternate,
-            15 => Opcode::MultihomedRegistration,
-            other => Opcode::Unknown(other),
-        }
-    }
+enum_codes!(Opcode: u8 & 0x0F {
+    0 => Query,
+    5 => Registration,
+    6 => Release,
+    7 => Wack,
+    8 => Refresh,
+    9 => RefreshAlternate,
+    15 => MultihomedRegistration,
+});
 
-    /// Returns the numeric opcode, from 0 to 15.
-    pub const fn code(self) -> u8 {
-        match self {
-            Opcode::Query => 0,
-            Opcode::Registration => 5,
-            Opcode::Release => 6,
-            Opcode::Wack => 7,
-            Opcode::Refresh => 8,
-            Opcode::RefreshAlternate => 9,
-            Opcode::MultihomedRegistration => 15,
-            Opcode::Unknown(other) => other & 0x0F,
-        }
-    }
-}
-
-impl Rcode {
-    /// Converts the low four bits of `code` to a result code.
-    pub const fn from_code(code: u8) -> Rcode {
-        match code & 0x0F {
-            0 => Rcode::Ok,
-            1 => Rcode::FormatError,
-            2 => Rcode::ServerFailure,
-            3 => Rcode::NameError,
-            4 => Rcode::Unsupported,
-            5 => Rcode::Refused,
-            6 => Rcode::Active,
-            7 => Rcode::Conflict,
-            other => Rcode::Unknown(other),
-        }
-    }
-
-    /// Returns the numeric result code, from 0 to 15.
-    pub const fn code(self) -> u8 {
-        match self {
-            Rcode::Ok => 0,
-            Rcode::FormatError => 1,
-            Rcode::ServerFailure => 2,
-            Rcode::NameError => 3,
-            Rcode::Unsupported => 4,
-            Rcode::Refused => 5,
-            Rcode::Active => 6,
-            Rcode::Conflict => 7,
-            Rcode::Unknown(other) => other & 0x0F,
-        }
-    }
-}
+enum_codes!(Rcode: u8 & 0x0F {
+    0 => Ok,
+    1 => FormatError,
+    2 => ServerFailure,
+    3 => NameError,
+    4 => Unsupported,
+    5 => Refused,
+    6 => Active,
+    7 => Conflict,
+});
 
 impl Flags {
     const RESPONSE: u16 = 0x8000;

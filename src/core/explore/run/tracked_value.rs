@@ -49,10 +49,8 @@ pub fn read_tracked_values(
 /// Adds a lane for each copy of the entry that lost changes, or else of the entry that changed most.
 fn add_copies(tracked: &mut TrackedValue, changes: &[NameChange]) {
     let loss = tracked.loss.as_ref();
-    let mut counts: SortedMap<&str, usize> = SortedMap::new();
-    for change in changes.iter().filter(|change| change.entry.name != NameChange::NOTE) {
-        *counts.entry(&change.entry.name).or_default() += 1;
-    }
+    let names = changes.iter().map(|change| &*change.entry.name);
+    let counts = SortedMap::counted(names.filter(|&name| name != NameChange::NOTE));
     let is_lost = |entry: &str| loss.is_some_and(|loss| loss.entry == entry);
     let Some((entry, _)) = counts.into_iter().max_by_key(|&(entry, count)| (is_lost(entry), count))
     else {

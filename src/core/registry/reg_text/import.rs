@@ -147,6 +147,7 @@ pub enum RegParseErrorKind {
 }
 
 use RegParseErrorKind as Kind;
+use winstorm_base::text::strip_prefix_ignore_case;
 
 impl RegFile {
     /// Parses a whole `.reg` file.
@@ -460,9 +461,8 @@ impl<'a> Parser<'a> {
             let number = number.ok_or_else(|| Kind::Dword(shortened(digits.trim())))?;
             return Ok(Some(Value::Dword(number)));
         }
-        let Some(rest) = strip_prefix_ignore_case(text, "hex") else {
-            return Err(Kind::Data(shortened(text)));
-        };
+        let rest =
+            strip_prefix_ignore_case(text, "hex").ok_or_else(|| Kind::Data(shortened(text)))?;
         self.continues = text.ends_with('\\');
         let (kind, bytes) = match rest.strip_prefix(':') {
             Some(bytes) => (REG_BINARY, bytes),
@@ -585,12 +585,6 @@ fn end_of_line(rest: &str) -> Result<(), Kind> {
     let rest = rest.trim_start();
     let is_end = rest.is_empty() || rest.starts_with(';');
     if is_end { Ok(()) } else { Err(Kind::Trailing(shortened(rest))) }
-}
-
-/// Strips the prefix `word` from `text`, ignoring ASCII case.
-fn strip_prefix_ignore_case<'a>(text: &'a str, word: &str) -> Option<&'a str> {
-    let (start, rest) = text.split_at_checked(word.len())?;
-    start.eq_ignore_ascii_case(word).then_some(rest)
 }
 
 fn hexadecimal(text: &str, digits_max: usize) -> Option<u32> {

@@ -107,16 +107,14 @@ fn partition_around(site: &SitePlan, plan: &WorldPlan) -> RuleEffect {
     let subnets = (0..plan.subnets.len() as u32).map(SubnetId);
     outside.subnets.extend(subnets.filter(|subnet| !inside.subnets.contains(subnet)));
     for (id, host) in plan.host_refs().zip(&plan.hosts).take(plan.host_count()) {
-        if site.has_host(id) {
-            inside.hosts.insert(ActorId(id.0));
-            for (subnet, _) in host.adapters() {
-                outside.subnets.remove(&subnet);
-            }
+        let (own, other) = if site.has_host(id) {
+            (&mut inside, &mut outside)
         } else {
-            outside.hosts.insert(ActorId(id.0));
-            for (subnet, _) in host.adapters() {
-                inside.subnets.remove(&subnet);
-            }
+            (&mut outside, &mut inside)
+        };
+        own.hosts.insert(ActorId(id.0));
+        for (subnet, _) in host.adapters() {
+            other.subnets.remove(&subnet);
         }
     }
     RuleEffect::Partition { from: inside, to: outside, both_ways: true }

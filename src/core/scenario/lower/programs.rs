@@ -11,7 +11,7 @@
 use super::PlanBuilder;
 use crate::world::registry_file::RegistryFile;
 use std::sync::Arc;
-use winstorm_base::SortedMap;
+use winstorm_base::{SortedMap, text::strip_prefix_ignore_case, try_map};
 use winstorm_language::Keys;
 use winstorm_language::diagnose::{Basis, Diagnostic};
 use winstorm_language::document::{Item, Span, Table, Toml};
@@ -283,10 +283,7 @@ impl PlanBuilder<'_> {
     ) -> Option<(KeyPath, String, Option<Data>)> {
         // The data is read even if the key is invalid, so that both errors are reported.
         let key = key.and_then(|node| self.registry_key(node));
-        let data = match data {
-            Some(node) => Some(self.registry_data(node)?),
-            None => None,
-        };
+        let data = try_map(data, |node| self.registry_data(node))?;
         let name = name.value.and_then(Item::text).unwrap_or_default();
         Some((key?, name.to_string(), data))
     }
@@ -331,12 +328,12 @@ fn relative_to_hklm(text: &str) -> String {
     let path = section.filter(|path| has_long_root(path)).unwrap_or(text);
     let path = path.strip_prefix('\\').unwrap_or(path);
     // Event logs show the kernel's name for HKEY_LOCAL_MACHINE.
-    if let Some(rest) = strip_prefix_ignoring_case(path, r"Registry\Machine\") {
+    if let Some(rest) = strip_prefix_ignore_case(path, r"Registry\Machine\") {
         return rest.trim_end_matches('\\').to_string();
     }
     // PowerShell starts with the name of its provider.
-    let path = strip_prefix_ignoring_case(path, "Registry::")
-        .or(strip_prefix_ignoring_case(path, r"Microsoft.PowerShell.Core\Registry::"))
+    let path = strip_prefix_ignore_case(path, "Registry::")
+        .or(strip_prefix_ignore_case(path, r"Microsoft.PowerShell.Core\Registry::"))
         .unwrap_or(path);
     // Regedit starts with the computer. Unless a root follows, that word is the name of a key.
     let below_computer = path.strip_prefix("Computer\\").or(path.strip_prefix("My Computer\\"));
@@ -359,12 +356,7 @@ fn relative_to_hklm(text: &str) -> String {
 
 /// Returns `true` if `path` starts with the long name of a root, such as `HKEY_USERS`.
 fn has_long_root(path: &str) -> bool {
-    strip_prefix_ignoring_case(path, "HKEY_").is_some()
-}
-
-fn strip_prefix_ignoring_case<'a>(text: &'a str, prefix: &str) -> Option<&'a str> {
-    let (start, rest) = text.split_at_checked(prefix.len())?;
-    start.eq_ignore_ascii_case(prefix).then_some(rest)
+    strip_prefix_ignore_case(path, "HKEY_").is_some()
 }
 
 /// Parses registry data in one of the forms of [`DATA_HELP`] and [`RARE_DATA_HELP`].

@@ -192,10 +192,7 @@ impl RunResult {
     /// Returns the indexes in [`RunResult::faults`] of the occurrences of each fault, in order of the
     /// first.
     pub fn occurrences_by_fault(&self) -> Vec<Vec<usize>> {
-        let mut by_name: SortedMap<&str, Vec<usize>> = SortedMap::new();
-        for (index, fault) in self.faults.iter().enumerate() {
-            by_name.entry(&fault.name).or_default().push(index);
-        }
+        let by_name = SortedMap::grouped(self.faults.iter().map(|fault| &*fault.name).zip(0..));
         winstorm_base::sorted_by_key(by_name.into_values(), |occurrences| occurrences[0])
     }
 

@@ -398,7 +398,8 @@ impl Merged {
     }
 
     /// Returns the self-tuning statistics so far.
-    pub fn tuning(&self) -> Tuning {
+    #[cfg(test)]
+    pub(crate) fn tuning(&self) -> Tuning {
         Tuning { width_ns: 1 << self.rings.shift(), ..self.tuning }
     }
 

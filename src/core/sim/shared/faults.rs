@@ -1,6 +1,6 @@
 //! Faults of the shared bus: cables, terminators, disks and media.
 
-use super::volume::{Volume, VolumeDamage};
+use super::volume::VolumeDamage;
 use super::{BusChangeError, Initiator, SharedBus, SharedDisk, SharedDiskSpec, Signature};
 use crate::disk::SECTOR_BYTES;
 use winstorm_base::SimTime;
@@ -232,9 +232,10 @@ impl SharedBus {
     }
 
     /// Creates a file system on an unformatted disk. Does nothing if the disk does not exist.
-    pub fn format(&mut self, disk: Signature) {
+    #[cfg(test)]
+    pub(crate) fn format(&mut self, disk: Signature) {
         if let Ok(disk) = self.disk_mut(disk) {
-            disk.volume = Volume::new(true, disk.volume.raw);
+            disk.volume = super::volume::Volume::new(true, disk.volume.raw);
         }
     }
 

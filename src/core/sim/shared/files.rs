@@ -156,7 +156,8 @@ impl SharedBus {
     }
 
     /// Writes the node's cached data to the disk.
-    pub fn flush(&mut self, node: Initiator, disk: Signature, now: SimTime) -> FileAnswer {
+    #[cfg(test)]
+    pub(crate) fn flush(&mut self, node: Initiator, disk: Signature, now: SimTime) -> FileAnswer {
         self.operate(node, disk, now, |bus, i| Ok((bus.write_cache(i, node, now)?, ())))
     }
 

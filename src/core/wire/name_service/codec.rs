@@ -7,7 +7,7 @@
 use super::{DecodeError, Flags, NamePacket, NbFlags, Question, Rcode, ResourceRecord};
 use crate::name::first_level::{self, NameDecodeError};
 use crate::name::{NetbiosName, ScopeId};
-use winstorm_base::{BinaryFormatError, ByteReader};
+use winstorm_base::{ByteReader, binary_format_error};
 
 type Reader<'a> = ByteReader<'a, DecodeError>;
 
@@ -124,12 +124,7 @@ pub(super) fn push_record_head(
     out.extend_from_slice(&[t0, t1, c0, c1, l0, l1, l2, l3, r0, r1]);
 }
 
-impl BinaryFormatError for DecodeError {
-    const BIG_ENDIAN: bool = true;
-    fn truncated(len: usize) -> DecodeError {
-        DecodeError::Truncated(len)
-    }
-}
+binary_format_error!(DecodeError, big_endian = true);
 
 /// Decodes the body of a negative response whose section counts are all zero. Despite the counts, a
 /// record may follow the header, and is then returned as the answer.

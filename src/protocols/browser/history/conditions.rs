@@ -29,7 +29,7 @@ use crate::machines::io::{BrowserRole, ListKind};
 use crate::machines::wire::browse::FrameKind;
 use std::sync::Arc;
 use stranded::LeasedBrowsers;
-use winstorm_base::keyword_of;
+use winstorm_base::{keyword_of, try_map};
 use winstorm_language::diagnose::{Basis, Diagnostic};
 use winstorm_language::document::{Entry, Item, Span, Table, Toml};
 use winstorm_language::grammar::Kind::*;
@@ -419,10 +419,7 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, expected: Expected) -> O
     let wanted = expected == Expected::Present;
     let keys = ListedKeys::read(entry.node.table()?);
     let (entries, what) = entries_in(builder, &keys, entry.key_span)?;
-    let at = match keys.at {
-        Some(node) => Some(browsers_in(builder, node)?),
-        None => None,
-    };
+    let at = try_map(keys.at, |node| browsers_in(builder, node))?;
 
     let whose = at.as_ref().map_or("the browsers".into(), |at| builder.describer().target(at));
     let are = if entries.len() == 1 { "is" } else { "are" };
@@ -537,10 +534,7 @@ fn browsed(builder: &mut PlanBuilder<'_>, table: &Table, expected: Expected) -> 
     let wanted = expected == Expected::Present;
     let keys = BrowsedKeys::read(table);
     let hosts = named_browsers(builder, keys.hosts?)?;
-    let shows = match keys.shows {
-        Some(node) => Some(listed_servers(builder, node)?),
-        None => None,
-    };
+    let shows = try_map(keys.shows, |node| listed_servers(builder, node))?;
     let is_selected = |host: &HostId| host.index_in(&hosts).is_some();
     if !builder.plan.facts().any(|(_, BrowsingHosts(asking))| asking.iter().any(is_selected)) {
         let hint = "add a `browse` step or a `browsing` workload";

@@ -6,7 +6,7 @@ use crate::host::events::BrowserStatus;
 use crate::host::service::{BrowserService, browser_statuses, lists};
 use crate::machines::io::{BrowserInput, BrowserRole, ListKind};
 use crate::machines::wire::browse::{RESET_CLEAR_ALL, RESET_STOP_MASTER};
-use winstorm_base::RngStream;
+use winstorm_base::{RngStream, try_map};
 use winstorm_language::Keys;
 use winstorm_language::document::{Item, Table};
 use winstorm_language::grammar::Kind::*;
@@ -186,10 +186,7 @@ struct Request {
 
 fn request(builder: &mut PlanBuilder<'_>, hosts: &Item, list: &ListKeys<'_>) -> Option<Request> {
     let hosts = named_browsers(builder, hosts);
-    let domain = match list.domain {
-        Some(node) => Some(group(builder, node)?),
-        None => None,
-    };
+    let domain = try_map(list.domain, |node| group(builder, node))?;
     let hosts = hosts?;
     let of = domain.map_or(String::new(), |domain| format!(" of {}", domain.text()));
     let ask = if hosts.len() == 1 { "asks" } else { "ask" };

@@ -87,11 +87,7 @@ impl fmt::Display for HardwareAddress {
     }
 }
 
-impl fmt::Debug for HardwareAddress {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{self}")
-    }
-}
+winstorm_base::debug_as_display!(HardwareAddress);
 
 /// A DHCP message. The `sname` and `file` fields, which are only needed for network boot, are
 /// omitted.

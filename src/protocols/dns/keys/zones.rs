@@ -643,11 +643,8 @@ impl<'a> AliasTargets<'a> {
 
     fn hosts_named(&self, computer: &str) -> Vec<Assignee> {
         let index = self.computers.get_or_init(|| {
-            let mut index: SortedMap<&str, Vec<_>> = SortedMap::new();
-            for (host, planned) in self.plan.host_refs().zip(&self.plan.hosts) {
-                index.entry(&planned.computer).or_default().push(Assignee::Host(host));
-            }
-            index
+            let computers = self.plan.hosts.iter().map(|planned| &*planned.computer);
+            SortedMap::grouped(computers.zip(self.plan.host_refs().map(Assignee::Host)))
         });
         index.get(computer).cloned().unwrap_or_default()
     }

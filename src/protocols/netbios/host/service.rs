@@ -23,7 +23,7 @@ use crate::machines::wire::discovery::PORT as DISCOVERY_PORT;
 use std::any::Any;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{SimTime, earliest};
+use winstorm_base::{SimTime, earliest, try_map};
 use winstorm_registry::services::wins::SERVICE as WINS;
 use winstorm_sim::cpu::{CpuWork, NAME_CHANGES};
 use winstorm_sim::net::{InterfaceId, StreamEvent, SubnetId, TcpStreamId};
@@ -466,10 +466,7 @@ pub(super) fn listen(host: &NameHost, on: SubnetId, listens: bool, cx: &mut Host
 
 impl Service for NetbiosNameService {
     fn try_clone(&self, cloner: &mut Cloner) -> Option<Box<dyn Service>> {
-        let wins = match &self.wins {
-            Some(wins) => Some(wins.try_clone(cloner)?),
-            None => None,
-        };
+        let wins = try_map(self.wins.as_ref(), |wins| wins.try_clone(cloner))?;
         let mut copy = Box::new(NetbiosNameService {
             install: self.install.clone(),
             keys: self.keys.clone(),

@@ -16,7 +16,7 @@ use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
 
 /// The configuration of the WINS service on a host.
-#[derive(Clone, PartialEq)]
+#[derive(Clone, PartialEq, Default)]
 pub struct WinsPlan {
     /// The servers that this server pulls records from. Windows calls them its push partners.
     pub pull_from: Vec<PullPlan>,

@@ -176,12 +176,7 @@ impl<'a> Draft<'a> {
                 abbreviate_list(others)
             ));
         }
-        let list = |title, is_urgent, items: Vec<String>| FindingList {
-            title,
-            count: items.len(),
-            items,
-            is_urgent,
-        };
+        let list = FindingList::new;
         let mut lists = vec![
             list("Contradictions", true, self.description.contradictions.clone()),
             list("Files not read", true, unread),

@@ -190,10 +190,8 @@ impl ImportedNetwork {
         let mut bases = SortedSet::new();
         statics.retain(|record| bases.insert(record.name.with_suffix(Suffix::SERVER)));
         let stem = |id: &str| id.trim_end_matches(|c: char| c.is_ascii_digit()).to_string();
-        let mut alike: SortedMap<String, usize> = SortedMap::new();
-        for (_, host) in self.hosts_in_default_scope() {
-            *alike.entry(stem(&host.id)).or_default() += 1;
-        }
+        let alike =
+            SortedMap::counted(self.hosts_in_default_scope().map(|(_, host)| stem(&host.id)));
         let servers = self.infrastructure();
         let sharing =
             self.hosts_in_default_scope().filter(|(_, host)| host.has_suffix(Suffix::SERVER));

@@ -594,10 +594,7 @@ fn exceptions(outcome: &Outcome<'_>, goal: &Goal) -> Vec<String> {
 /// Describes the hosts that keep NetBIOS for systems before Windows 2000, in one line per guess.
 fn exceptions_for_old_systems(goal: &Goal) -> Vec<String> {
     let mut lines = Vec::new();
-    let mut by_guess: SortedMap<_, Vec<_>> = SortedMap::new();
-    for (id, guess) in &goal.keeps_netbios {
-        by_guess.entry(guess).or_default().push(id);
-    }
+    let by_guess = SortedMap::grouped(goal.keeps_netbios.iter().map(|(id, guess)| (guess, id)));
     for (guess, hosts) in by_guess {
         let mut line = format!(
             "These hosts keep NetBIOS, because systems before Windows 2000 cannot use port 445 and \

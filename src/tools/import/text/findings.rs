@@ -23,6 +23,13 @@ pub(crate) struct FindingList {
     pub is_urgent: bool,
 }
 
+impl FindingList {
+    /// Creates a list in which each item counts as one.
+    pub(crate) fn new(title: &'static str, is_urgent: bool, items: Vec<String>) -> FindingList {
+        FindingList { title, count: items.len(), items, is_urgent }
+    }
+}
+
 impl ImportedNetwork {
     /// Returns the non-empty lists of findings.
     pub(super) fn finding_lists(&self, exports: &[Export], notes: &[String]) -> Vec<FindingList> {
@@ -30,12 +37,7 @@ impl ImportedNetwork {
         let warnings = |kind| {
             read().flat_map(|export| &export.warnings).filter(move |warning| warning.kind == kind)
         };
-        let list = |title, is_urgent, items: Vec<String>| FindingList {
-            title,
-            count: items.len(),
-            items,
-            is_urgent,
-        };
+        let list = FindingList::new;
         let Findings { conflicts, guesses, differences, .. } = &self.findings;
         let differing =
             differences.iter().map(|(why, names)| format!("{why}: {}", names.join(" ")));
@@ -164,10 +166,7 @@ fn one_line(ExportWarning { at, why, text, .. }: &ExportWarning) -> String {
 
 /// Returns one item for all the warnings that have the same file and reason.
 pub(crate) fn by_reason<'a>(warnings: impl Iterator<Item = &'a ExportWarning>) -> Vec<String> {
-    let mut alike: SortedMap<_, Vec<&ExportWarning>> = SortedMap::new();
-    for warning in warnings {
-        alike.entry((&warning.at.file, warning.why)).or_default().push(warning);
-    }
+    let alike = SortedMap::grouped(warnings.map(|each| ((&each.at.file, each.why), each)));
     let together = alike.into_iter().map(|((file, why), all)| match all[..] {
         _ if why == NOT_RELEVANT => {
             format!("{file}: {why}: {}", pluralize(all.len() as u64, "line"))

@@ -290,10 +290,7 @@ fn write_zone_ttls(zone: &ImportedZone, page: &mut TomlWriter) -> SimDuration {
 
 /// Returns the TTL that most records of `zone` have. The longest TTL wins a tie.
 fn commonest_ttl(zone: &ImportedZone) -> Option<SimDuration> {
-    let mut counts: SortedMap<SimDuration, usize> = SortedMap::new();
-    for ttl in zone.records.values().filter_map(|record| record.ttl) {
-        *counts.entry(ttl).or_default() += 1;
-    }
+    let counts = SortedMap::counted(zone.records.values().filter_map(|record| record.ttl));
     counts.into_iter().max_by_key(|&(_, count)| count).map(|(ttl, _)| ttl)
 }
 

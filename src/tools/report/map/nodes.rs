@@ -124,10 +124,8 @@ impl Graph {
             }
         }
         let mut graph = Graph { nodes, box_of, routers, sites };
-        let mut effects = Vec::new();
-        for fault in &plan.faults {
-            effects.push(graph.effects_of(&fault.what));
-        }
+        let mut effects =
+            Vec::from_iter(plan.faults.iter().map(|fault| graph.effects_of(&fault.what)));
         for composite in topologies.iter().flat_map(|topology| &topology.composites) {
             graph.add_composite(composite, &mut effects);
         }
@@ -365,10 +363,8 @@ fn describe_medium(medium: &MediumConfig) -> Vec<String> {
 /// Returns the boxes of hosts, by subnet and site, with the servers first. `site_of` has the node of each
 /// host's site.
 fn host_boxes(plan: &Plan, topologies: &[Topology], site_of: &[Option<usize>]) -> Vec<Node> {
-    let mut roles: SortedMap<u32, Vec<&str>> = SortedMap::new();
-    for (host, role) in topologies.iter().flat_map(|topology| &topology.roles) {
-        roles.entry(host.0).or_default().push(role);
-    }
+    let roles = topologies.iter().flat_map(|topology| &topology.roles);
+    let roles = SortedMap::grouped(roles.map(|(host, role)| (host.0, &**role)));
     let mut sets: SortedMap<(usize, Option<usize>, bool), Vec<HostId>> = SortedMap::new();
     for (id, host) in plan.host_refs().zip(&plan.hosts).take(plan.host_count()) {
         let is_client = !is_server(host) && !roles.contains_key(&id.0);
@@ -412,10 +408,7 @@ fn host_boxes(plan: &Plan, topologies: &[Topology], site_of: &[Option<usize>]) -
 /// its scenario entry, or its name without a number. As a last resort, the smallest boxes are merged.
 fn fold<'a>(plan: &'a Plan, hosts: &[HostId], is_client: bool) -> Vec<(&'a str, Vec<HostId>)> {
     let by = |name: &dyn Fn(HostId) -> &'a str| {
-        let mut boxes: SortedMap<&str, Vec<HostId>> = SortedMap::new();
-        for &host in hosts {
-            boxes.entry(name(host)).or_default().push(host);
-        }
+        let boxes = SortedMap::grouped(hosts.iter().map(|&host| (name(host), host)));
         sorted_by_key(boxes, |(_, members)| members[0])
     };
 

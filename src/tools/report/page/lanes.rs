@@ -8,7 +8,7 @@ use ts_rs::TS;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::catalogue::DIFFERING_RECORDS;
 use winstorm_scenario::metrics::{
-    ClientOutage, EventOrigin, FaultSpan, LaneText, LaneTone, RunResult, Tally, TimeLane,
+    EventOrigin, FaultSpan, LaneText, LaneTone, RunResult, Tally, TimeLane,
 };
 
 /// The maximum number of faults that are marked. The same limit applies separately to steps.
@@ -97,10 +97,8 @@ pub(super) fn micros_of(seconds: f64) -> u64 {
 pub(super) fn lanes(result: &RunResult, spans_max: usize) -> Lanes {
     let mut states = Interner::default();
     let mut lanes = Vec::new();
-    let mut outages: SortedMap<u32, Vec<&ClientOutage>> = SortedMap::new();
-    for outage in result.measured.clients.iter().flat_map(|kind| &kind.outages) {
-        outages.entry(outage.host.0).or_default().push(outage);
-    }
+    let outages = result.measured.clients.iter().flat_map(|kind| &kind.outages);
+    let outages = SortedMap::grouped(outages.map(|outage| (outage.host.0, outage)));
     let waiting = LaneText::from("waiting for an answer");
     for (all, is_listed) in
         [(&result.charts.lanes, true), (&result.charts.activity.other_lanes, false)]

@@ -110,6 +110,7 @@ fn summary<'a>(
         }
     };
     let files = report.reproductions();
+    let of_kind = |kind| files.iter().filter(|file| file.kind == kind).map(reproduction).collect();
     let kinds = report.counts_by_kind().into_iter();
     SearchSummary {
         scenario,
@@ -129,21 +130,9 @@ fn summary<'a>(
         kinds: kinds.map(|(kind, counts)| KindJson { kind, counts }).collect(),
         derived_pairs: results.pairs,
         tried_pairs: results.pairs_tried,
-        findings: files
-            .iter()
-            .filter(|file| file.kind == OutcomeKind::Finding)
-            .map(reproduction)
-            .collect(),
-        documented: files
-            .iter()
-            .filter(|file| file.kind == OutcomeKind::Documented)
-            .map(reproduction)
-            .collect(),
-        impact: files
-            .iter()
-            .filter(|file| file.kind == OutcomeKind::Impact)
-            .map(reproduction)
-            .collect(),
+        findings: of_kind(OutcomeKind::Finding),
+        documented: of_kind(OutcomeKind::Documented),
+        impact: of_kind(OutcomeKind::Impact),
         unreached: report.unreached(),
         caveats: &outline.caveats,
         ended_early: report.results.ended_early,

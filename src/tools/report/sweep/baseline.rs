@@ -30,7 +30,7 @@ use winstorm_results::statistics::{
 use winstorm_scenario::metrics::{Caveat, Verdict};
 
 /// The differences between a baseline and new results. Its JSON form is a stable interface.
-#[derive(Serialize)]
+#[derive(Serialize, Default)]
 pub struct Comparison {
     base: String,
     new: String,
@@ -114,11 +114,7 @@ impl Comparison {
             base: base_name,
             new: new_name,
             verdict: (has_expectations || !thresholds.is_empty()).then_some(Verdict::Pass),
-            rests_on_one_seed: false,
-            has_medians: false,
-            findings: Vec::new(),
-            caveats: Vec::new(),
-            metrics: Vec::new(),
+            ..Comparison::default()
         };
         let mut criteria = Criteria { chosen, thresholds, unused: Vec::from_iter(thresholds) };
         for (name, sweep) in new {

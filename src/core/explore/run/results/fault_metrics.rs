@@ -183,9 +183,6 @@ impl EndedRun<'_> {
 
 /// Groups `occurrences` by their faults, in order of the first of each.
 fn by_fault(occurrences: &[Occurrence]) -> Vec<Vec<&Occurrence>> {
-    let mut groups: SortedMap<usize, Vec<&Occurrence>> = SortedMap::new();
-    for occurrence in occurrences {
-        groups.entry(occurrence.fault.index()).or_default().push(occurrence);
-    }
+    let groups = SortedMap::grouped(occurrences.iter().map(|each| (each.fault.index(), each)));
     winstorm_base::sorted_by_key(groups.into_values(), |group| group[0].index)
 }

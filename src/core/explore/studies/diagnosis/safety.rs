@@ -192,7 +192,7 @@ fn safeguards(plan: &Plan) -> SortedMap<String, usize> {
         all.extend(topology.equipment.iter().map(|item| item.kind.to_string()));
     }
     all.extend(contributions(plan).into_iter().flat_map(|plugin| plugin.safeguards));
-    counts(all)
+    SortedMap::counted(all)
 }
 
 /// Returns the shortest margin of `plan` for each subject and scope.
@@ -206,15 +206,7 @@ fn shortest_margins(plan: &Plan) -> SortedMap<(String, String), SimDuration> {
 }
 
 fn risks(plan: &Plan) -> SortedMap<&'static str, usize> {
-    counts(contributions(plan).into_iter().flat_map(|plugin| plugin.risks))
-}
-
-fn counts<T: Ord>(items: impl IntoIterator<Item = T>) -> SortedMap<T, usize> {
-    let mut counts = SortedMap::new();
-    for item in items {
-        *counts.entry(item).or_default() += 1;
-    }
-    counts
+    SortedMap::counted(contributions(plan).into_iter().flat_map(|plugin| plugin.risks))
 }
 
 fn edits_of(overrides: &[String]) -> Vec<Edit> {

@@ -92,10 +92,7 @@ pub fn sample(
         }
         kept
     };
-    let mut lines_by_chart = SortedMap::new();
-    for own in series {
-        *lines_by_chart.entry(&own.chart).or_insert(0) += 1;
-    }
+    let lines_by_chart = SortedMap::counted(series.iter().map(|own| &own.chart));
     // The series of many servers or sites must not crowd out those that a sweep draws.
     let siblings =
         |own: &Series| if own.line == ALL_SITES_LINE { 0 } else { lines_by_chart[&own.chart] };

@@ -136,7 +136,7 @@ impl Focus {
         // A fault that is over at once has no length to go by.
         let length_min = if recovered > began { LENGTH_MIN } else { result.sim_time / 20 };
         let length = recovered.since(began).max(length_min);
-        let period = (earlier(began, length / 3), began + length * 2);
+        let period = (began.saturating_sub(length / 3), began + length * 2);
         Focus { fault: Some(index), ..Focus::new(result, fault.clone(), period) }
     }
 
@@ -144,7 +144,7 @@ impl Focus {
     fn on_period(result: &RunResult, period: Period) -> Focus {
         let (began, _) = period;
         let length = result.length_of(&period).max(LENGTH_MIN);
-        let from = earlier(began, length / 3);
+        let from = began.saturating_sub(length / 3);
         let step = last_step(result, began).filter(|step| from <= step.from);
         let event = step.unwrap_or_else(|| instant(began, String::new()));
         Focus::new(result, event, (from, began + length * 3 / 2))
@@ -155,7 +155,7 @@ impl Focus {
         let event = last_step(result, harm.0).unwrap_or_else(|| instant(harm.0, String::new()));
         let settled = harm.0 + result.length_of(&harm);
         let margin = (settled.since(event.from) / 3).max(result.sim_time / 100);
-        let period = (earlier(event.from, margin / 2), settled + margin);
+        let period = (event.from.saturating_sub(margin / 2), settled + margin);
         Focus::new(result, event, period)
     }
 
@@ -186,7 +186,7 @@ impl Focus {
         let from = if event.name.is_empty() { reaches(most / 10.0) } else { event.from }.min(since);
         let until = (since + result.length_of(&wait)).max(event.until).max(reaches(most * 0.99));
         let margin = (until.since(from) / 8).max(SimDuration::from_secs(5));
-        let focus = Focus::new(result, event, (earlier(from, margin), until + margin));
+        let focus = Focus::new(result, event, (from.saturating_sub(margin), until + margin));
         Some(Focus { fault, subject: Some(Subject::Storm), ..focus })
     }
 
@@ -345,7 +345,7 @@ fn first_event(result: &RunResult, account: &Account) -> Option<Focus> {
     }
     let step = last_step(result, *result.timeline.change_times.first()?)?;
     let end = SimTime::ZERO + result.sim_time;
-    let from = earlier(step.from, end.since(step.from) / 6);
+    let from = step.from.saturating_sub(end.since(step.from) / 6);
     Some(Focus::new(result, step, (from, end)))
 }
 
@@ -402,8 +402,4 @@ fn last_step(result: &RunResult, at: SimTime) -> Option<FaultSpan> {
 /// Returns an event that is over at once.
 fn instant(at: SimTime, name: String) -> FaultSpan {
     FaultSpan { name, from: at, until: at, ..FaultSpan::default() }
-}
-
-fn earlier(time: SimTime, by: SimDuration) -> SimTime {
-    SimTime(time.0.saturating_sub(by.0))
 }

@@ -212,10 +212,5 @@ impl<'a, 'i> Case<'a, 'i> {
 
 /// Returns the period of the given length that ends at `until`.
 pub(super) fn before(until: SimTime, length: SimDuration) -> (SimTime, SimTime) {
-    (earlier_by(until, length), until)
-}
-
-/// Returns the time `length` before `at`, or the start of the run if that is later.
-pub(super) fn earlier_by(at: SimTime, length: SimDuration) -> SimTime {
-    SimTime(at.0.saturating_sub(length.0))
+    (until.saturating_sub(length), until)
 }

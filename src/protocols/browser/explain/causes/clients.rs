@@ -1,6 +1,6 @@
 //! Explains the result of a client's browse request.
 
-use super::case::{ATTEMPT, Browser, Case, Entry, Reported, before, earlier_by};
+use super::case::{ATTEMPT, Browser, Case, Entry, Reported, before};
 use crate::history::requests::BrowseResult;
 use crate::host::events::Electorate;
 use crate::keys::plan::BrowserPlanExt;
@@ -52,7 +52,7 @@ impl<'a> Case<'a, '_> {
                 let entry = Entry { kind: ListKind::Servers, name };
                 let is_late = keepers.iter().any(|keeper| {
                     let gained = self.details(keeper.host).gained.get(&name);
-                    gained.is_some_and(|&gained| gained >= earlier_by(*at, RESPONSE_TIME))
+                    gained.is_some_and(|&gained| gained >= at.saturating_sub(RESPONSE_TIME))
                 });
                 match keepers.iter().find(|&&keeper| self.entry(keeper, entry).is_none()) {
                     Some(&browser) => self.missing(browser, entry),
@@ -137,7 +137,7 @@ impl<'a> Case<'a, '_> {
                 [suspect],
             );
         }
-        if since >= earlier_by(at, self.profile(host).backup_list_wait) {
+        if since >= at.saturating_sub(self.profile(host).backup_list_wait) {
             let summary = format!(
                 "{name} browsed at {at}, when its subnet had no master browser; {other} took \
                  that role at {since}."

@@ -8,7 +8,7 @@
 //!
 //! Hops that worked must be noted before the cause is reported, or they are not part of its path.
 
-use super::case::{Browser, Case, Entry, Reported, before, earlier_by};
+use super::case::{Browser, Case, Entry, Reported, before};
 use crate::history::describe::describe_role;
 use crate::history::details::Means;
 use crate::host::events::Electorate;
@@ -250,7 +250,7 @@ impl<'a> Case<'a, '_> {
 
         let every = profile.announce;
         let since = self.details(master.host).role_since;
-        let period = (earlier_by(self.now, every).max(self.details(host).role_since), self.now);
+        let period = (self.now.saturating_sub(every).max(self.details(host).role_since), self.now);
         let unheard = format!("The announcements of {server} do not reach {other}.");
         let reported = self
             .absent(master.host)

@@ -8,7 +8,7 @@
 //! A `context` is put directly before a summary, so it is empty or ends with a space. `vacant` is
 //! a clause without a final period which states that there is no master.
 
-use super::case::{ATTEMPT, Browser, Case, Reported, earlier_by};
+use super::case::{ATTEMPT, Browser, Case, Reported};
 use crate::history::describe::{describe_electorate, describe_role};
 use crate::history::details::Contest;
 use crate::host::events::Electorate;
@@ -90,7 +90,7 @@ impl Case<'_, '_> {
         let both = format!("{names} are both master browser of {place}.");
         let since = self.details(one.host).role_since.max(self.details(other.host).role_since);
         // The period includes the last search before the later of the two took office.
-        let period = (earlier_by(since, self.profile(one.host).search_wait), self.now);
+        let period = (since.saturating_sub(self.profile(one.host).search_wait), self.now);
         self.unreachable(one.host, other, Port::Udp(PORT), period, &both)
     }
 

@@ -2,7 +2,7 @@
 
 use crate::host::mailslots::{DatagramEvent, describe_destination};
 use crate::keys::mailslots::{CountedDatagrams, destination};
-use winstorm_base::Odds;
+use winstorm_base::{Odds, try_map};
 use winstorm_language::document::{Item, Table};
 use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::key;
@@ -58,14 +58,8 @@ struct ReceivedKeys<'a> {
 fn received(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let keys = ReceivedKeys::read(table);
     let hosts = netbt_hosts(builder, keys.hosts?);
-    let to = match keys.to.value {
-        Some(node) => Some(destination(builder, node)?),
-        None => None,
-    };
-    let sender = match keys.sender {
-        Some(node) => Some(builder.host(node)?),
-        None => None,
-    };
+    let to = try_map(keys.to.value, |node| destination(builder, node))?;
+    let sender = try_map(keys.sender, |node| builder.host(node))?;
     let from = sender.and_then(|host| Some(builder.plan.identity(host).ok()?.computer));
     let counted = CountedDatagrams { from, to, span: keys.to.span_or(table.start()) };
     builder.plan.parts.of_mut().push(counted);

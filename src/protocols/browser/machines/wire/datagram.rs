@@ -9,7 +9,7 @@
 
 use std::net::SocketAddrV4;
 use thiserror::Error;
-use winstorm_base::{BinaryFormatError, ByteReader};
+use winstorm_base::{ByteReader, binary_format_error};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId, first_level};
 
@@ -276,12 +276,7 @@ impl<'a> DataSection<'a> {
     }
 }
 
-impl BinaryFormatError for DatagramError {
-    const BIG_ENDIAN: bool = true;
-    fn truncated(len: usize) -> DatagramError {
-        DatagramError::Truncated(len)
-    }
-}
+binary_format_error!(DatagramError, big_endian = true);
 
 fn read_data<'a>(
     kind: DatagramKind,

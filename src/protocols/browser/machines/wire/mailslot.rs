@@ -6,7 +6,7 @@
 //! decoded write encodes to the same bytes.
 
 use thiserror::Error;
-use winstorm_base::{BinaryFormatError, ByteReader};
+use winstorm_base::{ByteReader, binary_format_error};
 
 /// The mailslot of the browser service.
 pub const BROWSE: &[u8] = b"\\MAILSLOT\\BROWSE";
@@ -188,12 +188,7 @@ impl<'a> MailslotWrite<'a> {
     }
 }
 
-impl BinaryFormatError for MailslotError {
-    const BIG_ENDIAN: bool = false;
-    fn truncated(len: usize) -> MailslotError {
-        MailslotError::Truncated(len)
-    }
-}
+binary_format_error!(MailslotError, big_endian = false);
 
 /// Reads the fields between the command and ByteCount. Returns the partly filled envelope,
 /// DataCount and DataOffset.

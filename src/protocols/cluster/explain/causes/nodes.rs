@@ -356,10 +356,7 @@ impl Case<'_, '_> {
             let summary = format!("{halted}, because the quorum disk {}.", defect.description());
             return self.event(node, "cluster.quorum-disk", summary);
         }
-        if self.logged_halt(event, &halted).is_some() {
-            return Some(Reported);
-        }
-        if self.no_majority(node, &halted).is_some() {
+        if self.logged_halt(event, &halted).is_some() || self.no_majority(node, &halted).is_some() {
             return Some(Reported);
         }
         if why == HaltReason::LostReplicas {

@@ -17,7 +17,7 @@ use crate::keys::lowering::refs::{cluster_named, group_named, resource_named};
 use crate::keys::plan::{ClusterPlanExt, ClusterRef};
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use winstorm_base::figures::pluralize;
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{SimDuration, SimTime, try_map};
 use winstorm_language::document::{Item, Span, Table};
 use winstorm_language::{Keys, Spanned};
 use winstorm_scenario::metrics::values::slug;
@@ -90,10 +90,7 @@ pub(crate) fn lost_changes(
     span: Span,
 ) -> Option<Condition> {
     let keys = LostChangesKeys::read(table);
-    let found = match keys.resource {
-        Some(node) => Some(resource_named(builder, node)?),
-        None => None,
-    };
+    let found = try_map(keys.resource, |node| resource_named(builder, node))?;
     let range = builder.count_range(keys.at_least, keys.at_most, Some(table.start()));
     let (cluster, resource) = match found {
         Some((cluster, id)) => (cluster, Some(id)),

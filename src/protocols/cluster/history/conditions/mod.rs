@@ -36,7 +36,7 @@ use crate::machines::wire::{GroupId, NodeId, ResourceId, Weights};
 use intervals::{
     DowntimeKeys, LostChangesKeys, downtime, lost_changes, no_violation, violation_condition,
 };
-use winstorm_base::SortedSet;
+use winstorm_base::{SortedSet, try_map};
 use winstorm_language::document::{Entry, Item, Span, Table};
 use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::{Kind, key};
@@ -454,10 +454,7 @@ fn group_is_online(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<Conditi
     let keys = GroupOnlineKeys::read(node.keys());
     let list = if node.table().is_some() { keys.group? } else { node };
     let (cluster, groups) = all_named(builder, "group", list, group_named)?;
-    let on = match keys.on {
-        Some(node) => Some(read_member(builder, cluster, node)?),
-        None => None,
-    };
+    let on = try_map(keys.on, |node| read_member(builder, cluster, node))?;
     let names = Vec::from_iter(groups.iter().map(|group| describe_group(builder, cluster, *group)));
     let where_to =
         on.map_or(String::new(), |on| format!(" on {}", node_names(builder, cluster, &[on])));

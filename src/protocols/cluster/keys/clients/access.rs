@@ -174,10 +174,8 @@ fn split(
     changes: &mut Changes,
 ) {
     let before = cohorts[index].clone();
-    let mut parts = SortedMap::<&Position, Vec<usize>>::new();
-    for &client in before.clients.iter() {
-        parts.entry(&positions[client]).or_default().push(client);
-    }
+    let parts =
+        SortedMap::grouped(before.clients.iter().map(|&client| (&positions[client], client)));
     for (number, (position, clients)) in parts.into_iter().enumerate() {
         for (place, adapter) in adapters.iter().enumerate() {
             changes.compare(adapter.node, before.position.paths[place], position.paths[place]);

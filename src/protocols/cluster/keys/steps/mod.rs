@@ -20,6 +20,7 @@ use crate::machines::io::{Control, ResourceState};
 use crate::machines::node::ClusterNode;
 use crate::machines::wire::{GroupId, NodeId, ResourceId};
 use std::sync::Arc;
+use winstorm_base::try_map;
 use winstorm_language::diagnose::Diagnostic;
 use winstorm_language::document::{Entry, Item, Span, Table};
 use winstorm_language::grammar::Kind::*;
@@ -370,10 +371,7 @@ struct MoveGroupKeys<'a> {
 fn move_group(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
     let keys = MoveGroupKeys::read(table);
     let (cluster, group) = group_named(builder, keys.group?)?;
-    let to = match keys.to {
-        Some(node) => Some(read_member(builder, cluster, node)?),
-        None => None,
-    };
+    let to = try_map(keys.to, |node| read_member(builder, cluster, node))?;
     let recipient = Recipient::read(builder, cluster, &keys.recipient);
     let there = to.map_or("the best other node".into(), |to| node_names(builder, cluster, &[to]));
     let mut what = format!("{} is moved to {there}", describe_group(builder, cluster, group));

@@ -7,17 +7,13 @@ use crate::machines::config::{ClusterConfig, Failback};
 use crate::machines::context::Context;
 use crate::machines::io::ClusterObservation;
 use crate::machines::wire::{NodeId, NodeSet};
-use winstorm_base::{RngFactory, SimDuration, WallTime};
+use winstorm_base::{RngFactory, SimDuration, WallTime, unique_in_order};
 
 /// Returns the nodes in the group's order of preference: the preferred owners, then the other nodes
 /// by ID.
 pub(super) fn node_list(group: &Group, config: &ClusterConfig) -> Vec<NodeId> {
-    let mut list: Vec<NodeId> = Vec::new();
-    for node in group.config.preferred_owners.iter().copied().chain(config.node_ids()) {
-        if !list.contains(&node) {
-            list.push(node);
-        }
-    }
+    let list =
+        unique_in_order(group.config.preferred_owners.iter().copied().chain(config.node_ids()));
 
     list
 }

@@ -17,7 +17,7 @@
 //! The decoder accepts only canonical encodings, so equal values have equal bytes.
 
 use thiserror::Error;
-use winstorm_base::{BinaryFormatError, ByteReader, SimTime};
+use winstorm_base::{ByteReader, SimTime, binary_format_error};
 
 /// Maximum number of entries in a list. Guards against corrupt counts, and is far above what a
 /// service writes in one step.
@@ -55,12 +55,7 @@ pub enum ClusterWireError {
     TooMany(u32),
 }
 
-impl BinaryFormatError for ClusterWireError {
-    const BIG_ENDIAN: bool = false;
-    fn truncated(len: usize) -> ClusterWireError {
-        ClusterWireError::Truncated(len)
-    }
-}
+binary_format_error!(ClusterWireError, big_endian = false);
 
 /// A reader for cluster messages.
 pub type ClusterReader<'a> = ByteReader<'a, ClusterWireError>;

@@ -17,6 +17,7 @@
 //! | 68 | 8n | connectivity rows: the nodes from which each of them receives messages |
 
 use super::layout::*;
+use winstorm_base::enum_codes;
 
 /// A stage of the regroup protocol.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
@@ -78,31 +79,14 @@ pub struct Regroup {
     pub rows: Vec<u64>,
 }
 
-impl RegroupStage {
-    pub fn from_code(code: u8) -> RegroupStage {
-        match code {
-            1 => RegroupStage::Activate,
-            2 => RegroupStage::Closing,
-            3 => RegroupStage::Pruning,
-            4 => RegroupStage::Cleanup1,
-            5 => RegroupStage::Cleanup2,
-            6 => RegroupStage::Stabilized,
-            code => RegroupStage::Unknown(code),
-        }
-    }
-
-    fn code(self) -> u8 {
-        match self {
-            RegroupStage::Activate => 1,
-            RegroupStage::Closing => 2,
-            RegroupStage::Pruning => 3,
-            RegroupStage::Cleanup1 => 4,
-            RegroupStage::Cleanup2 => 5,
-            RegroupStage::Stabilized => 6,
-            RegroupStage::Unknown(code) => code,
-        }
-    }
-}
+enum_codes!(RegroupStage: u8 {
+    1 => Activate,
+    2 => Closing,
+    3 => Pruning,
+    4 => Cleanup1,
+    5 => Cleanup2,
+    6 => Stabilized,
+});
 
 layout!(struct Proposal { by, arbiter, owner, set });
 

@@ -66,13 +66,9 @@ impl SharedOptions {
     }
 
     /// Returns the number of distinct option sets.
-    pub fn len(&self) -> usize {
+    #[cfg(test)]
+    pub(crate) fn len(&self) -> usize {
         self.0.len()
-    }
-
-    /// Returns `true` if no option set is stored.
-    pub fn is_empty(&self) -> bool {
-        self.0.is_empty()
     }
 }
 

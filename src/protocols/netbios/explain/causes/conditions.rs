@@ -168,10 +168,8 @@ impl<'a> Case<'a, '_> {
     /// Reports why two hosts hold the same unique name, if any do. Each subnet may have its own
     /// holder of a `<1D>` name.
     fn any_duplicate(&mut self) -> bool {
-        let mut holders: SortedMap<NetbiosName, u32> = SortedMap::new();
-        for holder in self.all_names().filter(|holder| holder.kind == NameUse::Unique) {
-            *holders.entry(holder.name).or_default() += 1;
-        }
+        let unique = self.all_names().filter(|holder| holder.kind == NameUse::Unique);
+        let holders = SortedMap::counted(unique.map(|holder| holder.name));
         let mut shared = holders
             .iter()
             .filter(|(name, count)| **count > 1 && name.suffix() != Suffix::LOCAL_MASTER);

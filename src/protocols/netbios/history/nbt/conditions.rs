@@ -13,7 +13,7 @@ use crate::keys::nbt::targets::{QueriedNameKeys, held_name, lookup_target};
 use crate::keys::servers::{WinsPlanExt, describe_server};
 use crate::keys::wins::server_config::wins_host;
 use crate::machines::nbt::NameState;
-use winstorm_base::{Odds, SimDuration};
+use winstorm_base::{Odds, SimDuration, try_map};
 use winstorm_language::document::{Item, Table};
 use winstorm_language::grammar::Kind::*;
 use winstorm_language::grammar::{Kind, key};
@@ -91,10 +91,7 @@ pub(crate) const CONDITIONS: &[Keyword<Condition>] = &[
         ),
         "No user sees the message \"A duplicate name exists on the network\".",
         |builder, entry| {
-            let name = match entry.node.text() {
-                Some(_) => Some(held_name(builder, &entry.node)?),
-                None => None,
-            };
+            let name = try_map(entry.node.text(), |_| held_name(builder, &entry.node))?;
             let what = name.map_or("the same unique name".to_string(), |n| n.to_string());
             let concerns = move |what: &HostEventKind| match what.protocol_event() {
                 Some(NbtProtocolEvent::Name(changed, _)) => {
@@ -203,10 +200,8 @@ fn hosts_resolve(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Conditi
         }
         (None, None) => None,
     };
-    let right = match address {
-        Some(address) => address.to_string(),
-        None => "the current address of its owner".to_string(),
-    };
+    let right =
+        address.map_or("the current address of its owner".into(), |address| address.to_string());
     let resolve = if hosts.len() == 1 { "resolves" } else { "resolve" };
     let description = format!("{} {resolve} {name} to {right}", builder.describer().hosts(&hosts));
     let condition = lookup_condition(description, hosts, Some(name), move |ended| match address {
@@ -282,10 +277,7 @@ struct LookupTimeKeys<'a> {
 
 fn lookup_time(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Condition> {
     let keys = LookupTimeKeys::read(table);
-    let name = match keys.name {
-        Some(node) => Some(lookup_target(builder, node)?.name),
-        None => None,
-    };
+    let name = try_map(keys.name, |node| lookup_target(builder, node))?.map(|target| target.name);
     let within =
         builder.bounds(keys.at_least, keys.at_most, "the duration of a lookup", table.start());
     let hosts = querying_hosts(builder, keys.querying.hosts);

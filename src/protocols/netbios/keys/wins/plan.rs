@@ -3,7 +3,7 @@
 use super::keywords::Software;
 use crate::keys::host::NetbiosKeys;
 use crate::keys::servers::{PullPlan, PushPlan, WinsPlan, WinsPlanExt};
-use crate::machines::nameserver::{SetupCache, WinsInstall};
+use crate::machines::nameserver::WinsInstall;
 use crate::machines::wins::{
     OperatorAction, PULL_INTERVAL, Partner, WinsConfig, WinsProfile, WinsVersion,
 };
@@ -73,18 +73,8 @@ pub(crate) fn wins_path(plan: &Plan, server: HostId, key: &str) -> String {
 
 /// Returns the default WINS configuration for a host profile.
 pub fn default_wins_plan(profile: HostProfile) -> WinsPlan {
-    WinsPlan {
-        pull_from: Vec::new(),
-        push_to: Vec::new(),
-        starts_after: SimDuration::ZERO,
-        has_file: false,
-        profile: wins_profile(profile),
-        plain_profile: wins_profile(profile),
-        changed: Vec::new(),
-        statics: Vec::new(),
-        static_files: Vec::new(),
-        setup: SetupCache::default(),
-    }
+    let plain_profile = wins_profile(profile);
+    WinsPlan { profile: wins_profile(profile), plain_profile, ..WinsPlan::default() }
 }
 
 impl winstorm_language::ProfileDefaults for WinsProfile {

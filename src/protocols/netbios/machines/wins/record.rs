@@ -240,11 +240,7 @@ impl fmt::Display for Owner {
         write!(f, "{}", self.0)
     }
 }
-impl fmt::Debug for Owner {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}", self.0)
-    }
-}
+winstorm_base::debug_as_display!(Owner);
 impl fmt::Display for VersionId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}", self.0)

@@ -227,24 +227,7 @@ impl Message {
     }
 }
 
-impl StopReason {
-    pub const fn from_code(code: u32) -> StopReason {
-        match code {
-            0 => StopReason::Normal,
-            4 => StopReason::Error,
-            other => StopReason::Unknown(other),
-        }
-    }
-
-    /// Returns the numeric reason code used on the wire.
-    pub const fn code(self) -> u32 {
-        match self {
-            StopReason::Normal => 0,
-            StopReason::Error => 4,
-            StopReason::Unknown(other) => other,
-        }
-    }
-}
+winstorm_base::enum_codes!(StopReason: u32 { 0 => Normal, 4 => Error });
 
 impl OwnerRecord {
     /// The encoded length in bytes.

@@ -7,7 +7,7 @@ use super::{
 };
 use crate::machines::wire::datagram;
 use crate::machines::wire::mailslot::{BROWSE, LANMAN, MailslotWrite};
-use winstorm_base::{BinaryFormatError, ByteReader, EnumNames};
+use winstorm_base::{ByteReader, EnumNames, binary_format_error};
 use winstorm_wire::NetbiosName;
 
 /// The offset of the signature field in an announcement.
@@ -129,12 +129,7 @@ fn kind_of(mailslot: &[u8], bytes: &[u8]) -> Result<FrameKind, BrowseFrameError>
     kind.ok_or(BrowseFrameError::UnknownOpcode(opcode))
 }
 
-impl BinaryFormatError for BrowseFrameError {
-    const BIG_ENDIAN: bool = false;
-    fn truncated(len: usize) -> BrowseFrameError {
-        BrowseFrameError::Truncated(len)
-    }
-}
+binary_format_error!(BrowseFrameError, big_endian = false);
 
 /// Reads the part of a frame that follows the opcode.
 fn read_frame<'a>(

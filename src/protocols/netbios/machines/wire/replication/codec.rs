@@ -4,7 +4,7 @@ use super::{
     Message, Notification, OwnerRecord, ReplicaRecord, ReplicationBody, ReplicationError, Start,
     StopReason,
 };
-use winstorm_base::{BinaryFormatError, ByteReader};
+use winstorm_base::{ByteReader, binary_format_error};
 
 /// Bytes of padding after the version fields of a start message.
 pub(super) const START_PADDING: usize = 21;
@@ -197,12 +197,7 @@ fn push_owner(owner: &OwnerRecord, out: &mut Vec<u8>) {
 
 pub(super) type Reader<'a> = ByteReader<'a, ReplicationError>;
 
-impl BinaryFormatError for ReplicationError {
-    const BIG_ENDIAN: bool = true;
-    fn truncated(len: usize) -> ReplicationError {
-        ReplicationError::Truncated(len)
-    }
-}
+binary_format_error!(ReplicationError, big_endian = true);
 
 fn read_start(reader: &mut Reader<'_>) -> Result<Start, ReplicationError> {
     Ok(Start { sender_handle: reader.u32()?, major: reader.u16()?, minor: reader.u16()? })
