@@ -13,8 +13,6 @@ use winstorm_results::labels::capitalize;
 
 /// The number of risks, and of kinds of client, on the first screen.
 const SHOWN_MAX: usize = 3;
-/// The share of a risk's minutes below which a remedy must bring them to be named for it.
-const HELPS_BELOW: f64 = 0.9;
 const NO_REMEDY: &str = "No setting that was tried helps.";
 const NEVER_COMPARED: &str =
     "This is a simulation, and its model was never compared with a real Windows installation.";
@@ -71,11 +69,7 @@ fn risks(table: &SurvivalTable) -> Vec<String> {
         let mut figures = format!("{} a year", minutes(risk.minutes_per_year));
         figures.extend((table.availability.len() > 1).then(|| format!(" for {}", risk.clients)));
         figures.extend(occurrence(risk).map(|text| format!(" ({text})")));
-        let rest = table.advice.first().and_then(|best| table.remaining(risk, best));
-        let remedy = match rest.filter(|&rest| rest < HELPS_BELOW * risk.minutes_per_year) {
-            Some(rest) => format!("With the remedy below: {}.", minutes(rest)),
-            None => risk.row.map_or(NO_REMEDY.into(), |index| remedy_for(index, table)),
-        };
+        let remedy = risk.row.map_or(NO_REMEDY.into(), |index| remedy_for(index, table));
         let reasons = match risk.row.map(|row| &table.rows[row]) {
             Some(row) if explains(row, risk) => reasons(row),
             Some(_) => vec![format!("That is {OTHER_STATES}.")],

@@ -83,8 +83,6 @@ pub struct Prospect {
     pub bound_minutes_per_year: f64,
     /// See [`Availability::apart_minutes_per_year`].
     pub apart_minutes_per_year: f64,
-    /// The minutes a year that remain of each of [`Availability::risks`].
-    pub risks: Vec<f64>,
 }
 
 /// What an estimate rests on, and what it leaves out.

@@ -405,14 +405,6 @@ impl SurvivalTable {
         listed
     }
 
-    /// Returns the minutes a year that remain of `risk` with `advice`, if that was estimated.
-    pub fn remaining(&self, risk: &Risk, advice: &Advice) -> Option<f64> {
-        let kind = self.availability.iter().position(|kind| kind.clients == risk.clients)?;
-        let index =
-            self.availability[kind].risks.iter().position(|own| own.causes == risk.causes)?;
-        advice.availability.get(kind)?.risks.get(index).copied()
-    }
-
     /// Returns an answer for each node whose patching was tried.
     pub fn patch_answers(&self) -> Vec<PatchAnswer<'_>> {
         let mut verdicts = SortedMap::new();

@@ -168,22 +168,15 @@ impl Baseline<'_> {
 
             // A remedy can add parts, so only the titles of the causes stay the same. This estimate has had
             // fewer runs, and what it has not come to is no gain.
-            let mut tallies = by_title(new, &estimate.failures);
-            let mut minutes_per_year = then.minutes_per_year;
-            for (title, tally) in by_title(old, &old_failures) {
-                tallies.entry(title).or_insert_with(|| {
-                    minutes_per_year += tally.minutes_per_year;
-                    tally
-                });
-            }
-            let remaining =
-                |risk: &Risk| risk.causes.iter().map(|title| tallies[title].minutes_per_year).sum();
+            let reached = by_title(new, &estimate.failures);
+            let mut missed = by_title(old, &old_failures);
+            missed.retain(|title, _| !reached.contains_key(title));
+            let missed: f64 = missed.values().map(|tally| tally.minutes_per_year).sum();
             all.push(Prospect {
                 clients: now.clients.clone(),
-                minutes_per_year,
+                minutes_per_year: then.minutes_per_year + missed,
                 bound_minutes_per_year: then.bound_minutes_per_year,
                 apart_minutes_per_year: then.apart_minutes_per_year,
-                risks: now.risks.iter().map(remaining).collect(),
             });
         }
         Ok(all)
