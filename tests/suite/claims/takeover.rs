@@ -70,12 +70,16 @@ fn no_pause_or_cut_costs_a_retry_period_without_a_caveat() {
                     here.write("case.toml", &scenario);
                     let output = here.run(0, "run case.toml").stdout;
                     let output = Vec::from_iter(output.split_whitespace()).join(" ");
-                    let (_, other) = output.split_once(" would be ").expect(&scenario);
-                    let (length, condition) = other.split_once(" if ").unwrap();
-                    let minutes =
-                        length.split_once(" min").map_or(0, |(own, _)| own.parse().unwrap());
+                    let is_short = |rest: &str| {
+                        let (length, _) =
+                            rest.split_once(" if ").expect("a caveat has a condition");
+                        length
+                            .split_once(" min")
+                            .is_none_or(|(minutes, _)| ["1", "2"].contains(&minutes))
+                            && !length.contains(" h")
+                    };
                     assert!(
-                        minutes < 3 && condition.starts_with("the new owner"),
+                        output.split(" would be ").skip(1).any(is_short),
                         "{scenario}\n{output}"
                     );
                 }

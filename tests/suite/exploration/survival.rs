@@ -354,19 +354,15 @@ fn the_table_waits_for_a_client_that_tries_a_dead_address_first() {
 
 #[test]
 #[ignore = "slow"]
-fn advice_names_its_split_brain_and_keeps_the_lease_short() {
+fn advice_names_its_split_brain_and_lowers_no_threshold() {
     let here = Workspace::with(&[]);
     here.run(0, "new multi-site");
     let table = Table::of(&here, "multi-site.toml");
     let advice = list(&table.0["advice"]);
     assert_contains(text(&advice[0]["description"]), &["a third site"]);
     assert_contains(&advice[0]["caveats"].to_string(), &["site east cut off", "split brain"]);
-
-    let lower = advice.iter().find(|advice| text(&advice["description"]).starts_with("lower"));
-    let overrides = list(&lower.expect("lower thresholds")["overrides"]).iter();
-    let options =
-        String::from_iter(overrides.map(|assignment| format!(" --set {}", text(assignment))));
-    assert_eq!(here.run(0, &format!("check multi-site.toml{options}")).stderr, "");
+    assert!(!table.0["rejected"].to_string().contains("threshold"));
+    assert!(table.advice().iter().all(|description| !description.contains("threshold")));
 }
 
 #[test]

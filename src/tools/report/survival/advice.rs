@@ -33,7 +33,9 @@ pub(super) fn append(out: &mut Document, report: &SurvivalReport, limits: Limits
     for (number, advice) in (1..).zip(table.advice.iter().take(shown)) {
         out.list(remedy(number, advice, report, limits));
     }
-    out.more(table.advice.len(), shown, SHOWN_ELSEWHERE);
+    for (number, advice) in (1..).zip(&table.advice).skip(shown) {
+        out.item(row![format!("{number}."), &advice.description]);
+    }
     if !table.rejected.is_empty() {
         let rejected =
             Vec::from_iter(table.rejected.iter().map(|advice| match advice.effects.first() {

@@ -151,7 +151,8 @@ fn what_a_better_cluster_would_survive_is_not_outside() {
     let here = with_recovery_site();
     let resources = "cluster.prod.group.sales.resource";
     let one_address = format!(
-        "--set {resources}.ip-dr= --set {resources}.listener.depends_on=['ip'] --set host.dc.on=office"
+        "--set {resources}.ip-dr= --set {resources}.listener.depends_on=['ip'] --set host.dc.on=office \
+         --set {resources}.ip.possible_owners=['sql-1','sql-2']"
     );
     let table = Table::of(&here, &format!("case.toml --weigh none {one_address}"));
     assert_eq!(table.verdict("subnet servers"), "stays-down");

@@ -129,8 +129,8 @@ pub struct SurvivalRow {
     /// The outages that the cases give the kind of client which they hit hardest. `None` if the estimate
     /// includes none of the cases.
     pub risk: Option<Risk>,
-    /// What happens when each part of the first case returns, or each node that is patched. Empty without
-    /// pairs and a cluster.
+    /// What happens when each part of the first case returns, or each node that is patched. Only patching
+    /// has them without a [`SurvivalTable::basis`].
     pub returns: Vec<Return>,
     /// The cases. There is at least one. They are ordered as the rows are.
     pub cases: Vec<CaseResult>,

@@ -514,7 +514,7 @@ impl Bench {
         Ok(())
     }
 
-    /// Lets an operator follow `procedure` at the end of the `trial` of `case`. Changes it only if that helps.
+    /// Lets an operator follow `procedure` at the end of the `trial` of `case`, and keeps what helps.
     fn try_procedure(
         &self,
         case: Case,

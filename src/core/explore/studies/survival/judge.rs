@@ -185,13 +185,17 @@ impl<'a> Judge<'a> {
 
     /// Returns what happens when each part of the first case of a row returns, with the owners and the luck
     /// that it shows. Of the patching of nodes, every case is tried, because each node gets an answer of its
-    /// own.
-    pub(super) fn try_returns(&self, Fold { cases, .. }: &Fold) -> Result<Vec<Return>, TrialError> {
+    /// own. Other rows are tried only if the table `has_estimate`.
+    pub(super) fn try_returns(
+        &self,
+        Fold { cases, .. }: &Fold,
+        has_estimate: bool,
+    ) -> Result<Vec<Return>, TrialError> {
         let case = cases[0].case;
         let is_patching =
             case.second().is_none() && self.bench.failures[case.first()].label.is_patching;
         let mut returns = Vec::new();
-        for judged in if is_patching { &cases[..] } else { &cases[..1] } {
+        for judged in if is_patching { &cases[..] } else { &cases[..usize::from(has_estimate)] } {
             let (bench, case) = self.counterpart(judged.case, &judged.worst.outcome.worst_if)?;
             returns.extend(bench.try_returns(case, &judged.worst, self.context.runner)?);
         }

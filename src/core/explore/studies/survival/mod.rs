@@ -228,9 +228,9 @@ impl SurvivalStudy {
             table.warnings = unique_in_order(table.warnings.drain(..).chain(left_out(&cases)));
         }
         let mut folds = rows::fold(cases, &bench);
-        let has_returns = options.tries_pairs && !setting.services.is_empty();
+        let can_estimate = options.tries_pairs && !setting.services.is_empty();
         let mut baseline = None;
-        if let Some(reliability) = original.reliability.as_ref().filter(|_| has_returns) {
+        if let Some(reliability) = original.reliability.as_ref().filter(|_| can_estimate) {
             let Estimate { kinds, mut basis, .. } =
                 judge.estimate(&[], reliability, Effort::FULL)?;
             if !basis.rates.is_empty() {
@@ -246,12 +246,9 @@ impl SurvivalStudy {
         if table.unrated_outages() > 0 {
             table.availability.iter_mut().for_each(|kind| kind.nines = None);
         }
-        if has_returns {
-            for (row, returns) in
-                table.rows.iter_mut().zip(runner.map(&folds, |fold| judge.try_returns(fold))?)
-            {
-                row.returns = returns;
-            }
+        let returns = runner.map(&folds, |fold| judge.try_returns(fold, table.basis.is_some()))?;
+        for (row, returns) in table.rows.iter_mut().zip(returns) {
+            row.returns = returns;
         }
         advice::try_remedies(
             &judge,
