@@ -402,7 +402,8 @@ class Tests(unittest.TestCase):
     def test_a_row_of_the_survival_table_opens_on_its_failure(self):
         self.file.write_text(ROOMS)
         subprocess.run([WINSTORM, "survive", self.file, "--out", self.folder / "out"], capture_output=True)
-        from_file, clicked = self.view(self.folder / "out/rows/1.toml"), self.view(self.file)
+        [row] = [row for row in self.folder.glob("out/rows/*.toml") if '= "office-router"' in row.read_text()]
+        from_file, clicked = self.view(row), self.view(self.file)
         clicked.tab("Explore")
         clicked.button("Find single points of failure").click()
         clicked.page.get_by_role("button", name="router office-router").first.click()
