@@ -266,8 +266,11 @@ impl Claims {
                 Some(Outage::Endless) => ENDLESS,
                 _ => return Some(format!("{kind:?} has a figure, which the table lacks")),
             };
-            let is_better =
-                is_much_longer(claimed, measured) && shown.at_best.is_none() && !may_be_better;
+            // A row shows a name that was cached just before the failure. An older one expires sooner.
+            let has_older_name = kind == ColumnKind::OpenConnections && !self.flushes_caches();
+            let is_better = is_much_longer(claimed, measured)
+                && shown.at_best.is_none()
+                && !(may_be_better || has_older_name);
             if is_better || is_much_longer(measured, claimed) {
                 return Some(format!("{kind:?} is {}, not {}", words(measured), words(claimed)));
             }
@@ -301,6 +304,12 @@ impl Claims {
         pins
     }
 
+    /// Returns whether plain runs empty the caches before their faults. The table speaks for programs with
+    /// and without a cached name.
+    fn flushes_caches(&self) -> bool {
+        self.network.has_programs && self.network.seed % 5 < 2
+    }
+
     /// Like [`Claims::run`], but waits for programs only if they are missing a service that runs, or can
     /// still come to need a name.
     fn settle(&self, faults: &[String], overrides: &[String]) -> PlainRun {
@@ -326,8 +335,7 @@ impl Claims {
             text += &format!("[[fault]]\nat = '{at}s'\n{fault}\n");
         }
         let wait_ns = if awaits_programs { client_patience_ns } else { patience_ns };
-        // The table speaks for programs with and without a cached name.
-        if self.network.has_programs && self.network.seed % 5 < 2 {
+        if self.flushes_caches() {
             for step in ["flush_dns", "reload_cache"] {
                 text += &format!("[[step]]\nat = '{}s'\n{step} = 'pc'\n", at - 1);
             }
