@@ -233,21 +233,24 @@ impl KeyPath {
         self.0.digest.get_or(|| hash_bytes(self.0.text.to_lowercase().as_bytes()))
     }
 
-    /// Rewrites a path under `ControlSet001` to use `CurrentControlSet`. Other paths are returned
+    /// Returns the number of the control set that this path is within, such as 2 for `System\ControlSet002`.
+    pub(crate) fn control_set(&self) -> Option<u32> {
+        let digits = self.folded().strip_prefix("SYSTEM\0CONTROLSET")?.split(SEPARATOR).next()?;
+        digits.parse().ok().filter(|number| format!("{number:03}") == digits)
+    }
+
+    /// Rewrites a path within the control set `in_use` to use `CurrentControlSet`. Other paths are returned
     /// unchanged.
     ///
-    /// Tools that read a hive file see only the numbered name. The two names normally denote the
-    /// same key, because Windows boots with the first control set unless it had to fall back to
-    /// another.
-    pub fn in_current_control_set(self) -> KeyPath {
-        const FIRST: &str = "SYSTEM\0CONTROLSET001";
-        if !is_within_folded(self.folded(), FIRST) {
+    /// Tools that read a hive file see only the numbered name. The set in use is the first, unless Windows
+    /// once had to start with the last known good configuration.
+    pub fn in_current_control_set(self, in_use: u32) -> KeyPath {
+        if self.control_set() != Some(in_use) {
             return self;
         }
-        // The folded prefix is ASCII, so the original prefix has the same length in bytes.
-        let system = &self.0.text[.."System".len()];
-        let rest = &self.0.text[FIRST.len()..];
-        KeyPath::from_checked(format!("{system}\\CurrentControlSet{rest}"))
+        let mut names = Vec::from_iter(self.0.text.splitn(3, '\\'));
+        names[1] = "CurrentControlSet";
+        KeyPath::from_checked(names.join("\\"))
     }
 
     /// Returns `true` for HKEY_LOCAL_MACHINE itself.

@@ -138,6 +138,13 @@ impl Value {
         }
     }
 
+    /// Returns the text of a value of a string type, with its terminators, however many they are.
+    pub(super) fn raw_text(&self) -> String {
+        let data = self.data();
+        let units = data.as_chunks().0.iter().map(|&unit| u16::from_le_bytes(unit));
+        String::from_utf16_lossy(&Vec::from_iter(units))
+    }
+
     /// Creates a value from a type code and raw bytes. Accepts any input, and [`Value::data`]
     /// returns the same bytes.
     pub fn from_raw(kind: u32, data: &[u8]) -> Value {

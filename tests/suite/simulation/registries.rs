@@ -211,6 +211,61 @@ fn a_registry_file_configures_a_client() {
     assert_eq!(notes(&plan), [note]);
 }
 
+/// Returns a folder in which the host `client` has the registry text `body`.
+fn client_with(body: &str) -> Folder {
+    let text = format!("Windows Registry Editor Version 5.00\n{body}");
+    let more = "[host.client]\non = 'office'\nprofile = 'w2k'\nregistry = 'client.reg'\n";
+    let files: [(&str, &[u8]); 2] = [("wins.reg", b"REGEDIT4\n"), ("client.reg", text.as_bytes())];
+    Folder::new(&server("wins.reg", more), &files)
+}
+
+/// Returns the last bytes of the addresses of the client's WINS servers, and the warnings.
+fn servers_of_client(body: &str) -> (Vec<u8>, Vec<String>) {
+    let plan = client_with(body).plan();
+    let servers = &plan.nbt_of(HostId(1)).expect("a client").server_addresses;
+    (servers.iter().map(|address| address.octets()[3]).collect(), notes(&plan))
+}
+
+#[test]
+fn only_the_control_set_in_use_counts() {
+    let set = |number: u8| {
+        format!(
+            "[HKEY_LOCAL_MACHINE\\SYSTEM\\ControlSet{number:03}\\Services\\NetBT\\Adapters\\Lance1]\n\
+             \"NameServer\"=\"10.0.0.{number}\"\n"
+        )
+    };
+    let select =
+        |number| format!("[HKEY_LOCAL_MACHINE\\SYSTEM\\Select]\n\"Current\"=dword:{number}\n");
+    assert_eq!(servers_of_client(&[set(1), set(2), select(2)].concat()), (vec![2], vec![]));
+    assert_eq!(servers_of_client(&[select(3), set(3), set(4)].concat()), (vec![3], vec![]));
+
+    let guess = "client.reg:4: ControlSet003 is read as the one in use, which is a guess";
+    assert_eq!(servers_of_client(&[set(4), set(3)].concat()), (vec![3], vec![guess.into()]));
+    let errors = client_with(&[set(1), select(2)].concat()).errors();
+    assert_contains(&errors, &["line 5: ControlSet002 is the one in use"]);
+}
+
+#[test]
+fn a_string_is_read_whatever_its_terminators() {
+    let key = r"[HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\NetBT";
+    let single = format!("{key}\\Adapters\\Lance1]\n\"NameServer\"=hex(1):");
+    let list = format!("{key}\\Parameters\\Interfaces\\Tcpip_1]\n\"NameServerList\"=hex(7):");
+    for start in [single, list] {
+        for end in ["", "\0", "\0\0", "\0\0\0", "\0\0stale\0\0"] {
+            let text = format!("10.0.0.2{end}");
+            let bytes = Vec::from_iter(text.bytes().map(|byte| format!("{byte:02x},00")));
+            let body = format!("{start}{}\n", bytes.join(","));
+            assert_eq!(servers_of_client(&body), (vec![2], vec![]), "{body}");
+        }
+    }
+}
+
+#[test]
+fn a_binary_hive_is_named_with_the_command_that_exports_it() {
+    let folder = Folder::new(&server("SYSTEM", ""), &[("SYSTEM", b"regf\x01\0\0\0\x01\0\0\0\xff")]);
+    assert_contains(&folder.errors(), &["binary registry hive", r"reg export HKLM\SYSTEM"]);
+}
+
 #[test]
 fn keys_of_every_hive_survive_a_boot() {
     let text = "REGEDIT4\n[HKEY_LOCAL_MACHINE\\SAM\\X]\n\"a\"=dword:1\n[HKLM\\Cluster\\App]\n\

@@ -8,6 +8,7 @@ use crate::value::{
     REG_BINARY, REG_EXPAND_SZ, REG_SZ, Value, ValueError, check_value_name, is_string_type,
 };
 use thiserror::Error;
+use winstorm_base::text::strip_prefix_ignore_case;
 
 /// The maximum number of lines in a `.reg` file. For comparison, a 30 MB export of a whole server
 /// has a million lines.
@@ -25,6 +26,7 @@ pub struct RegFile {
     changes: Vec<RegChange>,
     skipped: Vec<SkippedSections>,
     escaped_break: Option<u32>,
+    guessed_control_set: Option<(u32, u32)>,
 }
 
 /// A summary of the sections of a `.reg` file that were skipped because they belong to one
@@ -75,6 +77,15 @@ pub enum RegParseErrorKind {
         "the first line must be `REGEDIT4` or `Windows Registry Editor Version 5.00`, not `{0}`"
     )]
     Header(String),
+    /// The file is a hive, as Windows stores it and as `reg save` writes it.
+    #[error(
+        "this is a binary registry hive; export it as text with `reg export HKLM\\SYSTEM system.reg` on its \
+         computer, or with `hivexregedit --export --prefix 'HKEY_LOCAL_MACHINE\\SYSTEM' FILE '\\'`"
+    )]
+    Hive,
+    /// The file has control sets, but not the one that `Select\Current` names.
+    #[error("ControlSet{0:03} is the one in use, but the file has only others; export that one")]
+    NoControlSet(u32),
     /// A `[` has no closing `]`.
     #[error("expected `]` at the end of the key path")]
     OpenBracket,
@@ -147,7 +158,6 @@ pub enum RegParseErrorKind {
 }
 
 use RegParseErrorKind as Kind;
-use winstorm_base::text::strip_prefix_ignore_case;
 
 impl RegFile {
     /// Parses a whole `.reg` file.
@@ -175,11 +185,46 @@ impl RegFile {
             }
         }
         let Parser { changes, skipped, escaped_break, errors, .. } = parser;
-        if errors.is_empty() {
-            Ok(RegFile { dialect, changes, skipped, escaped_break })
-        } else {
-            Err(errors)
+        if !errors.is_empty() {
+            return Err(errors);
         }
+        let mut file =
+            RegFile { dialect, changes, skipped, escaped_break, guessed_control_set: None };
+        file.select_control_set().map_err(|error| vec![error])?;
+        Ok(file)
+    }
+
+    /// Renames the control set in use to `CurrentControlSet`. The others keep their names, and so configure
+    /// nothing.
+    fn select_control_set(&mut self) -> Result<(), RegParseError> {
+        let select = KeyPath::parse(r"System\Select").expect("a valid path");
+        let selected = self.changes.iter().rev().find_map(|change| match &change.action {
+            Action::Set { name, value }
+                if change.path == select && names_equal(name, "Current") =>
+            {
+                Some((change.line, value.as_dword()?))
+            }
+            _ => None,
+        });
+        let sets = self.changes.iter().filter_map(|own| Some((own.line, own.path.control_set()?)));
+        let Some(lowest) = sets.clone().min_by_key(|&(_, number)| number) else { return Ok(()) };
+        let (line, in_use) = selected.unwrap_or(lowest);
+        if sets.clone().all(|(_, number)| number != in_use) {
+            return Err(RegParseError { line, kind: Kind::NoControlSet(in_use) });
+        }
+        if selected.is_none() && sets.clone().any(|(_, number)| number != 1) {
+            self.guessed_control_set = Some(lowest);
+        }
+        for change in &mut self.changes {
+            change.path = change.path.clone().in_current_control_set(in_use);
+        }
+        Ok(())
+    }
+
+    /// Returns the first line and the number of the control set that was read, if the file does not say which
+    /// is in use, and has another than the first.
+    pub fn guessed_control_set(&self) -> Option<(u32, u32)> {
+        self.guessed_control_set
     }
 
     /// Returns the format version given by the file's header.
@@ -316,7 +361,9 @@ impl<'a> Parser<'a> {
         let dialects = [RegDialect::Regedit4, RegDialect::Version5];
         let known = dialects.into_iter().find(|dialect| dialect.header() == text);
         if known.is_none() {
-            self.errors.push(RegParseError { line, kind: Kind::Header(shortened(text)) });
+            let is_hive = text.starts_with("regf");
+            let kind = if is_hive { Kind::Hive } else { Kind::Header(shortened(text)) };
+            self.errors.push(RegParseError { line, kind });
         }
         known
     }
@@ -381,7 +428,7 @@ impl<'a> Parser<'a> {
                     PathError::NoRoot(path).into()
                 });
             }
-            path => path?.in_current_control_set(),
+            path => path?,
         };
         let action;
         if deletes && path.is_root() {

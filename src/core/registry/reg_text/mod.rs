@@ -20,8 +20,9 @@
 //!
 //! The parser also accepts the output of other tools: `str(2):"..."` with escapes (Wine) or without
 //! (hivexregedit), a hive root with a trailing backslash, an empty value joined to the next value
-//! on one line (reged), and `ControlSet001` for the current control set. Keys under roots that do
-//! not configure the host, such as HKEY_CURRENT_USER, are skipped ([`RegFile::skipped_sections`]).
+//! on one line (reged), and numbered control sets, of which `Select\Current` names the current one. Keys under
+//! roots that do not configure the host, such as HKEY_CURRENT_USER, are skipped
+//! ([`RegFile::skipped_sections`]).
 //!
 //! A file with errors changes nothing, and every error is reported with its line number. Importing
 //! an exported file reproduces the same keys and values. Security descriptors are not part of the

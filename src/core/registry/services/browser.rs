@@ -64,7 +64,7 @@ pub enum TextSwitch {
 
 impl Parameter for TextSwitch {
     fn from_value(value: &Value) -> Result<TextSwitch, &'static str> {
-        match value.as_text().map(str::to_ascii_lowercase).as_deref() {
+        match String::from_value(value).ok().map(|text| text.to_ascii_lowercase()).as_deref() {
             Some("yes" | "true") => Ok(TextSwitch::Yes),
             Some("no" | "false") => Ok(TextSwitch::No),
             Some("auto") => Ok(TextSwitch::Auto),

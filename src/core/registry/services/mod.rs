@@ -21,7 +21,7 @@ pub use unread::{ServiceKey, UnreadEntry};
 use crate::error::RegistryError;
 use crate::path::KeyPath;
 use crate::tree::Registry;
-use crate::value::Value;
+use crate::value::{REG_EXPAND_SZ, REG_MULTI_SZ, REG_SZ, Value};
 use std::fmt;
 use std::str::FromStr;
 use thiserror::Error;
@@ -128,20 +128,25 @@ impl Parameter for bool {
     }
 }
 
-/// A string that contains `%` is written as a `REG_EXPAND_SZ`.
+/// A string is read up to its first terminator, or its end. One that contains `%` is written as a `REG_EXPAND_SZ`.
 impl Parameter for String {
     fn from_value(value: &Value) -> Result<String, &'static str> {
-        value.as_text().map(String::from).ok_or("a REG_SZ or REG_EXPAND_SZ")
+        match value.kind() {
+            REG_SZ | REG_EXPAND_SZ => Ok(value.raw_text().split('\0').take(1).collect()),
+            _ => Err("a REG_SZ or REG_EXPAND_SZ"),
+        }
     }
     fn to_value(&self) -> Value {
         if self.contains('%') { Value::expand_sz(self) } else { Value::sz(self) }
     }
 }
 
+/// A list is read up to its first empty string, or its end.
 impl Parameter for Vec<String> {
     fn from_value(value: &Value) -> Result<Vec<String>, &'static str> {
-        let strings = value.as_list().ok_or("a REG_MULTI_SZ")?;
-        Ok(strings.iter().map(|text| text.to_string()).collect())
+        let text =
+            (value.kind() == REG_MULTI_SZ).then(|| value.raw_text()).ok_or("a REG_MULTI_SZ")?;
+        Ok(text.split('\0').take_while(|one| !one.is_empty()).map(String::from).collect())
     }
     fn to_value(&self) -> Value {
         Value::multi_sz(self.iter().filter(|text| !text.is_empty()))
@@ -150,7 +155,7 @@ impl Parameter for Vec<String> {
 
 impl Parameter for TimeOfDay {
     fn from_value(value: &Value) -> Result<TimeOfDay, &'static str> {
-        value.as_text().ok_or("a REG_SZ")?.parse()
+        String::from_value(value).or(Err("a REG_SZ"))?.parse()
     }
     fn to_value(&self) -> Value {
         Value::sz(&self.to_string())
@@ -210,7 +215,7 @@ fn describe_value(value: &Value) -> String {
     match value {
         Value::Sz(text) | Value::ExpandSz(text) => format!("the string `{text}`"),
         Value::Dword(number) => format!("the number {number}"),
-        other => format!("of type {}", other.kind()),
+        other => format!("{} bytes of type {}", other.data_len(), other.kind()),
     }
 }
 

@@ -61,7 +61,7 @@ impl PlanBuilder<'_> {
             Ok(_) if ["HKLM", "HKEY_"].iter().any(|root| first.contains(root)) => {
                 format!(r"`{text}` has an unknown root; write HKLM\Software\Name, for example")
             }
-            Ok(key) => return Some(key.in_current_control_set()),
+            Ok(key) => return Some(key.in_current_control_set(1)),
             Err(PathError::Empty) => {
                 format!("`{text}` does not name a key below HKEY_LOCAL_MACHINE")
             }
@@ -119,6 +119,13 @@ impl PlanBuilder<'_> {
         if let Some(line) = file.contents.escaped_line_break() {
             let message = r"`\r\n` in a string is read as a line break, as Wine exports it".into();
             let hint = r"write `\\` for a literal backslash";
+            let warning = self.reg_text_diagnostic(node, file, line, message).hint(hint);
+            self.out.warn(warning);
+        }
+        if let Some((line, number)) = file.contents.guessed_control_set() {
+            let message =
+                format!("ControlSet{number:03} is read as the one in use, which is a guess");
+            let hint = r"export SYSTEM\Select too, whose value `Current` has the number";
             let warning = self.reg_text_diagnostic(node, file, line, message).hint(hint);
             self.out.warn(warning);
         }
