@@ -501,3 +501,22 @@ fn a_sign_is_not_a_hexadecimal_digit() {
         set_registry = { on = 'last', key = 'Software\X', value = 'v', data.hex = '+f' }";
     assert_contains(&errors(step), &["REG_DWORD"]);
 }
+
+#[test]
+fn two_computers_with_one_name_are_a_warning_and_a_conflict() {
+    let text = format!(
+        "{BASE}host.clone = {{ on = 'office', computer = 'client-1', boot = '10min' }}
+         [[expect]]
+         goal = 'the clone has its names'
+         registered.hosts = 'clone'
+         within = '20min'"
+    );
+    let (_folder, file) = temp_file("case.toml", &text);
+    let output = winstorm(&["run".as_ref(), file.as_os_str()]).finish().expect_code(1);
+    assert_contains(&output.stderr, &["warning: the computer name CLIENT-1 is already used"]);
+
+    let twins = ["host.node-2.computer=NODE-1"];
+    let cluster = include_str!("../../../src/cli/templates/cluster.toml");
+    let error = load_at(&file, cluster, &twins, &[]).err().expect("a cluster refuses that");
+    assert_contains(&error, &["two nodes have the name NODE-1"]);
+}

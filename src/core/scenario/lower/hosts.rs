@@ -274,12 +274,9 @@ impl PlanBuilder<'_> {
         } else if first_user != host {
             let other = self.plan.name_of(first_user);
             let message = format!("the computer name {computer} is already used by host `{other}`");
-            let hint = if count > 1 {
-                "include {n} in the name"
-            } else {
-                "choose another name; to cause a conflict, add this one to `names`"
-            };
-            self.out.refuse(span, message, hint);
+            let cure = if count > 1 { "include {n} in the name" } else { "choose another name" };
+            let hint = format!("{cure}, unless you want a name conflict");
+            self.out.warn(Diagnostic::new(span, message).hint(hint));
         }
 
         let boot = self.boot_time(keys);

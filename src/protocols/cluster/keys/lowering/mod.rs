@@ -212,17 +212,19 @@ fn read_nodes(builder: &mut PlanBuilder<'_>, draft: &mut Draft<'_>) {
         let Some(text) = item.text() else { continue };
         for host in builder.select(text, item.span).unwrap_or_default() {
             let name = builder.plan.hosts[host.index()].name.clone();
+            let computer = builder.plan.hosts[host.index()].computer.clone();
             if let Some(other) = builder.plan.cluster_of(host) {
                 let message =
                     format!("host `{name}` is already a node of cluster `{}`", other.name);
                 builder.out.refuse(item.span, message, "a host can belong to only one cluster");
             } else if draft.plan.hosts.contains(&host) {
                 builder.report_error(item.span, format!("node `{name}` is listed twice"));
+            } else if draft.plan.config.nodes.iter().any(|node| node.name == computer) {
+                builder.report_error(item.span, format!("two nodes have the name {computer}"));
             } else if draft.plan.hosts.len() < usize::from(NodeId::MAX.0) {
                 draft.plan.hosts.push(host);
-                let name = builder.plan.hosts[host.index()].computer.clone();
                 draft.plan.config.nodes.push(NodeConfig {
-                    name,
+                    name: computer,
                     addresses: Vec::new(),
                     site: None,
                 });
