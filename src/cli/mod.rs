@@ -31,11 +31,14 @@ use winstorm_results::command::{command_line, set_program_name, set_repeated_opt
 use winstorm_scenario::Plugins;
 
 /// The description at the top of `--help`.
-const ABOUT: &str = "winstorm simulates Windows name resolution (Windows Internet Name Service or \
-                     WINS, NetBIOS, DNS, DHCP and browsing) and cluster failover, to show what \
-                     clients experience when servers and networks fail. It also helps you to \
-                     inspect a real WINS network, and to plan its retirement. The real WINS \
-                     server and its clients are a separate program, winstorm-wins.";
+const ABOUT: &str = "winstorm is a deterministic simulator for Windows name resolution (WINS, NetBIOS, DNS, \
+                     DHCP and browsing) and cluster failover. It shows what clients experience when \
+                     servers and networks fail. The WINS server for real clients is winstorm-wins.";
+
+/// The parts that are not settled, for `--help`. The book's introduction has the same list.
+const EXPERIMENTAL: &str = "Experimental, and so likely to change or to be wrong: the checklist of `retire`, \
+                            and the estimate of minutes a year in `survive`. The rest is settled, but \
+                            none of it was tested against real Windows.";
 
 /// The option without which no scenario can run an external program.
 const ALLOW_PROGRAMS: &str = "allow-programs";
@@ -51,7 +54,7 @@ const RUNNING_COMMANDS: &[&str] =
     mut_subcommands = add_permission,
     disable_help_subcommand = true,
     after_help = format!(
-        "Start with:\n  {}\n  {}\n\n{CODES}",
+        "{EXPERIMENTAL}\n\nStart with:\n  {}\n  {}\n\n{CODES}",
         command_line("new", &["failover".into()]),
         command_line("run", &["failover.toml", "--out", "out/failover-run"].map(String::from)),
     )
@@ -88,7 +91,7 @@ enum Command {
     Import(import::ImportArguments),
     /// Show which failures a network or cluster survives, and what helps.
     Survive(survive::SurviveArguments),
-    /// Show what retiring WINS or NetBIOS breaks, and write a checklist that fixes it.
+    /// Show what retiring WINS or NetBIOS breaks, and write an experimental checklist.
     Retire(retire::RetireArguments),
     /// Analyze packet captures to find which clients still depend on WINS, and for which names.
     Audit(audit::AuditArguments),

@@ -113,9 +113,10 @@ pub(crate) struct NewArguments {
     /// The scenario file to create [default: TEMPLATE.toml].
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
-    /// List the shipped examples and the templates, and write nothing.
-    #[arg(long, conflicts_with_all = ["template", "out"])]
-    list: bool,
+    /// List the templates, and write nothing. With a word, list the shipped examples that have it in their
+    /// name or title.
+    #[arg(long, value_name = "WORD", conflicts_with_all = ["template", "out"])]
+    list: Option<Option<String>>,
 }
 
 /// A shipped scenario.
@@ -126,8 +127,9 @@ struct Example {
 }
 
 pub(crate) fn main(plugins: &Plugins, arguments: &NewArguments) -> Result<Exit, Exit> {
-    if arguments.list {
-        return print(&format!("{}\n{}", list_examples(), list_templates()))
+    if let Some(word) = &arguments.list {
+        let all = || format!("{}\n{}\n", list_templates(), how_to_find_examples());
+        return print(&word.as_deref().map_or_else(|| Ok(all()), list_examples)?)
             .map(|()| Exit::Success);
     }
     let template = TEMPLATES.iter().find(|template| template.name == arguments.template);
@@ -194,15 +196,20 @@ fn list_templates() -> String {
     format!("Templates:\n{}", String::from_iter(lines))
 }
 
-fn list_examples() -> String {
-    let mut out = String::from("Examples:\n");
+fn how_to_find_examples() -> String {
+    let list = command_line("new", &["--list".into(), "quorum".into()]);
+    format!("A word finds shipped examples, which `new` copies too: {list}")
+}
+
+/// Lists the examples that have `word` in their name or title, in any case.
+fn list_examples(word: &str) -> Result<String, Exit> {
+    let mut out = String::new();
     for Example { name, text } in examples() {
         let root = document::parse(text, &mut Diagnostics::default());
-        if let Some(title) = root.text(ScenarioKeys::TITLE) {
-            out += &format!("  {name:30}  {title}\n");
-        }
+        let line = root.text(ScenarioKeys::TITLE).map(|title| format!("{name:30}  {title}\n"));
+        out.extend(line.filter(|line| line.to_lowercase().contains(&word.to_lowercase())));
     }
-    out
+    if out.is_empty() { Err(usage_error!("no example mentions `{word}`")) } else { Ok(out) }
 }
 
 fn examples() -> impl Iterator<Item = Example> {
@@ -230,10 +237,11 @@ fn find_example(given: &str) -> Result<Example, Exit> {
     names.extend(examples().flat_map(|example| [example.name, example.short_name()]));
     let near = nearest(wanted, names.into_iter()).map(|name| format!("; did you mean `{name}`?"));
     Err(usage_error!(
-        "there is no template or example `{given}`{}\n\n{}\n\
-         --list shows the examples. To choose the name of the new file, use `--out FILE`.",
+        "there is no template or example `{given}`{}\n\n{}\n{}\n\
+         To choose the name of the new file, use `--out FILE`.",
         near.unwrap_or_default(),
-        list_templates()
+        list_templates(),
+        how_to_find_examples()
     ))
 }
 

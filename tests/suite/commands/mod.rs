@@ -1,5 +1,6 @@
 //! Tests of the command line as a user or a script sees it.
 
+mod brevity;
 mod browse_lists;
 mod cli;
 mod command_names;

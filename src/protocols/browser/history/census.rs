@@ -46,7 +46,7 @@ pub(crate) struct BrowserCensus {
     /// The browsers of each host, indexed by host ID.
     hosts: Vec<HostBrowsers>,
     /// The names of the workgroups and domains that have a domain master browser or could get one.
-    domains: SortedSet<NetbiosName>,
+    pub domains: SortedSet<NetbiosName>,
     paused: SortedSet<HostId>,
     isolated: SortedSet<HostId>,
     /// The backup browsers that have not finished a fetch since they took that role.

@@ -1,20 +1,28 @@
 //! Words what the reruns without each fault have shown. The run's account has decided all of it.
 
-use super::wording::{fault_time, time};
+use super::wording::{fault_time, maximum, time};
 use crate::document::{Document, Text, row};
 use crate::format::{duration, grouped, metric_title_in, unique_in_order, value};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::text::one_line;
 use winstorm_results::command::command;
 use winstorm_scenario::metrics::account::Incident;
+use winstorm_scenario::metrics::lookups::{FAILED, SLOW, STALE_ANSWERS};
 use winstorm_scenario::metrics::{Amount, Explanation, FaultSpan, HarmKind, Relief, RunResult};
 
 /// The maximum number of kinds of harm that are named for one fault.
 const CHARGES_MAX: usize = 5;
 
+/// A figure in the row of a fault.
+pub(crate) struct FaultFigure {
+    pub text: String,
+    /// The name of a metric, if `text` says no more than its largest value.
+    pub metric: Option<String>,
+}
+
 /// Describes the harm with which the fault `name` is charged, the worst first. The recoveries from that
 /// fault are left out, because they are measured and listed in any case.
-pub(crate) fn charges(result: &RunResult, name: &str) -> Vec<String> {
+pub(crate) fn charges(result: &RunResult, name: &str) -> Vec<FaultFigure> {
     let is_own_recovery = |incident: &&Incident| {
         result
             .measured
@@ -39,10 +47,17 @@ pub(crate) fn charges(result: &RunResult, name: &str) -> Vec<String> {
             HarmKind::Figure => metric_title_in(result, &shown.title),
             _ => one_line(&shown.title).to_string(),
         };
-        lines.push(format!("{title}: {times}{}{}", size(&shown), remark(&shown, name)));
+        let value = format!("{times}{}{}", size(&shown), remark(&shown, name));
+        // The logs of lookups name no metric, but have the title of the one that counts them.
+        let lookups = [FAILED, STALE_ANSWERS, SLOW].into_iter().find(|own| own.title == title);
+        let metric = shown.metric.or(lookups.map(|own| own.name.into()));
+        let metric =
+            metric.filter(|own| result.metric(own).is_some_and(|own| maximum(own) == value));
+        lines.push(FaultFigure { text: format!("{title}: {value}"), metric });
     }
     if kinds.len() > CHARGES_MAX {
-        lines.push(format!("Other kinds of harm: {}", kinds.len() - CHARGES_MAX));
+        let text = format!("Other kinds of harm: {}", kinds.len() - CHARGES_MAX);
+        lines.push(FaultFigure { text, metric: None });
     }
     lines
 }

@@ -96,7 +96,10 @@ pub(crate) fn section(out: &mut Document, result: &RunResult, limits: Limits) {
             if length < PHASE_MIN { "-".to_string() } else { duration(length.as_secs_f64()) }
         };
         rows.push(row![&longest.kind.workload, longest.length()].and(phases.iter().map(cell)));
-        if let Some(caveat) = &longest.kind.caveat {
+        // A headline has its caveat beside it.
+        if let Some(caveat) = &longest.kind.caveat
+            && !super::selection::is_headline(result, &longest.kind.outage_metric)
+        {
             by_caveat.entry(caveat).or_default().push(&longest.kind.workload);
         }
     }

@@ -76,11 +76,6 @@ pub(super) fn has_detail(expectation: &ExpectationResult, limits: Limits) -> boo
     limits.verbose || expectation.verdict != Verdict::Pass || expectation.has_caveat()
 }
 
-/// Returns whether a lack of expectations is worth a remark. It is normal for an impact analysis.
-pub(super) fn misses_expectations(result: &RunResult, limits: Limits) -> bool {
-    limits.verbose || !result.is_impact_only()
-}
-
 /// Selects the faults, given the `metrics` of each. If there are too many, the short summary keeps the
 /// costliest, and the full summary the first.
 pub(super) fn faults(result: &RunResult, metrics: &[Vec<&Metric>], limits: Limits) -> ShownFaults {
@@ -111,7 +106,7 @@ pub(super) fn faults(result: &RunResult, metrics: &[Vec<&Metric>], limits: Limit
     let news = account.headlines.first().and_then(|headline| account.incident_of(headline));
     // The reader must be able to find the faults that the news names or needed, whatever the limit.
     for (fault, occurrences) in all.iter().enumerate() {
-        if metrics[occurrences[0]].iter().any(|metric| is_headline(result, metric))
+        if metrics[occurrences[0]].iter().any(|metric| is_headline(result, &metric.name))
             || news.is_some_and(|news| news.charges(&result.faults[occurrences[0]].name))
         {
             shown.push(fault);
@@ -136,10 +131,15 @@ pub(super) fn has_metrics(result: &RunResult, limits: Limits) -> bool {
 }
 
 /// Selects the metrics of the short summary by their [`Importance`], and then by their rank in the
-/// catalogue. The headline figures are not repeated.
-pub(super) fn key_metrics(result: &RunResult, limits: Limits) -> ShownMetrics<'_> {
+/// catalogue. The headline figures are not repeated, nor are single values that are `stated` already.
+pub(super) fn key_metrics<'a>(
+    result: &'a RunResult,
+    stated: &[String],
+    limits: Limits,
+) -> ShownMetrics<'a> {
     let mut rows = Vec::from_iter(&result.metrics);
-    rows.retain(|metric| is_key_run_metric(result, metric) && !is_headline(result, metric));
+    rows.retain(|metric| is_key_run_metric(result, metric) && !is_headline(result, &metric.name));
+    rows.retain(|metric| !(is_single(metric) && stated.contains(&metric.name)));
     let shown = select(&rows, lines_shown(rows.len(), limits.metrics), |metric| {
         (Reverse(importance(result, metric)), result.catalogue.rank(&metric.name))
     });
@@ -187,8 +187,8 @@ fn is_key_run_metric(result: &RunResult, metric: &Metric) -> bool {
     !metric.name.starts_with("fault.") && is_key_metric(result, metric)
 }
 
-fn is_headline(result: &RunResult, metric: &Metric) -> bool {
-    result.account.headlines.iter().any(|headline| headline.metric == metric.name)
+pub(super) fn is_headline(result: &RunResult, metric: &str) -> bool {
+    result.account.headlines.iter().any(|headline| headline.metric == metric)
 }
 
 fn importance(result: &RunResult, metric: &Metric) -> Importance {

@@ -6,7 +6,8 @@
 //! other functions here word them. A section that stays empty is not rendered, so a function may start
 //! one without knowing whether it has content.
 
-use super::selection::{self, ShownFaults, ShownMetrics};
+use super::blame::FaultFigure;
+use super::selection::{self, ShownFaults, ShownMetrics, is_headline};
 use super::timeline::{self, fault_figures};
 use super::wording::{brief, count_verdicts, fault_time, mark, maximum, time};
 use super::{blame, causes, caveats, clients, headline, impact, waits};
@@ -133,14 +134,14 @@ pub(crate) fn document(
 
     // Faults come before metrics, because the metrics leave out what is shown with a fault.
     storms(&mut out, result, limits);
-    faults(&mut out, result, limits);
+    let stated = faults(&mut out, result, limits);
     steps(&mut out, result, limits);
     out.fold(true);
     if selection::has_metrics(result, limits) {
         if limits.verbose {
             all_metrics(&mut out, result, limits);
         } else {
-            key_metrics(&mut out, result, limits);
+            key_metrics(&mut out, result, &stated, limits);
         }
     }
     out.fold(false);
@@ -193,10 +194,6 @@ fn footer(out: &mut Document, result: &RunResult, extras: &SummaryExtras) {
 fn expectations(out: &mut Document, result: &RunResult, limits: Limits) {
     let expectations = &result.expectations;
     if expectations.is_empty() {
-        if selection::misses_expectations(result, limits) {
-            out.section("expectations");
-            out.paragraph("The scenario has no expectations, so it cannot pass.");
-        }
         return;
     }
     if limits.verbose {
@@ -241,13 +238,23 @@ fn storms(out: &mut Document, result: &RunResult, limits: Limits) {
     out.more(result.timeline.storms.len(), limits.faults, "");
 }
 
-fn faults(out: &mut Document, result: &RunResult, limits: Limits) {
+/// Appends the faults, and returns the names of the metrics whose values their rows state.
+fn faults(out: &mut Document, result: &RunResult, limits: Limits) -> Vec<String> {
+    let mut stated = Vec::new();
     let metrics = result.fault_metrics();
     let ShownFaults { shown, omitted, are_costliest } = selection::faults(result, &metrics, limits);
     out.section(if are_costliest { "costliest faults" } else { "faults" });
     let rows = shown.iter().map(|occurrences| {
         let spans = Vec::from_iter(occurrences.iter().map(|&index| &result.faults[index]));
-        fault_row(result, &spans, &metrics[occurrences[0]], limits)
+        let own = metrics[occurrences[0]].iter().copied();
+        let own = own.filter(|metric| limits.verbose || selection::is_key_metric(result, metric));
+        let mut figures = fault_figures(result, &spans, own);
+        // Among several faults, a row must tell to which one a figure belongs.
+        if !limits.verbose && shown.len() + omitted.len() == 1 {
+            refer_to_opening(result, &spans[0].name, &mut figures);
+        }
+        stated.extend(figures.iter().filter_map(|own| own.metric.clone()));
+        fault_row(result, &spans, figures)
     });
     out.list(rows.collect());
 
@@ -259,17 +266,27 @@ fn faults(out: &mut Document, result: &RunResult, limits: Limits) {
     };
     out.more(shown.len() + omitted.len(), shown.len(), &rest);
     blame::omission(out, result);
+    stated
+}
+
+/// Replaces the `figures` of `fault` that the headlines or the table of clients state, by one reference.
+fn refer_to_opening(result: &RunResult, fault: &str, figures: &mut Vec<FaultFigure>) {
+    let is_of_clients =
+        |name| result.measured.clients.iter().any(|kind| kind.outage_metric == name);
+    let count = figures.len();
+    figures.retain(|own| {
+        own.metric.clone().is_none_or(|own| !is_headline(result, &own) && !is_of_clients(own))
+    });
+    let mut harm =
+        result.account.headlines.iter().filter_map(|own| result.account.incident_of(own));
+    if figures.len() < count && harm.any(|incident| incident.charges(fault)) {
+        figures.insert(0, FaultFigure { text: "Caused the harm above".into(), metric: None });
+    }
 }
 
 /// Returns the row of a fault with these `occurrences`.
-fn fault_row(
-    result: &RunResult,
-    occurrences: &[&FaultSpan],
-    metrics: &[&Metric],
-    limits: Limits,
-) -> Row {
-    let is_shown = |metric: &&Metric| limits.verbose || selection::is_key_metric(result, metric);
-    let figures = fault_figures(result, occurrences, metrics.iter().copied().filter(is_shown));
+fn fault_row(result: &RunResult, occurrences: &[&FaultSpan], figures: Vec<FaultFigure>) -> Row {
+    let figures = Vec::from_iter(figures.into_iter().map(|figure| figure.text));
     let fault = blame::whole_fault(occurrences.iter().copied());
     let mut title = fault.title();
     if occurrences.len() > 1 {
@@ -297,9 +314,9 @@ fn steps(out: &mut Document, result: &RunResult, limits: Limits) {
     out.more(steps.len(), shown, "");
 }
 
-/// Appends the metrics of the short summary.
-fn key_metrics(out: &mut Document, result: &RunResult, limits: Limits) {
-    let ShownMetrics { shown, total } = selection::key_metrics(result, limits);
+/// Appends the metrics of the short summary, except those that are `stated` with a fault.
+fn key_metrics(out: &mut Document, result: &RunResult, stated: &[String], limits: Limits) {
+    let ShownMetrics { shown, total } = selection::key_metrics(result, stated, limits);
     out.section(if result.faults.is_empty() { "metrics" } else { "metrics of the whole run" });
     list_briefly(out, result, &shown);
     out.more(total, shown.len(), "");

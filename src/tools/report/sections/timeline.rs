@@ -1,7 +1,7 @@
 //! The timeline of a run: faults, steps and notable events, one per line, in chronological order.
 //! The text file, the page, the summary and the JSON all use these entries.
 
-use super::blame;
+use super::blame::{self, FaultFigure};
 use super::wording::brief;
 use crate::format::{clock, date, duration, grouped, pluralize, sorted_by_key};
 use serde::Serialize;
@@ -37,7 +37,7 @@ pub(crate) fn fault_figures<'a>(
     result: &RunResult,
     occurrences: &[&FaultSpan],
     metrics: impl Iterator<Item = &'a Metric>,
-) -> Vec<String> {
+) -> Vec<FaultFigure> {
     let unfinished = |time| format!("not reached by the end (at least {})", duration(time));
     let name = &occurrences[0].name;
     let mut figures = blame::charges(result, name);
@@ -58,12 +58,17 @@ pub(crate) fn fault_figures<'a>(
         let caveat = crate::format::caveat_mark(result, &metric.name);
         let incident = result.account.incidents.iter().find(|own| own.title == metric.name);
         let remark = incident.map(|incident| blame::remark(incident, name)).unwrap_or_default();
-        figures.push(format!("{title}{caveat}: {figure}{remark}"));
+        // A headline has the remark too, unless the fault is charged.
+        let says_more = recovery.is_some_and(|recovery| recovery.is_mostly_boot)
+            || !remark.is_empty() && incident.is_some_and(|incident| incident.charges(name));
+        let metric = (!says_more).then(|| metric.name.clone());
+        figures.push(FaultFigure { text: format!("{title}{caveat}: {figure}{remark}"), metric });
     }
     let affected =
         |hit: PacketsHit| format!("Packets {}: {}", keyword_of(hit.how), grouped(hit.count));
     let hits = occurrences.iter().filter_map(|fault| fault.packets);
-    figures.extend(hits.reduce(|a, b| PacketsHit { count: a.count + b.count, ..a }).map(affected));
+    let all = hits.reduce(|a, b| PacketsHit { count: a.count + b.count, ..a });
+    figures.extend(all.map(|hit| FaultFigure { text: affected(hit), metric: None }));
     figures
 }
 

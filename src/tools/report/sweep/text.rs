@@ -110,9 +110,6 @@ impl<'a> SweepReport<'a> {
         let ranks = setting_ranks(sweep, key.first());
         let is_compared = sweep.combinations.len() > 1 && !are_settings_alike(sweep, key);
         if !sweep.is_impact_only() {
-            if sweep.stated_verdict().is_none() {
-                out.paragraph("The scenario has no expectations, so it cannot pass.");
-            }
             if is_compared {
                 let mentioned = self.mentioned_settings(&ranks, limits);
                 comparison(&mut out, self, &ranks, &mentioned, limits);

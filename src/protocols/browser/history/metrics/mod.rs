@@ -16,7 +16,7 @@ use super::propagation::{ChangeKind, Delay};
 use super::recorder::BrowserHistory;
 use crate::host::events::Electorate;
 use crate::keys::plan::BrowsingHosts;
-use winstorm_base::{SimTime, keyword_of, sort_by_key};
+use winstorm_base::{SimTime, SortedSet, keyword_of, sort_by_key};
 use winstorm_scenario::metrics::catalogue::{YES_OR_NO, role_series_name};
 use winstorm_scenario::metrics::definition::MetricDefinition;
 use winstorm_scenario::metrics::distribution::Distribution;
@@ -71,6 +71,12 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
     }
     headlines(&history.census, end, plan, out);
     overall(history, &all, end, view, out.under(Heading::NAMES));
+    let mut workgroups = Vec::from_iter(all.iter().map(|state| state.electorate.group));
+    workgroups.retain(|group| !history.census.domains.contains(group));
+    if SortedSet::from_iter(&workgroups).len() < workgroups.len() {
+        let label = format!("{} (each subnet of a workgroup by itself)", COMPLETENESS.title);
+        out.labels.insert(COMPLETENESS.name.into(), label);
+    }
     for cause in history.elections.keys() {
         let label = format!("Browser elections by cause ({})", cause.replace('-', " "));
         out.labels.insert(BY_CAUSE.named(&[cause]), label);
