@@ -7,7 +7,7 @@ use super::{dns_dhcp_causes, kb_causes, name_causes, role_causes};
 use crate::support::files::{files_in, read_file};
 use std::collections::BTreeSet;
 
-const APPENDIX: &str = "docs/reference/appendix.md";
+const CODES: &str = "tests/rules/causes.md";
 
 /// Parts of the paths of the source files that report causes.
 const INVESTIGATORS: [&str; 3] = ["explain/causes", "investigat", "studies/diagnosis"];
@@ -36,7 +36,7 @@ fn section(page: &str, heading: &str) -> String {
 /// Returns the codes in the first column of the book's tables of causes.
 fn documented_causes() -> BTreeSet<String> {
     let common = section("docs/guide/causes.md", "# Causes that `why` reports");
-    let of_protocols = section(APPENDIX, "# Cause codes");
+    let of_protocols = section(CODES, "# Cause codes");
     let mut codes = BTreeSet::new();
     for line in common.lines().chain(of_protocols.lines()) {
         if let Some(first_column) = line.split('|').nth(1) {
@@ -95,14 +95,14 @@ fn produced_causes() -> BTreeSet<String> {
 #[test]
 fn the_book_lists_exactly_the_codes_of_the_investigators() {
     let mut documented = documented_causes();
-    documented.extend(quoted_codes(&section(APPENDIX, "# Hop and wait codes"), '`'));
+    documented.extend(quoted_codes(&section(CODES, "# Hop and wait codes"), '`'));
     let in_source = codes_in_source();
     let undocumented =
         Vec::from_iter(in_source.difference(&documented).filter(|text| !is_metric_or_key(text)));
     let obsolete = Vec::from_iter(documented.difference(&in_source));
     assert!(
         undocumented.is_empty() && obsolete.is_empty(),
-        "{APPENDIX} lacks {undocumented:?}, and no investigator has {obsolete:?}"
+        "{CODES} lacks {undocumented:?}, and no investigator has {obsolete:?}"
     );
 }
 
@@ -117,5 +117,5 @@ fn every_cause_has_a_scenario_that_produces_it() {
 fn every_code_that_a_scenario_produces_is_listed_as_a_cause() {
     let (documented, produced) = (documented_causes(), produced_causes());
     let unlisted = Vec::from_iter(produced.difference(&documented).filter(|code| is_code(code)));
-    assert!(unlisted.is_empty(), "{APPENDIX} lacks the causes {unlisted:?}");
+    assert!(unlisted.is_empty(), "{CODES} lacks the causes {unlisted:?}");
 }

@@ -1,12 +1,23 @@
-//! Checks the size and the main commands of README.md. `walkthroughs` checks its output blocks.
+//! Checks the length of the README and the book, and the main commands. `walkthroughs` checks the output.
 
 use crate::support::assert_contains;
-use crate::support::files::read_file;
+use crate::support::files::{files_in, read_file};
+use std::path::Path;
+
+fn words_in(path: impl AsRef<Path>) -> usize {
+    read_file(path).split_whitespace().count()
+}
 
 #[test]
-fn the_readme_is_at_most_9000_bytes() {
-    let size = read_file("README.md").len();
-    assert!(size <= 9000, "README.md has {size} bytes; move details to the book");
+fn the_readme_has_at_most_800_words() {
+    let words = words_in("README.md");
+    assert!(words <= 800, "README.md has {words} words; move details to the book");
+}
+
+#[test]
+fn the_book_has_at_most_140000_words() {
+    let words: usize = files_in(&["docs"], &[".md"]).iter().map(words_in).sum();
+    assert!(words <= 140_000, "the book has {words} words");
 }
 
 #[test]

@@ -4,9 +4,9 @@
 //! The WINS rules are in `tests/wins_rules.txt`. A test names the rules that it covers in a comment
 //! directly above it, `// rule: id, id` or `// rule: prefix/*`; a scenario file uses `# rule: id`.
 //! A pattern is for tests that cover every rule with that prefix. The result is written to
-//! `docs/development/wins-rules.md` by `cargo xtask regenerate`.
+//! `tests/rules/wins.md` by `cargo xtask regenerate`.
 //!
-//! Clusters use `tests/cluster_rules.txt`, `cluster rule: id` and `docs/development/cluster-rules.md`, and
+//! Clusters use `tests/cluster_rules.txt`, `cluster rule: id` and `tests/rules/cluster.md`, and
 //! browsers follow the same scheme.
 
 use crate::support::assert_no_problems;
@@ -35,7 +35,7 @@ struct RuleCatalog {
 const CATALOGS: [RuleCatalog; 3] = [
     RuleCatalog {
         rules: "tests/wins_rules.txt",
-        listing: "docs/development/wins-rules.md",
+        listing: "tests/rules/wins.md",
         protocol: "WINS server",
         legend: "WINS is the Windows Internet Name Service. Numbers such as 3.5 and 4.0 are \
                  Windows NT versions, and codes such as 00 and 1C are NetBIOS name suffixes. An \
@@ -48,30 +48,30 @@ const CATALOGS: [RuleCatalog; 3] = [
                  specifications, in which a number in angle brackets is a product behavior note; \
                  RK35 and RK2K are the Resource Kits of NT 3.5 and Windows 2000; NG40 is the NT \
                  4.0 Networking Guide; and WS03 is the Windows Server 2003 documentation. See \
-                 [WINS](../protocols/wins.md) for an introduction.",
+                 [WINS](../../docs/protocols/wins.md) for an introduction.",
         mark: "rule: ",
         too_few: 500,
         not_shown_max: 30,
     },
     RuleCatalog {
         rules: "tests/cluster_rules.txt",
-        listing: "docs/development/cluster-rules.md",
+        listing: "tests/rules/cluster.md",
         protocol: "Cluster service",
         legend: "Among the sources, Q and KB numbers are Microsoft Knowledge Base articles, SDK \
                  is the cluster documentation in the Windows SDK, US numbers are patents, and \
                  FTCS-28 is the paper by Vogels and others on the design of the service. See \
-                 [Clusters](../protocols/cluster.md) for an introduction.",
+                 [Clusters](../../docs/protocols/cluster.md) for an introduction.",
         mark: "cluster rule: ",
         too_few: 100,
         not_shown_max: 8,
     },
     RuleCatalog {
         rules: "tests/browser_rules.txt",
-        listing: "docs/development/browser-rules.md",
+        listing: "tests/rules/browser.md",
         protocol: "Computer Browser service",
         legend: "Among the sources, Q numbers are Microsoft Knowledge Base articles, \"seen\" \
                  means observed in captures of real networks, and \"measured\" means observed in \
-                 experiments with Samba's nmbd 4.17. See [Browsers](../protocols/browser.md) for an \
+                 experiments with Samba's nmbd 4.17. See [Browsers](../../docs/protocols/browser.md) for an \
                  introduction.",
         mark: "browser rule: ",
         too_few: 60,

@@ -10,6 +10,7 @@
 //! | `<!-- exit: N -->` | The block's commands must exit with code N instead of 0. |
 //! | `<!-- output -->` | The block is the output of the last command, without the elapsed time. |
 //! | `<!-- output: A; B -->` | The same, but only the paragraphs that start with A or B. |
+//! | `<!-- source: PATH -->` | The block is a copy of the file PATH. With `; A`, only of the paragraph A. |
 //! | `<!-- image: PATH -->` | The image is a copy of the file PATH, after the page's last command. |
 //! | `<!-- screenshot -->` | The image comes from `cargo xtask screenshots`, and is not compared. |
 //! | `<!-- saved sweep -->` | The image or command is that of a slow sweep, which the step `sweeps` checks. |
@@ -40,7 +41,7 @@ const COMMAND_PREFIXES: [&str; 2] = ["winstorm ", "cargo run --release -- "];
 /// The one chapter of the tutorial that needs more than winstorm.
 const PROGRAM_CHAPTER: &str = "docs/guide/tutorial/9-own-server.md";
 /// The pages and folders of the book whose output the `generated_` tests check.
-const JOBS: [&str; 2] = ["docs/guide/jobs.md", "docs/guide/ci.md"];
+const JOBS: [&str; 3] = ["docs/guide/jobs.md", "docs/guide/ci.md", "docs/guide/rust.md"];
 const TUTORIAL: &str = "docs/guide/tutorial";
 const STORIES: &str = "docs/guide/stories";
 const YOUR_CLUSTER: &str = "docs/guide/your-cluster.md";
@@ -155,6 +156,12 @@ fn check_page(path: &Path, folder: &Path) {
         match (language, marker) {
             ("text", Some(("output", ""))) => body.clone_from(&output),
             ("text", Some(("output", starts))) => body = excerpt(&output, starts),
+            ("rust" | "toml", Some(("source", source))) => {
+                body = match source.split_once("; ") {
+                    Some((path, start)) => excerpt(&read_file(path), start).replace("...\n", ""),
+                    None => read_file(source),
+                };
+            }
             ("toml", Some(("file", name))) => {
                 fs::write(folder.join(name), &body).expect("the folder is writable");
             }
