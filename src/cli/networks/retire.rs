@@ -31,8 +31,8 @@ const RUNS: std::ops::RangeInclusive<usize> = 30..=300;
 #[derive(Args, Debug)]
 #[command(
     after_help = "Example:\n  winstorm retire ours.toml\n\nThe command only writes files. It \
-                        never changes a network.\n\nExit codes: 0 the fix is verified; 1 some \
-                        lookups cannot be fixed; 2 usage or scenario error; 5 the result is \
+                        never changes a network.\n\nExit codes: 0 the simulated name lookups pass; \
+                        1 some lookups cannot be fixed; 2 usage or scenario error; 5 the result is \
                         inconclusive, because something is guessed, unread or untested."
 )]
 pub(crate) struct RetireArguments {

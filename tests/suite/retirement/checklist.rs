@@ -372,7 +372,7 @@ fn nothing_is_verified_while_something_is_guessed_unread_or_unhealthy() {
         let retired = retire(5, &[before, SITE, &press(), after], &[]);
         assert_eq!(retired.json["fix"]["is_verified"], false);
         assert_contains(&retired.checklist, &["INCONCLUSIVE", limit]);
-        assert!(!retired.checklist.contains("Verified"), "{}", retired.checklist);
+        assert!(!retired.checklist.contains("lookups pass"), "{}", retired.checklist);
     }
     let (folder, file) = temp_file("site.toml", &[SITE, &press(), &lost].concat());
     let text = output_of(5, &["retire", arg(&file), "--out", arg(&folder.path().join("fix"))]);
@@ -416,12 +416,12 @@ fn each_dhcp_server_gets_its_lines_and_its_check() {
 
 #[test]
 #[ignore = "needs many runs"]
-fn a_vpn_pool_gets_the_commands_of_the_vpn_server() {
+fn a_vpn_pool_gets_the_instructions_for_the_vpn_server() {
     let (_folder, file) = imported(&["tests/exports/cisco-asa.txt", "tests/exports/openvpn.conf"]);
     let checklist = retire(5, &[&read_file(file)], &["--runs", "1"]).checklist;
     assert_contains(
         &checklist,
-        &["attributes\nwins-server none", "push \"dhcp-option WINS 10.7.9.1\""],
+        &["In the group policy `DfltGrpPolicy`", "push \"dhcp-option WINS 10.7.9.1\""],
     );
     assert!(!checklist.contains("100.64."), "{checklist}");
 }
@@ -549,10 +549,10 @@ fn every_dhcp_server_of_a_subnet_is_changed_and_a_router_is_no_client() {
     assert_eq!(titles.iter().filter(|title| title.ends_with("44) from DHCP for main")).count(), 2);
     let steps = retired.json["fix"]["steps"].as_array().unwrap().iter();
     let mut on_router = steps.filter(|step| step["hosts"].to_string().contains("rtr"));
-    assert!(on_router.all(|step| step["shell"] == "cli"), "{}", retired.checklist);
+    assert!(on_router.all(|step| step["shell"] == "manual"), "{}", retired.checklist);
     assert_contains(
         &retired.checklist,
-        &["group HOME\nno wins 10.1.0.10", "netbios-node-type h-node"],
+        &["In the IPsec VPN `HOME`", "set the NetBIOS node type (option 46) to 8."],
     );
 }
 

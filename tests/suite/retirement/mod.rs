@@ -7,6 +7,7 @@ mod origins;
 mod partner_checklist;
 mod pauses;
 mod samba_wins;
+mod side_effects;
 mod uncertainty;
 mod verification;
 mod waits;

@@ -153,14 +153,12 @@ fn an_option_is_removed_from_the_parent_pool_and_added_to_the_scope() {
     let (head, client) = scenario.split_at(scenario.find("[host.client-1]").unwrap());
     let steps = Steps::of(&[head, &client.replacen("dns = ", "dns = true #", 1)].concat(), &[]);
     for (title, key, pool, line) in [
-        ("option 44", "commands", "SITE", "no netbios-name-server"),
-        ("option 44", "undo", "SITE", "netbios-name-server 10.1.0.2"),
-        ("option 6", "commands", "OFFICE", "dns-server 10.1.0.5"),
-        ("option 6", "undo", "OFFICE", "no dns-server"),
+        ("option 44", "commands", "`SITE`", "remove the WINS servers (option 44)."),
+        ("option 44", "undo", "`SITE`", "set the WINS servers (option 44) to 10.1.0.2."),
+        ("option 6", "commands", "`OFFICE`", "set the DNS servers (option 6) to 10.1.0.5."),
+        ("option 6", "undo", "`OFFICE`", "remove the DNS servers (option 6)."),
     ] {
-        let expected =
-            format!("configure terminal\nip dhcp pool {pool}\n{line}\nend\nwrite memory");
-        assert_eq!(steps.lines(title, key), expected);
+        assert_contains(&steps.lines(title, key), &[pool, line]);
     }
 }
 
@@ -175,7 +173,7 @@ fn an_unknown_place_or_an_unsafe_name_gives_an_instruction() {
 
 #[test]
 #[ignore = "slow"]
-fn every_router_and_vpn_gets_the_commands_for_its_own_places() {
+fn every_router_and_vpn_gets_instructions_for_its_own_places() {
     let mut text = String::new();
     for name in [
         "cisco-ios.txt",
@@ -209,12 +207,9 @@ fn a_pool_or_tag_that_is_not_simulated_is_still_changed() {
         ),
         (
             read_file("tests/exports/openwrt.txt") + &tag.replace("tag 'old'", "vendorclass"),
-            "uci del_list 'dhcp.@vendorclass[0].dhcp_option=44,10.7.9.7'",
+            "the class or tag `@vendorclass[0]`",
         ),
-        (
-            read_file("tests/exports/openwrt.txt") + tag,
-            "uci del_list 'dhcp.old.dhcp_option=44,10.7.9.7'",
-        ),
+        (read_file("tests/exports/openwrt.txt") + tag, "the class or tag `old`"),
     ] {
         let steps = Steps::of(&import(&configuration, &[]), &[]);
         assert_contains(&steps.lines("option 44", "commands"), &[expected]);

@@ -51,7 +51,7 @@ fn retire(code: i32, text: &str) -> String {
     let (folder, file) = temp_file("site.toml", text);
     let out = folder.path().join("fix");
     let output = words(code, &["retire", arg(&file), "--out", arg(&out)]);
-    assert_eq!(output.contains("Verified"), code == 0, "{output}");
+    assert_eq!(output.contains("Name lookups pass"), code == 0, "{output}");
     if code == 0 {
         let fixed = words(0, &["run", arg(&out.join("fixed.toml"))]);
         assert!(!fixed.contains(" lose") && !fixed.contains("untested"), "{fixed}");

@@ -3,7 +3,6 @@
 use std::net::Ipv4Addr;
 use winstorm_base::SortedSet;
 use winstorm_dns::DnsName;
-use winstorm_wire::NetbiosName;
 
 /// The name under which changes refer to the GlobalNames zone.
 pub(super) const GLOBAL_NAMES: &str = "GlobalNames";
@@ -72,9 +71,8 @@ pub(super) enum HostChange {
     Suffix(DnsName),
     /// Appends `host` to Samba's `name resolve order`.
     SambaUsesDns,
-    /// Adds the LMHOSTS lines that resolve a name.
-    Lmhosts(NetbiosName, Vec<String>),
-    HostsLine(DnsName, Ipv4Addr),
+    /// Adds the lines that resolve a name, which comes without its suffix. Each starts with an address.
+    Lines(NameFile, String, Vec<String>),
     /// Lets the host go on using NetBIOS, and the WINS server that stays.
     Exempt,
     Wins(Vec<Ipv4Addr>),
@@ -82,6 +80,19 @@ pub(super) enum HostChange {
     HybridNode,
     NetbiosOff,
     LlmnrOff,
+}
+
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+pub(super) enum NameFile {
+    Lmhosts,
+    Hosts,
+}
+
+impl NameFile {
+    /// Returns a phrase such as "the hosts file".
+    pub(super) fn phrase(self) -> &'static str {
+        if self == NameFile::Hosts { "the hosts file" } else { "the LMHOSTS file" }
+    }
 }
 
 /// The thing that a change is made to.

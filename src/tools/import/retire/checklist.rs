@@ -7,7 +7,7 @@
 //! Changes that are needed for different guesses get separate steps where possible, so that the
 //! reader can skip a step after settling its guess.
 
-use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData};
+use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, NameFile, RecordData};
 use super::commands::dns::Record;
 use super::commands::{Script, Shell, dns, hosts, join};
 use super::dhcp_steps::{dhcp_steps, is_made_by_dhcp};
@@ -191,7 +191,7 @@ fn observation_step(changes: &Changes) -> Step {
     let keep =
         if stops_server { " Keep the stopped servers and their databases until then." } else { "" };
     let note = format!(
-        "Only names that the scenario looks up were verified.{keep} If a name is missing, undo the \
+        "Only names that the scenario looks up were simulated.{keep} If a name is missing, undo the \
          steps in reverse order."
     );
     Step::wait(Phase::Observe, MONTH, "until monthly jobs have run", &note)
@@ -310,12 +310,6 @@ struct Action {
     script: Script,
 }
 
-#[derive(PartialEq, Eq, PartialOrd, Ord)]
-enum NameFile {
-    Hosts,
-    Lmhosts,
-}
-
 /// The properties that a host's new lines must share to be added in one step.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct FileEdit {
@@ -378,7 +372,7 @@ impl Client<'_> {
         };
         match change {
             // `file_actions` and `search_list_action` combine these changes.
-            HostChange::Lmhosts(..) | HostChange::HostsLine(..) | HostChange::Suffix(_) => None,
+            HostChange::Lines(..) | HostChange::Suffix(_) => None,
             HostChange::Exempt => None,
             HostChange::DnsServers(servers) => {
                 action("Set the DNS servers", hosts::set_dns_servers(host, servers))
@@ -415,12 +409,12 @@ impl Client<'_> {
             if file == NameFile::Lmhosts && !host.is_samba() && self.is_lmhosts_disabled() {
                 actions.push(action("Enable LMHOSTS lookup".into(), hosts::enable_lmhosts(host)));
             }
-            let (file_name, script) = match file {
-                NameFile::Lmhosts => ("LMHOSTS", hosts::add_lmhosts(host, &lines)),
-                NameFile::Hosts => ("hosts", hosts::add_hosts_lines(host, &lines)),
+            let script = match file {
+                NameFile::Lmhosts => hosts::add_lmhosts(host, &lines),
+                NameFile::Hosts => hosts::add_hosts_lines(host, &lines),
             };
             let names = abbreviate_list(unique_in_order(names.into_iter()));
-            actions.push(action(format!("Add {names} to the {file_name} file"), script));
+            actions.push(action(format!("Add {names} to {}", file.phrase()), script));
         }
         actions
     }
@@ -428,24 +422,11 @@ impl Client<'_> {
     fn file_edits(&self) -> SortedMap<FileEdit, NewLines> {
         let mut edits: SortedMap<FileEdit, NewLines> = SortedMap::new();
         for &change in self.changes {
-            let edit_of = |file| FileEdit {
-                file,
-                guess: self.guess_for(change),
-                profile: self.profile_for(change),
-            };
-            match change {
-                HostChange::Lmhosts(name, lines) => {
-                    let added = edits.entry(edit_of(NameFile::Lmhosts)).or_default();
-                    added.names.push(name.text_in(self.site.plan.code_page).to_string());
-                    added.lines.extend(lines.iter().cloned());
-                }
-                HostChange::HostsLine(name, address) => {
-                    let added = edits.entry(edit_of(NameFile::Hosts)).or_default();
-                    added.names.push(name.to_string());
-                    added.lines.push(format!("{address} {name}"));
-                }
-                _ => {}
-            }
+            let HostChange::Lines(file, name, lines) = change else { continue };
+            let (guess, profile) = (self.guess_for(change), self.profile_for(change));
+            let added = edits.entry(FileEdit { file: *file, guess, profile }).or_default();
+            added.names.push(name.clone());
+            added.lines.extend(lines.iter().cloned());
         }
         edits
     }

@@ -5,7 +5,7 @@
 //! into a scenario. `checklist` and `commands` describe the same changes for an administrator.
 //! Both take the order of the changes and the waits between them from `schedule`. `handover` finds
 //! the losses that a short simulation may miss if a WINS server stays, and `blind_spots` names what
-//! cannot be verified.
+//! cannot be verified. Only name lookups are simulated; `principals` says what new names mean for Kerberos.
 //!
 //! This module runs no simulation itself and applies nothing.
 
@@ -19,6 +19,7 @@ mod dhcp_steps;
 mod handover;
 mod origins;
 mod placeholders;
+mod principals;
 mod remedies;
 mod report;
 mod rollout;

@@ -44,13 +44,9 @@ type Instruction = (String, Script);
 
 fn on_host(site: &Site, change: &HostChange) -> Option<Instruction> {
     match change {
-        HostChange::Lmhosts(name, lines) => {
+        HostChange::Lines(file, name, lines) => {
             let addresses = lines.iter().filter_map(|line| line.split(' ').next()?.parse().ok());
-            let name = name.text_in(site.plan.code_page);
-            add_name(site, &name, &Vec::from_iter(addresses), "the LMHOSTS file")
-        }
-        HostChange::HostsLine(name, address) => {
-            add_name(site, name.as_str(), &[*address], "the hosts file")
+            add_name(site, name, &Vec::from_iter(addresses), file.phrase())
         }
         HostChange::DnsServers(all) => set_servers(site, "Set the DNS servers to", all),
         HostChange::Wins(all) => set_servers(site, "Use only the WINS server", all),

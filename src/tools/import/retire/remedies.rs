@@ -8,7 +8,10 @@
 //! limit on the rounds.
 
 use super::baseline::{Answer, Baseline, Pair, overlap};
-use super::changes::{Change, Changes, GLOBAL_NAMES, HostChange, RecordData, ScopeChange};
+use super::changes::{
+    Change, Changes, GLOBAL_NAMES, HostChange, NameFile, RecordData, ScopeChange,
+};
+use super::commands::join;
 use super::site::{Goal, Host, HostedZone, Site};
 use crate::audit::fits_dns;
 use crate::text::fits_microsoft_dns;
@@ -130,7 +133,7 @@ impl<'a> Advisor<'a> {
             && matches!(caller, CallerKind::Sockets | CallerKind::Smb)
             && let Some(mut remedy) = self.use_resolver(id, host, caller, NameSource::HostsFile)
         {
-            remedy.push(on_host(id, HostChange::HostsLine(label, wanted[0])));
+            remedy.push(on_host(id, self.hosts_lines(label, wanted)));
             remedies.push(remedy);
         }
         remedies.push(self.exemption(id, *name, wanted));
@@ -315,6 +318,7 @@ impl<'a> Advisor<'a> {
             .any(|answer| answer.addresses != wanted && answer.suffix == *zone);
         if misdirects
             || self.hides_record(zone, label, wanted)
+            || self.site.zone(&format!("{label}.{zone}")).is_some()
             || label.starts_with('-')
             || label.ends_with('-')
             || is_windows && BLOCKED_LABELS.contains(&label)
@@ -322,7 +326,11 @@ impl<'a> Advisor<'a> {
             return None;
         }
         // Without recursion, BIND does not follow an alias into another zone, even one of its own.
-        let data = match holder {
+        let has_all = |holder: &&HostedZone| {
+            let existing = self.in_zone(label, &holder.zone.name);
+            existing.is_none_or(|all| wanted.iter().all(|address| all.contains(address)))
+        };
+        let data = match holder.filter(has_all) {
             Some(holder) if is_windows && holder.servers.contains(&hosted.servers[0]) => {
                 alias_of(label, &holder.zone.name)
             }
@@ -404,45 +412,52 @@ impl<'a> Advisor<'a> {
             })
     }
 
-    /// Returns the LMHOSTS lines that resolve `name` on `host`, if the file can express them.
+    /// Returns the lines of a hosts file that resolve `label`, one for each address.
+    ///
+    /// The first name of a line also answers the reverse lookup, from which Kerberos may take the name
+    /// of the service. If DNS has the computer under exactly these addresses, that name stays first.
+    fn hosts_lines(&self, label: DnsName, wanted: &[Ipv4Addr]) -> HostChange {
+        let site = self.site;
+        let full_name = site.computer_at(wanted[0]).and_then(|computer| {
+            let mut names = site.zones.iter().filter_map(|hosted| {
+                format!("{computer}.{}", hosted.zone.name).parse::<DnsName>().ok()
+            });
+            names.find(|name| site.addresses_in_dns(name) == Some(wanted))
+        });
+        let names = join(full_name.iter().chain([&label]), " ");
+        let lines = wanted.iter().map(|address| format!("{address} {names}"));
+        HostChange::Lines(NameFile::Hosts, label.to_string(), lines.collect())
+    }
+
+    /// Returns the LMHOSTS lines that resolve `name` on `host`, one for each address, if the file can
+    /// express them.
     fn lmhosts(&self, host: &Host, name: NetbiosName, wanted: &[Ipv4Addr]) -> Option<HostChange> {
-        let address = wanted[0];
-        if address.is_broadcast() {
+        if wanted.iter().any(Ipv4Addr::is_broadcast) {
             return None;
         }
         let suffix = name.suffix();
-        let text = plain_text(name.base());
-        if host.is_samba() {
-            let line = format!("{address} {}#{:02X}", text?, suffix.0);
-            return Some(HostChange::Lmhosts(name, vec![line]));
-        }
-        if let Some(text) = text {
-            if Suffix::OF_COMPUTER.contains(&suffix) {
-                let line = format!("{address} {text} #PRE");
-                return Some(HostChange::Lmhosts(name.with_suffix(Suffix::SERVER), vec![line]));
-            }
-            if suffix == Suffix::DOMAIN_CONTROLLERS {
-                let lines: Vec<_> = wanted
-                    .iter()
-                    .filter_map(|&address| self.controller_line(address, &text))
-                    .collect();
-                if !lines.is_empty() {
-                    return Some(HostChange::Lmhosts(name, lines));
-                }
-            }
-        }
-        let line = format!("{address} \"{}\" #PRE", escaped_name(name));
-        Some(HostChange::Lmhosts(name, vec![line]))
+        let is_domain = suffix == Suffix::DOMAIN_CONTROLLERS;
+        // Without `#MH`, Windows takes only one line for a computer (Microsoft KB 102725).
+        let keywords = if wanted.len() > 1 && !is_domain { "#PRE #MH" } else { "#PRE" };
+        let entry = match plain_text(name.base()) {
+            text if host.is_samba() => format!("{}#{:02X}", text?, suffix.0),
+            Some(text) if Suffix::OF_COMPUTER.contains(&suffix) => format!("{text} {keywords}"),
+            _ => format!("\"{}\" {keywords}", escaped_name(name)),
+        };
+        let domain = plain_text(name.base()).filter(|_| is_domain && !host.is_samba());
+        let lines = wanted.iter().map(|&address| {
+            let controller =
+                domain.as_ref().and_then(|domain| self.controller_line(address, domain));
+            controller.unwrap_or_else(|| format!("{address} {entry}"))
+        });
+        let name = name.text_in(self.site.plan.code_page).to_string();
+        Some(HostChange::Lines(NameFile::Lmhosts, name, lines.collect()))
     }
 
     /// Returns the LMHOSTS line for the controller of `domain` at `address`, if the controller's
     /// name is known and needs no escapes.
     fn controller_line(&self, address: Ipv4Addr, domain: &str) -> Option<String> {
-        let controller = &self.site.plan.hosts[self.site.host_at(address)?.index()];
-        if self.site.has_no_name(&controller.name) {
-            return None;
-        }
-        let computer = plain_text(controller.computer.as_bytes())?;
+        let computer = plain_text(self.site.computer_at(address)?.as_bytes())?;
         Some(format!("{address} {computer} #PRE #DOM:{domain}"))
     }
 

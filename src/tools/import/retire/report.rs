@@ -12,6 +12,7 @@ use super::changes::{Change, Changes, HostChange, touched};
 use super::checklist::{Note, Step, steps};
 use super::commands::{Script, Shell, join};
 use super::handover::Gap;
+use super::principals;
 use super::rollout::{complete, overrides, time_text};
 use super::schedule::{Phase, Schedule};
 use super::search::{OMITTED, Outcome, Simulator, Unchecked, search};
@@ -31,6 +32,7 @@ const SUMMARY_ITEMS_MAX: usize = 20;
 const SUMMARY_WARNINGS_MAX: usize = 3;
 /// The guess under which a record for a name that no workload looks up is unnecessary.
 const UNUSED_NAMES: &str = "that no client needs these names (to settle it: a packet capture)";
+const NO_AUTHENTICATION: &str = "Authentication was not simulated.";
 
 /// The changes that make a retirement plan safe, as far as the search found them.
 #[derive(Debug, Serialize)]
@@ -55,6 +57,10 @@ pub struct Fix {
     exceptions: Vec<String>,
     #[serde(skip)]
     verified_pairs: usize,
+    /// The number, counted from 1, of the step that has the note on authentication. Without such a
+    /// step, the verdict has the note.
+    #[serde(skip)]
+    principals_step: Option<usize>,
     #[serde(skip)]
     pairs: Vec<PairRow>,
     #[serde(skip)]
@@ -225,6 +231,13 @@ impl Fix {
                 ))
             }));
         }
+        let mut principals_step = None;
+        if let Some(advice) = principals::advice(site, &completed)
+            && let Some(index) = steps.iter().position(|step| step.phase == Phase::Records)
+        {
+            steps[index].notes.insert(0, Note::Remark(format!("{NO_AUTHENTICATION} {advice}")));
+            principals_step = Some(index + 1);
+        }
         let verified_pairs = pairs.iter().filter(|row| row.is_fixed).count();
         Ok(Fix {
             is_verified: verified_pairs > 0
@@ -248,6 +261,7 @@ impl Fix {
             overrides: settings,
             remaining,
             verified_pairs,
+            principals_step,
             pairs,
         })
     }
@@ -270,7 +284,7 @@ impl Fix {
 
     /// Returns the steps and the verdict for a terminal that is `width` columns wide.
     pub fn summary(&self, width: usize) -> String {
-        let mut text = String::from("the fix\n");
+        let mut text = String::from("the fix (experimental)\n");
         for (number, step) in (1..).zip(&self.steps).take(SUMMARY_ITEMS_MAX) {
             let mut line = step.title.clone();
             if !step.hosts.is_empty() {
@@ -299,10 +313,10 @@ impl Fix {
     /// Returns the checklist as Markdown.
     pub fn markdown(&self) -> String {
         let mut text = String::from(
-            "# Checklist\n\nwinstorm has applied nothing. Read each command before you run it, and \
-             follow the steps in order. Finish each step on all its hosts, including any restart, \
-             before you begin the next one or a wait. Hosts are named as in the scenario. An undo command \
-             restores the scenario's value, so note the current settings first. To repeat the \
+            "# Checklist\n\nThis checklist is experimental, and winstorm has applied nothing. Read each command \
+             before you run it, and follow the steps in order. Finish each step on all its hosts, including \
+             any restart, before you begin the next one or a wait. Hosts are named as in the scenario. An undo \
+             command restores the scenario's value, so note the current settings first. To repeat the \
              simulation, run `winstorm run fixed.toml` in this folder. It has one seed, and shortens \
              long leases and DNS times to live, together with the waits for them. Restarts and moves of \
              computers are tested only as far as that run has them.\n\n",
@@ -340,7 +354,7 @@ impl Fix {
         let resolve = if self.verified_pairs == 1 { "resolves" } else { "resolve" };
         let kept = format!("{pairs} of host and name {resolve} to the same address as before");
         if self.is_verified {
-            format!("Verified by simulation: after these steps, {kept}.")
+            format!("Name lookups pass in simulation: after these steps, {kept}.")
         } else if self.pairs.iter().all(|row| row.before.is_empty()) {
             "NOT VERIFIED: no lookup worked before the change.".into()
         } else if self.remaining.first().is_some_and(|name| name.reason == Reason::Unreplicated) {
@@ -404,11 +418,31 @@ impl Fix {
             Limit::Unread(text) | Limit::Other(text) => text,
         });
         lines.extend(unique_in_order(limits).into_iter().map(String::from));
+        lines.extend(self.lost_addresses());
+        match self.principals_step {
+            None => lines.push(NO_AUTHENTICATION.into()),
+            Some(number) if is_summary => lines.push(format!(
+                "{NO_AUTHENTICATION} Step {number} can end Kerberos logons; read its note in the checklist."
+            )),
+            Some(_) => {}
+        }
         lines.extend(self.exceptions.iter().cloned());
         if self.changes > 0 {
             lines.push(self.describe_size());
         }
         lines
+    }
+
+    /// Warns of the names that keep only some of their addresses, which is enough to count as fixed.
+    fn lost_addresses(&self) -> Option<String> {
+        let rows = self.pairs.iter().filter(|row| {
+            let after = row.after_fix.as_deref().unwrap_or_default();
+            row.is_fixed && row.before.iter().any(|address| !after.contains(address))
+        });
+        let pairs = abbreviate_list(rows.map(|row| format!("{} for {}", row.name, row.host)));
+        let warning = "Warning: these lookups get only some of their former addresses, so they may not \
+                       fail over";
+        (!pairs.is_empty()).then(|| format!("{warning}: {pairs}."))
     }
 
     /// Says how many changes the fix has, and whether each is needed.
@@ -621,7 +655,6 @@ fn markdown_script(Script { shell, commands, undo, .. }: &Script) -> String {
     let (place, language) = match shell {
         Shell::Sh => ("In a root shell", "sh"),
         Shell::Powershell => ("In Windows PowerShell, as an administrator", "powershell"),
-        Shell::Cli => ("On the device's command line", "text"),
         Shell::Manual => ("By hand", "text"),
     };
     let block = |lines: &[String]| format!("```{language}\n{}\n```\n", lines.join("\n"));

@@ -8,7 +8,8 @@
 //! because a fix may keep a server or exempt a host. [`overrides`] expects the completed changes.
 
 use super::changes::{
-    Change, Changes, GLOBAL_NAMES, HostChange, Object, RecordData, ScopeChange, StatementChange,
+    Change, Changes, GLOBAL_NAMES, HostChange, NameFile, Object, RecordData, ScopeChange,
+    StatementChange,
 };
 use super::schedule::{LEASE_MAX, Phase, Schedule, TTL_MAX};
 use super::site::{Goal, Host, Scope, Site, host_path, nbt_key, zones_path};
@@ -549,8 +550,8 @@ fn host_settings(
             }
             HostChange::HybridNode => settings.push((nbt_key(ClientKeys::NODE_TYPE), quoted("H"))),
             HostChange::SambaUsesDns => order.push(vec![NameSource::Sockets]),
-            HostChange::Lmhosts(_, lines) => lmhosts.extend(lines.iter().cloned()),
-            HostChange::HostsLine(name, address) => hosts.push(format!("{address} {name}")),
+            HostChange::Lines(NameFile::Lmhosts, _, lines) => lmhosts.extend(lines.iter().cloned()),
+            HostChange::Lines(NameFile::Hosts, _, lines) => hosts.extend(lines.iter().cloned()),
             _ => {}
         }
     }
@@ -598,7 +599,7 @@ fn existing_lines(site: &Site, id: &str, key: &str) -> Vec<String> {
 /// Formats the document of a fixed scenario as a TOML file.
 pub fn scenario_text(document: &Table) -> String {
     let mut text =
-        "# The network with the steps of checklist.md, as `winstorm retire` verified it.\n\
+        "# The network with the steps of checklist.md, as `winstorm retire` simulated it.\n\
                     # Client settings apply from the start. Long DHCP leases and DNS times to live are\n\
                     # shortened, and so are the waits for them.\n"
             .to_string();

@@ -91,10 +91,7 @@ impl Phase {
     /// Returns the phase in which `change` is made on the host itself.
     pub(super) fn on_host(change: &HostChange) -> Phase {
         match change {
-            HostChange::Lmhosts(..)
-            | HostChange::HostsLine(..)
-            | HostChange::HybridNode
-            | HostChange::Exempt => Phase::Clients,
+            HostChange::Lines(..) | HostChange::HybridNode | HostChange::Exempt => Phase::Clients,
             HostChange::DnsServers(_) | HostChange::Suffix(_) | HostChange::SambaUsesDns => {
                 Phase::Resolvers
             }

@@ -113,10 +113,9 @@ impl Covered<'_> {
     fn is_outdated(&self, fix: &Changes) -> bool {
         let clients = SortedSet::from_iter(self.variant.baseline.keys().map(|(client, _)| client));
         let may_affect = |change: &Change| match change {
-            Change::Host(
-                id,
-                HostChange::Lmhosts(..) | HostChange::HostsLine(..) | HostChange::Suffix(_),
-            ) => clients.contains(&id),
+            Change::Host(id, HostChange::Lines(..) | HostChange::Suffix(_)) => {
+                clients.contains(&id)
+            }
             _ => true,
         };
         let mut added = fix.iter().filter(|change| !self.trial.changes.contains(*change));
@@ -419,7 +418,7 @@ impl Search<'_> {
     ) -> Result<Trial, String> {
         let page = variant.site.plan.code_page;
         let added = trial.changes.iter().filter(|change| !start.changes.contains(*change));
-        let candidates = added.map(|change| Candidate::new(change, page));
+        let candidates = added.map(Candidate::new);
         let mut untested = sorted_by_key(candidates, |candidate| candidate.reach);
         // A batch takes up to two runs: one without all of its changes, and one without those that
         // appear to be unnecessary.
@@ -670,21 +669,18 @@ struct Candidate {
 }
 
 impl Candidate {
-    fn new(change: &Change, page: CodePage) -> Candidate {
+    fn new(change: &Change) -> Candidate {
         let (reach, host, name) = match change {
-            Change::Record { label, .. } => (Reach::OneName, "", label.clone()),
-            Change::Host(id, HostChange::Lmhosts(name, _)) => {
-                (Reach::OneHostAndName, &**id, name.text_in(page).to_string())
-            }
-            Change::Host(id, HostChange::HostsLine(name, _)) => {
-                (Reach::OneHostAndName, &**id, name.to_string())
+            Change::Record { label, .. } => (Reach::OneName, "", label.as_str()),
+            Change::Host(id, HostChange::Lines(_, name, _)) => {
+                (Reach::OneHostAndName, &**id, name.as_str())
             }
             Change::Host(id, change) if *change != HostChange::Exempt => {
-                (Reach::OneHost, &**id, String::new())
+                (Reach::OneHost, &**id, "")
             }
-            _ => (Reach::Everything, "", String::new()),
+            _ => (Reach::Everything, "", ""),
         };
-        Candidate { change: change.clone(), reach, key: reach.key(host, &name) }
+        Candidate { change: change.clone(), reach, key: reach.key(host, name) }
     }
 }
 

@@ -5,6 +5,7 @@
 
 use super::changes::ScopeChange;
 use super::origins::Statement;
+use crate::facts::SAMBA_AD;
 use crate::network::{PLACEHOLDER_SERVER, is_placeholder_address};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
@@ -353,6 +354,21 @@ impl Site {
         self.hosts.keys().map(String::as_str).filter(has_role).chain(listed).collect()
     }
 
+    /// Returns `true` if the site shows an Active Directory domain: by the domain's records, by Samba's
+    /// own DNS or WINS server, or by a controller that runs Windows 2000 or later.
+    pub(super) fn has_active_directory(&self) -> bool {
+        let is_of_domain = |name: &DnsName| name.as_str().contains("_msdcs.");
+        let shows_domain = |HostedZone { zone, software, .. }: &HostedZone| {
+            *software == DnsSoftware::Samba
+                || zone.records.keys().chain([&zone.name]).any(is_of_domain)
+        };
+        let is_recent = |host: &Host| !host.is_samba() && !host.needs_netbios();
+        let software_of = |id: &String| self.setting(id, "wins.software")?.text();
+        self.zones.iter().any(shows_domain)
+            || self.controllers().into_iter().filter_map(|id| self.hosts.get(id)).any(is_recent)
+            || self.wins_servers.keys().any(|id| software_of(id) == Some(SAMBA_AD))
+    }
+
     /// Returns the hosts that have the computer name `name` or one of `addresses`.
     pub(super) fn owners(&self, name: NetbiosName, addresses: &[Ipv4Addr]) -> Vec<&str> {
         let owners = addresses.iter().filter_map(|&address| self.host_at(address));
@@ -367,6 +383,12 @@ impl Site {
     /// Returns the host that has the static address `address`.
     pub(super) fn host_at(&self, address: Ipv4Addr) -> Option<HostId> {
         self.by_address.get(&address).copied()
+    }
+
+    /// Returns the name of the computer with the static address `address`, unless an import invented it.
+    pub(super) fn computer_at(&self, address: Ipv4Addr) -> Option<&str> {
+        let host = &self.plan.hosts[self.host_at(address)?.index()];
+        (!self.has_no_name(&host.name)).then_some(&host.computer)
     }
 
     /// Returns the host whose computer name is `name`, in any case.
@@ -384,11 +406,11 @@ impl Site {
                 if !retired.contains(id)
                     && host.has_netbios
                     && self.shares_files(id)
-                    && let Some(address) = host.address
-                    && !is_placeholder_address(&address)
+                    && host.address.is_some_and(|address| !is_placeholder_address(&address))
                 {
-                    let computer = &self.plan.hosts[host.index.index()].computer;
-                    names.insert(computer.to_lowercase(), vec![address]);
+                    let own = &self.plan.hosts[host.index.index()];
+                    let addresses = own.adapters().map(|(_, address)| address);
+                    names.insert(own.computer.to_lowercase(), addresses.collect());
                 }
             }
         }

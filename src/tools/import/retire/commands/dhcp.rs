@@ -1,12 +1,11 @@
 //! Commands for DHCP and VPN servers.
 //!
-//! An [`Edit`] changes one option at one place, and the reversed edit is its undo. Each program has
-//! a function that turns an edit into a command. An edit for which there is no exact command becomes
-//! an instruction for a person.
+//! An [`Edit`] changes one option at one place, and the reversed edit is its undo. Only Windows,
+//! dhcpd, dnsmasq and Kea get commands, because tests run them. Every other edit, such as one on a
+//! router, becomes an instruction for a person.
 
 mod files;
 mod manual;
-mod routers;
 mod windows;
 
 use super::{Script, Shell};
@@ -82,29 +81,21 @@ pub(in crate::retire) fn scripts(
     {
         return vec![script];
     }
-    let shell = if software == DhcpSoftware::Windows { Shell::Powershell } else { Shell::Cli };
-    let mut commands = Script::new(shell, Vec::new(), Vec::new());
+    let mut commands = Script::new(Shell::Powershell, Vec::new(), Vec::new());
     let mut by_hand = Script::new(Shell::Manual, Vec::new(), Vec::new());
     for (index, edit) in edits.iter().enumerate() {
         // Several scopes may have one place.
         if edits[..index].contains(edit) {
             continue;
         }
-        let script = match software {
-            DhcpSoftware::Windows => windows::script(edit),
-            _ => routers::script(software, edit),
-        };
-        match script {
+        match windows::script(edit).filter(|_| software == DhcpSoftware::Windows) {
             Some(script) => commands = commands.and(script),
             None => by_hand = by_hand.and(manual::script(software, edit)),
         }
     }
     let mut all = Vec::new();
     if !commands.commands.is_empty() {
-        all.push(match software {
-            DhcpSoftware::Windows => windows::finish(commands, edits, ends_wins),
-            _ => routers::finish(commands, software),
-        });
+        all.push(windows::finish(commands, edits, ends_wins));
     }
     if !by_hand.commands.is_empty() {
         all.push(manual::finish(by_hand, software));
@@ -165,7 +156,7 @@ impl DhcpOption {
         self as u8
     }
 
-    /// Returns the option's name in dnsmasq and OpenWrt, such as `option:netbios-ns`.
+    /// Returns the option's name in dnsmasq, such as `option:netbios-ns`.
     fn dnsmasq_name(self) -> Option<&'static str> {
         let mut names = crate::formats::DNSMASQ_NAMES.into_iter();
         names.find(|(_, code)| *code == self as u16).map(|(name, _)| name)

@@ -7,36 +7,56 @@ use std::net::Ipv4Addr;
 use winstorm_dns::{DnsSoftware, WinsLookup};
 
 const ENABLE_GLOBAL_NAMES: &str = "Set-DnsServerGlobalNameZone -Enable $true";
+/// The undo for GlobalNames. It is a comment, because the scenario may lack names that already depend
+/// on the zone.
+const DISABLE_GLOBAL_NAMES: &str =
+    "# If GlobalNames was not in use before, also run: Set-DnsServerGlobalNameZone -Enable $false";
 
 /// A resource record. The names are valid DNS names without a trailing dot.
 pub(in crate::retire) struct Record<'a> {
     label: &'a str,
-    is_alias: bool,
+    /// The address of an A record. An alias has none.
+    address: Option<Ipv4Addr>,
     value: String,
 }
 
 impl Record<'_> {
     pub(in crate::retire) fn all<'a>(label: &'a str, data: &RecordData) -> Vec<Record<'a>> {
         match data {
-            RecordData::Alias(to) => vec![Record { label, is_alias: true, value: to.clone() }],
+            RecordData::Alias(to) => vec![Record { label, address: None, value: to.clone() }],
             RecordData::Addresses(all) => all
                 .iter()
-                .map(|address| Record { label, is_alias: false, value: address.to_string() })
+                .map(|&it| Record { label, address: Some(it), value: it.to_string() })
                 .collect(),
         }
     }
 
     fn kind(&self) -> &'static str {
-        if self.is_alias { "CNAME" } else { "A" }
+        if self.address.is_none() { "CNAME" } else { "A" }
     }
 
     /// Returns the record's data as a zone file has it.
     fn data(&self) -> String {
-        format!("{}{}", self.value, if self.is_alias { "." } else { "" })
+        format!("{}{}", self.value, if self.address.is_none() { "." } else { "" })
     }
 
     fn line(&self, zone: &str) -> String {
         format!("{}.{zone}. IN {} {}", self.label, self.kind(), self.data())
+    }
+
+    /// Returns the lines of dnsmasq.conf that add the record, and change no other answer.
+    ///
+    /// The two usual keys do more, as measured with dnsmasq 2.90. `host-record` takes over the reverse
+    /// lookup of the address. `address` takes over every name below this one, and cannot be the target
+    /// of a `cname`. `dns-rr` does neither, but alone it leaves a query for AAAA with the response that
+    /// the name does not exist. An empty `ptr-record` makes the name exist.
+    fn for_dnsmasq(&self, zone: &str) -> Vec<String> {
+        let name = format!("{}.{zone}", self.label);
+        let Some(address) = self.address else {
+            return vec![format!("cname={name},{}", self.value)];
+        };
+        let record = format!("dns-rr={name},1,{:08x} # A {address}", address.to_bits());
+        vec![record, format!("ptr-record={name}")]
     }
 }
 
@@ -54,13 +74,13 @@ pub(in crate::retire) fn add_records(
             let add = each(&|record| {
                 let target = target(record);
                 let data = ps(record.data());
-                if record.is_alias {
+                if record.address.is_none() {
                     format!("Add-DnsServerResourceRecordCName {target} -HostNameAlias {data}")
                 } else {
                     format!("Add-DnsServerResourceRecordA {target} -IPv4Address {data}")
                 }
             });
-            let remove = each(&|record| {
+            let mut remove = each(&|record| {
                 let data = format!("-RRType {} -RecordData {}", record.kind(), ps(record.data()));
                 format!("Remove-DnsServerResourceRecord {} {data} -Force", target(record))
             });
@@ -72,6 +92,7 @@ pub(in crate::retire) fn add_records(
             let mut commands = Vec::new();
             if zone == GLOBAL_NAMES {
                 commands.extend(create.map(String::from));
+                remove.push(DISABLE_GLOBAL_NAMES.into());
             }
             commands.extend(add);
             Script::new(Shell::Powershell, commands, remove)
@@ -105,10 +126,7 @@ pub(in crate::retire) fn add_records(
             Script::new(Shell::Sh, add, delete)
         }
         DnsSoftware::Dnsmasq => {
-            let lines = each(&|record| {
-                let key = if record.is_alias { "cname" } else { "host-record" };
-                format!("{key}={}.{zone},{}", record.label, record.value)
-            });
+            let lines = Vec::from_iter(records.iter().flat_map(|record| record.for_dnsmasq(zone)));
             append("/etc/dnsmasq.conf", &lines).then(&super::dhcp::restart_dnsmasq())
         }
         DnsSoftware::Other => {
@@ -124,8 +142,7 @@ pub(in crate::retire) fn add_records(
 }
 
 pub(in crate::retire) fn enable_global_names() -> Script {
-    let undo = "Set-DnsServerGlobalNameZone -Enable $false";
-    Script::single(Shell::Powershell, ENABLE_GLOBAL_NAMES, undo)
+    Script::single(Shell::Powershell, ENABLE_GLOBAL_NAMES, DISABLE_GLOBAL_NAMES)
 }
 
 /// Returns a command that applies `edit` to a copy of a zone's file in `$new`, raises the serial

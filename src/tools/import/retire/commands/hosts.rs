@@ -10,12 +10,16 @@ const SMB_CONF: &str = "/etc/samba/smb.conf";
 const FLUSH_SAMBA: &str = "net cache flush";
 /// A host need not run any of Samba's daemons.
 const RELOAD_SAMBA: &str = "smbcontrol all reload-config 2>/dev/null || true";
+/// Restarts the daemon that registers the host's names, if it runs. On a domain controller, that is
+/// not nmbd.
+const RESTART_NAME_SERVICE: &str = "case $(testparm -s --parameter-name='server role' 2>/dev/null) in \
+    active*) systemctl try-restart samba-ad-dc;; *) systemctl try-restart nmbd;; esac";
 const ADAPTERS: &str = "Get-WmiObject Win32_NetworkAdapterConfiguration -Filter 'IPEnabled=true'";
 const TCPIP_KEY: &str = r"'HKLM:\SYSTEM\CurrentControlSet\Services\Tcpip\Parameters'";
 /// The registry value that keeps the previous search list for the undo command.
 const SAVED_LIST: &str = "SearchListBeforeWinstorm";
 const POLICY_KEY: &str = r"'HKLM:\SOFTWARE\Policies\Microsoft\Windows NT\DNSClient'";
-/// The advice for a script that writes addresses into a HOSTS or LMHOSTS file.
+/// The advice for a script that writes addresses into an LMHOSTS file.
 const UPDATE_BY_HAND: &str =
     "These lines must be updated by hand if an address changes. Reserve any leased address.";
 
@@ -23,12 +27,13 @@ const UPDATE_BY_HAND: &str =
 fn windows(host: &Host, powershell: Script, instruction: String) -> Script {
     match host.profile {
         HostProfile::Later(_) => powershell,
-        _ => Script::single(
-            Shell::Manual,
-            instruction,
-            "Restore the previous setting in the same place.",
-        ),
+        _ => by_hand(instruction),
     }
+}
+
+fn by_hand(instruction: String) -> Script {
+    let undo = "Restore the previous setting in the same place.";
+    Script::single(Shell::Manual, instruction, undo)
 }
 
 /// Returns a command that calls a method of `Win32_NetworkAdapterConfiguration` on each adapter.
@@ -41,7 +46,7 @@ fn on_adapters(call: &str) -> String {
 fn print_and_change(properties: &[&str], change: String, undo: String) -> Script {
     let values = join(properties.iter().map(|property| format!("$($_.{property})")), " ");
     let print = format!("{ADAPTERS} | ForEach-Object {{ \"$($_.Description): {values}\" }}");
-    let caveat = "# Compare with the servers that the step printed. The scenario may have guessed.";
+    let caveat = "# Compare with the values that the step printed. The scenario may have guessed.";
     Script::new(Shell::Powershell, vec![print, change], vec![undo, caveat.into()])
 }
 
@@ -66,7 +71,8 @@ fn append_to_resolv_conf(lines: &[String]) -> Script {
 
 fn append_on_windows(host: &Host, file: &str, lines: &[String], reload: &str) -> Script {
     let path = format!(r#""$env:SystemRoot\System32\drivers\etc\{file}""#);
-    let list = join(lines.iter().map(ps), ",");
+    // The comment keeps the undo from deleting an equal line that was there before.
+    let list = join(lines.iter().map(|line| ps(format!("{line} # winstorm"))), ",");
     let add = format!("Add-Content -Path {path} -Encoding Ascii -Value '',{list}");
     let remove = format!(
         "Set-Content -Path {path} -Value @(@(Get-Content {path}) | Where-Object {{ {list} -notcontains $_ }})"
@@ -109,7 +115,11 @@ pub(in crate::retire) fn add_hosts_lines(host: &Host, lines: &[String]) -> Scrip
     } else {
         append_on_windows(host, "hosts", lines, "ipconfig /flushdns")
     };
-    script.with_advice(UPDATE_BY_HAND)
+    script.with_advice(
+        "These lines must be updated by hand if an address changes. Reserve any leased address. A \
+         line also answers the reverse lookup of its address, so its first name must be the one in \
+         the PTR record, if there is one.",
+    )
 }
 
 pub(in crate::retire) fn make_samba_use_dns() -> Script {
@@ -171,10 +181,13 @@ pub(in crate::retire) fn set_search_list(host: &Host, suffixes: &[String]) -> Sc
 pub(in crate::retire) fn set_wins_servers(host: &Host, servers: &[Ipv4Addr]) -> Script {
     if host.is_samba() {
         let line = format!("wins server = {}", join(servers, " "));
-        let script = set_samba_parameter(line.trim_end().into());
-        // nmbd registers with a new server only when it starts.
-        let reload = if servers.is_empty() { RELOAD_SAMBA } else { "systemctl restart nmbd" };
-        return script.then(reload).then(FLUSH_SAMBA);
+        let mut script =
+            set_samba_parameter(line.trim_end().into()).then(RELOAD_SAMBA).then(FLUSH_SAMBA);
+        // nmbd registers only with the servers that it had when it started. The undo needs a restart
+        // even after a removal, because nmbd may have started without a server in between.
+        script.commands.extend((!servers.is_empty()).then(|| RESTART_NAME_SERVICE.into()));
+        script.undo.push(RESTART_NAME_SERVICE.into());
+        return script;
     }
     let manual = if host.has_leased_wins { &[][..] } else { &host.wins };
     let [set, undo] = [servers, manual].map(|all| {
@@ -189,10 +202,15 @@ pub(in crate::retire) fn set_wins_servers(host: &Host, servers: &[Ipv4Addr]) -> 
         [] => format!("remove the WINS servers ({})", join(&host.wins, ", ")),
         _ => format!("set the WINS servers to {}", join(servers, ", ")),
     };
+    let instruction = format!("In the TCP/IP properties, {action}.");
+    // `SetWINSServer` takes only two servers.
+    if servers.len().max(manual.len()) > 2 {
+        return by_hand(instruction);
+    }
     windows(
         host,
         print_and_change(&["WINSPrimaryServer", "WINSSecondaryServer"], set, undo),
-        format!("In the TCP/IP properties, {action}."),
+        instruction,
     )
 }
 
@@ -217,10 +235,7 @@ pub(in crate::retire) fn stop_wins(host: &Host) -> Script {
         return Script::single(Shell::Manual, action, "Switch the WINS server on again.");
     }
     if host.is_samba() {
-        return set_samba_parameter("wins support = no".into()).then(
-            "case $(testparm -s --parameter-name='server role' 2>/dev/null) in \
-             active*) systemctl restart samba-ad-dc;; *) systemctl restart nmbd;; esac",
-        );
+        return set_samba_parameter("wins support = no".into()).then(RESTART_NAME_SERVICE);
     }
     let script = Script::single(
         Shell::Powershell,
@@ -239,14 +254,14 @@ pub(in crate::retire) fn disable_netbios(host: &Host) -> Script {
     }
     let [set, undo] = ["SetTcpipNetbios(2)", "SetTcpipNetbios(0)"].map(on_adapters);
     let instruction = "In the advanced TCP/IP properties, select \"Disable NetBIOS over TCP/IP\".";
-    windows(host, Script::single(Shell::Powershell, set, undo), instruction.into())
+    windows(host, print_and_change(&["TcpipNetbiosOptions"], set, undo), instruction.into())
 }
 
 pub(in crate::retire) fn disable_llmnr(host: &Host) -> Script {
     if host.is_samba() {
         let lines = ["[Resolve]", "LLMNR=no"].map(String::from);
         return append("/etc/systemd/resolved.conf", &lines)
-            .then("systemctl restart systemd-resolved");
+            .then("systemctl try-restart systemd-resolved");
     }
     let commands = vec![
         format!("if (-not (Test-Path {POLICY_KEY})) {{ New-Item -Path {POLICY_KEY} -Force }}"),

@@ -21,8 +21,6 @@ pub(super) enum Shell {
     Sh,
     /// Windows PowerShell, started as an administrator.
     Powershell,
-    /// The command line of a router. The commands may contain a placeholder in capitals.
-    Cli,
     /// Instructions for a person.
     Manual,
 }
@@ -67,12 +65,12 @@ impl Script {
 }
 
 /// Quotes `text` for a POSIX shell.
-fn sh(text: impl Display) -> String {
+pub(super) fn sh(text: impl Display) -> String {
     format!("'{}'", text.to_string().replace('\'', r"'\''"))
 }
 
 /// Quotes `text` for PowerShell, which also ends a string at a typographic single quote.
-fn ps(text: impl Display) -> String {
+pub(super) fn ps(text: impl Display) -> String {
     let is_quote = |c: char| c == '\'' || ('\u{2018}'..='\u{201b}').contains(&c);
     let text = text.to_string();
     let doubled = text.chars().flat_map(|c| std::iter::repeat_n(c, 1 + usize::from(is_quote(c))));

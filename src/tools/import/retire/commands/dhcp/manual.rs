@@ -1,4 +1,4 @@
-//! Instructions for the edits that a person makes in a file or a web interface.
+//! Instructions for the edits that a person makes in a file or on a router.
 
 use super::DhcpOption::{Dns, Domain, Netbios, NodeType, Wins};
 use super::{DhcpOption, Edit, Place, Value, files, is_plain};
@@ -12,11 +12,7 @@ use winstorm_dhcp::keys::software::DhcpSoftware;
 pub(super) fn script(software: DhcpSoftware, edit: &Edit) -> Script {
     let place = &edit.place;
     let action = action(software, edit);
-    let start = match menu(software, &place.origin) {
-        Some(menu) => format!("Under {menu}, in"),
-        None if software == DhcpSoftware::Kea => "In the `option-data` of".into(),
-        None => "In".into(),
-    };
+    let start = if software == DhcpSoftware::Kea { "In the `option-data` of" } else { "In" };
     if !place.is_known && edit.old.is_some() {
         let command = format!(
             "{start} {place} and in each place from which it inherits the option, {action}"
@@ -45,18 +41,6 @@ pub(super) fn finish(script: Script, software: DhcpSoftware) -> Script {
         }
         _ => script.then("Save and apply the changes."),
     }
-}
-
-/// Returns the menu of a web interface that leads to `origin`.
-fn menu(software: DhcpSoftware, origin: &Origin) -> Option<&'static str> {
-    let menu = match origin.vpn {
-        Some(VpnKind::OpenVpn) => "VPN > OpenVPN > Servers",
-        Some(VpnKind::OpenVpnClient) => "VPN > OpenVPN > Client Specific Overrides",
-        Some(VpnKind::Ipsec) => "VPN > IPsec > Mobile Clients",
-        _ if origin.level == OriginLevel::Vpn => "VPN",
-        _ => "Services",
-    };
-    matches!(software, DhcpSoftware::Pfsense | DhcpSoftware::Opnsense).then_some(menu)
 }
 
 /// Says what to do, with the lines of the configuration file if they are known.

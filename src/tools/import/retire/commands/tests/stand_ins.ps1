@@ -257,6 +257,7 @@ class wmiclass {
     [string[]] $DNSServerSearchOrder = '10.9.0.5', '10.9.0.6'
     [string] $WINSPrimaryServer = '10.9.0.2'
     [string] $WINSSecondaryServer = '10.9.0.3'
+    [uint32] $TcpipNetbiosOptions = 1
     wmiclass([string] $name) {
         if ($name -ne 'Win32_NetworkAdapterConfiguration') { throw "unknown class $name" }
     }
