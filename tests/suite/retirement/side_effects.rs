@@ -18,7 +18,7 @@ router.core.on = ["servers", "plant"]
 on = "servers"
 address = "10.1.0.2"
 profile = "w2019"
-wins.statics = [{ name = "GATE", type = "multihomed", addresses = ["10.1.0.31", "10.1.0.32"] }]
+wins.statics = [{ name = "GATE", kind = "multihomed", addresses = ["10.1.0.31", "10.1.0.32"] }]
 [host.ns]
 on = "servers"
 profile = "w2019"
@@ -155,7 +155,8 @@ fn a_new_name_leaves_the_reverse_lookup_alone() {
 
 #[test]
 fn no_record_is_added_for_the_name_of_another_zone() {
-    let site = SITE.replace(ZONE, &format!("{ZONE}, {{ name = 'erp.plant.example' }}"));
+    let child = "[host.ns2]\non = 'servers'\ndns_server.zones = [{ name = 'erp.plant.example' }]\n";
+    let site = SITE.replace("[host.desk]", &format!("{child}[host.desk]"));
     let (_, checklist) = retire(&site, LINUX, "smb", &["ERP#20"]);
     assert!(!checklist.contains("to the zone"), "{checklist}");
 }
