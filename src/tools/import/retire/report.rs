@@ -313,13 +313,13 @@ impl Fix {
     /// Returns the checklist as Markdown.
     pub fn markdown(&self) -> String {
         let mut text = String::from(
-            "# Checklist\n\nThis checklist is experimental, and winstorm has applied nothing. Read each command \
-             before you run it, and follow the steps in order. Finish each step on all its hosts, including \
-             any restart, before you begin the next one or a wait. Hosts are named as in the scenario. An undo \
-             command restores the scenario's value, so note the current settings first. To repeat the \
-             simulation, run `winstorm run fixed.toml` in this folder. It has one seed, and shortens \
-             long leases and DNS times to live, together with the waits for them. Restarts and moves of \
-             computers are tested only as far as that run has them.\n\n",
+            "# Checklist\n\nThis checklist is experimental, and winstorm has applied nothing. Read each \
+             command before you run it, and follow the steps in order. Finish each step on all its hosts, \
+             including any restart, before you begin the next one or a wait. Hosts are named as in the \
+             scenario. An undo command restores the scenario's value, so note the current settings first. \
+             To repeat the simulation, run `winstorm run fixed.toml` in this folder. It has one seed, and \
+             shortens long leases and DNS times to live, together with the waits for them. Restarts and \
+             moves of computers are tested only as far as that run has them.\n\n",
         );
         let caveats = self.caveats.iter().map(|caveat| format!("Warning: {caveat}"));
         for line in self.verdict(Detail::Checklist).into_iter().chain(caveats) {
