@@ -69,6 +69,7 @@ const SLOW_TESTS: &[&str] = &[
     "generated_conformance_table_is_current",
     // The step `scenarios` compares the digests too, and `cargo test` runs the short scenarios.
     "generated_digests_of_all_scenarios_are_reproduced_and_expectations_hold",
+    "generated_ranking_of_guesses_is_current",
     "microsofts_table_holds_for_all_choices_of_failed_nodes",
     "packets_that_multiply_in_a_loop_stop_the_run_early",
     "programs::dhcpd::",

@@ -1,5 +1,6 @@
 //! Checks of the shipped scenarios, the documents and the conventions of the repository.
 
+mod guesses;
 mod kb;
 mod published_clusters;
 mod published_figures;
