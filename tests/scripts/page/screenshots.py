@@ -6,15 +6,11 @@ import tempfile
 import networks
 from driver import WINSTORM, browser, served
 
-with served("scenarios/wins/primary-failover.toml") as view:
+with served("src/cli/templates/failover.toml") as view:
+    # The README shows this picture about 850 pixels wide, so a larger window would make its text too small.
+    view.page.set_viewport_size({"width": 1080, "height": 760})
+    view.page.reload()
     view.settle()
-    view.enter("Time", "09:10")
-    view.node("link leased-line").click()
-    view.page.get_by_label("A fault lasts").select_option("10 minutes")
-    view.act("link leased-line", "Cut the link")
-    view.enter("Time", "09:18")
-    view.time().blur()
-    view.page.mouse.move(0, 0)
     view.page.screenshot(path="docs/images/view.png")
 
 with tempfile.NamedTemporaryFile("w", prefix="hub-", suffix=".toml") as hub:

@@ -29,6 +29,29 @@ ILLEGIBLE = """(labels) => labels
     || label.getBoundingClientRect().height < 11)
   .map((label) => label.textContent)"""
 
+# Returns the texts of the synopsis, the map and the timeline that have an ellipsis, that a box around them
+# cuts off, or in which a line ends within a word. The map and the timeline as a whole may be scrolled.
+CLIPPED = """() => [...document.querySelectorAll(".synopsis, .node, .lane")].flatMap((part) => {
+  const found = [], range = document.createRange();
+  const walker = document.createTreeWalker(part, NodeFilter.SHOW_TEXT);
+  for (let text; (text = walker.nextNode()); ) {
+    if (!text.parentElement.checkVisibility()) continue;
+    const edges = [];
+    for (let box = text.parentElement; part.contains(box); box = box.parentElement)
+      if (getComputedStyle(box).overflow !== "visible") edges.push(box.getBoundingClientRect());
+    const isCut = (word) => {
+      range.setStart(text, word.index);
+      range.setEnd(text, word.index + word[0].length);
+      const { left, right, top, bottom, height } = range.getBoundingClientRect();
+      // A font's box is higher than its letters.
+      return range.getClientRects().length > 1 || edges.some((edge) => left < edge.left - 0.5
+        || right > edge.right + 0.5 || top + height / 6 < edge.top || bottom - height / 6 > edge.bottom);
+    };
+    if (text.data.includes("…") || [...text.data.matchAll(/[^\\s-]+/g)].some(isCut)) found.push(text.data);
+  }
+  return found;
+})"""
+
 
 def middle(box):
     return box["x"] + box["width"] / 2, box["y"] + box["height"] / 2
@@ -468,6 +491,33 @@ class Tests(unittest.TestCase):
         expect(view.panel.locator("h2")).to_have_text("wins-b")
         expect(outage).to_have_attribute("aria-pressed", "true")
         self.assertEqual(outage.bounding_box(), framed)
+
+    def test_labels_are_whole(self):
+        templates = sorted(pathlib.Path("src/cli/templates").glob("*.toml"))
+        self.assertGreaterEqual(len(templates), 12)
+        for file in [*templates, "scenarios/wins/primary-failover.toml"]:
+            with self.subTest(file), served(file) as view:
+                view.settle()
+                self.assertEqual(view.page.evaluate(CLIPPED), [])
+                view.button("Whole run").dispatch_event("click")
+                self.assertEqual(view.page.evaluate(CLIPPED), [])
+
+    def test_labels_are_whole_after_a_second_fault_and_keep_their_meaning(self):
+        view = self.view("scenarios/wins/primary-failover.toml")
+        view.settle()
+        view.enter("Time", "09:10")
+        view.node("link leased-line").click()
+        view.page.get_by_label("A fault lasts").select_option("10 minutes")
+        view.act("link leased-line", "Cut the link")
+        view.enter("Time", "09:18")
+        expect(view.time()).to_have_value("09:18:00.000")
+        self.assertEqual(view.page.evaluate(CLIPPED), [])
+        clients = view.node("client-n{1..100}")
+        expect(clients).to_contain_text(re.compile(r"! \d+ cannot resolve.*⇄ \d+ failed over"))
+        expect(clients).to_have_attribute("title", re.compile("failed over to wins-b"))
+        self.assertGreater(view.page.locator(".lane i[title$='! cannot resolve a name']").count(), 0)
+        self.assertLess(view.page.locator(".synopsis").bounding_box()["height"], 900 / 5)
+        photograph(view, "two-faults")
 
     def test_a_fault_is_dragged_and_each_drag_is_an_edit_of_the_text(self):
         fault = '\n[[fault]]\nat = "{}" # kept\nlasts = "{}"\nlink_down = "wan"\n'.format

@@ -3,6 +3,7 @@
 import { useMemo } from "preact/hooks";
 import { followDrag, wheelZoom } from "./drag";
 import { clamp, clock, DAY, duration, grouped, MINUTE, SECOND } from "./format";
+import { barLabel } from "./label";
 import { type FaultEditor, Marks } from "./Marks";
 import { framing, lengthOf, PERIOD_MIN, type Period, placed, roundUp, stepOf, within, zoomed } from "./period";
 import {
@@ -61,12 +62,12 @@ export function Lanes(props: Props) {
           )
         }
       >
-        <Bars picture={picture} lane={lane} period={period} />
+        <Bars picture={picture} lane={lane} period={period} width={width} />
       </Track>
     );
     return (
       <>
-        <Marks marks={picture.marks} period={period} end={end} editor={editor} onChoose={chooseMark} />
+        <Marks marks={picture.marks} period={period} width={width} end={end} editor={editor} onChoose={chooseMark} />
         {leading.map(track)}
         {picture.chart.panels.map((panel) => (
           <Chart key={panel.title} panel={panel} bar={picture.chart.bar} period={period} />
@@ -74,7 +75,7 @@ export function Lanes(props: Props) {
         {others.map(track)}
       </>
     );
-  }, [picture, period, leading, others, editor, onSeek, onPeriod, onSelect, onSelectMark]);
+  }, [picture, period, width, leading, others, editor, onSeek, onPeriod, onSelect, onSelectMark]);
 
   const timeAt = (event: MouseEvent) =>
     period.from + ((event.clientX - (axis.current?.getBoundingClientRect().left ?? 0)) / width) * length;
@@ -189,7 +190,7 @@ function Ticks({ period, width, hasDays }: { period: Period; width: number; hasD
   return <>{ticks}</>;
 }
 
-function Bars({ picture, lane, period }: { picture: Picture; lane: Lane; period: Period }) {
+function Bars({ picture, lane, period, width }: { picture: Picture; lane: Lane; period: Period; width: number }) {
   const grain = lengthOf(period) / 400;
   const bars = [];
   let lastThin = -Infinity;
@@ -206,9 +207,9 @@ function Bars({ picture, lane, period }: { picture: Picture; lane: Lane; period:
         key={index}
         class={`${state[0] ?? ""} ${visible < grain ? "thin" : ""}`}
         style={placed(period, from, until)}
-        title={`${clock(from)} ${state[1]}`}
+        title={`${clock(from)} ${describeState(state)}`}
       >
-        {visible > 10 * grain && describeState(state)}
+        {visible > 10 * grain && barLabel(describeState(state), (visible / lengthOf(period)) * width)}
       </i>,
     );
   }

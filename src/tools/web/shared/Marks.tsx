@@ -4,6 +4,7 @@ import { useState } from "preact/hooks";
 import type { FaultChange } from "../generated/types";
 import { followDrag } from "./drag";
 import { clamp, shortClock, timeRange } from "./format";
+import { barLabel } from "./label";
 import { lengthOf, type Period, placed, stepOf } from "./period";
 import type { Mark } from "./picture";
 import { Track } from "./Track";
@@ -26,6 +27,8 @@ export interface FaultEditor {
 interface Props {
   marks: Mark[];
   period: Period;
+  /** The width of the time axis in pixels. */
+  width: number;
   /** The end of the run. */
   end: number;
   editor?: FaultEditor;
@@ -63,7 +66,7 @@ export function Marks(props: Props) {
   );
 }
 
-function Marker({ mark, isCrowded, period, end, editor, onChoose }: Props & { mark: Mark; isCrowded: boolean }) {
+function Marker({ mark, isCrowded, period, width, end, editor, onChoose }: Props & { mark: Mark; isCrowded: boolean }) {
   const [preview, setPreview] = useState<{ at: number; until: number }>();
   const { at, until } = preview ?? { at: mark.at, until: isCrowded ? mark.at : mark.until };
   const isEditable = editor && mark.kind === "fault";
@@ -73,7 +76,7 @@ function Marker({ mark, isCrowded, period, end, editor, onChoose }: Props & { ma
     // The timeline would move too.
     event.stopPropagation();
     const bar = event.currentTarget.getBoundingClientRect();
-    const timePerPixel = lengthOf(period) / (event.currentTarget.parentElement?.clientWidth || 1);
+    const timePerPixel = lengthOf(period) / width;
     let grip: Grip = "middle";
     if (bar.width > 3 * HANDLE && event.clientX < bar.left + HANDLE && mark.at >= period.from) grip = "start";
     if (bar.width > 3 * HANDLE && event.clientX > bar.right - HANDLE && mark.until <= period.until) grip = "end";
@@ -97,7 +100,7 @@ function Marker({ mark, isCrowded, period, end, editor, onChoose }: Props & { ma
   const onKeyDown = (event: KeyboardEvent) => {
     if (isEditable && ["Delete", "Backspace"].includes(event.key)) editor.change(mark, { delete: {} });
   };
-  const hasRoom = until - at > lengthOf(period) / 20;
+  const pixels = ((Math.min(until, period.until) - Math.max(at, period.from)) / lengthOf(period)) * width;
   return (
     <button
       type="button"
@@ -109,7 +112,7 @@ function Marker({ mark, isCrowded, period, end, editor, onChoose }: Props & { ma
       onPointerDown={onPointerDown}
       onKeyDown={onKeyDown}
     >
-      {preview ? timeRange(at, until, end) : hasRoom && `↯ ${mark.title}`}
+      {preview ? timeRange(at, until, end) : pixels > 3 * HANDLE && barLabel(`↯ ${mark.title}`, pixels)}
     </button>
   );
 }

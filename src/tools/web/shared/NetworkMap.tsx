@@ -308,10 +308,11 @@ function NodeButton({ item, isTitle, isSelected, fontSize, onClick, onFocus }: B
   const room = place.width / fontSize - (place.form === "frame" && !isTitle ? 0.5 : 1.2);
   const namesKind = !["link", "router", "subnet"].includes(node.kind) && widthOf(titleOf(node)) <= room;
   const name = elide(namesKind ? titleOf(node) : node.name, room);
-  const shownLines = fitLines(lines, place.form === "dot" ? 0 : isTitle ? 1 : lineCount);
-  // The most alarming state may use a spare line, and so may the nodes of a split brain.
-  const urgent = state.isSplitBrain ? shownLines.length - 1 : shownLines.findIndex((line) => !line.isDetail);
-  const wrapped = shownLines.length < lineCount ? urgent : -1;
+  const heading = faults.length > 0 && widthOf(`↯ ${name}`) <= room ? `↯ ${name}` : name;
+  // The details of a title stand beside its name.
+  const shownLines = isTitle
+    ? fitLines(lines, 1, room - widthOf(heading) - 1)
+    : fitLines(lines, place.form === "dot" ? 0 : lineCount, room);
   const classes = [
     `node is-${node.kind} as-${isTitle ? "title" : place.form}`,
     tone,
@@ -330,16 +331,9 @@ function NodeButton({ item, isTitle, isSelected, fontSize, onClick, onFocus }: B
       onClick={onClick}
       onFocus={onFocus}
     >
-      {place.form === "dot" ? (
-        faults.length > 0 && "↯"
-      ) : (
-        <b>
-          {faults.length > 0 && widthOf(`↯ ${name}`) <= room && "↯ "}
-          {name}
-        </b>
-      )}
+      {place.form === "dot" ? faults.length > 0 && "↯" : <b>{heading}</b>}
       {shownLines.map(({ text, tone, isDetail }, index) => (
-        <span key={text} class={isDetail ? "detail" : `${tone ?? ""} ${index === wrapped ? "may-wrap" : ""}`}>
+        <span key={index} class={isDetail ? "detail" : (tone ?? "")}>
           {text}
         </span>
       ))}

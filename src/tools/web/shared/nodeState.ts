@@ -1,5 +1,6 @@
 // What the map says about a node at one moment.
 import { grouped, plural } from "./format";
+import { shorten, wrap } from "./label";
 import {
   clausesOf,
   faultsOf,
@@ -57,6 +58,8 @@ interface WorstState {
 
 /** The tones from the most to the least alarming. A host that a fault has switched off counts as `troubled`. */
 const RANKS: LaneTone[] = ["troubled", "failed-over", "diverged", "serving", "on", "booting", "off"];
+/** The font size of a detail in components.css, relative to that of a state. */
+const DETAIL_SIZE = 0.92;
 
 export const titleOf = (node: MapNode) => (node.kind === "hosts" ? node.name : `${node.kind} ${node.name}`);
 
@@ -124,16 +127,27 @@ export function frameState(own: NodeState, members: NodeState[]): NodeState {
   };
 }
 
-/** Returns at most `count` of `lines`. Details are dropped first, from the last one. */
-export function fitLines(lines: Line[], count: number): Line[] {
-  const kept = [...lines];
-  while (kept.length > count) {
-    const lastDetail = kept.findLastIndex((line) => line.isDetail);
-    if (lastDetail < 0) break;
-    kept.splice(lastDetail, 1);
-  }
-  if (kept.length <= count || count < 3) return kept.slice(0, Math.max(count, 0));
-  return [...kept.slice(0, count - 1), { text: `and ${kept.length - count + 1} more states`, isDetail: true }];
+/**
+ * Fits `lines` into `count` rows of `room` times the font size. Each state gets a row, and spare rows go to the states
+ * that need them, from the first. A detail is shown only if the rest holds all of it.
+ */
+export function fitLines(lines: Line[], count: number, room: number): Line[] {
+  const states = lines.filter((line) => !line.isDetail);
+  const kept = states.slice(0, Math.max(count, 0));
+  if (states.length > count && count >= 3) kept[count - 1] = { text: `+ ${states.length - count + 1} more states` };
+  let spare = count - kept.length;
+  const fittedStates = kept.map((line) => {
+    const rows = shorten(line.text, room, 1 + spare);
+    spare -= rows.length - 1;
+    return { ...line, text: rows.join("\n") };
+  });
+  const details = lines.flatMap((line) => {
+    const rows = line.isDetail && wrap(line.text, room / DETAIL_SIZE, spare);
+    if (!rows) return [];
+    spare -= rows.length;
+    return { ...line, text: rows.join("\n") };
+  });
+  return [...details, ...fittedStates];
 }
 
 const isMasterBrowser = ({ aspect }: LaneClause) => aspect?.[0] === "browser" && aspect[1] === "serving";

@@ -40,7 +40,7 @@ function Cause({ run }: { run: ShownRun }) {
   return (
     <div>
       <small>What happened</small>
-      <b title={cause?.title}>{cause?.title ?? (faults ? "No fault or step explains this" : "No fault in this run")}</b>
+      <b>{cause?.title ?? (faults ? "No fault or step explains this" : "No fault in this run")}</b>
       <p>
         {cause && <Link onClick={() => showOpening(run)}>{timeRange(cause.at, cause.until, end)}</Link>}
         {others > 0 && <span class="soft"> (the run has {plural(others, isFault ? "other fault" : "fault")})</span>}
@@ -78,7 +78,7 @@ function Hurt({ run }: { run: ShownRun }) {
       <small>Who was hurt{run.are_lookups_estimated && " (the scenario estimates who looks up which name)"}</small>
       {first ? (
         <>
-          <b title={first.what}>{first.what}</b>
+          <b>{first.what}</b>
           <p>{first.when}</p>
         </>
       ) : (
@@ -92,7 +92,7 @@ function Hurt({ run }: { run: ShownRun }) {
         </>
       )}
       {rest.map(({ what, when }) => (
-        <p key={what} class="soft further" title={`${what} ${when}`}>
+        <p key={what} class="soft">
           {what} {when}
         </p>
       ))}
