@@ -6,19 +6,27 @@ import tempfile
 import networks
 from driver import WINSTORM, browser, served
 
+
+def take(view, selector, above, path):
+    """Takes a picture of an element that ends above a row of the timeline, and so cuts no row in half."""
+    box = view.page.locator(selector).bounding_box()
+    bottom = view.page.locator(".lane", has_text=above).bounding_box()["y"]
+    view.page.screenshot(path=path, clip={**box, "height": bottom - box["y"]})
+
+
 with served("src/cli/templates/failover.toml") as view:
     # The README shows this picture about 850 pixels wide, so a larger window would make its text too small.
-    view.page.set_viewport_size({"width": 1080, "height": 760})
+    view.page.set_viewport_size({"width": 1120, "height": 760})
     view.page.reload()
     view.settle()
-    view.page.screenshot(path="docs/images/view.png")
+    take(view, "#app", above="WINS answers", path="docs/images/view.png")
 
 with tempfile.NamedTemporaryFile("w", prefix="hub-", suffix=".toml") as hub:
     hub.write(networks.hub(40, failed=31))
     hub.flush()
     with served(hub.name) as view:
         view.settle()
-        view.page.locator(".network").screenshot(path="docs/images/view-hub.png")
+        take(view, ".network", above="records", path="docs/images/view-hub.png")
 
 with served() as view:
     view.open_example("cluster/offline-edit-lost")
