@@ -77,7 +77,7 @@ impl_anonymize! {
     Citation { file; line }
     ClusterListing { objects; kind }
     PropertyFact { at value; property }
-    RecordFact { at name scope addresses owner; kind state is_static node_type version expires }
+    RecordFact { at name scope addresses owner; kind state is_static node_type version }
     WinsServerFact { at name address settings partners persona_non_grata; is_samba software is_silent }
     PartnerFact { at partner; pull push }
     DhcpServerFact {

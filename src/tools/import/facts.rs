@@ -20,7 +20,7 @@ pub use winstorm_dhcp::keys::origins::{OptionSyntax, OriginLevel, VpnKind};
 use std::fmt;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
-use winstorm_base::{Prefix, SimDuration, SortedMap, WallTime};
+use winstorm_base::{Prefix, SimDuration, SortedMap};
 use winstorm_dhcp::keys::software::DhcpSoftware;
 use winstorm_dns::DnsSoftware;
 use winstorm_netbios::wins::{NameKind, RecordState};
@@ -113,9 +113,6 @@ pub struct RecordFact {
     pub owner: Option<Ipv4Addr>,
     /// The version ID that the owner assigned.
     pub version: Option<u64>,
-    /// The time at which the current state expires, if the export gives it in a locale-independent
-    /// form.
-    pub expires: Option<WallTime>,
 }
 
 /// The facts about a WINS server.
@@ -541,7 +538,6 @@ impl RecordFact {
             node_type: None,
             owner: None,
             version: None,
-            expires: None,
         }
     }
 }

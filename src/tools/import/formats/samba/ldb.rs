@@ -5,7 +5,6 @@ use crate::facts::{Export, MachineRef, RecordFact, SAMBA_AD, SettingValue};
 use crate::formats::text::fields;
 use crate::formats::text::fields::{address, is_among, number, starts_with_any, two_bits};
 use crate::formats::text::lines::{ExportLine, LineIssue, LineResult};
-use chrono::NaiveDateTime;
 use winstorm_base::SortedMap;
 use winstorm_netbios::keys::wins::keywords::{PullKeys, PushKeys};
 use winstorm_netbios::wins::{NameKind, RecordState, WinsProfile};
@@ -109,8 +108,6 @@ fn record(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult
     let suffix = Suffix(entry.get("type", number)?.ok_or("the entry has no `type`")?);
     let name = fields::raw_name(entry.bytes("name").ok_or("the entry has no `name`")?, suffix)?;
     let members = entry.texts("address").filter_map(|member| member.split(';').next());
-    let expires = entry.texts("expiretime").next();
-    let expires = expires.and_then(|at| NaiveDateTime::parse_from_str(at, "%Y%m%d%H%M%S%.fZ").ok());
     export.database_software = Some(SAMBA_AD);
     export.add_record(RecordFact {
         at: export.cite(line),
@@ -125,7 +122,6 @@ fn record(line: ExportLine, entry: &LdbEntry, export: &mut Export) -> LineResult
         node_type: entry.get("nodetype", two_bits)?.map(NodeType::from_bits),
         owner: entry.get("winsowner", address)?.filter(|&owner| is_host_address(owner)),
         version: entry.get("versionid", number)?,
-        expires: expires.and_then(|at| fields::stamp(at.and_utc().timestamp())),
     })
 }
 

@@ -89,10 +89,10 @@ pub(crate) fn add(
     };
     record.node_type = Some(nb_flags.node_type());
     record.is_static = expiry == 0;
-    record.expires = fields::stamp(expiry);
     // Lines added by hand often copy the flags of the server's own records.
     let is_server = is_own && !record.is_static && record.name.suffix() == Suffix::SERVER;
-    if let (true, None, Some(&own)) = (is_server, &export.database_of, record.addresses.first()) {
+    let own = record.addresses.iter().find(|own| !own.is_loopback());
+    if let (true, None, Some(&own)) = (is_server, &export.database_of, own) {
         let line = ExportLine { number: record.at.line, ..Default::default() };
         let place = export.wins_server(line, Some(&MachineRef::Address(own)))?;
         export.servers[place].is_samba = true;

@@ -2,7 +2,7 @@
 
 use super::lines::LineResult;
 use std::net::Ipv4Addr;
-use winstorm_base::{Prefix, SimDuration, WallTime};
+use winstorm_base::{Prefix, SimDuration};
 use winstorm_netbios::wins::RecordState;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
 
@@ -116,14 +116,6 @@ pub(crate) fn duration(word: &str) -> LineResult<SimDuration> {
         sum = Some(number::<u32>(digits)?.saturating_mul(size).saturating_add(sum.unwrap_or(0)));
     }
     Ok(SimDuration::from_secs(sum.ok_or("expected a duration")?.into()))
-}
-
-/// Converts seconds since 1970 to a time. Returns `None` for the values that mean "never"
-/// (Q120756).
-pub(crate) fn stamp(seconds: i64) -> Option<WallTime> {
-    let is_a_date = |seconds: &u32| ![0, i32::MAX as u32, u32::MAX].contains(seconds);
-    let seconds = u32::try_from(seconds).ok().filter(is_a_date)?;
-    Some(WallTime(SimDuration::from_secs(seconds.into()).nanos()))
 }
 
 pub(crate) fn address(word: &str) -> LineResult<Ipv4Addr> {

@@ -94,7 +94,7 @@ fn has_letter(word: &str) -> bool {
 
 fn read_record(line: ExportLine, radixes: Radixes, export: &mut Export) -> LineResult {
     let (owner, name, rest) = split(line.text).ok_or("not a WINSDMP record")?;
-    let [suffix, length, kind, state, high, low, fixed, stamp, count, listed @ ..] = &rest[..]
+    let [suffix, length, kind, state, high, low, fixed, _stamp, count, listed @ ..] = &rest[..]
     else {
         return Err("fields are missing".into());
     };
@@ -117,7 +117,6 @@ fn read_record(line: ExportLine, radixes: Radixes, export: &mut Export) -> LineR
         addresses,
         owner: Some(address(owner)?),
         version: Some(fields::version(high, low, radixes.versions)?),
-        expires: fields::stamp(stamp.parse().map_err(|_| "expected a timestamp")?),
         ..RecordFact::new(export.cite(line), name)
     })?;
     if has_scope {

@@ -47,8 +47,6 @@ fn winsdmp_in_both_radixes() {
     ];
     assert_eq!(records(&export), wanted);
     assert_eq!(export.records[0].owner, Some(ip(9, 1)));
-    assert_eq!(export.records[0].expires.unwrap().secs(), 1_800_000_000);
-    assert_eq!(export.records[2].expires, None);
     let hexadecimal = read_text("10.7.9.1,\"A\",20,17,0,0,0,10,0,1,1,10.7.3.4,\n");
     assert_eq!(records(&hexadecimal), ["A<20> Unique Active [10.7.3.4] v16"]);
     let short = read_text("10.7.9.1,\"A\",32,17,3,0,0,10,0,1,2,10.7.3.4\n");
@@ -151,7 +149,6 @@ fn ldif_of_records_and_partners() {
         "\"tiny till\"<00> Unique Active static [10.7.3.49]",
     ];
     assert_eq!(records(&export), wanted);
-    assert_eq!(export.records[0].expires.unwrap().secs(), 1_800_000_000);
     assert_eq!(export.records[1].scope.text(), "yonder.wing");
     let (server, partner) = (&export.servers[0], &export.servers[0].partners[0]);
     assert_eq!((server.address, &partner.push), (Some(ip(9, 1)), &None));

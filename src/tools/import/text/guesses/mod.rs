@@ -373,25 +373,20 @@ impl<'a> Guesser<'a> {
         let is_guessed =
             |_, host: &ImportedHost| host.guess("nbt.servers").is_some() && host.has_netbios();
         let clients = self.clients(is_guessed);
-        let other = self.in_entries(&clients, |address| {
-            let host = &self.network.machines[&address];
-            // The server that owns a host's records is certainly one of its servers.
-            if host.owner.is_some() {
-                return Vec::new();
-            }
-            let own = host.options.wins.iter().flatten().next();
-            let Some(other) = live.iter().find(|&server| Some(server) != own) else {
-                return Vec::new();
-            };
-            vec![("nbt.servers".into(), self.network.references([other]))]
-        });
-        let both = self.in_entries(&clients, |address| {
-            let own = self.network.machines[&address].options.wins.iter().flatten().next();
-            let Some(other) = live.iter().find(|&server| Some(server) != own) else {
-                return Vec::new();
-            };
-            vec![("nbt.servers".into(), self.network.references(own.into_iter().chain([other])))]
-        });
+        let with_other_server = |keeps_own: bool| {
+            self.in_entries(&clients, |address| {
+                let host = &self.network.machines[&address];
+                let own = host.options.wins.iter().flatten().next();
+                let other = live.iter().find(|&server| Some(server) != own);
+                // The server that owns a host's records is certainly one of its servers.
+                if other.is_none() || host.owner.is_some() && !keeps_own {
+                    return Vec::new();
+                }
+                let servers = own.filter(|_| keeps_own).into_iter().chain(other);
+                vec![("nbt.servers".into(), self.network.references(servers))]
+            })
+        };
+        let (other, both) = (with_other_server(false), with_other_server(true));
         Guess { clients, ..Guess::new("the WINS servers of clients", CLIENT_SETTINGS) }
             .or("the client uses another WINS server", other)
             .or("the client has a second WINS server", both)
