@@ -5,12 +5,15 @@
 //! that the client joined first wins. Lines are cited but never quoted, because a line of JSON may
 //! also hold a password.
 //!
+//! The rules are those of Kea 2.2. Those in which 3.0 differs (measured on 3.0.4) are under the
+//! condition [`KeaConf::is_kea_3`], so a file that runs on both releases gets both results.
+//!
 //! [`to_json`] turns the text into standard JSON, from which [`KeaConf`] collects a [`Hierarchy`]
 //! of rules. Classes and option definitions must be read first, because all levels refer to them by
 //! name. [`Hierarchy::pool`] defines the precedence.
 
 use super::expression::Classes;
-use super::policy::{ALWAYS, Condition, ConditionId, Layer, Policy, Pool, Rule, Setting};
+use super::policy::{ALWAYS, Condition, ConditionId, KEA_3, Layer, Policy, Pool, Rule, Setting};
 use super::{kea_keys, options as code};
 use crate::facts::{DhcpServerFact, Export, FailoverFact, Origin, OriginLevel};
 use crate::formats::text::fields;
@@ -82,12 +85,19 @@ enum Phase {
     TestedLate,
     /// A reservation in a shared network assigns the class.
     AssignedLate,
+    /// Kea 3 evaluates the classes that the pool, the subnet and the network require, in that order.
+    Additional,
+    /// Kea 2.2 evaluates them in the opposite order.
     Required,
 }
 
 struct Class {
     /// The condition under which the class's test or name matches a client.
     test: ConditionId,
+    /// The condition under which a client joins in [`Phase::Additional`].
+    additional_test: ConditionId,
+    /// The tag of the clients whose pool, subnet or network requires the class.
+    required_tag: String,
     rules: Vec<Rule>,
 }
 
@@ -129,6 +139,10 @@ struct KeaConf<'j> {
     hierarchy: Hierarchy<'j>,
     /// The membership condition of each class that has been read so far.
     members: Classes,
+    /// The same after the required classes have been evaluated, which is when options are chosen.
+    final_members: Classes,
+    /// The condition that the server is Kea 3, which is unknown unless the file needs that release.
+    is_kea_3: ConditionId,
     /// The names that `option-def` gives to option 1 in [`VENDOR_SPACE`].
     netbios_names: SortedSet<&'j str>,
     /// The names of all options that `option-def` defines.
@@ -166,6 +180,8 @@ pub(crate) fn read(text: &str, export: &mut Export) {
         server: DhcpServerFact::of_file(export, DhcpSoftware::Kea),
         ..Default::default()
     };
+    conf.is_kea_3 =
+        if kea_keys::needs_kea_3(root, "") { ALWAYS } else { conf.policy.unknown(KEA_3) };
     conf.add_option_definitions(root);
     conf.add_classes(root, export);
     conf.hierarchy.global = conf.rules(root, &Origin::new(OriginLevel::Server), export);
@@ -387,6 +403,14 @@ fn pool_ends(text: &str) -> LineResult<(Ipv4Addr, Ipv4Addr)> {
     Ok((Ipv4Addr::from_bits(first & !hosts), Ipv4Addr::from_bits(first | hosts)))
 }
 
+/// Returns the condition that a client is in one of the classes to which `object` is limited.
+fn guard(object: &Value, members: &Classes, policy: &mut Policy) -> ConditionId {
+    let names = strings(object, "client-classes").chain([string(object, "client-class")]);
+    let names = names.filter(|name| !name.is_empty());
+    let any = Vec::from_iter(names.map(|name| policy.member(name, members)));
+    if any.is_empty() { ALWAYS } else { policy.add(Condition::Any(any)) }
+}
+
 impl<'j> KeaConf<'j> {
     fn add_option_definitions(&mut self, root: &'j Value) {
         let levels = list(root, "client-classes").iter().chain([root]);
@@ -405,18 +429,33 @@ impl<'j> KeaConf<'j> {
             let name = string(class, "name");
             let text = string(class, "test");
             let is_built_in = name.starts_with("VENDOR_CLASS_") || name == "ALL";
+            let is_automatic =
+                class["only-if-required"] != true && class["only-in-additional-list"] != true;
+            let members = if is_automatic { &self.members } else { &self.final_members };
             let test = match text {
-                _ if is_built_in || late.contains(name) => self.policy.member(name, &self.members),
+                _ if is_built_in || late.contains(name) => self.policy.member(name, members),
                 // Reservations and hook libraries assign the classes that have no test.
                 "" => self.policy.unknown_if_dynamic(name),
-                _ => self.policy.expression(text, &self.members),
+                _ => self.policy.expression(text, members),
             };
+            // Kea 3 takes a missing test of a required class for true.
+            let passes = if text.is_empty() { self.is_kea_3 } else { test };
+            let additional_test = self.policy.add(Condition::All(vec![passes, self.is_kea_3]));
+
             let assigned = self.policy.add(Condition::Tag(name.into()));
-            self.members.insert(name.into(), self.policy.add(Condition::Any(vec![assigned, test])));
+            let ways = if is_automatic { vec![assigned, test] } else { vec![assigned] };
+            let early = self.policy.add(Condition::Any(ways));
+            let required_tag = format!(" required {name}");
+            let is_required = self.policy.add(Condition::Tag(required_tag.clone()));
+            let joins = self.policy.add(Condition::All(vec![is_required, passes]));
+            self.members.insert(name.into(), early);
+            self.final_members
+                .insert(name.into(), self.policy.add(Condition::Any(vec![early, joins])));
+
             if text.split('\'').any(|quoted| late.contains(quoted)) {
                 late.insert(name);
             }
-            if class["only-if-required"] != true && class["only-in-additional-list"] != true {
+            if is_automatic {
                 let phase = if is_built_in {
                     Phase::BuiltIn
                 } else if late.contains(name) {
@@ -427,7 +466,9 @@ impl<'j> KeaConf<'j> {
                 self.hierarchy.automatic.push(Candidate { phase, class: name });
             }
             let rules = self.rules(class, &Origin::named(OriginLevel::Class, name), export);
-            self.hierarchy.classes.insert(name, Class { test, rules });
+            self.hierarchy
+                .classes
+                .insert(name, Class { test, additional_test, required_tag, rules });
         }
     }
 
@@ -510,15 +551,8 @@ impl<'j> KeaConf<'j> {
     fn level(&mut self, object: &'j Value, origin: &Origin, export: &mut Export) -> Level<'j> {
         let required = ["require-client-classes", "evaluate-additional-classes"];
         let required = required.iter().flat_map(|key| strings(object, key)).collect();
-        Level { admits: self.guard(object), rules: self.rules(object, origin, export), required }
-    }
-
-    /// Returns the condition that a client is in one of the classes to which `object` is limited.
-    fn guard(&mut self, object: &Value) -> ConditionId {
-        let names = strings(object, "client-classes").chain([string(object, "client-class")]);
-        let names = names.filter(|name| !name.is_empty());
-        let any = Vec::from_iter(names.map(|name| self.policy.member(name, &self.members)));
-        if any.is_empty() { ALWAYS } else { self.policy.add(Condition::Any(any)) }
+        let admits = guard(object, &self.members, &mut self.policy);
+        Level { admits, rules: self.rules(object, origin, export), required }
     }
 
     /// Parses the lease time and the `option-data` of `object`.
@@ -531,15 +565,33 @@ impl<'j> KeaConf<'j> {
             lease.and_then(|seconds| Setting::option(code::LEASE, &[&seconds.to_string()]).ok());
         let mut rules =
             Vec::from_iter(lease.map(|setting| self.policy.rule(line(0), ALWAYS, setting)));
+        let mut first_by_code = SortedMap::new();
+        let mut tagged = Vec::new();
         for option in list(object, "option-data") {
             if let Some(setting) = export.ok_or_warn(line_of(option), self.option(option)) {
                 if let Setting::Option(_, options) = &setting {
                     self.server.record(export.cite(line_of(option)), origin, options);
                 }
-                let when = self.guard(option);
-                rules.push(self.policy.rule(line_of(option), when, setting));
+                let when = match setting {
+                    // `never-send` holds for every client, whatever its `client-classes` say.
+                    Setting::Withheld(_) => ALWAYS,
+                    _ => guard(option, &self.final_members, &mut self.policy),
+                };
+                let rule = self.policy.rule(line_of(option), when, setting);
+                if when != ALWAYS {
+                    tagged.push(rule);
+                    continue;
+                }
+                rules.push(rule);
+                // Of two entries for one option, Kea 2.2 sends the last, and Kea 3 the first.
+                match first_by_code.get(&self.option_code(option).ok()) {
+                    Some(&first) => rules.push(Rule { when: self.is_kea_3, ..first }),
+                    None => _ = first_by_code.insert(self.option_code(option).ok(), rule),
+                }
             }
         }
+        // An entry for some classes beats one for all clients, wherever it stands.
+        rules.extend(tagged);
         rules
     }
 
@@ -624,11 +676,14 @@ impl Hierarchy<'_> {
             client.subnet.map_or(&NO_LEVEL, |subnet| &subnet.level),
             client.pool.map_or(&NO_LEVEL, |pool| &pool.level),
         ];
-        let tags = client.host.map(|host| host.classes.clone()).unwrap_or_default();
+        let mut tags = client.host.map(|host| host.classes.clone()).unwrap_or_default();
 
         let mut candidates = self.automatic.clone();
         for &class in levels.iter().flat_map(|level| &level.required) {
             candidates.push(Candidate { phase: Phase::Required, class });
+        }
+        for &class in levels.iter().rev().flat_map(|level| &level.required) {
+            candidates.push(Candidate { phase: Phase::Additional, class });
         }
         let assigned = if network.is_some() { Phase::AssignedLate } else { Phase::Assigned };
         candidates.extend(tags.iter().map(|&class| Candidate { phase: assigned, class }));
@@ -638,7 +693,14 @@ impl Hierarchy<'_> {
         // The class that the client joined first wins, so it must come last.
         for candidate in joining_order.iter().rev() {
             let Some(class) = self.classes.get(candidate.class) else { continue };
-            let when = if candidate.phase == assigned { ALWAYS } else { class.test };
+            let when = match candidate.phase {
+                Phase::Assigned | Phase::AssignedLate => ALWAYS,
+                Phase::Additional => {
+                    tags.push(&class.required_tag);
+                    class.additional_test
+                }
+                _ => class.test,
+            };
             layers.push(Layer { when, rules: &class.rules });
         }
         layers.extend(levels.map(|level| Layer::always(&level.rules)));

@@ -81,6 +81,24 @@ pub(crate) fn report_unread(value: &Value, parent: &str, export: &mut Export) {
     }
 }
 
+/// Returns `true` if `value` has a key for classes that the stable releases before Kea 3.0 refuse.
+/// `parent` is the key that holds `value`.
+pub(crate) fn needs_kea_3(value: &Value, parent: &str) -> bool {
+    let is_new = |key: &str| match key {
+        "client-classes" => {
+            matches!(parent, "shared-networks" | "subnet4" | "pools" | "option-data")
+        }
+        _ => matches!(key, "evaluate-additional-classes" | "only-in-additional-list"),
+    };
+    match value {
+        Value::Array(items) => items.iter().any(|item| needs_kea_3(item, parent)),
+        Value::Object(members) => {
+            members.iter().any(|(key, child)| is_new(key) || needs_kea_3(child, key))
+        }
+        _ => false,
+    }
+}
+
 fn issue(key: &str, value: &Value) -> LineIssue {
     match (key, value) {
         (_, Value::Array(items)) if items.is_empty() => LineIssue::IRRELEVANT,

@@ -36,6 +36,9 @@ const STEPS_MAX: u64 = 100_000_000;
 const STEPS_PER_APPLIED_RULE: u64 = 10;
 /// The tag of a client that has a reserved address.
 const RESERVED: &str = " reserved";
+/// The key of the unknown condition that the server is Kea 3. It is about no client, so its
+/// alternatives ask another question.
+pub(crate) const KEA_3: &str = " Kea 3";
 
 /// The index of a condition in a [`Policy`].
 pub(crate) type ConditionId = usize;
@@ -78,7 +81,7 @@ pub(crate) enum Setting {
 #[derive(Copy, Clone)]
 pub(crate) struct Rule {
     pub when: ConditionId,
-    setting: SettingId,
+    pub setting: SettingId,
 }
 
 /// An address pool or a reservation, with the rules for its clients.
@@ -273,10 +276,12 @@ impl<'a> Policy<'a> {
             let cause =
                 both.find(|&id| reply.settings.contains(id) != typical_settings.contains(id));
             let line = cause.map(|&id| self.settings[id].line).unwrap_or_default();
+            let (unknown, settled_by) = case.open_question(typical, self.unknowns.get(KEA_3));
+            let at = export.cite(line);
             options.alternatives.push(AlternativeOptions {
-                at: export.cite(line),
-                unknown: case.open_question(typical),
-                settled_by: "`ipconfig /all` on the clients, or their DHCP lease files",
+                at,
+                unknown,
+                settled_by,
                 options: changed,
             });
         }
@@ -485,14 +490,22 @@ impl Case {
         changed
     }
 
-    /// Describes what the user must find out to choose between this case and the `typical` one.
-    fn open_question(&self, typical: &Case) -> &'static str {
-        if self.vendor != typical.vendor {
-            "which vendor class the DHCP clients send"
+    /// Describes what the user must find out to choose between this case and the `typical` one, and
+    /// how. `kea_3` is the condition [`KEA_3`], if the policy has it.
+    fn open_question(
+        &self,
+        typical: &Case,
+        kea_3: Option<&ConditionId>,
+    ) -> (&'static str, &'static str) {
+        let of_clients = "`ipconfig /all` on the clients, or their DHCP lease files";
+        if kea_3.is_some_and(|id| self.assumed.contains(id)) {
+            ("whether Kea 2 or Kea 3 runs", "`kea-dhcp4 -v`")
+        } else if self.vendor != typical.vendor {
+            ("which vendor class the DHCP clients send", of_clients)
         } else if self.pool != typical.pool {
-            "which DHCP pool the clients use"
+            ("which DHCP pool the clients use", of_clients)
         } else {
-            "which clients meet a condition in the DHCP configuration"
+            ("which clients meet a condition in the DHCP configuration", of_clients)
         }
     }
 

@@ -216,6 +216,55 @@ fn kea_reads_comments_classes_and_reservations() {
     assert_eq!(off.dhcp[0].scopes[0].options.netbios, Some(false));
 }
 
+/// The results of Kea 2.2.0 and 3.0.4 were measured.
+#[test]
+fn kea_follows_the_release_that_the_file_needs_or_gives_both_results() {
+    let entry = |n, more| format!(r#"{{ "code": 44, "data": "10.9.0.{n}", {more} }},"#);
+    let data = |entries: &[&str]| format!(r#""option-data": [{}],"#, entries.concat());
+    let only = |n| data(&[&entry(n, "")]);
+    let config = |network: &str, subnet: &str, pool: &str| {
+        let windows = r#""test": "substring(option[60].hex,0,4) == 'MSFT'","#;
+        let late = r#""only-if-required": true,"#;
+        format!(
+            r#"{{ "Dhcp4": {{ {} "client-classes": [
+                {{ "name": "win", {windows} }}, {{ "name": "late", {windows} {late} }},
+                {{ "name": "n", {windows} {late} {} }}, {{ "name": "p", {windows} {late} {} }},
+                {{ "name": "untested", {late} {} }} ],
+            "shared-networks": [{{ "name": "site", {network} "subnet4": [{{ "subnet": "10.1.0.0/24",
+                {subnet} "pools": [{{ "pool": "10.1.0.128/26", {pool} }}] }}] }}] }} }}"#,
+            only(9),
+            only(5),
+            only(6),
+            only(7)
+        )
+    };
+    let old = |class| format!(r#""require-client-classes": ["{class}"],"#);
+    let new = |class| format!(r#""evaluate-additional-classes": ["{class}"],"#);
+    let (one, two) = (entry(1, ""), entry(2, ""));
+    let tagged = entry(3, r#""client-classes": ["win"]"#);
+    let late = entry(4, r#""client-classes": ["late"]"#);
+    let never = entry(4, r#""client-classes": ["late"], "never-send": true"#);
+    for (text, typical, in_kea_3) in [
+        (config("", &data(&[&tagged, &two]), ""), "10.9.0.3", None),
+        (config("", &data(&[&two, &tagged]), ""), "10.9.0.3", None),
+        (config("", &data(&[&late]), ""), "10.9.0.9", None),
+        (config("", &data(&[&tagged, &late]), &new("late")), "10.9.0.4", None),
+        (config("", &data(&[&never]), ""), "none", None),
+        (config(&new("n"), "", &new("p")), "10.9.0.6", None),
+        (config(&old("n"), "", &old("p")), "10.9.0.5", Some("10.9.0.6")),
+        (config(&old("n"), "", ""), "10.9.0.5", None),
+        (config("", &new("untested"), ""), "10.9.0.7", None),
+        (config("", &old("untested"), ""), "10.9.0.9", Some("10.9.0.7")),
+        (config("", &data(&[&one, &two]), &new("late")), "10.9.0.1", None),
+        (config("", &data(&[&one, &two]), ""), "10.9.0.2", Some("10.9.0.1")),
+    ] {
+        let mut options = read(&text).dhcp[0].scopes[0].options.clone();
+        options.alternatives.retain(|alternative| alternative.unknown.contains("Kea 3"));
+        let expected = in_kea_3.map_or(typical.into(), |other| format!("{typical} or {other}"));
+        assert_eq!(wins(&options), expected, "{text}");
+    }
+}
+
 #[test]
 fn kea_reports_includes_and_truncation() {
     let text = read_file("tests/exports/kea-dhcp4.conf");
