@@ -87,7 +87,9 @@ fn every_source_gives_the_modes_in_the_same_paste_or_in_its_own_file() {
             output_of(0, &["import", arg(&file), arg(&cluster_file)]),
         ] {
             assert_contains(&output, &[MODES, r#"possible_owners = ["quay1", "quay2"]"#]);
-            for unwanted in [GUESS, "Not understood", "Warnings", "Contradictions"] {
+            // The script also has a listener.
+            assert_eq!(output.contains("Warnings"), source == SCRIPT, "{source}\n{output}");
+            for unwanted in [GUESS, "Not understood", "Contradictions"] {
                 assert!(!output.contains(unwanted), "{source}\n{output}");
             }
         }
@@ -171,7 +173,7 @@ fn replicas_that_cannot_be_used_are_reported_and_remain_a_guess() {
         (SCRIPT.replace("[Orders]", "[Glazes]"), "no availability group of this name"),
         (SCRIPT.replace("15),", "15)"), "no complete `REPLICA ON` clause"),
         (SCRIPT.replace("JOIN", "REMOVE REPLICA ON 'QUAY2'"), "changes the replicas"),
-        (SCRIPT.replace("=manual", "=external"), "cannot be read"),
+        (SCRIPT.replace("=manual", "=external"), "in no Windows cluster"),
         (LISTINGS[1].replace("QUAY2 0 1", "QUAY2 0"), "cannot be read"),
         (
             "select * from sys.availability_replicas\nQUAY1\tSYNCHRONOUS_COMMIT\n".into(),

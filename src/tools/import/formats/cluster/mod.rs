@@ -31,6 +31,9 @@ const FAILED: LineIssue = LineIssue::warning(
     "a command failed, so its output is missing; none answers without quorum, so export again from a \
      node of the running cluster",
 );
+const NO_WINDOWS_CLUSTER: LineIssue = LineIssue::warning(
+    "the availability group was ignored: with CLUSTER_TYPE = EXTERNAL or NONE, it is in no Windows cluster",
+);
 
 /// The output of one command, as text.
 #[derive(Default)]

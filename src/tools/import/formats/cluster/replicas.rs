@@ -1,7 +1,7 @@
 //! Reads the replicas of availability groups from `sys.availability_replicas` and `Get-DbaAgReplica`.
 
 use super::values::{look_up, parse_name, uncut};
-use super::{Cell, Listing, Row, warn_at};
+use super::{Cell, Listing, NO_WINDOWS_CLUSTER, Row, warn_at};
 use crate::facts::Keyword::{self, Asynchronous, Automatic, Manual, Primary, Synchronous};
 use crate::facts::{
     Citation, ClusterListing, ClusterObject, Export, ObjectKind, Property, PropertyFact,
@@ -74,6 +74,12 @@ fn read_row(
     group: Option<&Cell>,
     at: Citation,
 ) -> LineResult<ClusterObject> {
+    // Only a group that Pacemaker manages has the failover mode `EXTERNAL`.
+    let is =
+        |headings, values| column(row, headings).is_some_and(|cell| is_among(&cell.text, values));
+    if is("ClusterTypeDesc ClusterType", "external none") || is(FAILOVER_MODE, "external") {
+        return Err(NO_WINDOWS_CLUSTER);
+    }
     let mut facts = Vec::new();
     let mut add = |property, value| facts.push(PropertyFact { at: at.clone(), property, value });
     if let Some(group) = group {
@@ -97,7 +103,7 @@ fn read_row(
     {
         add(Property::RequiredSynchronizedSecondariesToCommit, PropertyValue::Number(count));
     }
-    if column(row, "RoleDesc Role").is_some_and(|cell| cell.text.eq_ignore_ascii_case("Primary")) {
+    if is("RoleDesc Role", "primary") {
         add(Property::Role, PropertyValue::Keyword(Primary));
     }
 

@@ -3,7 +3,7 @@
 //! Such scripts also create logins and keys. Only the names of groups and replicas, and the values of
 //! [`OPTIONS`] and [`REQUIRED`], leave this module.
 
-use super::{Cell, Listing, Row};
+use super::{Cell, Listing, NO_WINDOWS_CLUSTER, Row};
 use crate::formats::text::fields::{contains_any, is_among, starts_with_any};
 use crate::formats::text::lines::{LineIssue, LineResult};
 
@@ -16,12 +16,20 @@ const REQUIRED: &str = "required_synchronized_secondaries_to_commit";
 const HEALTH_OPTIONS: [(&str, &str); 3] =
     [("db_failover", "off"), ("failure_condition_level", "3"), ("health_check_timeout", "30000")];
 
+/// The keywords of the other clauses and commands that can change a result.
+const UNREAD_KEYWORDS: &str = "listener read_only_routing_list read_write_routing_url drop failover \
+    force_failover_allow_data_loss offline";
+
+const UNREAD: LineIssue = LineIssue::warning(
+    "listeners, routing, and commands such as FAILOVER are not read from scripts; for a listener, add the \
+     output of `Get-ClusterResource | Get-ClusterParameter`",
+);
 const HEALTH: LineIssue = LineIssue::warning(
     "DB_FAILOVER, FAILURE_CONDITION_LEVEL and HEALTH_CHECK_TIMEOUT are not read from scripts; only the last \
      is simulated, as `health_check_timeout`",
 );
 const VARIABLES: LineIssue = LineIssue::warning(
-    "the statement is built from variables or strings, so its replicas were ignored; write the values out",
+    "the statement is built from variables or strings, so it was ignored; write the values out",
 );
 const MALFORMED: LineIssue = LineIssue::warning(
     "the statement has no complete `REPLICA ON` clause, and was ignored; distributed availability groups \
@@ -63,7 +71,8 @@ pub(super) fn is_statement(line: &str) -> bool {
 /// Returns `true` if a script may begin with `line`.
 pub(super) fn may_begin(line: &str) -> bool {
     let word = without_prompt(line).split([' ', '\t', '(']).next().unwrap_or_default();
-    is_among(word, "alter backup create exec execute if print select set use") || is_statement(line)
+    is_among(word, "alter backup create drop exec execute if print select set use")
+        || is_statement(line)
 }
 
 impl Script {
@@ -118,48 +127,52 @@ impl Script {
     }
 
     /// Returns the line of each statement that sets up replicas, with those replicas or with the reason why
-    /// they are unknown.
+    /// they are unknown, and the line of each clause that is not read.
     pub(super) fn groups(&self) -> Vec<(u32, LineResult<Listing>)> {
         let mut groups: Vec<(u32, LineResult<Listing>)> = Vec::new();
         // Semicolons are optional.
-        for statement in self.tokens.chunk_by(|_, next| !next.is("create alter grant go ;")) {
-            match statement {
-                [verb, first, second, name, rest @ ..]
-                    if first.is("availability") && second.is("group") =>
-                {
-                    let is_changed = |(option, default)| {
-                        value_of(option, rest).is_some_and(|value| !value.is(default))
-                    };
-                    if HEALTH_OPTIONS.into_iter().any(is_changed) {
-                        groups.push((verb.line, Err(HEALTH)));
-                    }
-                    if verb.is("create") {
-                        groups.push((verb.line, replicas(name, rest)));
-                    } else if rest.iter().any(|token| token.is(OPTIONS) || token.is(REQUIRED))
-                        || matches!(rest, [action, what, ..] if action.is("remove") && what.is("replica"))
-                    {
-                        let is_altered = |listing: &Listing| {
-                            let group = listing.rows[0].cell("group_name");
-                            group.is_some_and(|group| group.text.eq_ignore_ascii_case(&name.text))
-                        };
-                        groups.retain(|(_, group)| !group.as_ref().is_ok_and(is_altered));
-                        groups.push((verb.line, Err(ALTERED)));
-                    }
+        for statement in self.tokens.chunk_by(|_, next| !next.is("create alter drop grant go ;")) {
+            if let [verb, first, second, name, rest @ ..] = statement
+                && first.is("availability")
+                && second.is("group")
+            {
+                if value_of("cluster_type", rest).is_some_and(|kind| kind.is("external none")) {
+                    groups.push((verb.line, Err(NO_WINDOWS_CLUSTER)));
+                    continue;
                 }
-                _ => {
-                    for token in statement {
-                        let text = token.text.to_lowercase();
-                        if text.contains("create availability group") {
-                            groups.push((token.line, Err(VARIABLES)));
-                        } else if contains_any(
-                            &text,
-                            &["add replica on", "modify replica on", "remove replica on"],
-                        ) {
-                            // The string may concern any group.
-                            groups.retain(|(_, group)| group.is_err());
-                            groups.push((token.line, Err(ALTERED)));
-                        }
-                    }
+                let unread = statement.iter().filter(|token| token.is(UNREAD_KEYWORDS));
+                groups.extend(unread.map(|token| (token.line, Err(UNREAD))));
+                let is_changed = |(option, default)| {
+                    value_of(option, rest).is_some_and(|value| !value.is(default))
+                };
+                if HEALTH_OPTIONS.into_iter().any(is_changed) {
+                    groups.push((verb.line, Err(HEALTH)));
+                }
+                if verb.is("create") {
+                    groups.push((verb.line, replicas(name, rest)));
+                } else if rest.iter().any(|token| token.is(OPTIONS) || token.is(REQUIRED))
+                    || matches!(rest, [action, what, ..] if action.is("remove") && what.is("replica"))
+                {
+                    let is_altered = |listing: &Listing| {
+                        let group = listing.rows[0].cell("group_name");
+                        group.is_some_and(|group| group.text.eq_ignore_ascii_case(&name.text))
+                    };
+                    groups.retain(|(_, group)| !group.as_ref().is_ok_and(is_altered));
+                    groups.push((verb.line, Err(ALTERED)));
+                }
+            }
+            // Without a semicolon, the strings of an `EXEC` are part of the statement before it.
+            for token in statement {
+                let text = token.text.to_lowercase();
+                if contains_any(&text, &["create availability group", "add listener"]) {
+                    groups.push((token.line, Err(VARIABLES)));
+                } else if contains_any(
+                    &text,
+                    &["add replica on", "modify replica on", "remove replica on"],
+                ) {
+                    // The string may concern any group.
+                    groups.retain(|(_, group)| group.is_err());
+                    groups.push((token.line, Err(ALTERED)));
                 }
             }
         }
