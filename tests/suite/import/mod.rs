@@ -12,4 +12,5 @@ mod formats;
 mod messy_files;
 mod packaged;
 mod replicas;
+mod settings;
 mod windows;

@@ -47,6 +47,8 @@ pub enum FormatError {
     Database,
     /// The file is a TDB database without WINS names or partners.
     OtherTdb,
+    /// The file is a registry hive, such as `SYSTEM` or the output of `reg save`.
+    Hive,
     /// The file is an archive, or a damaged gzip file.
     Packed,
     /// The file is not text.
@@ -76,6 +78,10 @@ impl FormatError {
             FormatError::OtherTdb => {
                 "the file is a Samba database without WINS records or partners; import wins.ldb, \
                  wins_config.ldb, wins.dat or the output of `ldbsearch -H FILE`"
+            }
+            FormatError::Hive => {
+                "the file is a binary registry hive; import the output of `netsh wins server dump` or \
+                 `ipconfig /all`, or run `reg export KEY FILE.reg` for a host's `registry` in a scenario"
             }
             FormatError::Packed => {
                 "the file is compressed; extract it, or save the spreadsheet as CSV"
@@ -182,6 +188,8 @@ pub fn read(name: &str, bytes: &[u8], code_page: CodePage) -> Result<Export, For
     let bytes = &*decompressed(bytes)?;
     if bytes.get(4..8) == Some(ESE_SIGNATURE) {
         return Err(FormatError::Database);
+    } else if bytes.starts_with(b"regf") && bytes.contains(&0) {
+        return Err(FormatError::Hive);
     } else if ARCHIVE_SIGNATURES.iter().any(|signature| bytes.starts_with(signature)) {
         return Err(FormatError::Packed);
     } else if bytes.starts_with(tdb::SIGNATURE) {
@@ -195,7 +203,7 @@ pub fn read(name: &str, bytes: &[u8], code_page: CodePage) -> Result<Export, For
     } else {
         read_text(bytes, &mut export)?;
     }
-    if export.host_file.is_some() || !export.dhcp.is_empty() {
+    if export.host_file.is_some() || export.database_software.is_some() || !export.dhcp.is_empty() {
         export.folder = host_files::folder_of(name);
     }
     export.warnings = winstorm_base::sorted_by_key(export.warnings, |warning| warning.at.line);

@@ -15,7 +15,7 @@ use crate::facts::{
 };
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
-use winstorm_base::{SortedMap, SortedSet, unique_in_order};
+use winstorm_base::{SortedMap, SortedSet, sorted_by_key, unique_in_order};
 use winstorm_wire::Suffix;
 
 /// The order of socket programs that is assumed without an `nsswitch.conf`: `files dns wins`.
@@ -117,10 +117,12 @@ impl ImportedNetwork {
     pub(super) fn add_host_files(&mut self, exports: &[Export]) {
         let own_folders = computer_folders(exports);
         let mut index = SmbConfIndex::new(exports);
-        for (export, file) in smb_confs(exports) {
+        // A server's file may have to take one of the WINS servers that the other files leave.
+        let needs_guess = |export: &Export| export.is_unidentified_smb_conf() && export.has_wins();
+        for (export, file) in sorted_by_key(smb_confs(exports), |(export, _)| needs_guess(export)) {
             let beside = self.host_in_folder_of(export).map(MachineRef::Address);
             let folder = beside.or_else(|| index.folder_hint(export));
-            let address = self.host_of_smb_conf(export, [file.stem.clone(), folder]);
+            let address = self.place_smb_conf(export, exports, [file.stem.clone(), folder]);
             self.apply_host_file(address, export, file);
             if let Some(folder) = &export.folder
                 && own_folders.contains_key(&folder)
@@ -173,21 +175,12 @@ impl ImportedNetwork {
         self.folder_hosts.get(export.folder.as_ref()?).copied()
     }
 
-    /// Returns the known host to which an `smb.conf` was assigned because of its path alone.
-    pub(super) fn host_named_by_path(&self, export: &Export) -> Option<Ipv4Addr> {
-        if !export.is_unidentified_smb_conf() {
-            return None;
-        }
-        let file = export.host_file.as_ref()?;
-        let mut hints =
-            [&file.stem, &export.folder].into_iter().flatten().filter_map(|hint| match hint {
-                MachineRef::Name(name) => self.address_of(name),
-                MachineRef::Address(address) => Some(self.primary_address(*address)),
-            });
-        hints.find(|address| {
-            let host = self.machines.get(address);
-            host.is_some_and(|host| host.files.get(&HostFileKind::SmbConf) == Some(&export.file))
-        })
+    /// Returns the host to which `export` has been assigned, if it is an `smb.conf`.
+    pub(super) fn host_of_smb_conf(&self, export: &Export) -> Option<Ipv4Addr> {
+        let mut hosts = self.machines.iter();
+        let found =
+            hosts.find(|(_, host)| host.files.get(&HostFileKind::SmbConf) == Some(&export.file));
+        found.map(|(address, _)| *address)
     }
 
     /// Returns the host whose files are in `folder`: the first known host of `hints`, or else a new
@@ -210,20 +203,34 @@ impl ImportedNetwork {
     }
 
     /// Returns the host that an `smb.conf` describes. If the file does not identify the host, the
-    /// first known host of `hints` is used.
-    fn host_of_smb_conf(&mut self, export: &Export, hints: [Option<MachineRef>; 2]) -> Ipv4Addr {
+    /// first known host of `hints` is used, or else, for a WINS server, one that `exports` show.
+    fn place_smb_conf(
+        &mut self,
+        export: &Export,
+        exports: &[Export],
+        hints: [Option<MachineRef>; 2],
+    ) -> Ipv4Addr {
         let client = export.clients.first().cloned().unwrap_or_default();
         if let Some(address) = references_to(&client).find_map(|host| self.known_host(&host)) {
             return address;
         }
         let address = hints.iter().flatten().find_map(|hint| self.known_host(hint));
         let address = address.unwrap_or_else(|| {
+            let servers = if export.has_wins() { self.known_servers(exports) } else { Vec::new() };
+            let server = servers.into_iter().find(|&server| {
+                let host = self.machines.get(&self.primary_address(server));
+                host.is_none_or(|host| {
+                    !host.is_windows && !host.files.contains_key(&HostFileKind::SmbConf)
+                })
+            });
             self.findings.guesses.push(format!(
-                "{} does not identify its computer, so it is assigned to a placeholder; import the \
-                 output of `testparm -sv`, or name the file COMPUTER.smb.conf",
-                export.file
+                "{} does not identify its computer, so it is assigned to {}; import the output of \
+                 `testparm -sv`, or name the file COMPUTER.smb.conf",
+                export.file,
+                server.map_or("a placeholder".into(), |server| server.to_string())
             ));
-            self.add_placeholder_host("host")
+            let purpose = if export.has_wins() { "wins" } else { "host" };
+            self.locate(server.map(MachineRef::Address).as_ref(), purpose)
         });
         self.add_client(&ClientFact { addresses: vec![(address, None)], ..client });
         address
@@ -261,7 +268,13 @@ impl ImportedNetwork {
         }
         host.files.insert(file.kind, export.file.clone());
 
-        let new = file.settings.clone();
+        let mut new = file.settings.clone();
+        let mut wins_servers = export.clients.iter().find_map(|client| client.options.wins.clone());
+        // A loopback address means the host itself.
+        let lists = new.tags.iter_mut().chain([&mut new.name_servers]).chain(&mut wins_servers);
+        for server in lists.flatten().filter(|server| server.is_loopback()) {
+            *server = address;
+        }
         let settings = &mut host.settings;
         match file.kind {
             HostFileKind::SmbConf => {
@@ -269,8 +282,7 @@ impl ImportedNetwork {
                 settings.tags = new.tags;
                 settings.realm = new.realm;
                 // The file has the complete list, whereas a capture shows only the servers in use.
-                let listed = export.clients.iter().find_map(|client| client.options.wins.clone());
-                if let Some(servers) = listed
+                if let Some(servers) = wins_servers
                     && !servers.is_empty()
                 {
                     host.options.wins = Some(servers);

@@ -2,7 +2,7 @@
 
 use super::records::can_be_written;
 use super::types::{ImportedNetwork, NameHolder, ScopedName, StatedSetting, comma_list, is_usable};
-use crate::facts::{Citation, ClientFact, MachineRef, RecordFact};
+use crate::facts::{Citation, ClientFact, Export, MachineRef, RecordFact};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
 use winstorm_base::{SortedSet, sorted_by_key};
@@ -188,9 +188,24 @@ impl ImportedNetwork {
         holder.filter(|holder| holder.address != host)
     }
 
-    /// Chooses a computer name for each host that lacks one: the name that the host registers with
-    /// the most suffixes.
-    pub(super) fn choose_computer_names(&mut self) {
+    /// Chooses a computer name for each host that lacks one, among the names that it registers: the
+    /// one that its own settings state, or else the one with the most suffixes, but never an alias.
+    pub(super) fn choose_computer_names(&mut self, exports: &[Export]) {
+        let mut stated = SortedSet::new();
+        // Each alias comes with the first address of its host, if the file shows one.
+        let mut aliases = SortedSet::new();
+        for export in exports {
+            for client in &export.clients {
+                let own = client.addresses.first().map(|&(own, _)| self.primary_address(own));
+                let listed = export.host_file.iter().flat_map(|file| &file.settings.aliases);
+                aliases.extend(listed.map(|alias| (alias.with_suffix(Suffix::WORKSTATION), own)));
+                // Browse lists and captures show aliases as if they were computers.
+                let is_own = export.host_file.is_some() || own.is_some() && client.at.has_line();
+                let name = client.name.as_ref().filter(|_| is_own);
+                stated.extend(name.and_then(|name| computer_name(name, self.code_page)));
+            }
+        }
+
         for (&address, machine) in &mut self.machines {
             if machine.computer.is_some() {
                 continue;
@@ -198,12 +213,15 @@ impl ImportedNetwork {
             let unique_names = || machine.names_of_kind(false).copied();
             let suffix_count =
                 |name: &NetbiosName| unique_names().filter(|own| own.base() == name.base()).count();
+            let is_alias =
+                |name| aliases.contains(&(name, Some(address))) || aliases.contains(&(name, None));
             let candidates = unique_names()
                 .filter(is_host_name)
                 .map(|name| name.with_suffix(Suffix::WORKSTATION))
-                .filter(|name| !self.computers.contains_key(name));
+                .filter(|name| !self.computers.contains_key(name) && !is_alias(*name));
+            let rank = |name: &NetbiosName| (stated.contains(name), suffix_count(name));
             // Reversed, so that the first name wins a tie.
-            if let Some(name) = candidates.rev().max_by_key(suffix_count) {
+            if let Some(name) = candidates.rev().max_by_key(rank) {
                 machine.computer = Some(name);
                 self.computers.insert(name, address);
             }

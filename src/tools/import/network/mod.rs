@@ -78,16 +78,17 @@ impl ImportedNetwork {
     fn add_machines(&mut self, exports: &[Export]) {
         // A server is identified by the address that its partners know, even if it has others.
         let homes = exports.iter().filter_map(|export| export.database_of.as_ref());
-        for home in homes.filter(|home| matches!(home, MachineRef::Address(_))) {
+        for home in homes.filter(|home| matches!(home, MachineRef::Address(own) if is_usable(*own)))
+        {
             self.locate(Some(home), "wins");
         }
         self.add_registrants();
-        self.choose_computer_names();
+        self.choose_computer_names(exports);
         let identified = || exports.iter().filter(|export| !export.is_unidentified_smb_conf());
         let clients = || identified().flat_map(|export| &export.clients);
         self.add_distinct_clients(clients().filter(|client| !client.addresses.is_empty()));
         self.add_answers(exports);
-        self.choose_computer_names();
+        self.choose_computer_names(exports);
         self.add_dhcp_servers(exports);
         // Clients without an address are matched by name.
         for client in clients().filter(|client| client.addresses.is_empty()) {

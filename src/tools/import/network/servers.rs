@@ -16,13 +16,16 @@ impl ImportedNetwork {
     /// Finds the WINS servers in `exports`, and completes their software, partners and settings.
     pub(super) fn add_servers(&mut self, exports: &[Export]) {
         let named = self.referenced_servers();
-        let facts = exports.iter().flat_map(|export| &export.servers);
-        let known = facts.filter_map(|fact| fact.address).chain(named.iter().copied());
-        // The servers that a file may describe if it identifies none, likeliest first.
-        let mut candidates = Vec::from_iter(known.filter(|&address| is_usable(address)));
+        let mut candidates = self.known_servers(exports);
         let mut homes = SortedMap::new();
         for export in exports {
             if export.database_of.is_some() || !export.records.is_empty() {
+                // Samba's database belongs to an `smb.conf` that serves WINS, preferably in its folder.
+                let confs = exports.iter().filter(|it| it.host_file.is_some() && it.has_wins());
+                let nearest = confs.min_by_key(|conf| conf.folder != export.folder);
+                if let Some(conf) = export.database_software.and(nearest) {
+                    candidates.splice(..0, self.host_of_smb_conf(conf));
+                }
                 let home = self.add_database(export, &candidates);
                 homes.insert(export.file.clone(), home);
                 candidates.insert(0, home);
@@ -47,13 +50,20 @@ impl ImportedNetwork {
         self.drop_impossible_settings();
     }
 
+    /// Returns the servers that a file may describe if it identifies none, likeliest first.
+    pub(super) fn known_servers(&self, exports: &[Export]) -> Vec<Ipv4Addr> {
+        let facts = exports.iter().flat_map(|export| &export.servers);
+        let described = facts.filter_map(|fact| fact.address).filter(|&address| is_usable(address));
+        described.chain(self.referenced_servers()).collect()
+    }
+
     /// Applies each server configuration in `exports` to the server that it describes.
     fn add_configurations(&mut self, exports: &[Export], candidates: &[Ipv4Addr]) {
         // The servers whose partners a file has listed.
         let mut configured = SortedSet::new();
         for export in exports {
             for fact in &export.servers {
-                let server = match self.host_named_by_path(export) {
+                let server = match self.host_of_smb_conf(export) {
                     Some(address) => address,
                     None => self.identify_server(fact, candidates, &configured),
                 };
@@ -169,7 +179,9 @@ impl ImportedNetwork {
         let likely = largest.or(candidates.first()).copied();
 
         let home = match (&export.database_of, export.servers.first()) {
-            (Some(MachineRef::Address(_)), _) => self.locate(export.database_of.as_ref(), "wins"),
+            (Some(MachineRef::Address(own)), _) if is_usable(*own) => {
+                self.locate(export.database_of.as_ref(), "wins")
+            }
             (_, Some(fact)) if fact.name.is_some() || fact.address.is_some() => {
                 self.identify_server(fact, candidates, &SortedSet::new())
             }

@@ -448,7 +448,8 @@ impl ImportedHost {
 /// Returns `true` if a host in a scenario can have `address`.
 pub(crate) fn is_usable(address: Ipv4Addr) -> bool {
     is_host_address(address)
-        && !matches!(address.octets()[0], 0 | 255)
+        // Systems refer to themselves in 127.0/16. Servers in a lab on one computer use the rest of 127/8.
+        && !matches!(address.octets(), [0 | 255, ..] | [127, 0, ..])
         && Prefix::new(address, 8).is_some_and(|network| network.has_host(address))
 }
 

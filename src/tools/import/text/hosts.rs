@@ -352,9 +352,14 @@ impl ImportedHost {
         self.computer == Some(name.with_suffix(Suffix::WORKSTATION))
     }
 
+    /// Returns the Messenger name of the user. An alias of the host has such a name too.
     fn user(&self) -> Option<NetbiosName> {
+        let is_of_host = |name: &NetbiosName| {
+            self.has_computer_name(name)
+                || self.names.contains_key(&name.with_suffix(Suffix::SERVER))
+        };
         let mut unique = self.names_of_kind(false).copied();
-        unique.find(|name| name.suffix() == Suffix::MESSENGER && !self.has_computer_name(name))
+        unique.find(|name| name.suffix() == Suffix::MESSENGER && !is_of_host(name))
     }
 
     /// Returns the reasons why this host needs review before WINS is retired.

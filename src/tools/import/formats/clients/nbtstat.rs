@@ -242,10 +242,15 @@ impl<'a> Section<'a> {
             (address @ Some(_), _) | (address, []) => {
                 self.resolved.push(Resolved { line, name, address })
             }
-            (None, _) if contains_any(&rest.to_lowercase(), &["confli", "konfli"]) => {
-                return Err(LineIssue::warning("another computer has registered this name"));
+            (None, [kind, ..]) => {
+                self.names.push(NameRow { name, kind });
+                let has_status = |stems| contains_any(&rest.to_lowercase(), stems);
+                if has_status(&["confli", "konfli", "конфли"]) {
+                    return Err(LineIssue::warning("another computer has registered this name"));
+                } else if has_status(&["registering", "deregistered"]) {
+                    return Err(LineIssue::warning("the name is imported although not registered"));
+                }
             }
-            (None, [kind, ..]) => self.names.push(NameRow { name, kind }),
         }
         Ok(())
     }

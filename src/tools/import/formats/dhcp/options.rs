@@ -132,10 +132,9 @@ impl OptionFacts {
     pub(crate) fn set(&mut self, vendor: &str, code: u16, values: &[&str]) -> LineResult {
         let first = || values.first().copied().ok_or("the option has no value");
         let hosts = || -> LineResult<Vec<Ipv4Addr>> {
-            Ok(fields::addresses(values)?
-                .into_iter()
-                .filter(|&address| is_host_address(address))
-                .collect())
+            let mut all = fields::addresses(values)?;
+            all.retain(|&address| is_host_address(address));
+            if all.iter().any(Ipv4Addr::is_loopback) { Err(LineIssue::LOOPBACK) } else { Ok(all) }
         };
         match code {
             NETBIOS if fields::contains_any(&vendor.to_lowercase(), &["microsoft", "msft"]) => {

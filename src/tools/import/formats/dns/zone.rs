@@ -293,8 +293,12 @@ impl ZoneParser {
                 ));
             }
             ("wins" | "type65281", _) if is_top => {
-                let record = parse_wins_record(at, data);
-                zone.wins = Some(record.ok_or("the WINS record has no usable servers")?);
+                let record =
+                    parse_wins_record(at, data).ok_or("the WINS record has no usable servers")?;
+                if record.servers.iter().any(|server| server.is_loopback()) {
+                    return Err(LineIssue::LOOPBACK);
+                }
+                zone.wins = Some(record);
                 return Err(LineIssue::notice(
                     "this zone looks up missing names in WINS, so DNS clients also depend on WINS",
                 ));

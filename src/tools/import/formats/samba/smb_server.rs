@@ -108,7 +108,8 @@ impl SmbServer {
             if !server.settings.contains_key(WinsProfile::DNS_PROXY) {
                 export.warn(line(server.at.line, "wins support = yes"), DNS_PROXY);
             }
-            if let Some(number) = self.client_line {
+            // A controller runs no nmbd, and `samba-tool domain provision` writes both settings.
+            if let Some(number) = self.client_line.filter(|_| !self.is_controller) {
                 export.warn(line(number, "wins server"), CLIENT_AND_SERVER);
             }
             // In a scenario, the renewal interval would otherwise limit the lifetime of names.

@@ -70,6 +70,10 @@ impl LineIssue {
     pub(crate) const DNS_UPDATES: LineIssue = LineIssue::warning(
         "the DHCP server registers its clients in DNS; this setting is not imported",
     );
+    /// The issue for a list of servers with a loopback address whose host the file does not show.
+    pub(crate) const LOOPBACK: LineIssue = LineIssue::warning(
+        "the setting has a loopback address and is not imported; use the server's own",
+    );
     /// The issue for a line that includes another file.
     pub(crate) const INCLUDE: LineIssue =
         LineIssue::warning("included files are not read; put their text in place of this line");
