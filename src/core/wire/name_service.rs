@@ -184,10 +184,6 @@ pub const TYPE_NB: u16 = 0x0020;
 pub const TYPE_NBSTAT: u16 = 0x0021;
 /// Record type NULL: the answer to a query for an unknown name.
 pub(crate) const TYPE_NULL: u16 = 0x000A;
-/// Record type NS: the name server in a redirect.
-pub(crate) const TYPE_NS: u16 = 0x0002;
-/// Record type A: the address in a redirect.
-pub(crate) const TYPE_A: u16 = 0x0001;
 /// The Internet class, IN.
 pub const CLASS_IN: u16 = 1;
 

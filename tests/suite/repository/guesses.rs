@@ -67,15 +67,12 @@ impl UnreportedGuesses<'_> {
             }
             self.add_time(&table, "regroup_tick", profile.regroup_tick);
             self.add_time(&table, "regroup_stage_timeout", profile.regroup_stage_timeout);
-            // The guess is about two challengers beside a running owner.
-            if cluster.hosts.len() > 2 {
-                self.add(
-                    &table,
-                    "challenger_minds_resets",
-                    "inverted",
-                    !profile.challenger_minds_resets,
-                );
-            }
+            self.add(
+                &table,
+                "challenger_minds_resets",
+                "inverted",
+                !profile.challenger_minds_resets,
+            );
             // Half of it would be less than `interface_lost_after`, which is refused.
             if matches!(system, HostProfile::Nt40 { .. }) {
                 self.add(&table, "node_lost_after", "doubled", profile.node_lost_after * 2);

@@ -20,8 +20,8 @@
 //!
 //! The parser also accepts the output of other tools: `str(2):"..."` with escapes (Wine) or without
 //! (hivexregedit), a hive root with a trailing backslash, an empty value joined to the next value
-//! on one line (reged), and numbered control sets, of which `Select\Current` names the current one. Keys under
-//! roots that do not configure the host, such as HKEY_CURRENT_USER, are skipped
+//! on one line (reged), and numbered control sets, of which `Select\Current` names the current one.
+//! Keys under roots that do not configure the host, such as HKEY_CURRENT_USER, are skipped
 //! ([`RegFile::skipped_sections`]).
 //!
 //! A file with errors changes nothing, and every error is reported with its line number. Importing

@@ -128,7 +128,7 @@ impl Parameter for bool {
     }
 }
 
-/// A string is read up to its first terminator, or its end. One that contains `%` is written as a `REG_EXPAND_SZ`.
+/// A string is read up to its first terminator, or its end. One with `%` is written as a `REG_EXPAND_SZ`.
 impl Parameter for String {
     fn from_value(value: &Value) -> Result<String, &'static str> {
         match value.kind() {

@@ -6,7 +6,7 @@
 use super::codec::{FIRST_NAME, push_header, push_record_head};
 use super::{
     CLASS_IN, ENTRIES_MAX, Flags, NbEntry, NbFlags, NodeStatistics, NodeStatusName, Opcode,
-    Question, Rcode, TYPE_A, TYPE_NB, TYPE_NBSTAT, TYPE_NS, TYPE_NULL,
+    Question, Rcode, TYPE_NB, TYPE_NBSTAT, TYPE_NULL,
 };
 use crate::name::{NetbiosName, ScopeId, first_level};
 use std::net::Ipv4Addr;
@@ -116,35 +116,11 @@ pub fn registration_response(
     entry: NbEntry,
     out: &mut Vec<u8>,
 ) {
-    let flags = registration_response_flags(rcode).with_recursion_available(true);
+    let flags = Flags::response(Opcode::Registration, rcode)
+        .with_authoritative(true)
+        .with_recursion_desired(true)
+        .with_recursion_available(true);
     push_nb_answer(id, flags, name, scope, ttl, &[entry], out);
-}
-
-/// Appends an end-node challenge registration response (RFC 1002 4.2.7), with flags 0xAD00.
-///
-/// With this response, a name server tells the registering host to ask the current holder directly
-/// whether the name is still in use. `entry` holds the address of that holder.
-pub fn end_node_challenge(
-    id: u16,
-    name: &NetbiosName,
-    scope: &ScopeId,
-    ttl: u32,
-    entry: NbEntry,
-    out: &mut Vec<u8>,
-) {
-    push_nb_answer(id, registration_response_flags(Rcode::Ok), name, scope, ttl, &[entry], out);
-}
-
-/// Appends a name conflict demand (RFC 1002 4.2.8), with flags 0xAD87 and a zero TTL and address.
-pub fn conflict_demand(
-    id: u16,
-    name: &NetbiosName,
-    scope: &ScopeId,
-    nb_flags: NbFlags,
-    out: &mut Vec<u8>,
-) {
-    let entry = NbEntry { flags: nb_flags, address: Ipv4Addr::UNSPECIFIED };
-    registration_response(id, Rcode::Conflict, name, scope, 0, entry, out);
 }
 
 /// Appends a positive or negative release response (RFC 1002 4.2.10, 4.2.11), with flags 0xB400
@@ -249,33 +225,6 @@ pub fn negative_query_response(
     AnswerHead { id, flags, name, scope, rr_type: TYPE_NULL, ttl: 0 }.push_record(0, out);
 }
 
-/// Appends a redirect response (RFC 1002 4.2.15), with flags 0x8100. WINS never sends this kind of
-/// response.
-///
-/// `server` and `address` identify the server to query instead.
-pub fn redirect(
-    id: u16,
-    name: &NetbiosName,
-    scope: &ScopeId,
-    ttl: u32,
-    server: &NetbiosName,
-    address: Ipv4Addr,
-    out: &mut Vec<u8>,
-) {
-    let flags = Flags::response(Opcode::Query, Rcode::Ok).with_recursion_desired(true);
-    push_header(id, flags, [0, 0, 1, 1], out);
-    first_level::encode(name, scope, out);
-    let length_at = out.len() + 8;
-    push_record_head(TYPE_NS, CLASS_IN, ttl, 0, out);
-    let data_at = out.len();
-    first_level::encode(server, scope, out);
-    let rdlength = (out.len() - data_at) as u16;
-    out[length_at..length_at + 2].copy_from_slice(&rdlength.to_be_bytes());
-    first_level::encode(server, scope, out);
-    push_record_head(TYPE_A, CLASS_IN, ttl, 4, out);
-    out.extend_from_slice(&address.octets());
-}
-
 /// Appends a node status response (RFC 1002 4.2.18), with flags 0x8400 and at most 255 names.
 pub fn node_status_response(
     id: u16,
@@ -295,12 +244,6 @@ pub fn node_status_response(
         out.extend_from_slice(&entry.flags.0.to_be_bytes());
     }
     out.extend_from_slice(&statistics.to_bytes());
-}
-
-const fn registration_response_flags(rcode: Rcode) -> Flags {
-    Flags::response(Opcode::Registration, rcode)
-        .with_authoritative(true)
-        .with_recursion_desired(true)
 }
 
 /// Appends a request with a question and an additional record whose name points to the question's

@@ -35,10 +35,8 @@ pub enum OriginLevel {
 /// The part of a configuration that holds the settings of VPN clients.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
 pub enum VpnKind {
-    /// An IPsec client group, policy-based tunnel or the settings of mobile clients.
+    /// An IPsec client group, tunnel or the settings of mobile clients.
     Ipsec,
-    /// A route-based IPsec tunnel of FortiOS.
-    IpsecInterface,
     /// An IKEv2 authorization policy of Cisco IOS.
     Ikev2,
     /// A PPP interface or profile.
@@ -55,15 +53,13 @@ pub enum VpnKind {
     OpenVpnClient,
 }
 
-/// How a statement is written, for the routers on which each form needs another command.
+/// How a statement is written, so that an instruction can say where to look for it.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Default)]
 pub enum OptionSyntax {
     /// With the option's own keyword, such as `netbios-name-server`.
     #[default]
     Keyword,
-    /// With the option's number, such as `option 44 ip`.
-    Number,
-    /// In a form that a command cannot restore from the values alone.
+    /// As a custom option, by its number, or forced on clients that do not ask for it.
     Custom,
 }
 
@@ -79,7 +75,6 @@ keyword_enum! { OriginLevel {
 } }
 keyword_enum! { VpnKind {
     "ipsec" => Ipsec,
-    "ipsec-interface" => IpsecInterface,
     "ikev2" => Ikev2,
     "ppp" => Ppp,
     "group-policy" => GroupPolicy,
@@ -90,7 +85,6 @@ keyword_enum! { VpnKind {
 } }
 keyword_enum! { OptionSyntax {
     "keyword" => Keyword,
-    "number" => Number,
     "custom" => Custom,
 } }
 
@@ -112,7 +106,7 @@ pub struct OriginKeys<'a> {
     pub network: Option<Prefix>,
     /// The address of a reservation, or the first address of a pool. Default: none.
     pub address: Option<Ipv4Addr>,
-    /// How a router's configuration spells the options. A `custom` option is changed by hand.
+    /// How the configuration spells the options: by their keywords, or as `custom` options.
     #[key(default = "keyword")]
     pub syntax: OptionSyntax,
     /// The value of option 44 here. 0.0.0.0 stands for an unknown address. Default: not set here.

@@ -7,7 +7,8 @@ use winstorm_base::figures::abbreviate_list;
 use winstorm_base::text::one_line;
 use winstorm_results::command::command;
 use winstorm_scenario::metrics::account::Incident;
-use winstorm_scenario::metrics::lookups::{FAILED, SLOW, STALE_ANSWERS};
+use winstorm_scenario::metrics::lookups::{FAILED, SLOW};
+use winstorm_scenario::metrics::losses::STALE_ANSWERS;
 use winstorm_scenario::metrics::{Amount, Explanation, FaultSpan, HarmKind, Relief, RunResult};
 
 /// The maximum number of kinds of harm that are named for one fault.

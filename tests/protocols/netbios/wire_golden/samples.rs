@@ -5,7 +5,7 @@ use winstorm_netbios::wire::replication::{
     Message, Notification, OwnerRecord, ReplicaAddresses, ReplicaMember, ReplicaRecord,
     ReplicaState, StopReason, VERSION_MINOR_NT4, VERSION_MINOR_W2K,
 };
-use winstorm_test_support::bytes_from;
+use winstorm_test_support::{bytes_from, golden};
 use winstorm_wire::name_service::compose::{Claim, Responder};
 use winstorm_wire::name_service::{
     Flags, NameFlags, NbEntry, NbFlags, NodeStatistics, NodeStatusName, NodeType, Rcode, compose,
@@ -91,8 +91,6 @@ fn answers() -> Vec<(&'static str, Vec<u8>)> {
         .collect();
     let query = Flags(0x0100);
     let registration = Flags(0x2900);
-    let server = &name("WINS2");
-    let other_server = Ipv4Addr::new(10, 2, 0, 2);
     let registered =
         |rcode, ttl| bytes_from(|out| compose::registration_response(ID, rcode, n, s, ttl, e, out));
     let released = |rcode| bytes_from(|out| compose::release_response(ID, rcode, n, s, e, out));
@@ -109,8 +107,10 @@ fn answers() -> Vec<(&'static str, Vec<u8>)> {
     vec![
         ("positive_registration_response", registered(Ok, six_days)),
         ("negative_registration_response", registered(Active, 0)),
-        ("end_node_challenge", bytes_from(|out| compose::end_node_challenge(ID, n, s, 0, e, out))),
-        ("conflict_demand", bytes_from(|out| compose::conflict_demand(ID, n, s, h_node, out))),
+        // winstorm only receives these three.
+        ("end_node_challenge", golden::read("end_node_challenge")),
+        ("conflict_demand", golden::read("conflict_demand")),
+        ("redirect", golden::read("redirect")),
         ("positive_release_response", released(Ok)),
         ("negative_release_response", released(Active)),
         ("wack", bytes_from(|out| compose::wack(ID, n, s, 9, registration, out))),
@@ -119,7 +119,6 @@ fn answers() -> Vec<(&'static str, Vec<u8>)> {
         ("positive_query_response_group", found(Server, corp, 0, &group)),
         ("negative_query_response", missing(Server, query)),
         ("negative_query_response_plain", missing(EndNode, Flags(0))),
-        ("redirect", bytes_from(|out| compose::redirect(ID, n, s, 60, server, other_server, out))),
         ("node_status_response", node_status_response()),
     ]
 }

@@ -432,12 +432,8 @@ fn warn_of_imported_options(router: &mut Router, section: &Section, key: &str) {
 
 /// Reads the settings `option CODE [instance N] {ip | hex | ascii} VALUE...`.
 fn numbered_options(router: &mut Router, section: &Section, origin: &Origin) -> OptionFacts {
-    let mut syntax = OptionSyntax::Number;
     let mut options = OptionFacts::default();
     for (line, values) in section.all("option") {
-        if values.get(1) == Some(&"instance") {
-            syntax = OptionSyntax::Custom;
-        }
         let ([code, "instance", _, rest @ ..] | [code, rest @ ..]) = &values[..] else { continue };
         match (router.export.ok_or_warn(line, number(code)), rest) {
             (Some(code), ["hex", digits @ ..]) => {
@@ -450,7 +446,7 @@ fn numbered_options(router: &mut Router, section: &Section, origin: &Origin) -> 
             (None, _) => {}
         }
     }
-    router.record(syntax, section.line, origin, &options);
+    router.record(OptionSyntax::Custom, section.line, origin, &options);
     options
 }
 

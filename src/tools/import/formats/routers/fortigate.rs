@@ -236,12 +236,7 @@ fn read_ipsec_tunnels(
     for (section, domain) in
         with_domain(all, domains, &["vpn ipsec phase1-interface", "vpn ipsec phase1"])
     {
-        let kind = if section.kind == "vpn ipsec phase1" {
-            VpnKind::Ipsec
-        } else {
-            VpnKind::IpsecInterface
-        };
-        let origin = in_domain(domain, Origin::vpn(kind, &section.name));
+        let origin = in_domain(domain, Origin::vpn(VpnKind::Ipsec, &section.name));
         let options = options(router, section, &origin, "ipv4-");
         let mut pool = Pool::new(section, origin, options);
         let stated = range(section.text("ipv4-start-ip"), section.text("ipv4-end-ip"));

@@ -15,7 +15,7 @@ use crate::formats::text::fields::{contains_any, is_among, number, starts_with_a
 use crate::formats::text::keywords::is_listed;
 use crate::formats::text::lines::{LineIssue, lines};
 use std::net::Ipv4Addr;
-use winstorm_base::{SimDuration, SortedMap, SortedSet};
+use winstorm_base::{SimDuration, SortedMap};
 use winstorm_dhcp::keys::software::DhcpSoftware;
 
 /// The default lease time in hours.
@@ -236,7 +236,6 @@ fn origin_of(section: &Section) -> Origin {
 fn options(router: &mut Router, section: &Section) -> OptionFacts {
     let mut options = router.options(section, &[("domain", DOMAIN), ("leasetime", LEASE)]);
     let own = THIS_ROUTER.to_string();
-    let listed = SortedSet::from_iter(section.list("dhcp_option"));
     for (line, values) in [section.all("dhcp_option"), section.all("dhcp_option_force")].concat() {
         for option in values.iter().flat_map(|value| value.split_whitespace()).take(RANGES_MAX) {
             let mut parts = option.split(',').filter(|part| !part.is_empty());
@@ -249,16 +248,7 @@ fn options(router: &mut Router, section: &Section) -> OptionFacts {
                     // A later line replaces an earlier one.
                     let mut new = OptionFacts::default();
                     router.add_option(&mut new, line, code, &values);
-                    // `uci del_list` removes only a whole item of a list, in its exact spelling.
-                    let is_item = listed.contains(&option) && !line.text.starts_with("option");
-                    let is_plain = is_item && option == format!("{first},{}", values.join(","));
-                    let syntax = if !is_plain {
-                        OptionSyntax::Custom
-                    } else if named.is_some() {
-                        OptionSyntax::Keyword
-                    } else {
-                        OptionSyntax::Number
-                    };
+                    let syntax = named.map_or(OptionSyntax::Custom, |_| OptionSyntax::Keyword);
                     router.record(syntax, line, &origin_of(section), &new);
                     options = new.or(&options);
                     continue;

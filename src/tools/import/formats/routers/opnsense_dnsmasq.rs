@@ -179,7 +179,7 @@ impl<'s> Options<'s> {
             router.add_option(&mut new, entry.line, code, &values);
             if self.recorded.insert(index) {
                 let origin = self.origin(client, interface, &tags);
-                router.record(OptionSyntax::Number, entry.line, &origin, &new);
+                router.record(OptionSyntax::Keyword, entry.line, &origin, &new);
             }
             options = new.or(&options);
         }

@@ -59,7 +59,11 @@ fn demands(rig: &mut Rig, from: Ipv4Addr, about: NetbiosName, release: bool, bro
         compose::Claim { address: from, broadcast, ..claim_by_other(9, &about, &scope, false) };
     rig.datagram(from, broadcast, |out| match release {
         true => compose::release(&claim, out),
-        false => compose::conflict_demand(9, &about, &scope, claim.nb_flags, out),
+        false => {
+            // A conflict demand has the form of a response, with a zero TTL and address (RFC 1002 4.2.8).
+            let entry = NbEntry { flags: claim.nb_flags, address: Ipv4Addr::UNSPECIFIED };
+            compose::registration_response(9, Rcode::Conflict, &about, &scope, 0, entry, out);
+        }
     });
 }
 

@@ -132,7 +132,7 @@ impl fmt::Display for Place {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Origin { level, vpn, name, vdom, network, address } = &self.origin;
         let mut text = String::from(match (vpn, level) {
-            (Some(VpnKind::Ipsec | VpnKind::IpsecInterface), _) => "the IPsec VPN",
+            (Some(VpnKind::Ipsec), _) => "the IPsec VPN",
             (Some(VpnKind::Ikev2), _) => "the IKEv2 authorization policy",
             (Some(VpnKind::Ppp), _) => "the PPP settings",
             (Some(VpnKind::GroupPolicy), _) => "the group policy",
