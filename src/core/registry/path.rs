@@ -234,8 +234,11 @@ impl KeyPath {
     }
 
     /// Returns the number of the control set that this path is within, such as 2 for `System\ControlSet002`.
+    /// `reg load` mounts a SYSTEM hive under any name.
     pub(crate) fn control_set(&self) -> Option<u32> {
-        let digits = self.folded().strip_prefix("SYSTEM\0CONTROLSET")?.split(SEPARATOR).next()?;
+        let name = self.folded().split(SEPARATOR).nth(1)?;
+        let digits =
+            name.strip_prefix("CONTROLSET").filter(|_| !self.folded().starts_with("SOFTWARE\0"))?;
         digits.parse().ok().filter(|number| format!("{number:03}") == digits)
     }
 
@@ -249,6 +252,9 @@ impl KeyPath {
             return self;
         }
         let mut names = Vec::from_iter(self.0.text.splitn(3, '\\'));
+        if !names[0].eq_ignore_ascii_case("System") {
+            names[0] = "System";
+        }
         names[1] = "CurrentControlSet";
         KeyPath::from_checked(names.join("\\"))
     }

@@ -243,17 +243,6 @@ impl Registry {
         Ok(self.watches.add(path, subtree, filter))
     }
 
-    /// Arms a watch again after it was signalled. Changes made in the meantime are not reported.
-    ///
-    /// # Errors
-    ///
-    /// Fails if the watch or its key does not exist. Deleting a key signals its watches, which can
-    /// be rearmed only once the key exists again.
-    pub fn rearm(&mut self, id: WatchId) -> Result<(), RegistryError> {
-        self.existing(self.watches.path(id)?)?;
-        self.watches.rearm(id)
-    }
-
     /// Removes a watch and any pending signal from it.
     ///
     /// # Errors

@@ -1,7 +1,7 @@
 //! Change notification with the semantics of RegNotifyChangeKeyValue (Windows SDK).
 //!
 //! A watch signals once that something changed, without identifying the change. Changes made before
-//! the watch is rearmed are never reported, so a caller that reads a key and then rearms the watch
+//! the next watch is set are never reported, so a caller that reads a key and then watches it again
 //! can miss a change. As the SDK documents, changes made by restoring a key are not reported at
 //! all.
 
@@ -58,7 +58,7 @@ struct KeyWatch {
 pub(super) struct Watches {
     all: SortedMap<WatchId, KeyWatch>,
     /// The armed watches, keyed by case-folded path. A list that a signal has emptied is kept,
-    /// because its watches are usually armed again at once.
+    /// because its key is usually watched again at once.
     armed: SortedMap<Box<str>, Vec<WatchId>>,
     signals: Vec<WatchId>,
     last: u64,
@@ -72,20 +72,6 @@ impl Watches {
         self.all.insert(id, watch);
         arm(&mut self.armed, path, id);
         id
-    }
-
-    pub(super) fn path(&self, id: WatchId) -> Result<&KeyPath, RegistryError> {
-        self.all.get(&id).map(|watch| &watch.path).ok_or(RegistryError::NoSuchWatch(id))
-    }
-
-    /// Arms a watch again. Does nothing if it is already armed.
-    pub(super) fn rearm(&mut self, id: WatchId) -> Result<(), RegistryError> {
-        let watch = self.all.get_mut(&id).ok_or(RegistryError::NoSuchWatch(id))?;
-        if !watch.armed {
-            watch.armed = true;
-            arm(&mut self.armed, &watch.path, id);
-        }
-        Ok(())
     }
 
     pub(super) fn remove(&mut self, id: WatchId) -> Result<(), RegistryError> {

@@ -39,7 +39,7 @@ pub use files::perfetto::PerfettoWriter;
 pub use files::set::FileSet;
 pub use page::{data, page};
 pub use run::charts::charts;
-pub use run::files::{render_all, when_files, write_all};
+pub use run::files::{render_all, when_files};
 pub use run::json::json;
 pub use search::{
     EarlyFailure, SearchExtras, reproduction_details, search_files, search_json, search_notes,

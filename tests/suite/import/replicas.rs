@@ -165,10 +165,10 @@ fn a_mode_without_a_column_remains_a_guess() {
 #[test]
 fn replicas_that_cannot_be_used_are_reported_and_remain_a_guess() {
     for (source, why) in [
-        (SCRIPT.replace("quay2.pottery.test", "$(Second)"), "built from variables"),
-        (SCRIPT.replace("=manual", "=$(Mode)"), "built from variables"),
-        (SCRIPT.replace("[Orders]", "@name"), "built from variables"),
-        ("EXEC ('CREATE AVAILABILITY GROUP ' + @name)".into(), "built from variables"),
+        (SCRIPT.replace("quay2.pottery.test", "$(Second)"), "with variables is not read"),
+        (SCRIPT.replace("=manual", "=$(Mode)"), "with variables is not read"),
+        (SCRIPT.replace("[Orders]", "@name"), "with variables is not read"),
+        ("EXEC ('CREATE AVAILABILITY GROUP ' + @name)".into(), "with variables is not read"),
         (SCRIPT.replace("quay2.", "hill2."), "on no node of the cluster"),
         (SCRIPT.replace("[Orders]", "[Glazes]"), "no availability group of this name"),
         (SCRIPT.replace("15),", "15)"), "no complete `REPLICA ON` clause"),

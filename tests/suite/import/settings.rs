@@ -134,6 +134,8 @@ EXEC ('ALTER AVAILABILITY GROUP sales ADD LISTENER ' + @name)
 ALTER AVAILABILITY GROUP sales MODIFY REPLICA ON 'sql-1' WITH (PRIMARY_ROLE (READ_ONLY_ROUTING_LIST = NONE))
 ALTER AVAILABILITY GROUP sales FAILOVER
 ALTER AVAILABILITY GROUP sales JOIN
+EXEC ('ALTER AVAILABILITY GROUP sales SET (REQUIRED_SYNCHRONIZED_SECONDARIES_TO_COMMIT = 1)')
+ALTER DATABASE orders SET HADR SUSPEND
 DROP AVAILABILITY GROUP sales\n"
     );
     insta::assert_snapshot!(transcript(
@@ -159,4 +161,18 @@ fn a_refusal_gives_its_reason() {
         transcript(2, &[("SYSTEM", "regf\x01\0\0\0")], &[]),
     ];
     insta::assert_snapshot!(imports.concat());
+}
+
+#[test]
+fn a_samba_host_is_neither_invented_nor_lost() {
+    let member = "[global]\nnetbios name = FS1\ninterfaces = 10.1.0.20/24\n";
+    let server = "[global]\nnetbios name = NAS\nwins support = yes\ndns proxy = no\n";
+    let own_loopback = format!("{WINS_DAT}\"NAS#20\" 1799300000 127.0.1.1 66R\n");
+    let stale = WINS_DAT.replace("FS1", "DESK");
+    let imports: [&[(&str, &str)]; 3] = [
+        &[("smb.conf", &format!("{member}wins server = 127.0.0.1\n"))],
+        &[("smb.conf", server), ("wins.dat", &own_loopback)],
+        &[("smb.conf", member), ("wins.dat", &stale)],
+    ];
+    insta::assert_snapshot!(imports.map(|files| transcript(0, files, &["[host."])).concat());
 }

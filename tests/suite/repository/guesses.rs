@@ -273,7 +273,12 @@ const LAB: &str = "lab.toml";
 const PREDICTIONS: [(&str, &str, &str, Reading); SHOWN] = [
     ("regroup_stage_timeout", "cluster.lab", LAB, Reading::Interval("event 1123", "event 1135")),
     ("join_wait", "cluster.lab", LAB, Reading::Interval("is started", "Cluster Group is online")),
-    ("data_disk_wait", "cluster.lab", LAB, Reading::Interval("event 1135", "files is online")),
+    (
+        "challenger_minds_resets",
+        "cluster.lab",
+        LAB,
+        Reading::Interval("wins the quorum", "loses the quorum"),
+    ),
     (
         "odd_vote_loser",
         "cluster.prod",

@@ -119,21 +119,12 @@ fn a_third_wins_server_is_not_left_out_of_the_undo() {
 
 #[test]
 fn one_note_says_that_authentication_was_not_simulated() {
-    let domain = SITE.replace("{ fs1 =", "{ '_ldap._tcp.dc._msdcs' = '10.1.0.10', fs1 =");
-    let samba_dns = SITE.replace("\"bind\"", "'samba'");
-    let windows_controller = SITE.replacen("profile = \"samba\"", "profile = 'w2019'", 1);
-    for (site, has_domain) in
-        [(SITE, false), (&domain, true), (&samba_dns, true), (&windows_controller, true)]
-    {
-        let (summary, checklist) = retire(site, LINUX, "sockets", &["ERP#20", "GATE#20"]);
-        assert_eq!(checklist.contains("setspn"), has_domain, "{checklist}");
-        for text in [summary, checklist] {
-            for once in ["Authentication was not simulated", "experimental"] {
-                assert_eq!(text.matches(once).count(), 1, "{text}");
-            }
+    let (summary, checklist) = retire(SITE, LINUX, "sockets", &["ERP#20", "GATE#20"]);
+    for text in [&summary, &checklist] {
+        for once in ["Authentication was not simulated", "experimental"] {
+            assert_eq!(text.matches(once).count(), 1, "{text}");
         }
     }
-    let (summary, checklist) = retire(&domain, LINUX, "sockets", &["ERP#20", "GATE#20"]);
     let fix = &summary[summary.find("the fix").unwrap()..summary.find("\ncommands").unwrap()];
     let first = step(&checklist, "Add erp").split("In a root shell").next().unwrap();
     insta::assert_snapshot!(format!("{fix}\n{first}"));

@@ -241,6 +241,12 @@ fn only_the_control_set_in_use_counts() {
 
     let guess = "client.reg:4: ControlSet003 is read as the one in use, which is a guess";
     assert_eq!(servers_of_client(&[set(4), set(3)].concat()), (vec![3], vec![guess.into()]));
+    let mounted = [set(1), set(2), select(2)].concat().replace("SYSTEM", "OFFLINE");
+    assert_eq!(servers_of_client(&mounted), (vec![2], vec![]));
+    let current = set(2).replace("ControlSet002", "CurrentControlSet");
+    for rest in [set(1), set(1) + &select(2)] {
+        assert_eq!(servers_of_client(&format!("{current}{rest}")), (vec![2], vec![]));
+    }
     let errors = client_with(&[set(1), select(2)].concat()).errors();
     assert_contains(&errors, &["line 5: ControlSet002 is the one in use"]);
 }

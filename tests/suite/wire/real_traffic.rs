@@ -59,7 +59,10 @@ fn check(path: &Path, warnings: &mut NoteCounts) -> Vec<String> {
         let read = match packet.tcp {
             Some(place) => {
                 let (flow, frames) = streams.entry((packet.from, packet.to)).or_default();
-                frames.feed(&flow.add(place, &packet.payload));
+                flow.insert(place, &packet.payload);
+                while let Some(part) = flow.next_part() {
+                    frames.feed(&part);
+                }
                 read_messages(frames, &mut meaning)
             }
             None if port == datagram::PORT => meaning.datagram(&packet.payload),

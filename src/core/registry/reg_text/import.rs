@@ -22,7 +22,6 @@ const QUOTED_LINES_MAX: usize = 100;
 /// A successfully parsed `.reg` file.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
 pub struct RegFile {
-    dialect: RegDialect,
     changes: Vec<RegChange>,
     skipped: Vec<SkippedSections>,
     escaped_break: Option<u32>,
@@ -188,8 +187,7 @@ impl RegFile {
         if !errors.is_empty() {
             return Err(errors);
         }
-        let mut file =
-            RegFile { dialect, changes, skipped, escaped_break, guessed_control_set: None };
+        let mut file = RegFile { changes, skipped, escaped_break, guessed_control_set: None };
         file.select_control_set().map_err(|error| vec![error])?;
         Ok(file)
     }
@@ -197,10 +195,11 @@ impl RegFile {
     /// Renames the control set in use to `CurrentControlSet`. The others keep their names, and so configure
     /// nothing.
     fn select_control_set(&mut self) -> Result<(), RegParseError> {
-        let select = KeyPath::parse(r"System\Select").expect("a valid path");
+        let second =
+            |change: &RegChange, name| change.path.folded().split('\0').nth(1) == Some(name);
         let selected = self.changes.iter().rev().find_map(|change| match &change.action {
             Action::Set { name, value }
-                if change.path == select && names_equal(name, "Current") =>
+                if second(change, "SELECT") && names_equal(name, "Current") =>
             {
                 Some((change.line, value.as_dword()?))
             }
@@ -209,12 +208,16 @@ impl RegFile {
         let sets = self.changes.iter().filter_map(|own| Some((own.line, own.path.control_set()?)));
         let Some(lowest) = sets.clone().min_by_key(|&(_, number)| number) else { return Ok(()) };
         let (line, in_use) = selected.unwrap_or(lowest);
-        if sets.clone().all(|(_, number)| number != in_use) {
+        let is_current = |change: &RegChange| second(change, "CURRENTCONTROLSET");
+        if sets.clone().all(|(_, number)| number != in_use) && !self.changes.iter().any(is_current)
+        {
             return Err(RegParseError { line, kind: Kind::NoControlSet(in_use) });
         }
         if selected.is_none() && sets.clone().any(|(_, number)| number != 1) {
             self.guessed_control_set = Some(lowest);
         }
+        // What the file says of `CurrentControlSet` itself is certain, so it is applied last.
+        winstorm_base::sort_by_key(&mut self.changes, is_current);
         for change in &mut self.changes {
             change.path = change.path.clone().in_current_control_set(in_use);
         }
@@ -225,11 +228,6 @@ impl RegFile {
     /// is in use, and has another than the first.
     pub fn guessed_control_set(&self) -> Option<(u32, u32)> {
         self.guessed_control_set
-    }
-
-    /// Returns the format version given by the file's header.
-    pub fn dialect(&self) -> RegDialect {
-        self.dialect
     }
 
     /// Returns the keys that the file creates, modifies or deletes, in file order and possibly with

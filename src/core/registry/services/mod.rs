@@ -264,16 +264,7 @@ macro_rules! parameters {
                 pub const $constant: &'static str = $name;
             )*
 
-            /// Reads the values from the key at `path`.
-            pub fn read(
-                registry: &$crate::Registry,
-                path: &$crate::KeyPath,
-            ) -> $crate::services::ParsedSettings<Self> {
-                let mut reader = $crate::services::SettingsReader::new(registry);
-                let settings = Self::read_with(&mut reader, path);
-                reader.finish(settings)
-            }
-
+            #[allow(dead_code, reason = "some keys are only written")]
             fn read_with(
                 reader: &mut $crate::services::SettingsReader<'_>,
                 path: &$crate::KeyPath,

@@ -128,7 +128,6 @@ enum Op {
     DeleteTree(Vec<String>),
     Copy(Vec<String>, Vec<String>),
     Watch(Vec<String>, bool, u8),
-    Rearm(usize),
     Take,
     ThroughBytes,
     ThroughText,
@@ -157,7 +156,6 @@ fn op() -> impl Strategy<Value = Op> {
         2 => names().prop_map(Op::DeleteTree),
         1 => (names(), names()).prop_map(|(from, to)| Op::Copy(from, to)),
         3 => (names(), any::<bool>(), 1u8..16).prop_map(|(key, all, bits)| Op::Watch(key, all, bits)),
-        3 => (0usize..8).prop_map(Op::Rearm),
         1 => Just(Op::Take),
         1 => Just(Op::ThroughBytes),
         1 => Just(Op::ThroughText),
@@ -217,13 +215,6 @@ impl Pair {
                 let watch = ModelWatch { path, subtree, filter, armed: true, signalled: false };
                 model.watches.push(watch);
             }
-            Op::Rearm(n) if n < self.ids.len() => {
-                let watch = &mut model.watches[n];
-                watch.armed |= model.keys.contains_key(&watch.path);
-                let armed = registry.rearm(self.ids[n]).is_ok();
-                assert_eq!(armed, model.keys.contains_key(&watch.path));
-            }
-            Op::Rearm(_) => {}
             Op::Take => self.take(),
             Op::ThroughBytes => through_bytes(registry),
             Op::ThroughText => through_text(registry),

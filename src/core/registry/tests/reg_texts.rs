@@ -77,7 +77,6 @@ fn an_import_applies_its_changes() {
     assert!(!registry.exists(&path(r"Software\App\Sub [1]")));
     assert!(registry.exists(&path(r"Software\New [key]")));
     let file = RegFile::parse(text).expect("a text");
-    assert_eq!(file.dialect(), RegDialect::Regedit4);
     assert_eq!(file.keys().count(), 4);
 }
 

@@ -149,11 +149,7 @@ fn a_service_has_a_start_type_and_a_program() {
     };
     entry.write(&mut registry, &key).expect("write");
     assert_eq!(registry.get(&key, "Start").and_then(Value::as_dword), Some(3));
-    assert_eq!(ServiceEntry::read(&registry, &key).settings, entry);
-    registry.set(&key, ServiceEntry::START, Value::Dword(9)).expect("set");
-    let parsed = ServiceEntry::read(&registry, &key);
-    assert_eq!(parsed.settings.start, None);
-    assert_eq!(parsed.diagnostics[0].expected, "a REG_DWORD from 0 to 4");
+    assert_eq!(registry.get(&key, ServiceEntry::START).cloned(), entry.get(ServiceEntry::START));
     assert!(path(SERVICES).join("").is_err());
     assert!(path(SERVICES).join(r"\x").is_err());
 }

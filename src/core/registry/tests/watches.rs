@@ -22,22 +22,11 @@ fn a_watch_signals_once() {
     assert!(!registry.is_armed(id));
     registry.set(&key, "x", Value::Dword(3)).expect("set");
     assert_eq!(registry.take_signals(), []);
-    // Changes made before the watch is rearmed are not reported.
-    registry.rearm(id).expect("arm");
+    // Changes made before the next watch is set are not reported.
+    let id = registry.watch(&key, true, WatchFilter::ALL).expect("watch");
     assert_eq!(registry.take_signals(), []);
     registry.set(&key, "x", Value::Dword(4)).expect("set");
     assert_eq!(registry.take_signals(), [id]);
-}
-
-#[test]
-fn a_pending_signal_is_not_duplicated() {
-    let (mut registry, id) = watched(true, WatchFilter::ALL);
-    for n in 0..3 {
-        set_x(&mut registry, APP, n);
-        registry.rearm(id).expect("arm");
-    }
-    assert_eq!(registry.take_signals(), [id]);
-    assert!(registry.is_armed(id));
 }
 
 #[test]
@@ -85,7 +74,7 @@ fn creating_a_deep_key_signals_its_existing_ancestor() {
     registry.create(&path(r"Software\App\a\b\c")).expect("create");
     assert_eq!(registry.take_signals(), [id]);
     // Creating an existing key changes nothing.
-    registry.rearm(id).expect("arm");
+    registry.watch(&path(APP), false, WatchFilter::NAME).expect("watch");
     registry.create(&path(r"Software\App\a\b\c")).expect("create");
     assert_eq!(registry.take_signals(), []);
     // A new key counts as a change to its parent, but not to its grandparent.
@@ -112,10 +101,6 @@ fn a_deleted_key_signals_its_watches() {
     registry.delete_tree(&path(APP)).expect("delete");
     assert_eq!(registry.take_signals(), [id, below]);
     assert!(registry.is_armed(beside));
-    assert!(matches!(registry.rearm(id), Err(RegistryError::KeyNotFound(_))));
-    registry.create(&path(APP)).expect("create");
-    registry.rearm(id).expect("arm");
-    assert!(registry.is_armed(id));
 }
 
 #[test]
@@ -125,7 +110,7 @@ fn a_restore_does_not_signal_and_the_watch_stays_armed() {
     let saved = registry.save(&key, CLUSTER).expect("save");
     registry.set(&key, "Text", Value::sz("changed")).expect("set");
     assert_eq!(registry.take_signals(), [id]);
-    registry.rearm(id).expect("arm");
+    let id = registry.watch(&key, true, WatchFilter::ALL).expect("watch");
     registry.restore(&key, &saved, &CHECKED).expect("restore");
     assert_eq!(registry.take_signals(), []);
     assert!(registry.is_armed(id));
@@ -140,7 +125,6 @@ fn a_removed_watch_does_not_signal() {
     assert_eq!(registry.unwatch(id), Ok(()));
     assert_eq!(registry.take_signals(), []);
     assert_eq!(registry.unwatch(id), Err(RegistryError::NoSuchWatch(id)));
-    assert_eq!(registry.rearm(id), Err(RegistryError::NoSuchWatch(id)));
     let missing = path("Nowhere");
     let refused = registry.watch(&missing, true, WatchFilter::ALL);
     assert_eq!(refused, Err(RegistryError::KeyNotFound(missing)));
@@ -154,7 +138,7 @@ fn watches_on_one_key_are_independent() {
     let above = registry.watch(&path("Software"), true, WatchFilter::VALUE).expect("watch");
     registry.set(&key, "x", Value::Dword(1)).expect("set");
     assert_eq!(registry.take_signals(), [above, first, second]);
-    registry.rearm(second).expect("arm");
+    let second = registry.watch(&key, true, WatchFilter::VALUE).expect("watch");
     registry.set(&key, "x", Value::Dword(2)).expect("set");
     assert_eq!(registry.take_signals(), [second]);
 }

@@ -133,18 +133,12 @@ impl<'a> PlanBuilder<'a> {
         self.out.add(Diagnostic::new(span, message));
     }
 
-    /// Reads the file that `node` names, or reports an error. The error has a note that says where
-    /// files are searched for, and `more` is appended to that note.
-    pub fn read_file(&mut self, node: &Item, more: &str) -> Option<Vec<u8>> {
-        self.read_undigested(node, more).inspect(|bytes| self.source_digest.fold_bytes(bytes))
-    }
-
-    /// Like [`Self::read_file`], for a file whose permissions matter.
+    /// Reads the file that `node` names, with its permissions. An error says where files are searched for.
     pub fn read_file_with_mode(&mut self, node: &Item) -> Option<InputFile> {
         self.read_input(node, "").inspect(|file| self.source_digest.fold_bytes(&file.bytes))
     }
 
-    /// Like [`Self::read_file`], for a text file whose line endings have no meaning. CRLF is
+    /// Like [`Self::read_file_with_mode`], for a text file whose line endings have no meaning. CRLF is
     /// converted to LF, so that a Windows and a Linux copy of the file give the same plan.
     pub fn read_lines(&mut self, node: &Item) -> Option<Vec<u8>> {
         let bytes = self.read_undigested(node, "")?;

@@ -328,6 +328,16 @@ impl ImportedNetwork {
         self.claim_client_names(address, client, roles);
         if let Some(name) = &client.name {
             self.set_computer_name(address, name);
+            // Captures and browse lists also show aliases, which the host has registered.
+            let (page, host) = (self.code_page, &self.machines[&address]);
+            if let (Some(stated), Some(used)) = (computer_name(name, page), host.computer)
+                && host.names.keys().chain([&used]).all(|own| own.base() != stated.base())
+            {
+                let (used, at) = (used.text_in(page), &client.at);
+                self.findings
+                    .conflicts
+                    .insert(format!("name of {address}: {used} (used), but {name} in {at}"));
+            }
         }
         self.machine(address).is_server |= roles.intersects(SERVER_ROLES);
         self.add_wins_servers(address, client);

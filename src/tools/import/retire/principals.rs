@@ -9,16 +9,17 @@ use super::commands::{join, ps, sh};
 use super::site::Site;
 use winstorm_base::unique_in_order;
 
-/// Returns the advice for the records among `changes`, or `None` if there is no record or no domain.
+/// Returns the advice for the records among `changes`, or `None` if there is no record. A scenario
+/// need not show its Active Directory domain, so the advice does not depend on one.
 pub(super) fn advice(site: &Site, changes: &Changes) -> Option<String> {
     let names = changes.iter().filter_map(|change| full_name_and_owner(site, change));
     let names = unique_in_order(names);
-    let ((name, owner), others) = names.split_first().filter(|_| site.has_active_directory())?;
+    let ((name, owner), others) = names.split_first()?;
     let principal = format!("HOST/{name}");
     let mut text = format!(
         "Once DNS has a name, Kerberos clients may ask for the service principal of the full name, and \
-         are refused if the server lacks it. If the server is in the domain, first run `setspn -S {} {}` \
-         or `samba-tool spn add {} {}` on a domain controller.",
+         are refused if the server lacks it. If it is in an Active Directory domain, first run \
+         `setspn -S {} {}` or `samba-tool spn add {} {}` on a domain controller.",
         ps(&principal),
         ps(owner),
         sh(&principal),

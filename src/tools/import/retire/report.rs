@@ -422,7 +422,7 @@ impl Fix {
         match self.principals_step {
             None => lines.push(NO_AUTHENTICATION.into()),
             Some(number) if is_summary => lines.push(format!(
-                "{NO_AUTHENTICATION} Step {number} can end Kerberos logons; read its note in the checklist."
+                "{NO_AUTHENTICATION} Step {number} can end Kerberos logons, if you have any; read its note."
             )),
             Some(_) => {}
         }

@@ -5,7 +5,6 @@
 
 use super::changes::ScopeChange;
 use super::origins::Statement;
-use crate::facts::SAMBA_AD;
 use crate::network::{PLACEHOLDER_SERVER, is_placeholder_address};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
@@ -352,21 +351,6 @@ impl Site {
             )
         };
         self.hosts.keys().map(String::as_str).filter(has_role).chain(listed).collect()
-    }
-
-    /// Returns `true` if the site shows an Active Directory domain: by the domain's records, by Samba's
-    /// own DNS or WINS server, or by a controller that runs Windows 2000 or later.
-    pub(super) fn has_active_directory(&self) -> bool {
-        let is_of_domain = |name: &DnsName| name.as_str().contains("_msdcs.");
-        let shows_domain = |HostedZone { zone, software, .. }: &HostedZone| {
-            *software == DnsSoftware::Samba
-                || zone.records.keys().chain([&zone.name]).any(is_of_domain)
-        };
-        let is_recent = |host: &Host| !host.is_samba() && !host.needs_netbios();
-        let software_of = |id: &String| self.setting(id, "wins.software")?.text();
-        self.zones.iter().any(shows_domain)
-            || self.controllers().into_iter().filter_map(|id| self.hosts.get(id)).any(is_recent)
-            || self.wins_servers.keys().any(|id| software_of(id) == Some(SAMBA_AD))
     }
 
     /// Returns the hosts that have the computer name `name` or one of `addresses`.

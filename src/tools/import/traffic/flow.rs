@@ -26,14 +26,8 @@ impl TcpFlow {
         syn && self.first != Some(sequence.wrapping_add(1))
     }
 
-    /// Adds a segment, and returns the bytes that have become contiguous. Each byte is returned
-    /// once, in order.
-    pub fn add(&mut self, place: (u32, bool), payload: &[u8]) -> Vec<u8> {
-        self.insert(place, payload);
-        std::iter::from_fn(|| self.next_part()).flatten().collect()
-    }
-
-    pub(super) fn insert(&mut self, (sequence, syn): (u32, bool), payload: &[u8]) {
+    /// Adds a segment with its sequence number and SYN flag.
+    pub fn insert(&mut self, (sequence, syn): (u32, bool), payload: &[u8]) {
         if self.is_ended_by((sequence, syn)) {
             *self = TcpFlow::default();
         }
@@ -48,7 +42,7 @@ impl TcpFlow {
     }
 
     /// Returns the new bytes of the next segment, or `None` if a gap precedes it.
-    pub(super) fn next_part(&mut self) -> Option<Vec<u8>> {
+    pub fn next_part(&mut self) -> Option<Vec<u8>> {
         let (at, mut bytes) =
             self.early.first_entry().filter(|entry| *entry.key() <= self.delivered)?.remove_entry();
         self.waiting -= bytes.len() + SEGMENT_COST;
@@ -72,13 +66,18 @@ impl TcpFlow {
 mod tests {
     use super::*;
 
+    fn add(flow: &mut TcpFlow, place: (u32, bool), payload: &[u8]) -> Vec<u8> {
+        flow.insert(place, payload);
+        std::iter::from_fn(|| flow.next_part()).flatten().collect()
+    }
+
     #[test]
     fn a_stream_is_put_together_from_segments_in_any_order() {
         let mut flow = TcpFlow::default();
-        flow.add((u32::MAX - 1, true), b"");
-        assert!(flow.add((2, false), b"def").is_empty() && flow.waiting() > 0);
-        assert_eq!(flow.add((u32::MAX, false), b"abcd"), b"abcdef");
-        assert_eq!(flow.add((4, false), b"fg"), b"g");
-        assert!(flow.add((0, false), b"b").is_empty() && flow.waiting() == 0);
+        add(&mut flow, (u32::MAX - 1, true), b"");
+        assert!(add(&mut flow, (2, false), b"def").is_empty() && flow.waiting() > 0);
+        assert_eq!(add(&mut flow, (u32::MAX, false), b"abcd"), b"abcdef");
+        assert_eq!(add(&mut flow, (4, false), b"fg"), b"g");
+        assert!(add(&mut flow, (0, false), b"b").is_empty() && flow.waiting() == 0);
     }
 }

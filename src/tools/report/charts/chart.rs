@@ -306,12 +306,6 @@ impl Chart {
         self.render().svg
     }
 
-    /// Renders the chart as a PNG file of the same size as the SVG document.
-    pub fn png(&self) -> Vec<u8> {
-        let (shapes, size) = draw::layout(self);
-        PngRenderer::default().render(&shapes, size)
-    }
-
     /// Lays out the chart and renders its SVG document.
     pub(crate) fn render(&self) -> RenderedChart<'_> {
         let (shapes, size) = draw::layout(self);

@@ -9,34 +9,15 @@ use crate::run::charts::charts_and_diagrams;
 use crate::sections::diagnosis::when_json;
 use crate::sections::timeline::timeline;
 use crate::sweep::run_files;
-use std::path::{Path, PathBuf};
 use winstorm_base::SimTime;
 use winstorm_results::json::indented;
-use winstorm_results::saved::{Folder, OutputError};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::{Likelihood, RunResult};
 
-/// Renders all output files and writes them into `dir`, creating it if necessary. Returns the paths
-/// written.
+/// Renders the files of a run as (relative name, contents). `plan` is passed to [`page()`](crate::page()).
 ///
 /// The files are `summary.json`, `report.html`, `timeline.txt`, the tables of `docs/reference/tables.md`,
-/// `rows.jsonl` (which `winstorm compare` compares) and, for each chart, `charts/NAME.svg` and
-/// `charts/NAME.png`. `wall_s` is the wall time of the run in seconds.
-///
-/// # Errors
-///
-/// Returns an [`OutputError`] for the first operation that fails. No file is left damaged or
-/// half-written.
-pub fn write_all(
-    dir: &Path,
-    result: &RunResult,
-    wall_s: Option<f64>,
-) -> Result<Vec<PathBuf>, OutputError> {
-    Folder::open_finished(dir)?.replace(&render_all(result, None, wall_s, FileSet::All), Vec::new())
-}
-
-/// Renders the files of a run as (relative name, contents). `plan` is passed to
-/// [`page()`](crate::page()).
+/// `rows.jsonl` (which `winstorm compare` compares) and the charts. `wall_s` is the wall time in seconds.
 pub fn render_all(
     result: &RunResult,
     plan: Option<&Plan>,

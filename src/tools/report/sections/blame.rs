@@ -48,13 +48,13 @@ pub(crate) fn charges(result: &RunResult, name: &str) -> Vec<FaultFigure> {
             HarmKind::Figure => metric_title_in(result, &shown.title),
             _ => one_line(&shown.title).to_string(),
         };
-        let value = format!("{times}{}{}", size(&shown), remark(&shown, name));
+        let value = format!("{}{}", size(&shown), remark(&shown, name));
         // The logs of lookups name no metric, but have the title of the one that counts them.
         let lookups = [FAILED, STALE_ANSWERS, SLOW].into_iter().find(|own| own.title == title);
         let metric = shown.metric.or(lookups.map(|own| own.name.into()));
         let metric =
             metric.filter(|own| result.metric(own).is_some_and(|own| maximum(own) == value));
-        lines.push(FaultFigure { text: format!("{title}: {value}"), metric });
+        lines.push(FaultFigure { text: format!("{title}: {times}{value}"), metric });
     }
     if kinds.len() > CHARGES_MAX {
         let text = format!("Other kinds of harm: {}", kinds.len() - CHARGES_MAX);

@@ -17,6 +17,7 @@ use crate::limits::{Limits, fit, lines_shown};
 use crate::style::{Paint, Style};
 use std::path::PathBuf;
 use winstorm_results::command::{failure_command, replay_command};
+use winstorm_scenario::metrics::account::Incident;
 use winstorm_scenario::metrics::{ExpectationResult, FaultSpan, Metric, RunResult, Verdict};
 
 /// Information for the summary that is not part of the result.
@@ -271,16 +272,17 @@ fn faults(out: &mut Document, result: &RunResult, limits: Limits) -> Vec<String>
 
 /// Replaces the `figures` of `fault` that the headlines or the table of clients state, by one reference.
 fn refer_to_opening(result: &RunResult, fault: &str, figures: &mut Vec<FaultFigure>) {
-    let is_of_clients =
-        |name| result.measured.clients.iter().any(|kind| kind.outage_metric == name);
-    let count = figures.len();
-    figures.retain(|own| {
-        own.metric.clone().is_none_or(|own| !is_headline(result, &own) && !is_of_clients(own))
-    });
-    let mut harm =
-        result.account.headlines.iter().filter_map(|own| result.account.incident_of(own));
-    if figures.len() < count && harm.any(|incident| incident.charges(fault)) {
-        figures.insert(0, FaultFigure { text: "Caused the harm above".into(), metric: None });
+    let harm = result.account.headlines.iter().filter_map(|own| result.account.incident_of(own));
+    let (charged, others): (Vec<&Incident>, Vec<_>) = harm.partition(|own| own.charges(fault));
+    let is_stated = |name: &String| {
+        is_headline(result, name)
+            || result.measured.clients.iter().any(|kind| kind.outage_metric == *name)
+    };
+    // If the fault caused only some of the headlines, its row must say which.
+    if charged.is_empty() || others.is_empty() {
+        figures.retain(|own| !own.metric.as_ref().is_some_and(is_stated));
+        let text = "Caused the harm in the headline".into();
+        figures.splice(..0, charged.first().map(|_| FaultFigure { text, metric: None }));
     }
 }
 

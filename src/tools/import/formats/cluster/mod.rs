@@ -32,7 +32,7 @@ const FAILED: LineIssue = LineIssue::warning(
      node of the running cluster",
 );
 const NO_WINDOWS_CLUSTER: LineIssue = LineIssue::warning(
-    "the availability group was ignored: with CLUSTER_TYPE = EXTERNAL or NONE, it is in no Windows cluster",
+    "ignored: with CLUSTER_TYPE = EXTERNAL or NONE, an availability group is in no Windows cluster",
 );
 
 /// The output of one command, as text.

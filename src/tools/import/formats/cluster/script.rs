@@ -17,8 +17,12 @@ const HEALTH_OPTIONS: [(&str, &str); 3] =
     [("db_failover", "off"), ("failure_condition_level", "3"), ("health_check_timeout", "30000")];
 
 /// The keywords of the other clauses and commands that can change a result.
-const UNREAD_KEYWORDS: &str = "listener read_only_routing_list read_write_routing_url drop failover \
-    force_failover_allow_data_loss offline";
+const UNREAD_KEYWORDS: &str = "listener read_only_routing_list read_only_routing_url read_write_routing_url \
+    drop failover force_failover_allow_data_loss offline";
+
+/// The words by which a string shows that it holds a statement.
+const STATEMENTS: [&str; 3] =
+    ["create availability group", "alter availability group", "add listener"];
 
 const UNREAD: LineIssue = LineIssue::warning(
     "listeners, routing, and commands such as FAILOVER are not read from scripts; for a listener, add the \
@@ -29,7 +33,7 @@ const HEALTH: LineIssue = LineIssue::warning(
      is simulated, as `health_check_timeout`",
 );
 const VARIABLES: LineIssue = LineIssue::warning(
-    "the statement is built from variables or strings, so it was ignored; write the values out",
+    "a statement in a string or with variables is not read; if it is executed, write it out",
 );
 const MALFORMED: LineIssue = LineIssue::warning(
     "the statement has no complete `REPLICA ON` clause, and was ignored; distributed availability groups \
@@ -164,15 +168,17 @@ impl Script {
             // Without a semicolon, the strings of an `EXEC` are part of the statement before it.
             for token in statement {
                 let text = token.text.to_lowercase();
-                if contains_any(&text, &["create availability group", "add listener"]) {
-                    groups.push((token.line, Err(VARIABLES)));
-                } else if contains_any(
+                if contains_any(
                     &text,
                     &["add replica on", "modify replica on", "remove replica on"],
                 ) {
                     // The string may concern any group.
                     groups.retain(|(_, group)| group.is_err());
                     groups.push((token.line, Err(ALTERED)));
+                } else if contains_any(&text, &STATEMENTS) {
+                    groups.push((token.line, Err(VARIABLES)));
+                } else if token.is("suspend") {
+                    groups.push((token.line, Err(UNREAD)));
                 }
             }
         }

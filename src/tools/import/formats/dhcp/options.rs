@@ -74,8 +74,8 @@ pub(crate) const WINDOWS_DNS_UPDATES: LineIssue = LineIssue::left_out(
 pub(crate) const UNSIMULATED_SEARCH_LIST: LineIssue =
     LineIssue::warning("DNS search lists assigned by DHCP are not simulated");
 /// The notice for an option that only some clients receive.
-pub(crate) const OF_UNKNOWN_CLASS: &str = "the setting applies only to a client class or pool whose \
-    members are unknown; it is treated as an alternative";
+pub(crate) const OF_UNKNOWN_CLASS: &str =
+    "which clients get this setting, if any, is unknown; it is treated as an alternative";
 /// The warning for a superscope or a shared network.
 pub(crate) const SHARED_NETWORK_SPLIT: LineIssue =
     LineIssue::warning("subnets that share a physical network are simulated as separate networks");

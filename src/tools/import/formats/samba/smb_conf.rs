@@ -56,6 +56,15 @@ pub(crate) fn read(text: &str, export: &mut Export) {
         let outcome = conf.line(export.cite(line), &whole);
         export.ok_or_warn(line, outcome);
     }
+    // A host that serves no WINS does not mean itself.
+    let is_dead =
+        |all: &mut Vec<Ipv4Addr>| conf.serves.is_none() && all.iter().any(Ipv4Addr::is_loopback);
+    if let (Some(_), Some(number)) =
+        (conf.machine.options.wins.take_if(is_dead), conf.server.client_line)
+    {
+        conf.settings.tags.clear();
+        export.warn(ExportLine { number, ..ExportLine::default() }, LineIssue::LOOPBACK);
+    }
     if let Some(number) = conf.disabling_line {
         let line = ExportLine { number, ..ExportLine::default() };
         if conf.serves.is_some() || conf.machine.is_proxy {

@@ -47,7 +47,7 @@ pub(crate) struct SmbServer {
     settings: Vec<Setting>,
     is_controller: bool,
     /// The number of the line that sets `wins server`, if any.
-    client_line: Option<u32>,
+    pub client_line: Option<u32>,
 }
 
 /// Parses a Boolean value of `smb.conf`.

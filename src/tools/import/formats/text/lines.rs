@@ -150,9 +150,9 @@ impl Export {
     }
 
     /// Adds a WINS record to the export, after removing any addresses that cannot belong to a host,
-    /// such as 0.0.0.0.
+    /// such as 0.0.0.0 and 127.0.1.1.
     pub(crate) fn add_record(&mut self, mut record: RecordFact) -> LineResult {
-        record.addresses.retain(|&address| is_host_address(address));
+        record.addresses.retain(|&own| is_host_address(own) && own.octets()[..2] != [127, 0]);
         let is_held = record.kind.has_single_holder() && record.state == RecordState::Active;
         if is_held && record.addresses.is_empty() {
             return Err("the record has no valid host address".into());

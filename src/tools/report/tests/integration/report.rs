@@ -3,13 +3,23 @@
 mod sample;
 
 use std::io::Write;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use winstorm_base::SimDuration;
-use winstorm_report::{Style, SummaryExtras};
-use winstorm_results::saved::Folder;
+use winstorm_report::{FileSet, Style, SummaryExtras};
+use winstorm_results::saved::{Folder, OutputError};
 use winstorm_scenario::metrics::{FaultSpan, RunResult, Series, Verdict};
 use winstorm_test_size::sized;
 use winstorm_test_support::files::{read_file, temp_dir};
+
+/// Writes all files of `result` into `dir`, and returns their paths.
+fn write_all(
+    dir: &Path,
+    result: &RunResult,
+    wall_s: Option<f64>,
+) -> Result<Vec<PathBuf>, OutputError> {
+    let files = winstorm_report::render_all(result, None, wall_s, FileSet::All);
+    Folder::open_finished(dir)?.replace(&files, Vec::new())
+}
 
 #[test]
 fn the_summary_reads_verdict_first_and_ends_with_how_to_run_it_again() {
@@ -155,17 +165,17 @@ fn charts_come_in_order_as_text_and_as_pictures_of_1200_by_600() {
             && svg.contains("24:00")
             && svg.contains("north: right answer")
     );
-    let png = charts[0].png();
+    let files = winstorm_report::render_all(&run, None, None, FileSet::All);
+    let (_, png) =
+        files.iter().find(|(name, _)| name == "charts/resolution.png").expect("a picture");
     let reader = png::Decoder::new(png.as_slice()).read_info().expect("a PNG");
     assert_eq!((reader.info().width, reader.info().height), (1200, 600));
 }
 
 #[test]
 fn the_same_result_gives_the_same_bytes() {
-    let once =
-        winstorm_report::render_all(&sample::failover(), None, None, winstorm_report::FileSet::All);
-    let twice =
-        winstorm_report::render_all(&sample::failover(), None, None, winstorm_report::FileSet::All);
+    let once = winstorm_report::render_all(&sample::failover(), None, None, FileSet::All);
+    let twice = winstorm_report::render_all(&sample::failover(), None, None, FileSet::All);
     assert!(once == twice);
 }
 
@@ -197,8 +207,9 @@ fn odd_runs_are_drawn_without_panics() {
     for chart in winstorm_report::charts(&run) {
         assert!(chart.name().chars().all(|c| c.is_ascii_alphanumeric() || c == '-'));
         well_formed(&chart.svg());
-        assert!(!chart.png().is_empty());
     }
+    let files = winstorm_report::render_all(&run, None, None, FileSet::All);
+    assert!(files.iter().any(|(name, bytes)| name.ends_with(".png") && !bytes.is_empty()));
 }
 
 #[test]
@@ -236,7 +247,7 @@ fn names_in(dir: &Path) -> Vec<String> {
 fn an_output_folder_gets_every_file_and_nothing_else() {
     let dir = temp_dir();
     let out = dir.path().join("deep/out");
-    let paths = winstorm_report::write_all(&out, &sample::failover(), Some(1.0)).expect("written");
+    let paths = write_all(&out, &sample::failover(), Some(1.0)).expect("written");
     assert!(paths.iter().all(|p| p.is_file()));
     assert_eq!(
         names_in(&out),
@@ -255,7 +266,7 @@ fn an_output_folder_gets_every_file_and_nothing_else() {
         paths.len(),
         "the list itself is not named"
     );
-    winstorm_report::write_all(&out, &sample::failover(), Some(2.0)).expect("written over");
+    write_all(&out, &sample::failover(), Some(2.0)).expect("written over");
 }
 
 #[test]
@@ -264,8 +275,7 @@ fn a_file_in_the_place_of_the_folder_is_an_error_and_stays_as_it_was() {
     let file = dir.path().join("taken");
     std::fs::write(&file, "mine").expect("written");
     for out in [file.clone(), file.join("below")] {
-        let error = winstorm_report::write_all(&out, &sample::failover(), None)
-            .expect_err("a file is there");
+        let error = write_all(&out, &sample::failover(), None).expect_err("a file is there");
         assert!(error.to_string().contains("taken"), "{error}");
     }
     assert_eq!(read_file(&file), "mine");
@@ -278,8 +288,7 @@ fn a_read_only_folder_is_an_error_and_gets_no_file_on_request() {
     use std::os::unix::fs::PermissionsExt;
     let dir = temp_dir();
     std::fs::set_permissions(dir.path(), PermissionsExt::from_mode(0o555)).expect("set");
-    let error =
-        winstorm_report::write_all(dir.path(), &sample::failover(), None).expect_err("read-only");
+    let error = write_all(dir.path(), &sample::failover(), None).expect_err("read-only");
     assert_eq!(error.path, dir.path());
     assert!(names_in(dir.path()).is_empty());
 }
@@ -319,8 +328,7 @@ fn a_full_file_system_keeps_the_old_files_and_gets_no_half_ones_needs_root() {
         .replace(&[("summary.json".to_string(), b"old".to_vec())], Vec::new())
         .expect("and for this");
     drop(folder);
-    let error =
-        winstorm_report::write_all(out, &sample::failover(), None).expect_err("64 KB are too few");
+    let error = write_all(out, &sample::failover(), None).expect_err("64 KB are too few");
     assert_eq!(error.reason.kind(), std::io::ErrorKind::StorageFull, "{error}");
     assert_eq!(read_file(out.join("summary.json")), "old");
     let left: Vec<String> = names_in(out).into_iter().filter(|n| n != "charts").collect();
