@@ -31,9 +31,9 @@ use winstorm_results::command::{command_line, set_program_name, set_repeated_opt
 use winstorm_scenario::Plugins;
 
 /// The description at the top of `--help`.
-const ABOUT: &str = "winstorm is a deterministic simulator for Windows name resolution (WINS, NetBIOS, DNS, \
-                     DHCP and browsing) and cluster failover. It shows what clients experience when \
-                     servers and networks fail. The WINS server for real clients is winstorm-wins.";
+const ABOUT: &str = "winstorm is a deterministic simulator for the Windows Internet Name Service (WINS), \
+                     with NetBIOS, DNS, DHCP and browsing, and for cluster failover. It shows what clients \
+                     experience when servers and networks fail. The real WINS server is winstorm-wins.";
 
 /// The parts that are not settled, for `--help`. The book's introduction has the same list.
 const EXPERIMENTAL: &str = "Experimental, and so likely to change or to be wrong: the checklist of `retire`, \

@@ -114,7 +114,7 @@ pub(crate) struct NewArguments {
     #[arg(long, value_name = "FILE")]
     out: Option<PathBuf>,
     /// List the templates, and write nothing. With a word, list the shipped examples that have it in their
-    /// name or title.
+    /// name, title or comments.
     #[arg(long, value_name = "WORD", conflicts_with_all = ["template", "out"])]
     list: Option<Option<String>>,
 }
@@ -201,13 +201,15 @@ fn how_to_find_examples() -> String {
     format!("A word finds shipped examples, which `new` copies too: {list}")
 }
 
-/// Lists the examples that have `word` in their name or title, in any case.
+/// Lists the examples that have `word` in their name, title or comments, in any case.
 fn list_examples(word: &str) -> Result<String, Exit> {
     let mut out = String::new();
     for Example { name, text } in examples() {
         let root = document::parse(text, &mut Diagnostics::default());
         let line = root.text(ScenarioKeys::TITLE).map(|title| format!("{name:30}  {title}\n"));
-        out.extend(line.filter(|line| line.to_lowercase().contains(&word.to_lowercase())));
+        let comments = String::from_iter(text.lines().filter(|line| line.starts_with('#')));
+        let mentions = |text: &str| text.to_lowercase().contains(&word.to_lowercase());
+        out.extend(line.filter(|line| mentions(line) || mentions(&comments)));
     }
     if out.is_empty() { Err(usage_error!("no example mentions `{word}`")) } else { Ok(out) }
 }

@@ -46,6 +46,8 @@ fn the_list_has_the_templates_and_a_word_finds_examples() {
         text += &format!("$ winstorm {line}\n{}{}\n", output.stdout, output.stderr);
     }
     insta::assert_snapshot!(text);
+    // Only its comments have the word.
+    assert!(folder.run(0, "new --list sql").stdout.contains("silent-secondary-stalls-writes"));
 }
 
 #[test]

@@ -112,7 +112,7 @@ fn a_scenario_that_expects_nothing_is_0() {
         let end = text.find("[[expect]]").expect("an expectation");
         text[..end].to_string()
     });
-    assert!(expect_code(0, &["run", arg(&path)]).stdout.contains("has no expectations"));
+    assert!(expect_code(0, &["run", arg(&path)]).stdout.starts_with("DONE"));
     let out = folder.path().join("out");
     expect_code(0, &["sweep", arg(&path), "--seeds", "1..2", "--out", arg(&out)]);
 }

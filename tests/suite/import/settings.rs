@@ -78,6 +78,25 @@ fn a_host_is_not_named_after_its_alias() {
 }
 
 #[test]
+fn dns_tells_a_host_from_its_alias_or_else_the_name_is_a_guess() {
+    let workspace = Workspace::with(&[]);
+    workspace.write("wins.dat", WINS_DAT);
+    workspace.write("zone.txt", "$ORIGIN corp.example.\n@ SOA ns a 1 1 1 1 1\nfs1 A 10.1.0.20\n");
+    let guess = "10.1.0.20 has several names";
+    assert!(workspace.run(0, "import wins.dat").stderr.contains(guess));
+    let with_zone = workspace.run(0, "import wins.dat zone.txt");
+    assert!(with_zone.stdout.contains("[host.fs1]") && !with_zone.stderr.contains(guess));
+}
+
+#[test]
+fn the_label_of_a_reservation_does_not_contradict_wins() {
+    let dhcpd = "subnet 10.1.0.0 netmask 255.255.255.0 {\nrange 10.1.0.100 10.1.0.199;\n}\n\
+        host rack2 { hardware ethernet 02:00:00:00:00:01; fixed-address 10.1.0.20; }\n";
+    let text = transcript(0, &[("dhcpd.conf", dhcpd), ("wins.dat", WINS_DAT)], &[]);
+    assert!(!text.contains("Contradictions"), "{text}");
+}
+
+#[test]
 fn the_files_of_one_samba_server_give_one_computer_in_any_order() {
     let own_record = format!("{WINS_DAT}\"NAS#20\" 1799300000 10.1.0.2 66R\n");
     for identity in ["", "netbios name = NAS\n", "interfaces = 10.1.0.2/24\n"] {

@@ -96,7 +96,7 @@ fn the_overview_leads_the_page_and_agrees_with_the_convergence_time() {
     assert!(differing == 0.0 && (at - converged).abs() <= 1.0, "{at} and {converged}");
     let charts = winstorm_report::charts(&result);
     let page = winstorm_report::page(&result, None, &charts);
-    assert!(page.find("<svg").expect("a lead") < page.find(">Expectations").expect("a table"));
+    assert!(page.find("<svg").expect("a lead") < page.find(">Faults").expect("a table"));
     assert_eq!(charts[0].name(), "overview");
     assert_contains(
         &charts[0].svg(),

@@ -146,7 +146,8 @@ fn databases_that_never_converge_are_reported() {
         + "host.b = { on = 'office', wins = { partners = ['wins'], pull_interval = '5h' } }
 host.late = { on = 'office', boot = '21min', nbt = { servers = ['wins'] } }
 fault = [{ at = '20min', lasts = '10min', crash = 'b' }]";
-    let never = "Convergence time: not reached by the end (at least 1 h 30 min)";
+    let never =
+        "Convergence time (crash-b): not reached by the end of the run (at least 1 h 30 min)";
     assert_contains(&short(&run(&text)), &[never, "  at least 2 h"]);
 }
 

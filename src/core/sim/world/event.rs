@@ -150,11 +150,6 @@ impl<'a> HostEventKind<'a> {
         wiped.or_else(|| self.protocol_event::<DiskRestored>().map(|restored| restored.taken))
     }
 
-    /// Wraps a protocol-specific event.
-    pub fn from_protocol_event<T: ProtocolEvent>(event: &'a T) -> HostEventKind<'a> {
-        HostEventKind::Protocol(TypeId::of::<T>(), event)
-    }
-
     /// Returns the protocol-specific event if it has type `T`.
     #[inline]
     pub fn protocol_event<T: ProtocolEvent>(&self) -> Option<&'a T> {

@@ -5,7 +5,7 @@ use super::types::{ImportedNetwork, NameHolder, ScopedName, StatedSetting, comma
 use crate::facts::{Citation, ClientFact, Export, MachineRef, RecordFact};
 use crate::traffic::is_host_name;
 use std::net::Ipv4Addr;
-use winstorm_base::{SortedSet, sorted_by_key};
+use winstorm_base::{SortedSet, sorted_by_key, unique_in_order};
 use winstorm_browser::wire::browse::ServerType;
 use winstorm_netbios::wins::NameKind;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
@@ -189,12 +189,17 @@ impl ImportedNetwork {
     }
 
     /// Chooses a computer name for each host that lacks one, among the names that it registers: the
-    /// one that its own settings state, or else the one with the most suffixes, but never an alias.
+    /// one that its own settings state, or else the one with the most suffixes, but never an alias. DNS
+    /// breaks a tie, and a tie that remains is reported as a guess.
     pub(super) fn choose_computer_names(&mut self, exports: &[Export]) {
         let mut stated = SortedSet::new();
         // Each alias comes with the first address of its host, if the file shows one.
         let mut aliases = SortedSet::new();
+        let mut in_dns = SortedSet::new();
         for export in exports {
+            for (_, label, address) in export.zones.iter().flat_map(|zone| &zone.addresses) {
+                in_dns.extend(computer_name(label, self.code_page).map(|name| (name, *address)));
+            }
             for client in &export.clients {
                 let own = client.addresses.first().map(|&(own, _)| self.primary_address(own));
                 let listed = export.host_file.iter().flat_map(|file| &file.settings.aliases);
@@ -219,12 +224,18 @@ impl ImportedNetwork {
                 .filter(is_host_name)
                 .map(|name| name.with_suffix(Suffix::WORKSTATION))
                 .filter(|name| !self.computers.contains_key(name) && !is_alias(*name));
-            let rank = |name: &NetbiosName| (stated.contains(name), suffix_count(name));
+            let rank = |name: &NetbiosName| {
+                (stated.contains(name), suffix_count(name), in_dns.contains(&(*name, address)))
+            };
             // Reversed, so that the first name wins a tie.
-            if let Some(name) = candidates.rev().max_by_key(rank) {
-                machine.computer = Some(name);
-                self.computers.insert(name, address);
+            let mut ranked = sorted_by_key(unique_in_order(candidates.rev()), rank);
+            let Some(name) = ranked.pop() else { continue };
+            if ranked.last().is_some_and(|next| rank(next) == rank(&name)) {
+                let guess = format!("{address} has several names; the first is taken for its own");
+                self.findings.guesses.push(guess);
             }
+            machine.computer = Some(name);
+            self.computers.insert(name, address);
         }
     }
 
@@ -328,9 +339,10 @@ impl ImportedNetwork {
         self.claim_client_names(address, client, roles);
         if let Some(name) = &client.name {
             self.set_computer_name(address, name);
-            // Captures and browse lists also show aliases, which the host has registered.
+            // The name in `smb.conf` is the host's own, whereas a label in DHCP or DNS may be anything.
             let (page, host) = (self.code_page, &self.machines[&address]);
             if let (Some(stated), Some(used)) = (computer_name(name, page), host.computer)
+                && client.is_samba
                 && host.names.keys().chain([&used]).all(|own| own.base() != stated.base())
             {
                 let (used, at) = (used.text_in(page), &client.at);

@@ -207,7 +207,7 @@ impl History {
     }
 
     fn report(&mut self, node: NodeId, event: ClusterProtocolEvent) {
-        self.emit(node, HostEventKind::from_protocol_event(&event));
+        self.emit(node, HostEventKind::Protocol(std::any::Any::type_id(&event), &event));
     }
 
     fn seen(&mut self, node: NodeId, observation: ClusterObservation) {

@@ -240,8 +240,7 @@ fn cluster_registry(builder: &mut PlanBuilder<'_>, table: &Table, span: Span) ->
     let path = keys.key.and_then(|key| builder.registry_key(key));
     let name = keys.value.unwrap_or_default().to_string();
     let data = keys.data.map(|item| (item, builder.registry_data(item)));
-    let cluster = cluster?;
-    let path = path?;
+    let (cluster, path) = (cluster?, path?);
     let key = path.as_str().to_string();
     let subject = format!("{} of {key}", value_name(&name));
     let (description, change) = match data {

@@ -12,10 +12,7 @@ use winstorm_base::{RngFactory, SimDuration, WallTime, unique_in_order};
 /// Returns the nodes in the group's order of preference: the preferred owners, then the other nodes
 /// by ID.
 pub(super) fn node_list(group: &Group, config: &ClusterConfig) -> Vec<NodeId> {
-    let list =
-        unique_in_order(group.config.preferred_owners.iter().copied().chain(config.node_ids()));
-
-    list
+    unique_in_order(group.config.preferred_owners.iter().copied().chain(config.node_ids()))
 }
 
 /// Returns `list` rotated to start at the node after `from`.

@@ -233,8 +233,7 @@ fn import_lmhosts(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> 
     let keys = ImportKeys::read(table);
     let server = keys.server.resolve(builder);
     let file = keys.file.and_then(|node| read_lmhosts(builder, node));
-    let server = server?;
-    let file = file?;
+    let (server, file) = (server?, file?);
     let names = builder.plan.names_in(server, &file);
     let what = format!("{} imported", file.path);
     let action = OperatorAction::ImportLmhosts { text: file.text };

@@ -40,8 +40,8 @@ const MALFORMED: LineIssue = LineIssue::warning(
      are not simulated",
 );
 const ALTERED: LineIssue = LineIssue::warning(
-    "the script changes the replicas of this group, so it was not used for them; query \
-     sys.availability_replicas instead",
+    "the script changes the replicas of this group or how many must commit, so it was not used for \
+     them; query sys.availability_replicas instead",
 );
 
 /// The tokens of a script, without its comments and SQLCMD commands.

@@ -211,7 +211,7 @@ fn four_dhcp_formats_give_the_same_facts() {
         assert_eq!((reserved.address, reserved.name.as_deref()), (ip(3, 110), Some("WHEEL7")));
         assert_eq!(reserved.options.node_type, Some(NodeType::P), "{name}");
         let of_class =
-            export.warnings.iter().filter(|warning| warning.why.contains("a client class"));
+            export.warnings.iter().filter(|warning| warning.why.contains("which clients get"));
         assert_eq!(of_class.count(), 1, "{name}");
         if !name.ends_with(".conf") {
             assert_eq!(scopes[0].excluded, [(ip(3, 120), ip(3, 129))], "{name}");

@@ -50,11 +50,7 @@ const fn repeated(byte: u8) -> u128 {
 impl PaddedName {
     /// Creates a name field from the first 16 bytes of `text`, padded with zeros.
     pub fn new(text: &[u8]) -> PaddedName {
-        let mut bytes = [0; 16];
-        for (to, from) in bytes.iter_mut().zip(text) {
-            *to = *from;
-        }
-        PaddedName(bytes)
+        PaddedName(std::array::from_fn(|index| text.get(index).copied().unwrap_or(0)))
     }
 
     /// Creates a name field from the [base](NetbiosName::base) of `name`.
