@@ -17,7 +17,6 @@ use crate::limits::{Limits, fit, lines_shown};
 use crate::style::{Paint, Style};
 use std::path::PathBuf;
 use winstorm_results::command::{failure_command, replay_command};
-use winstorm_scenario::metrics::account::Incident;
 use winstorm_scenario::metrics::{ExpectationResult, FaultSpan, Metric, RunResult, Verdict};
 
 /// Information for the summary that is not part of the result.
@@ -272,17 +271,18 @@ fn faults(out: &mut Document, result: &RunResult, limits: Limits) -> Vec<String>
 
 /// Replaces the `figures` of `fault` that the headlines or the table of clients state, by one reference.
 fn refer_to_opening(result: &RunResult, fault: &str, figures: &mut Vec<FaultFigure>) {
-    let harm = result.account.headlines.iter().filter_map(|own| result.account.incident_of(own));
-    let (charged, others): (Vec<&Incident>, Vec<_>) = harm.partition(|own| own.charges(fault));
+    let worst = result.account.headlines.iter().filter_map(|own| result.account.incident_of(own));
+    let alike = |title| result.account.incidents.iter().filter(move |own| &own.title == title);
+    let charged = Vec::from_iter(worst.flat_map(|of| alike(&of.title)).map(|of| of.charges(fault)));
     let is_stated = |name: &String| {
         is_headline(result, name)
             || result.measured.clients.iter().any(|kind| kind.outage_metric == *name)
     };
-    // If the fault caused only some of the headlines, its row must say which.
-    if charged.is_empty() || others.is_empty() {
+    // If the fault caused only some of the harm in the headlines, its row must say which.
+    if !(charged.contains(&true) && charged.contains(&false)) {
         figures.retain(|own| !own.metric.as_ref().is_some_and(is_stated));
         let text = "Caused the harm in the headline".into();
-        figures.splice(..0, charged.first().map(|_| FaultFigure { text, metric: None }));
+        figures.splice(..0, charged.contains(&true).then_some(FaultFigure { text, metric: None }));
     }
 }
 
