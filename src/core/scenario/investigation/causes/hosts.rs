@@ -106,7 +106,7 @@ fn was_down(host: HostId, (since, until): (SimTime, SimTime), inquiry: &mut Inqu
     match inquiry.view.hosts.outage_within(host, (since, until)) {
         Some(outage) => explain_outage(host, outage, inquiry),
         // Every host is off at the start of a long period, so only its end counts.
-        None if up.is_none_or(|up| until < up) => explain_late_start(host, inquiry),
+        None if up.is_none_or(|up| until < up) => explain_late_start(host, until, inquiry),
         None => return false,
     }
     true
@@ -259,18 +259,16 @@ fn is_slowed(host: HostId, (since, until): (SimTime, SimTime), inquiry: &mut Inq
     true
 }
 
-/// Explains why a host had not yet come up for the first time.
-fn explain_late_start(host: HostId, inquiry: &mut Inquiry<'_>) {
+/// Explains why a host had not yet come up for the first time at `at`. It may have done so since.
+fn explain_late_start(host: HostId, at: SimTime, inquiry: &mut Inquiry<'_>) {
     let plan = inquiry.view.plan;
     let name = inquiry.name(host);
     let boot = inquiry.key_of(host, HostKeys::BOOT);
     let earlier = [format!("{boot}=00:00")];
-    let is_off = inquiry.view.world.host(host).state() == HostState::Off;
-    let held_off = |fault: &&Occurrence| {
-        fault.prevents_boot
-            && fault.hosts.contains(&host)
-            && fault.until.is_none_or(|until| inquiry.at <= until)
-    };
+    let fault = inquiry.faults().rfind(|fault| {
+        fault.prevents_boot && fault.hosts.contains(&host) && fault.overlaps(at, at)
+    });
+    let is_off = fault.is_some() || inquiry.view.world.host(host).state() == HostState::Off;
     let (code, summary) = match plan.hosts[host.index()].boot {
         Boot::Off if is_off => ("host.off", format!("{name} is off: its `boot` is \"off\".")),
         Boot::Between { low, high } if is_off && inquiry.at < high => {
@@ -282,7 +280,6 @@ fn explain_late_start(host: HostId, inquiry: &mut Inquiry<'_>) {
             ("host.boots-later", format!("{name} is still off: it is powered on {when}."))
         }
         _ if is_off => {
-            let fault = inquiry.faults().rfind(held_off);
             let summary = match fault {
                 Some(fault) => format!("{name} is kept off by {}.", inquiry.describe_fault(fault)),
                 None => format!("{name} has not been powered on yet."),
