@@ -516,6 +516,16 @@ fn documented_behavior_is_listed_apart_from_bugs() {
     assert_eq!(points(&search, PointKind::RepeatedStep), 1);
 }
 
+#[test]
+fn a_step_that_cannot_be_written_twice_is_not_repeated() {
+    let steps = "step = [
+        { at = '5min', roam = { on = 'client', to = 'north', address = '10.1.0.99' } },
+        { at = '9min', release_refresh = 'client' },
+    ]";
+    let search = prepare(&format!("{OFFICE}{steps}"), &[], DEFAULT).expect("a search");
+    assert_eq!(points(&search, PointKind::RepeatedStep), 1);
+}
+
 /// Returns the codes of the causes of the first failure of `text`, and whether it counts as documented.
 fn label(text: &str) -> (Vec<&'static str>, bool) {
     let (plan, result) = (crate::lab::plan(text), run(text));

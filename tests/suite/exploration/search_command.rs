@@ -326,7 +326,7 @@ fn a_guess_that_changes_the_verdict_is_named() {
     let text = here.run(5, "search lossy.toml --budget 1ms").stdout;
     assert_contains(
         &text,
-        &["fails without an added fault if the line is dead", "winstorm survive lossy.toml"],
+        &["fails without an added fault if the line is dead", "`survive` tells"],
     );
     assert!(!text.contains("nothing matters"), "{text}");
 

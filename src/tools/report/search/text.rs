@@ -123,8 +123,8 @@ fn document(report: &SearchReport, extras: &SearchExtras<'_>, limits: Limits) ->
     }
     tried(&mut out, report, limits);
     out.gap();
-    let survive = command_line("survive", &[path_argument(Path::new(&report.scenario))]);
-    out.labelled("see", format!("`{survive}` tells what the loss of each part costs the clients"));
+    // This is no command to paste, because a scenario may have no service that `survive` could judge.
+    out.labelled("see", "`survive` tells what the loss of each part costs the clients");
     out.labelled("runs", wording::facts(report) + &extras.summary.in_wall_time());
     out
 }

@@ -1,5 +1,6 @@
 //! The points that follow from the plan alone: outages of its parts, and repetitions of its steps.
 
+use super::baseline::Document;
 use super::classes::{Circumstance, ClassKey, Classes};
 use super::point::{Point, PointFault};
 use crate::studies::parts::{Loss, Part, parts};
@@ -63,15 +64,16 @@ pub(super) fn add_long_outages(
     }
 }
 
-/// Adds a repetition of each step, as if two administrators had had the same idea.
-pub(super) fn add_repeated_steps(plan: &Plan, classes: &mut Classes) {
+/// Adds a repetition of each step, as if two administrators had had the same idea. A step that a
+/// scenario may not have twice, such as one that assigns an address, is left out.
+pub(super) fn add_repeated_steps(document: &Document, plan: &Plan, classes: &mut Classes) {
     for (index, step) in plan.steps.iter().enumerate() {
-        if step.trigger.is_none() && !step.action.facts.has::<PerformsLookups>() {
-            classes.add(
-                ClassKey::RepeatedStep(index),
-                Point { at: step.at, fault: PointFault::RepeatedStep(index) },
-                &[],
-            );
+        let point = Point { at: step.at, fault: PointFault::RepeatedStep(index) };
+        if step.trigger.is_none()
+            && !step.action.facts.has::<PerformsLookups>()
+            && plan.varied(&[point.added_fault(document, plan, SimDuration::ZERO).edit()]).is_ok()
+        {
+            classes.add(ClassKey::RepeatedStep(index), point, &[]);
         }
     }
 }

@@ -78,9 +78,9 @@ impl Search {
             search.note_unchecked(index);
             let quarter_of_lookups = lookups.items.get(lookups.items.len() / 4).copied();
             first_startup.get_or_insert(Startup { quarter_of_lookups, last_boot });
-            let BaselineRun { plan, instants, .. } = &search.baselines[index];
+            let BaselineRun { document, plan, instants, .. } = &search.baselines[index];
             add_long_outages(plan, instants, search.options.outage, &mut recorded);
-            add_repeated_steps(plan, &mut recorded);
+            add_repeated_steps(document, plan, &mut recorded);
             classes.extend(in_baseline(index, recorded.choose()));
         }
         if loaded.plan.swarm.is_some() {
