@@ -130,6 +130,7 @@ const CLUSTER: Plugin = Plugin {
             "cluster.hung-service",
             "cluster.lease-expired",
             "cluster.monitor-died",
+            "cluster.moved",
             "cluster.node-down",
             "cluster.node-evicted",
             "cluster.node-paused",
