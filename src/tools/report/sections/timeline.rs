@@ -41,7 +41,7 @@ pub(crate) fn fault_figures<'a>(
     let unfinished = |time| format!("not reached by the end (at least {})", duration(time));
     let name = &occurrences[0].name;
     let mut figures = blame::charges(result, name);
-    let end = if occurrences.len() > 1 { "last end" } else { "end" };
+    let end = if occurrences.len() > 1 { "its last end" } else { "the fault's end" };
     for metric in metrics {
         let definition = result.catalogue.find(&metric.name);
         let recovery = result.measured.recoveries.iter().find(|own| own.metric.name == metric.name);
@@ -49,9 +49,9 @@ pub(crate) fn fault_figures<'a>(
             Some(known) if metric.is_lower_bound && !known.each => unfinished(metric.max),
             _ if metric.max == 0.0 || metric.n == 0 => brief(metric),
             _ if recovery.is_some_and(|recovery| recovery.is_mostly_boot) => {
-                format!("{} from the fault's {end}, mostly while a server boots", brief(metric))
+                format!("{} from {end}, mostly while a server boots", brief(metric))
             }
-            _ if recovery.is_some() => format!("{} from the fault's {end}", brief(metric)),
+            _ if recovery.is_some() => format!("{} from {end}", brief(metric)),
             _ => brief(metric),
         };
         let title = definition.map_or(&*metric.name, |known| known.title);
