@@ -115,6 +115,20 @@ fn a_fault_is_named_with_its_label_and_time() {
 }
 
 #[test]
+fn a_host_that_has_come_up_since_was_off_and_not_booting() {
+    let pair = include_str!("../data/search_noise.toml");
+    let late = pair.replace("host.wins-a = {", "host.wins-a = { boot = '80min',");
+    let held_off =
+        format!("{pair}fault = [{{ at = '0s', lasts = '80min', power_cut = 'wins-a' }}]");
+    for (text, code) in [(late, "host.boots-later"), (held_off, "host.not-powered-on")] {
+        let findings = findings_of(&lab::plan(&text));
+        let mut found = codes(&findings);
+        found.sort_unstable();
+        assert_eq!(found, [code, "wins.pulls-suspended"]);
+    }
+}
+
+#[test]
 fn a_key_of_a_host_or_the_network_is_blamed() {
     check(
         SITES,

@@ -271,7 +271,7 @@ fn explain_late_start(host: HostId, at: SimTime, inquiry: &mut Inquiry<'_>) {
     let is_off = fault.is_some() || inquiry.view.world.host(host).state() == HostState::Off;
     let (code, summary) = match plan.hosts[host.index()].boot {
         Boot::Off if is_off => ("host.off", format!("{name} is off: its `boot` is \"off\".")),
-        Boot::Between { low, high } if is_off && inquiry.at < high => {
+        Boot::Between { low, high } if at < low || is_off && inquiry.at < high => {
             let when = if low == high {
                 format!("at {}", clock(low))
             } else {
