@@ -7,8 +7,8 @@
 //!
 //! | call | state after a crash |
 //! | --- | --- |
-//! | `replace` | the old file or the new one |
-//! | `overwrite`, `write_at` | any mixture of old and new sectors |
+//! | `write` with [`FileChange::Replace`] | the old file or the new one |
+//! | any other `write`, `write_at` | any mixture of old and new sectors |
 //! | `append` | the old file plus any part of the new data |
 //! | `delete` | no file |
 //!
@@ -26,8 +26,9 @@ use std::io;
 use winstorm_base::SimTime;
 
 /// A way of writing to a file.
-enum FileChange<'a> {
-    /// Replaces the whole file atomically.
+#[derive(Copy, Clone, Debug)]
+pub enum FileChange<'a> {
+    /// Replaces or creates the whole file atomically.
     Replace(&'a [u8]),
     /// Overwrites the whole file in place.
     Overwrite(&'a [u8]),
@@ -72,31 +73,6 @@ impl SharedBus {
             names.dedup();
             Ok((bus.disks[i].platter.occupy(now, bus.params.command), names))
         })
-    }
-
-    /// Atomically replaces or creates a file. After any fault, the file has either the old or the
-    /// new content.
-    pub fn replace(
-        &mut self,
-        node: Initiator,
-        disk: Signature,
-        file: &str,
-        bytes: &[u8],
-        now: SimTime,
-    ) -> FileAnswer {
-        self.write(node, disk, file, FileChange::Replace(bytes), now)
-    }
-
-    /// Overwrites a whole file in place. A power cut can leave a mixture of old and new content.
-    pub fn overwrite(
-        &mut self,
-        node: Initiator,
-        disk: Signature,
-        file: &str,
-        bytes: &[u8],
-        now: SimTime,
-    ) -> FileAnswer {
-        self.write(node, disk, file, FileChange::Overwrite(bytes), now)
     }
 
     /// Writes `bytes` at `offset`, extending the file if necessary.
@@ -243,7 +219,8 @@ impl SharedBus {
         BusAnswer { at, result: result.map(|(_, value)| value) }
     }
 
-    fn write(
+    /// Makes `change` to `file`, bypassing the node's cache.
+    pub fn write(
         &mut self,
         node: Initiator,
         disk: Signature,

@@ -38,6 +38,7 @@ mod volume;
 pub(crate) mod tests;
 
 pub use faults::{BusFault, DiskDefect, MediaError};
+pub use files::FileChange;
 pub use params::{BusParams, BusQuirks};
 pub use types::{
     BootReport, BusAnswer, BusEvent, BusViolation, Chkdsk, FileError, Flush, Initiator, MountError,

@@ -13,8 +13,8 @@ use winstorm_base::{SimTime, hash_bytes};
 use winstorm_sim::HostContext;
 use winstorm_sim::disk::Disk;
 use winstorm_sim::shared::{
-    BusAnswer, FileError, Flush, Initiator, MountError, MountRule, ResetScope, ScsiError,
-    SharedBus, Signature,
+    BusAnswer, FileChange, FileError, Flush, Initiator, MountError, MountRule, ResetScope,
+    ScsiError, SharedBus, Signature,
 };
 
 /// Returns the path on a node's local disk of a file under `%SystemRoot%\Cluster`.
@@ -193,9 +193,15 @@ fn on_shared_disk(
             };
             BusAnswer { at: answer.at, result }
         }
-        FileOperation::Replace(bytes) => done(bus.replace(node, disk, path, &bytes, now)),
-        FileOperation::ReplaceHive(hive) => done(bus.replace(node, disk, path, &hive.bytes(), now)),
-        FileOperation::Overwrite(bytes) => done(bus.overwrite(node, disk, path, &bytes, now)),
+        FileOperation::Replace(bytes) => {
+            done(bus.write(node, disk, path, FileChange::Replace(&bytes), now))
+        }
+        FileOperation::ReplaceHive(hive) => {
+            done(bus.write(node, disk, path, FileChange::Replace(&hive.bytes()), now))
+        }
+        FileOperation::Overwrite(bytes) => {
+            done(bus.write(node, disk, path, FileChange::Overwrite(&bytes), now))
+        }
         FileOperation::Append(bytes) => {
             done(bus.append(node, disk, path, &bytes, Flush::Through, now))
         }

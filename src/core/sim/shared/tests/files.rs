@@ -29,7 +29,7 @@ fn taken_from_paused_a(bus: &mut SharedBus, now: SimTime) -> SimTime {
 fn files_are_written_read_listed_and_deleted() {
     let (mut bus, now) = bus_online();
     assert_eq!(content(&mut bus, A, "MSCS\\chk1.tmp", now), None);
-    let replaced = bus.replace(A, Q, "MSCS\\chk1.tmp", &[1; 5000], now);
+    let replaced = bus.write(A, Q, "MSCS\\chk1.tmp", FileChange::Replace(&[1; 5000]), now);
     assert_eq!(replaced.result, Ok(()));
     assert!(replaced.at > now + SimDuration::from_millis(10), "a sync takes time");
     let appended = bus.append(A, Q, "MSCS\\quolog.log", b"one", Flush::Through, now);
@@ -37,9 +37,9 @@ fn files_are_written_read_listed_and_deleted() {
     let _ = bus.append(A, Q, "MSCS\\quolog.log", b" two", Flush::Through, now);
     let _ = bus.write_at(A, Q, "MSCS\\quolog.log", (1, b"NE"), Flush::Through, now);
     assert_eq!(content(&mut bus, A, "MSCS\\quolog.log", now), Some(b"oNE two".to_vec()));
-    let _ = bus.overwrite(A, Q, "MSCS\\chk1.tmp", b"short", now);
+    let _ = bus.write(A, Q, "MSCS\\chk1.tmp", FileChange::Overwrite(b"short"), now);
     assert_eq!(content(&mut bus, A, "MSCS\\chk1.tmp", now), Some(b"short".to_vec()));
-    let _ = bus.replace(A, Q, "wins.mdb", b"x", now);
+    let _ = bus.write(A, Q, "wins.mdb", FileChange::Replace(b"x"), now);
     let names = bus.list(A, Q, "MSCS\\", now).result.expect("it lists");
     assert_eq!(names, ["MSCS\\chk1.tmp", "MSCS\\quolog.log"]);
     assert_eq!(bus.delete(A, Q, "MSCS\\chk1.tmp", now).result, Ok(()));
@@ -57,11 +57,11 @@ fn what_a_power_cut_leaves_of_each_kind_of_write() {
     for seed in 0..120 {
         let (mut bus, now) = bus_online();
         for file in ["r", "o", "a"] {
-            let _ = bus.replace(A, Q, file, &old, now);
+            let _ = bus.write(A, Q, file, FileChange::Replace(&old), now);
         }
         let now = t(2000);
-        let _ = bus.replace(A, Q, "r", &new, now);
-        let _ = bus.overwrite(A, Q, "o", &new, now);
+        let _ = bus.write(A, Q, "r", FileChange::Replace(&new), now);
+        let _ = bus.write(A, Q, "o", FileChange::Overwrite(&new), now);
         let last = bus.append(A, Q, "a", &new, Flush::Through, now);
         let when = RngFactory::new(seed).stream("when").between(now.nanos(), last.at.nanos());
         bus.stop(A, StopKind::PowerCut, SimTime(when), &mut rng(seed));
@@ -179,7 +179,7 @@ fn a_disk_that_cannot_be_reached_ends_the_mount() {
         let events = bus.take_events();
         assert_eq!(events[0], lost(A, "log", 4), "{fault:?}");
         assert!(!lease.is_valid());
-        let written = bus.replace(A, Q, "f", b"1", t(9000)).result;
+        let written = bus.write(A, Q, "f", FileChange::Replace(b"1"), t(9000)).result;
         assert_eq!(written, Err(FileError::NotMounted), "{why}");
     }
 }
@@ -187,15 +187,15 @@ fn a_disk_that_cannot_be_reached_ends_the_mount() {
 #[test]
 fn a_full_disk_is_an_error_value_and_a_slow_one_is_slow() {
     let (mut bus, now) = bus_online();
-    let first = bus.replace(A, Q, "a", &[1; 100], now);
+    let first = bus.write(A, Q, "a", FileChange::Replace(&[1; 100]), now);
     let _ = bus.append(A, Q, "a", &[2; 10], Flush::Behind, first.at);
     bus.fault(&BusFault::DiskFull { disk: Q, full: true }, first.at).expect("the disk exists");
     let now = first.at;
     for answer in [
         bus.append(A, Q, "a", b"3", Flush::Behind, now),
         bus.append(A, Q, "a", b"3", Flush::Through, now),
-        bus.replace(A, Q, "b", b"3", now),
-        bus.overwrite(A, Q, "b", b"3", now),
+        bus.write(A, Q, "b", FileChange::Replace(b"3"), now),
+        bus.write(A, Q, "b", FileChange::Overwrite(b"3"), now),
     ] {
         assert_eq!(answer.result, Err(FileError::Full));
     }
@@ -212,7 +212,7 @@ fn a_full_disk_is_an_error_value_and_a_slow_one_is_slow() {
 #[test]
 fn a_corrupted_sector_is_read_without_error() {
     let (mut bus, now) = bus_online();
-    let _ = bus.replace(A, Q, "MSCS\\chk1.tmp", &[0; 2000], now);
+    let _ = bus.write(A, Q, "MSCS\\chk1.tmp", FileChange::Replace(&[0; 2000]), now);
     let error = MediaError::Changed { file: "MSCS\\chk1.tmp".to_owned(), offset: 700 };
     bus.fault(&BusFault::Media { disk: Q, error }, t(3000)).expect("the disk exists");
     let mut expected = vec![0; 2000];
@@ -302,11 +302,11 @@ fn a_reset_makes_files_wait() {
 fn stale_writer(quirks: BusQuirks, third_reset: bool) -> (SharedBus, SimTime) {
     let mut bus = bus_with(|params| params.quirks = quirks);
     let now = online(&mut bus, A, Q, t(0));
-    let _ = bus.replace(A, Q, "data", &[b'a'; 2000], now);
+    let _ = bus.write(A, Q, "data", FileChange::Replace(&[b'a'; 2000]), now);
     let now = now + SimDuration::from_secs(1);
     let _ = bus.write_at(A, Q, "data", (100, b"stale"), Flush::Behind, now);
     let now = taken_from_paused_a(&mut bus, now);
-    let written = bus.replace(B, Q, "data", &[b'b'; 2000], now);
+    let written = bus.write(B, Q, "data", FileChange::Replace(&[b'b'; 2000]), now);
     if third_reset {
         let _ = bus.reset(B, ResetScope::Bus, written.at);
     }
@@ -354,7 +354,7 @@ fn a_power_cut_of_one_node_affects_only_its_own_writes() {
         let (mut bus, now) = bus_online();
         let now = taken_from_paused_a(&mut bus, now);
         let lease = bus.lease(B, Q, now).expect("it is online");
-        let written = bus.overwrite(B, Q, "f", &[5; 4000], now);
+        let written = bus.write(B, Q, "f", FileChange::Overwrite(&[5; 4000]), now);
         assert_eq!(bus.stop(A, StopKind::PowerCut, now, &mut rng(seed)), []);
         assert!(lease.is_valid() && lease.open("f").len().is_ok());
         assert_eq!(content(&mut bus, B, "f", now), Some(vec![5; 4000]));
@@ -368,7 +368,7 @@ fn a_power_cut_of_one_node_affects_only_its_own_writes() {
 #[test]
 fn an_enclosure_that_loses_power_forgets_its_reservations() {
     let (mut bus, now) = bus_online();
-    let written = bus.replace(A, Q, "f", b"1", now);
+    let written = bus.write(A, Q, "f", FileChange::Replace(b"1"), now);
     let lease = bus.lease(A, Q, now).expect("it is online");
     bus.enclosure_power_cut(written.at, &mut rng(1));
     assert_eq!((bus.holder(Q), lease.is_valid()), (None, false));

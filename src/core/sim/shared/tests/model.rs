@@ -190,9 +190,11 @@ fn step(bus: &mut SharedBus, n: usize, step: Step, now: SimTime) -> Result<Outco
             assert_eq!(mounted.check, None);
             Ok(Done)
         }
-        Step::Write(byte) => {
-            bus.overwrite(node, Q, FILE, &[byte; BYTES], now).result.map(done).map_err(file)
-        }
+        Step::Write(byte) => bus
+            .write(node, Q, FILE, FileChange::Overwrite(&[byte; BYTES]), now)
+            .result
+            .map(done)
+            .map_err(file),
         Step::Behind(byte) => {
             // A second write would queue after the first, but the model keeps only the first.
             let slot = &bus.disks[0].slots[n].mount;

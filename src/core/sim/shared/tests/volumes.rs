@@ -170,7 +170,7 @@ fn a_damaged_file_of_the_root_or_the_quorum_folder_makes_a_check() {
     for (file, checked) in [("boot.ini", true), ("MSCS\\quolog.log", true), ("data\\x", false)] {
         let (mut bus, now) = bus_online();
         let content = vec![7; 1500];
-        let written = bus.replace(A, Q, file, &content, now);
+        let written = bus.write(A, Q, file, FileChange::Replace(&content), now);
         let _ = bus.dismount(A, Q, written.at);
         media(&mut bus, MediaError::Unreadable { file: file.to_owned(), offset: 600 });
         let mount = bus.mount(A, Q, MountRule::default(), t(9000));
@@ -184,7 +184,7 @@ fn a_damaged_file_of_the_root_or_the_quorum_folder_makes_a_check() {
             assert_eq!(read, Ok(repaired), "an empty sector in the place of the bad one");
         } else {
             assert_eq!(read, Err(FileError::Damaged));
-            let _ = bus.overwrite(A, Q, file, b"new", mount.at);
+            let _ = bus.write(A, Q, file, FileChange::Overwrite(b"new"), mount.at);
             assert_eq!(bus.read(A, Q, file, mount.at).result, Ok(b"new".to_vec()));
         }
     }
