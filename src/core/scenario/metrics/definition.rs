@@ -167,18 +167,7 @@ impl MetricDefinition {
         let (min, p50, p90, p99, max) = (value, value, value, value, value);
         let name = self.named(parts);
         let unit = self.unit.into();
-        Metric {
-            name,
-            unit,
-            n: 1,
-            min,
-            p50,
-            p90,
-            p99,
-            max,
-            is_lower_bound: false,
-            dispersion: None,
-        }
+        Metric { name, unit, n: 1, min, p50, p90, p99, max, ..Metric::default() }
     }
 
     /// Creates a single-valued metric from the length of an interval, or a sum of lengths. The

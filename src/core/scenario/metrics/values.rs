@@ -10,7 +10,7 @@ pub use winstorm_language::values::slug;
 ///
 /// A distribution is summarized by its percentiles. For a single number, `n` is 1 and all
 /// statistics are equal.
-#[derive(Clone, PartialEq, Debug, Serialize)]
+#[derive(Clone, PartialEq, Default, Debug, Serialize)]
 pub struct Metric {
     /// The dotted name, such as `lookup.time` or `fault.power-cut-of-wins-a.detection_time` (see
     /// `FaultSpan::slug`). In JSON, it is the key of the object that holds the other fields.

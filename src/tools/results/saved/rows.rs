@@ -339,17 +339,8 @@ impl RowJson {
             figures.push((id, MetricValues::single(value)));
         }
         for (id, n, [min, p50, p90, p99, max], dispersion) in self.distributions.drain(..) {
-            let values = MetricValues {
-                n,
-                min,
-                p50,
-                p90,
-                p99,
-                max,
-                dispersion,
-                is_lower_bound: false,
-                caveat: None,
-            };
+            let values =
+                MetricValues { n, min, p50, p90, p99, max, dispersion, ..MetricValues::default() };
             figures.push((id, values));
         }
         winstorm_base::sort_by_key(&mut figures, |&(id, _)| id);

@@ -182,7 +182,7 @@ impl Row {
 }
 
 /// The values of one metric in one run.
-#[derive(Clone, PartialEq, Debug)]
+#[derive(Clone, PartialEq, Default, Debug)]
 pub struct MetricValues {
     /// The number of recorded values.
     pub n: u64,
@@ -208,17 +208,7 @@ impl MetricValues {
     /// Creates the values of a metric that is a single number.
     pub fn single(value: f64) -> MetricValues {
         let [min, p50, p90, p99, max] = [value; 5];
-        MetricValues {
-            n: 1,
-            min,
-            p50,
-            p90,
-            p99,
-            max,
-            dispersion: None,
-            is_lower_bound: false,
-            caveat: None,
-        }
+        MetricValues { n: 1, min, p50, p90, p99, max, ..MetricValues::default() }
     }
 
     /// Returns `true` if the metric has exactly one value.
