@@ -26,7 +26,7 @@ use winstorm_dns::DnsSoftware;
 use winstorm_netbios::wins::{NameKind, RecordState};
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{CodePage, NetbiosName, ScopeId};
+use winstorm_wire::{CodePage, NetbiosName, ScopeId, is_host_address};
 
 /// All facts from one export.
 #[derive(Clone, PartialEq, Eq, Debug, Default)]
@@ -69,6 +69,14 @@ pub struct Export {
     pub cluster: Vec<ClusterListing>,
     /// Warnings about what was guessed, left out or not understood, in line order.
     pub warnings: Vec<ExportWarning>,
+}
+
+/// Returns `true` if a host in a scenario can have `address`.
+pub(crate) fn is_usable(address: Ipv4Addr) -> bool {
+    is_host_address(address)
+        // Systems refer to themselves in 127.0/16. Servers in a lab on one computer use the rest of 127/8.
+        && !matches!(address.octets(), [0 | 255, ..] | [127, 0, ..])
+        && Prefix::new(address, 8).is_some_and(|network| network.has_host(address))
 }
 
 /// The source location of a fact, displayed as `dump.txt:12`.

@@ -187,7 +187,7 @@ fn a_samba_host_is_neither_invented_nor_lost() {
     let member = "[global]\nnetbios name = FS1\ninterfaces = 10.1.0.20/24\n";
     let server = "[global]\nnetbios name = NAS\nwins support = yes\ndns proxy = no\n";
     let own_loopback = format!("{WINS_DAT}\"NAS#20\" 1799300000 127.0.1.1 66R\n");
-    let stale = WINS_DAT.replace("FS1", "DESK");
+    let stale = WINS_DAT.replace("FS1", "BOX");
     let imports: [&[(&str, &str)]; 3] = [
         &[("smb.conf", &format!("{member}wins server = 127.0.0.1\n"))],
         &[("smb.conf", server), ("wins.dat", &own_loopback)],

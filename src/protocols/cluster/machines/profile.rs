@@ -301,7 +301,7 @@ profile! {
 
     /// Whether a challenger restarts its wait when another challenger resets the bus.
     ///
-    /// That reset may have cleared the reservation of an owner that is still alive. It also decides
+    /// A reset may have cleared the reservation of an owner that is still alive. It also decides
     /// which of two nodes that start together forms the cluster. The real behaviour is not published.
     #[key(advanced)]
     challenger_minds_resets: bool = from(W2k, 0);

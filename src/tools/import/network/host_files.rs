@@ -177,10 +177,9 @@ impl ImportedNetwork {
 
     /// Returns the host to which `export` has been assigned, if it is an `smb.conf`.
     pub(super) fn host_of_smb_conf(&self, export: &Export) -> Option<Ipv4Addr> {
-        let mut hosts = self.machines.iter();
-        let found =
-            hosts.find(|(_, host)| host.files.get(&HostFileKind::SmbConf) == Some(&export.file));
-        found.map(|(address, _)| *address)
+        let kind = export.host_file.as_ref()?.kind;
+        let mut hosts = self.machines.iter().filter(|_| kind == HostFileKind::SmbConf);
+        hosts.find(|(_, host)| host.files.get(&kind) == Some(&export.file)).map(|(own, _)| *own)
     }
 
     /// Returns the host whose files are in `folder`: the first known host of `hints`, or else a new

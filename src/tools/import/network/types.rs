@@ -1,5 +1,6 @@
 //! The merged network and its parts: subnets, hosts, servers and zones.
 
+pub(crate) use crate::facts::is_usable;
 use crate::facts::*;
 use std::fmt::Display;
 use std::net::Ipv4Addr;
@@ -9,7 +10,7 @@ use winstorm_dhcp::keys::software::DhcpSoftware;
 use winstorm_dns::DnsSoftware;
 use winstorm_netbios::wire::lmhosts::LmhostsMapping;
 use winstorm_wire::name_service::NodeType;
-use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix, is_host_address};
+use winstorm_wire::{CodePage, NetbiosName, ScopeId, Suffix};
 
 /// First address given to hosts whose real address is unknown. The range is reserved for testing
 /// (RFC 2544).
@@ -443,14 +444,6 @@ impl ImportedHost {
     ) -> impl DoubleEndedIterator<Item = &NetbiosName> {
         self.names.iter().filter(move |(_, kind)| **kind == is_group).map(|(name, _)| name)
     }
-}
-
-/// Returns `true` if a host in a scenario can have `address`.
-pub(crate) fn is_usable(address: Ipv4Addr) -> bool {
-    is_host_address(address)
-        // Systems refer to themselves in 127.0/16. Servers in a lab on one computer use the rest of 127/8.
-        && !matches!(address.octets(), [0 | 255, ..] | [127, 0, ..])
-        && Prefix::new(address, 8).is_some_and(|network| network.has_host(address))
 }
 
 pub(crate) fn comma_list(all: impl IntoIterator<Item = impl ToString>) -> String {

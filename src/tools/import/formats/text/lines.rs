@@ -3,10 +3,9 @@
 use super::quote::safe_quote;
 use crate::facts::{
     Citation, Export, ExportWarning, ExportWarningKind, MachineRef, NOT_RELEVANT, PartnerFact,
-    RecordFact, WinsServerFact,
+    RecordFact, WinsServerFact, is_usable,
 };
 use winstorm_netbios::wins::{NameKind, RecordState};
-use winstorm_wire::is_host_address;
 
 /// The maximum number of servers per file, and of partners per server. The largest real networks
 /// had far fewer.
@@ -152,7 +151,7 @@ impl Export {
     /// Adds a WINS record to the export, after removing any addresses that cannot belong to a host,
     /// such as 0.0.0.0 and 127.0.1.1.
     pub(crate) fn add_record(&mut self, mut record: RecordFact) -> LineResult {
-        record.addresses.retain(|&own| is_host_address(own) && own.octets()[..2] != [127, 0]);
+        record.addresses.retain(|&own| is_usable(own));
         let is_held = record.kind.has_single_holder() && record.state == RecordState::Active;
         if is_held && record.addresses.is_empty() {
             return Err("the record has no valid host address".into());
