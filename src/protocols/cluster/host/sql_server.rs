@@ -1,6 +1,7 @@
 //! The SQL Server service on a simulated node: a [`SqlServer`] connected to TCP, the node's disk and its
 //! cluster service. The two services talk through notices.
 
+use super::access::Client;
 use super::admin::{ClusterWorld, ClusteredHost};
 use super::events::{ClusterProtocolEvent, SqlServerChange};
 use super::service::ClusterHost;
@@ -409,12 +410,16 @@ impl Environment for Node<'_, '_> {
     fn has_writers(&self, resource: ResourceId) -> bool {
         let world = self.cx.world();
         let access = &world.clusters()[self.site].access;
+        let group = self.spec.config.resources[usize::from(resource.0)].group;
+        let set = access.client_set(group);
+        if !set.is_assumed() {
+            let is_running = |&index: &usize| matches!(set.clients[index], Client::Named { host, .. } if world.host(host).is_running());
+            return access.cohorts(group).iter().any(|cohort| {
+                access.reaches(cohort, self.me, world) && cohort.clients.iter().any(is_running)
+            });
+        }
         if access.was_calm {
             return true;
-        }
-        let group = self.spec.config.resources[usize::from(resource.0)].group;
-        if !access.client_set(group).is_assumed() {
-            return access.is_reached(group, self.me, world);
         }
         // A group without named clients is assumed to have writers beside its primary.
         let adapters = access.adapters.iter();

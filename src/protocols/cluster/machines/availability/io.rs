@@ -10,7 +10,7 @@ pub(crate) trait Environment {
     fn group(&self, resource: ResourceId) -> Option<AvailabilityGroup>;
     /// Returns `true` if the cluster service runs and does not hang.
     fn is_cluster_awake(&self) -> bool;
-    /// Returns `true` if some client of the availability group `resource` can reach this node.
+    /// Returns `true` if some running client of the availability group `resource` can reach this node.
     fn has_writers(&self, resource: ResourceId) -> bool;
     /// Returns `true` if this node owns the group, and `node` is in no position to take it over.
     fn is_out_of_contention(&self, resource: ResourceId, node: NodeId) -> bool;
