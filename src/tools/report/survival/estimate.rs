@@ -1,5 +1,6 @@
 //! The sections on the minutes of outage a year, and on patching.
 
+use super::text::is_terse;
 use super::wording::{
     BRIEF_OUTAGE_MAX, OTHER_STATES, explains, figure, frequency, minutes, occurrence, risk_title,
 };
@@ -239,7 +240,6 @@ pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits:
     let depends_on_owner = answers.iter().any(|answer| answer.at_best.is_some());
     out.section("may I patch this node now?");
     for answer in answers {
-        let row = answer.row + 1;
         let at_best =
             answer.at_best.map(|result| format!("; at best {result}")).unwrap_or_default();
         let mut text = match (answer.verdict, answer.outage) {
@@ -248,7 +248,9 @@ pub(super) fn append_patching(out: &mut Document, table: &SurvivalTable, limits:
             (Survival::StaysDown, _) => "Clients are out until it is back".into(),
             (verdict, _) => format!("Not survived: {}", verdict.words()),
         };
-        text += &format!(" (row {row}){at_best}.");
+        // The short summary leaves out the rows of patching.
+        let place = if is_terse(table, limits) { " in the report" } else { "" };
+        text += &format!(" (row {}{place}){at_best}.", answer.row + 1);
         let (word, paint) = match (answer.verdict, answer.on_return) {
             (Survival::Survives, Outage::Endless) => {
                 text += " But when the node returns, clients go out and stay out.";

@@ -361,7 +361,9 @@ fn legend(table: &SurvivalTable) -> Vec<String> {
     }
     for column in &table.columns {
         let meaning = match column.kind {
-            ColumnKind::Service | ColumnKind::NewConnections => continue,
+            ColumnKind::Service | ColumnKind::NewConnections | ColumnKind::AfterOperator => {
+                continue;
+            }
             ColumnKind::OpenConnections => "the outage of",
             ColumnKind::Lookups => "the time from the first to the last added failure among",
             ColumnKind::OtherServices => "the longest added interruption:",
@@ -421,6 +423,8 @@ pub(super) fn cells<'a>(table: &'a SurvivalTable, outcome: &Outcome) -> Vec<(&'a
         let shared = match column.kind {
             ColumnKind::Service => Some("downtime"),
             ColumnKind::NewConnections => Some("new"),
+            // Few rows have this figure, so it is among their notes.
+            ColumnKind::AfterOperator => continue,
             _ => None,
         };
         match cells.last_mut() {
@@ -451,7 +455,13 @@ pub(super) fn notes(table: &SurvivalTable, row: &SurvivalRow, limits: Limits) ->
         notes.push(format!("and {} more", outcome.losses.len() - shown));
     }
     if !outcome.operator.is_empty() {
-        notes.push(format!("operator: {}", outcome.operator.join(", then ")));
+        let mut note = format!("operator: {}", outcome.operator.join(", then "));
+        for (column, outage) in table.columns.iter().zip(&outcome.outages) {
+            if let (ColumnKind::AfterOperator, Outage::Ended { .. }) = (column.kind, outage) {
+                note += &format!("; clients are back up to {outage} after the first step");
+            }
+        }
+        notes.push(note);
     }
 
     let opening = if outcome.operator.is_empty() { "" } else { "after that, " };

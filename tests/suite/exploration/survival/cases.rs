@@ -75,7 +75,7 @@ fn implied_routers_and_the_only_dns_server_are_single_points_and_a_dark_site_for
 
     assert_eq!(table.verdict("dc"), "new-connections-fail");
     let outages = list(&table.alone("dc")["outages"]).iter().map(|outage| text(&outage["outage"]));
-    assert_eq!(Vec::from_iter(outages), ["none", "none", "endless"]);
+    assert_eq!(Vec::from_iter(outages), ["none", "none", "endless", "not-measured"]);
     let row = list(&table.0["rows"])
         .iter()
         .position(|row| row["cases"][0] == *table.alone("dc"))

@@ -97,6 +97,102 @@ fn a_recovery_site_is_no_owner_and_its_rows_are_true() {
     assert_contains(&losses, &["new programs cannot connect without dc (DNS server)"]);
 }
 
+/// Returns the outage of the clients after the operator of the single failure `title`.
+fn after_operator<'a>(table: &'a Table, title: &str) -> &'a Value {
+    let column = list(&table.0["columns"]).iter().position(|own| own["kind"] == "after-operator");
+    &table.alone(title)["outages"][column.expect("the table has clients")]
+}
+
+#[test]
+fn the_old_address_counts_after_an_operator_too_and_a_short_ttl_shortens_it() {
+    let line = "case.toml --weigh none --set host.dc.on=office \
+                --set workload.app.connections.multi_subnet_failover=false \
+                --set cluster.prod.group.sales.resource.listener.register_all_providers_ip=false";
+    let table = Table::of(&with_recovery_site(), line);
+    assert_eq!(table.verdict("site main"), "needs-operator");
+    // The default TTL is 20 minutes.
+    let outage = seconds(after_operator(&table, "site main"));
+    assert!((1190.0..1290.0).contains(&outage), "{outage}");
+    let remedy = "register only the online address";
+    assert!(table.advice().iter().any(|text| text.starts_with(remedy)), "{:?}", table.advice());
+    assert!(table.effects(remedy).contains(&"shortens: site main".into()));
+}
+
+/// Adds a node in another subnet to a pair, whose client makes a connection for each request.
+const THIRD_NODE: &str = r#"title = "two subnets"
+duration = "30min"
+subnet = { servers = "10.1.0.0/24", dr = "10.2.0.0/24", office = "10.3.0.0/24" }
+router.core.on = ["servers", "dr", "office"]
+[host]
+"node-{1..2}" = { on = "servers", profile = "w2019", dns = { servers = ["dc"], domain = "corp.example" } }
+node-3 = { on = "dr", profile = "w2019", dns = { servers = ["dc"], domain = "corp.example" } }
+dc = { on = "office", profile = "w2022", dns_server.zones = [{ name = "corp.example" }] }
+pc = { on = "office", profile = "w11", dns = { servers = ["dc"], domain = "corp.example" } }
+[cluster.prod]
+nodes = "node-*"
+networks = { servers = "all", dr = "all" }
+group.sales.preferred = ["node-1", "node-2", "node-3"]
+[cluster.prod.group.sales.resource]
+ip = { type = "ip-address", address = "10.1.0.50" }
+ip-dr = { type = "ip-address", address = "10.2.0.50" }
+name = { type = "network-name", name = "SALES", depends_on = ["ip or ip-dr"] }
+app = { type = "generic-application", command = "app.exe", depends_on = ["name"] }
+[workload]
+work.connections = { hosts = "pc", to = "SALES", client = "windows-odbc", keeps_connection = false }
+"#;
+
+#[test]
+fn a_remedy_names_harm_that_is_nearly_material() {
+    // One wait for the dead address adds about 4.5 s to an outage of 25 s, and with other luck 7 s.
+    let table = Table::of(&with_scenario(THIRD_NODE), "case.toml --weigh none");
+    let remedies = list(&table.0["advice"]).iter().chain(list(&table.0["rejected"]));
+    let alone =
+        remedies.filter(|own| text(&own["description"]).ends_with("(RegisterAllProvidersIP)"));
+    let effects = alone.flat_map(|own| list(&own["effects"]));
+    let of_owner = Vec::from_iter(effects.filter(|own| own["case"] == "node-1 (runs sales)"));
+    assert!(matches!(of_owner[..], [effect] if effect["change"] == "lengthens"), "{of_owner:?}");
+}
+
+#[test]
+fn a_driver_that_seldom_looks_up_its_server_has_the_old_address_after_an_operator_too() {
+    let line = "case.toml --weigh none --set workload.work.connections.client=jdbc";
+    let table = Table::of(&with_scenario(THIRD_NODE), line);
+    assert!(seconds(after_operator(&table, "subnet servers")) > 1190.0);
+}
+
+#[test]
+fn a_program_that_has_kept_its_connection_does_not_hide_the_loss_of_dns() {
+    // The program uses a second group, which the loss of the site does not touch.
+    let here = with_scenario(PAIR);
+    let line = format!(
+        "case.toml --weigh none {MANUAL} --set host.sql-1.site=a --set host.dc.site=a \
+         --set cluster.prod.group.sales.starts_on=sql-1 --set workload.app.connections.to=WEB \
+         --set cluster.prod.group.web={{starts_on='sql-2',resource={{\
+         ip2={{type='ip-address',address='10.1.0.51'}},\
+         name={{type='network-name',name='WEB',depends_on=['ip2']}}}}}}"
+    );
+    let losses = Table::of(&here, &line).alone("site a")["losses"].to_string();
+    assert_contains(&losses, &["new programs cannot connect without dc (DNS server)"]);
+}
+
+#[test]
+fn clients_that_are_switched_off_write_nothing() {
+    // The secondary is away for 10 minutes, and the primary is lost before it has caught up.
+    let lost_data = |fault: &str| {
+        let line = format!(
+            "run case.toml --format json --set duration=20min --set fault=[{fault}\
+             {{at='5min',lasts='10min',power_cut='sql-dr'}},{{at='14min',power_cut='sql-{{1..2}}'}}] \
+             --set step=[{{at='17min',start_cluster_service={{on='sql-dr',switches=['fixquorum']}}}},\
+             {{at='18min',move_group={{group='sales',to='sql-dr',through='sql-dr',allow_data_loss=true}}}}]"
+        );
+        let result: Value =
+            serde_json::from_str(&with_recovery_site().run(0, &line).stdout).unwrap();
+        result["metrics"]["cluster.sales.lost_data"]["max"].as_f64().expect("a loss")
+    };
+    assert!((535.0..545.0).contains(&lost_data("")));
+    assert!((55.0..65.0).contains(&lost_data("{at='6min',power_cut='app'},")));
+}
+
 #[test]
 fn manual_failover_is_planned_before_a_patch_and_automatic_failover_is_the_remedy() {
     let table = Table::of(&with_scenario(PAIR), &format!("{ESTIMATED} {MANUAL}"));

@@ -99,6 +99,9 @@ pub enum ColumnKind {
     OpenConnections,
     /// The wait of a program that connects, with empty caches, once the failure has been dealt with.
     NewConnections,
+    /// The time for which clients stay out once an operator has begun, if they look up their server at
+    /// that moment. It is measured only for a single failure that needs an operator.
+    AfterOperator,
     /// The time from the first to the last lookup that fails only because of the failure.
     Lookups,
     /// The interruption of anything else, such as leases or master browsers.
@@ -208,7 +211,7 @@ pub struct CaseResult {
 pub struct Outcome {
     /// The verdict on what fares worst.
     pub verdict: Survival,
-    /// The longest outage in each column, without the help of an operator.
+    /// The longest outage in each column. Only [`ColumnKind::AfterOperator`] has the help of an operator.
     pub outages: Vec<Outage>,
     /// The span of the confirmed writes that the worst service loses, including by the operator's failover.
     /// `None` if no service has replicas, or if one of them stays down and nothing is known to be lost.
@@ -623,7 +626,7 @@ impl Survival {
         assert_eq!(outages.len(), columns.len());
         let endless = columns.iter().zip(outages).filter(|&(_, &outage)| outage == Outage::Endless);
         let verdicts = endless.map(|(column, _)| match column.kind {
-            ColumnKind::Service => Survival::StaysDown,
+            ColumnKind::Service | ColumnKind::AfterOperator => Survival::StaysDown,
             ColumnKind::OpenConnections | ColumnKind::OtherServices | ColumnKind::NewLeases => {
                 Survival::ClientsStayOut
             }
@@ -722,18 +725,8 @@ impl Outcome {
         let mut effects = Vec::new();
         for (is_harm, worse, better) in [(true, self, before), (false, before, self)] {
             if worse.loses_more_data_than(better) {
-                effects.push(Effect {
-                    change: if is_harm { Change::Lengthens } else { Change::Shortens },
-                    row,
-                    case: title.into(),
-                    of: Some(LOST_DATA.into()),
-                    before: before.lost_data().to_string(),
-                    after: self.lost_data().to_string(),
-                    difference_ns: worse
-                        .lost_data_ns
-                        .zip(better.lost_data_ns)
-                        .map(|(more, less)| more - less),
-                });
+                let figures = [before.lost_data(), self.lost_data()];
+                effects.push(Effect::between(figures, title, row, LOST_DATA));
             }
             if !worse.is_less_available_than(better) {
                 continue;
@@ -774,6 +767,17 @@ impl Outcome {
         effects
     }
 
+    /// Returns the first column whose outage is longer than `before` by half of what is material. One pair
+    /// of runs is a small sample, and with other luck such a difference may be material.
+    pub(crate) fn slightly_longer_outage(&self, before: &Outcome) -> Option<usize> {
+        before.outages.iter().zip(&self.outages).position(|(&old, &new)| {
+            let (Some(short), Outage::Ended { duration_ns }) = (old.length(), new) else {
+                return false;
+            };
+            Outage::of(SimDuration(duration_ns * 2).saturating_sub(short)).exceeds(old)
+        })
+    }
+
     /// Returns a phrase for the part of this outcome's extent in which the two `compared` outcomes differ.
     pub(crate) fn describe_extent(&self, compared: [&Outcome; 2]) -> String {
         let [paths, hosts] = self.extent();
@@ -803,6 +807,25 @@ impl Outcome {
 }
 
 impl Effect {
+    /// Returns the change of the figure `of` in the case `title` from one length to another.
+    pub(crate) fn between(
+        [old, new]: [Outage; 2],
+        title: &str,
+        row: Option<usize>,
+        of: &str,
+    ) -> Effect {
+        let lengths = old.length().zip(new.length());
+        Effect {
+            change: if new > old { Change::Lengthens } else { Change::Shortens },
+            row,
+            case: title.into(),
+            of: Some(of.into()),
+            before: old.to_string(),
+            after: new.to_string(),
+            difference_ns: lengths.map(|(old, new)| old.nanos().abs_diff(new.nanos())),
+        }
+    }
+
     /// Returns a key by which the worst side effect is first, and the least gain last.
     pub(crate) fn rank(&self) -> (Change, Reverse<Option<u64>>, Option<usize>) {
         (self.change, Reverse(self.difference_ns), self.row)

@@ -277,13 +277,16 @@ pub(super) fn effects(
             && after.plain.worst_if.is_empty()
         {
             let mut harm = after.plain.effects_since(&before.plain, title, row, columns);
-            harm.retain(|new| {
-                new.change.is_harm() && effects.iter().all(|known| known.change > new.change)
-            });
-            for effect in &mut harm {
-                effect.after += " as the scenario stands";
+            if let Some(index) = after.plain.slightly_longer_outage(&before.plain) {
+                let figures = [before.plain.outages[index], after.plain.outages[index]];
+                harm.push(Effect::between(figures, title, row, &columns[index].title()));
             }
-            effects.extend(harm);
+            for mut new in harm.into_iter().filter(|new| new.change.is_harm()) {
+                if effects.iter().all(|known| known.change > new.change) {
+                    new.after += " as the scenario stands";
+                    effects.push(new);
+                }
+            }
         }
         all.extend(effects);
     }

@@ -4,7 +4,7 @@
 //! settled, and the next stage resumes from a snapshot of that moment. So do new connections and the
 //! operator.
 
-use super::exposure::{Absences, Status, clients};
+use super::exposure::{Absences, clients};
 use super::failures::{PlannedFailure, failures, length_of, step_edits};
 use super::harm::{Reference, repetition, with_lookups};
 use super::leases::{Renewal, renew};
@@ -414,9 +414,6 @@ impl Bench {
             }
 
             let absences = Absences::of(&clients, &seen, &self.setting);
-            let longest =
-                absences.since(since).iter().map(|exposure| exposure.out).max().unwrap_or_default();
-            let is_endless = absences.statuses().contains(&Status::Out);
             let all = seen.services.iter().flat_map(|service| &service.lost_data_caveats);
             let is_new =
                 |&text: &&String| trial.outcome.caveats.iter().all(|own| own.text != *text);
@@ -425,7 +422,7 @@ impl Bench {
                 part: failure.label.title.clone(),
                 is_patching: failure.label.is_patching,
                 were_out: absences.is_any_out_before(since),
-                outage: if is_endless { Outage::Endless } else { Outage::of(longest) },
+                outage: absences.longest_since(since),
                 is_split: seen.has_split() && !trial.is_split,
             });
         }
@@ -446,9 +443,8 @@ impl Bench {
             return;
         }
         outcome.outages[column] = Outage::Endless;
-        outcome
-            .losses
-            .push(format!("{}: no new lease that works", describe_hosts(&self.plan, &harmed)));
+        let hosts = describe_hosts(&self.plan, &harmed);
+        outcome.losses.push(format!("{hosts}: no new lease that works"));
         let verdict = Survival::of(&outcome.outages, &self.setting.columns);
         if verdict > outcome.verdict {
             outcome.verdict = verdict;
@@ -462,10 +458,8 @@ impl Bench {
     }
 
     fn client_outages(&self, outcome: &Outcome) -> Vec<Outage> {
-        self.setting
-            .columns_of(ColumnKind::OpenConnections)
-            .map(|column| outcome.outages[column])
-            .collect()
+        let columns = self.setting.columns_of(ColumnKind::OpenConnections);
+        columns.map(|column| outcome.outages[column]).collect()
     }
 
     /// Lets the programs connect anew at the time `at` of the run with `edits`. Also returns all its edits.
@@ -525,9 +519,16 @@ impl Bench {
         runner: &TrialRunner<'_>,
     ) -> Result<(), TrialError> {
         let start = SimTime(trial.ended_ns);
-        let edits = [trial.edits.clone(), step_edits(&procedure.steps, start)].concat();
+        let mut edits = trial.edits.clone();
+        // Clients can take a whole TTL, which would make the many pairs slow.
+        let column = self.setting.columns_of(ColumnKind::AfterOperator).next();
+        let column = column.filter(|_| case.second().is_none());
+        // With the worst luck, they have looked up the old address just before it changes.
+        edits.extend(column.iter().flat_map(|_| self.client_steps.refills(start)));
+        edits.extend(step_edits(&procedure.steps, start));
+        let wait = if column.is_some() { Wait::Clients } else { Wait::Services };
         let last_entry = start + length_of(&procedure.steps);
-        let leg = Leg { edits: &edits, since, last_entry, wait: Wait::Services };
+        let leg = Leg { edits: &edits, since, last_entry, wait };
         let (helped, snapshot) = self.follow(&leg, settled, runner)?;
         if helped.outcome.verdict == Survival::StaysDown {
             return Ok(());
@@ -535,24 +536,18 @@ impl Bench {
 
         trial.is_split |= helped.has_split();
         let outcome = &mut trial.outcome;
-        // The lost part may have taken the clients' only DNS server with it.
-        if case.second().is_none() && self.reconnects() && helped.can_connect {
-            let (_, new) = self.reconnect(&edits, helped.ended, &snapshot, runner)?;
-            if new.outcome.verdict == Survival::ClientsStayOut {
-                let lost = &self.failures[case.first()].hosts;
-                let is_lost = |own: &&PlannedFailure| {
-                    own.is_foreign && lost.iter().any(|&host| own.is_of(host))
-                };
-                let role = |own: &PlannedFailure| {
-                    Some(format!("{} ({})", own.label.name, own.label.role.as_ref()?))
-                };
-                let servers =
-                    abbreviate_list(self.failures.iter().filter(is_lost).filter_map(role));
-                let without =
-                    if servers.is_empty() { servers } else { format!(" without {servers}") };
-                outcome
-                    .losses
-                    .push(format!("even after the operator, new programs cannot connect{without}"));
+        if let Some(column) = column {
+            let all = clients(&self.plan, &self.setting);
+            let longest = Absences::of(&all, &helped, &self.setting).longest_since(start);
+            outcome.outages[column] = longest;
+            let mut stays_out = longest == Outage::Endless;
+            // A program that has kept its connection has not needed a name yet.
+            if helped.can_connect && !stays_out && self.reconnects() {
+                let (_, new) = self.reconnect(&edits, helped.ended, &snapshot, runner)?;
+                stays_out = new.outcome.verdict == Survival::ClientsStayOut;
+            }
+            if helped.can_connect && stays_out {
+                outcome.losses.push(self.lasting_loss(&self.failures[case.first()]));
             }
         }
         outcome.verdict = Survival::NeedsOperator;
@@ -566,19 +561,26 @@ impl Bench {
         }
         caveats.retain(|caveat| !outcome.caveats.contains(caveat));
         for RowCaveat { kind, text } in caveats {
-            outcome
-                .caveats
-                .push(RowCaveat { kind, text: format!("After the operator has acted: {text}") });
+            let text = format!("After the operator has acted: {text}");
+            outcome.caveats.push(RowCaveat { kind, text });
         }
-        // The run has not waited for the clients, but the row's scenario must show them come back.
-        let rest = if self.setting.clients.is_empty() {
-            SimDuration::ZERO
-        } else {
-            self.setting.client_patience
-        };
+        // The row's scenario must show the clients come back, even if this run has not waited for them.
+        let has_waited = wait == Wait::Clients || self.setting.clients.is_empty();
+        let rest = if has_waited { SimDuration::ZERO } else { self.setting.client_patience };
         trial.ended_ns = (helped.ended + rest).nanos();
         trial.edits = edits;
         Ok(())
+    }
+
+    /// Returns the clause for programs that no operator brings back after `failure`. It may have taken their
+    /// only DNS server with it.
+    fn lasting_loss(&self, failure: &PlannedFailure) -> String {
+        let is_lost = |own: &&PlannedFailure| failure.hosts.iter().any(|&host| own.is_of(host));
+        let lost = self.failures.iter().filter(|own| own.is_foreign).filter(is_lost);
+        let role = |own: &Failure| Some(format!("{} ({})", own.name, own.role.as_ref()?));
+        let servers = abbreviate_list(lost.filter_map(|own| role(&own.label)));
+        let without = if servers.is_empty() { "" } else { " without " };
+        format!("even after the operator, new programs cannot connect{without}{servers}")
     }
 
     /// Runs `leg` from `trunk` until it has settled. Also returns the snapshot of its end.
@@ -678,12 +680,13 @@ impl ClientSteps {
 
     /// Returns the edits that prepare the name caches for a failure at the time `at`.
     fn before_failure(&self, at: SimTime) -> Vec<Edit> {
-        let earlier = SimTime(at.nanos() - CACHES_AHEAD.nanos());
-        self.cache_flushes
-            .iter()
-            .chain(&self.cache_fills)
-            .map(|keys| Edit::step(earlier, keys))
-            .collect()
+        self.refills(SimTime(at.nanos() - CACHES_AHEAD.nanos()))
+    }
+
+    /// Returns the edits that empty the name caches at the time `at`, and fill them again.
+    fn refills(&self, at: SimTime) -> Vec<Edit> {
+        let steps = self.cache_flushes.iter().chain(&self.cache_fills);
+        steps.map(|keys| Edit::step(at, keys)).collect()
     }
 }
 

@@ -2,6 +2,7 @@
 
 use super::observation::{Observation, hosts_of};
 use super::setting::Setting;
+use crate::studies::comparison::Outage;
 use winstorm_base::{SimDuration, SimTime, SortedMap, sorted_by_key};
 use winstorm_scenario::Plan;
 use winstorm_scenario::metrics::ServiceOutage;
@@ -166,6 +167,17 @@ impl Absences {
     /// Returns whether some client was out just before the time `at`.
     pub(super) fn is_any_out_before(&self, at: SimTime) -> bool {
         self.by_client.iter().flatten().any(|own| !own.is_apart && own.from < at && at <= own.until)
+    }
+
+    /// Returns the longest outage of any client, as far as it lies after the time `since`.
+    pub(super) fn longest_since(&self, since: SimTime) -> Outage {
+        if self.statuses().contains(&Status::Out) {
+            return Outage::Endless;
+        }
+        let counted = self.by_client.iter().flatten().filter(|own| !own.is_apart);
+        Outage::of(
+            counted.map(|own| own.until.since(own.from.max(since))).max().unwrap_or_default(),
+        )
     }
 
     /// Returns what each client has suffered from the time `since` to the end of the run.

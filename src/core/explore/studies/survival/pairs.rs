@@ -9,7 +9,7 @@ use super::judge::{Judge, Judged, is_guess};
 use super::rows::are_alike;
 use crate::studies::comparison::Outage;
 use crate::studies::parts::Part;
-use crate::studies::results::survival::Case;
+use crate::studies::results::survival::{Case, ColumnKind};
 use crate::studies::runner::TrialError;
 use winstorm_base::{SortedMap, sorted_by_key};
 use winstorm_scenario::AssumptionKind;
@@ -95,12 +95,11 @@ fn judge_class(
         }
 
         // A second failure says nothing new if everything is out already.
-        if alone
-            .plain
-            .outages
-            .iter()
-            .all(|outage| matches!(outage, Outage::Endless | Outage::HostsLost))
-        {
+        let mut figures = bench.setting.columns.iter().zip(&alone.plain.outages);
+        if figures.all(|(column, outage)| {
+            column.kind == ColumnKind::AfterOperator
+                || matches!(outage, Outage::Endless | Outage::HostsLost)
+        }) {
             continue;
         }
         let second_at = bench.time_of_second_failure(&alone.worst);

@@ -129,6 +129,10 @@ impl Setting {
             next_minute(SimTime::ZERO + reaction_time * 2 + start_time).since(SimTime::ZERO);
         let reconnects = plugins.iter().any(|plugin| !plugin.reconnections.is_empty());
         let mut columns = columns(plan, &services, &clients, reconnects);
+        if !services.is_empty() && !clients.is_empty() {
+            let (name, description) = ("clients after the operator".into(), "all clients".into());
+            columns.push(Column { kind: ColumnKind::AfterOperator, name, description });
+        }
         let watch = is_watched.then(|| (SimTime::ZERO + planned).since(fails_at).max(WATCH_MIN));
         if let Some(watch) = watch {
             let reference = Reference::run(plan, fails_at + watch, runner)?;
