@@ -90,6 +90,30 @@ fn a_disk_is_lost_with_its_site() {
 }
 
 #[test]
+fn a_node_that_is_cut_off_from_the_quorum_disk_cannot_disturb_the_arbitration() {
+    let scenario = "
+title = 'two sites, and the disks in the first'
+duration = '6min'
+subnet.lan = '10.1.0.0/24'
+host.'node-{1,3}' = { on = 'lan', profile = 'w2k3', site = 'main' }
+host.'node-{2,4}' = { on = 'lan', profile = 'w2k3', site = 'far' }
+fault = [{ at = '4min', site_cut_off = 'far' }]
+[cluster.prod]
+nodes = ['node-1', 'node-2', 'node-3', 'node-4']
+networks.lan = 'all'
+quorum = 'quorum'
+disk.quorum = { letter = 'Q', site = 'main' }
+group.cluster-group.starts_on = 'node-4'
+";
+    // Chance decides whether node-2 resets the bus before or after node-1. A second arbitration takes 18 s.
+    for seed in 1..=10 {
+        let result = run(&format!("seed = {seed}{scenario}"));
+        let downtime = figure(&result, "cluster.cluster-group.total_downtime");
+        assert!((15.0..25.0).contains(&downtime), "seed {seed}: {downtime}");
+    }
+}
+
+#[test]
 fn neither_an_idle_host_nor_the_clients_in_a_lost_site_change_the_downtime() {
     let idle = "host.idle = { on = 'east', site = 'west' }";
     let floor = "subnet.floor = { network = '10.4.0.0/24', site = 'east' }\n\

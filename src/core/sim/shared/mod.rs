@@ -109,8 +109,6 @@ struct BusNode {
     /// only while the node has power (Q169414).
     terminates: bool,
     cable: bool,
-    /// The value of the bus's `resets` counter at this node's most recent reset.
-    last_reset: u64,
 }
 
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -153,6 +151,8 @@ struct NodeDiskState {
     lost: bool,
     /// Whether the path between the node and the disk is cut.
     is_cut_off: bool,
+    /// The value of the bus's `resets` counter at the node's most recent reset while that path was whole.
+    last_reset: u64,
 }
 
 impl SharedDiskSpec {
@@ -178,7 +178,6 @@ impl SharedBus {
             powered: true,
             terminates,
             cable: true,
-            last_reset: 0,
         });
         self.disks.iter_mut().for_each(|disk| disk.slots.push(NodeDiskState::default()));
         Initiator((self.nodes.len() - 1) as u8)

@@ -37,7 +37,8 @@ impl SharedBus {
     }
 
     /// Resets the bus or one disk, clearing every reservation in that scope regardless of its
-    /// holder. Other commands are delayed until the reset completes.
+    /// holder. Other commands are delayed until the reset completes. A reset does not reach a disk from
+    /// which the node is cut off.
     pub fn reset(&mut self, node: Initiator, scope: ResetScope, now: SimTime) -> BusAnswer<()> {
         self.on_deadline(now);
         let (reachable, disk) = match scope {
@@ -54,10 +55,10 @@ impl SharedBus {
         if scope == ResetScope::Bus {
             self.busy_until = until;
         }
-        let mut dropped = 0;
-        for i in targets {
-            dropped += u32::from(self.disks[i].reserved_by.take().is_some());
-            self.disks[i].platter.stall(until);
+        let (own, mut dropped) = (usize::from(node.0), 0);
+        for disk in self.disks[targets].iter_mut().filter(|disk| !disk.slots[own].is_cut_off) {
+            dropped += u32::from(disk.reserved_by.take().is_some());
+            disk.platter.stall(until);
         }
         self.record_reset(node, dropped);
         BusAnswer { at: until, result: Ok(()) }
@@ -74,17 +75,18 @@ impl SharedBus {
     /// Records a reset and emits its event.
     pub(super) fn record_reset(&mut self, by: Initiator, dropped: u32) {
         self.resets += 1;
-        self.nodes[usize::from(by.0)].last_reset = self.resets;
+        let slots = self.disks.iter_mut().map(|disk| &mut disk.slots[usize::from(by.0)]);
+        slots.filter(|slot| !slot.is_cut_off).for_each(|slot| slot.last_reset = self.resets);
         self.events.push(BusEvent::Reset { by, dropped });
     }
 
-    /// Returns `true` if another node has sent a reset more recently than `node` has.
+    /// Returns `true` if `disk` tells `node` of another node's reset that is more recent than its own.
     ///
     /// A real node can know this because a SCSI device reports each reset to every node with a unit
     /// attention condition (SCSI-2 7.9).
-    pub fn is_disturbed(&self, node: Initiator) -> bool {
-        let own = self.nodes[usize::from(node.0)].last_reset;
-        self.nodes.iter().any(|other| other.last_reset > own)
+    pub fn is_disturbed(&self, node: Initiator, disk: Signature) -> bool {
+        let slots = self.reach(node, disk).map_or(&[][..], |i| &self.disks[i].slots);
+        slots.iter().any(|other| other.last_reset > slots[usize::from(node.0)].last_reset)
     }
 
     /// Tests whether `node` may use the disk now, like a "test unit ready" command or a read of the

@@ -66,7 +66,7 @@ fn command_disk(
     now: SimTime,
 ) -> (SimTime, Option<ScsiResult>) {
     let answer = match command {
-        ScsiCommand::ReserveUndisturbed if bus.is_disturbed(me) => {
+        ScsiCommand::ReserveUndisturbed if bus.is_disturbed(me, disk) => {
             return (bus.test(me, disk, now).at, Some(ScsiResult::Disturbed));
         }
         ScsiCommand::Reserve | ScsiCommand::ReserveUndisturbed => bus.reserve(me, disk, now),
