@@ -242,21 +242,17 @@ impl KeyPath {
         digits.parse().ok().filter(|number| format!("{number:03}") == digits)
     }
 
-    /// Rewrites a path within the control set `in_use` to use `CurrentControlSet`. Other paths are returned
-    /// unchanged.
+    /// Returns the same key within `CurrentControlSet`, or `None` if it is in no numbered control set.
     ///
-    /// Tools that read a hive file see only the numbered name. The set in use is the first, unless Windows
-    /// once had to start with the last known good configuration.
-    pub fn in_current_control_set(self, in_use: u32) -> KeyPath {
-        if self.control_set() != Some(in_use) {
-            return self;
-        }
+    /// Tools that read a hive file see only the numbered names. Which one is in use differs between hosts.
+    pub fn in_current_control_set(&self) -> Option<KeyPath> {
+        self.control_set()?;
         let mut names = Vec::from_iter(self.0.text.splitn(3, '\\'));
         if !names[0].eq_ignore_ascii_case("System") {
             names[0] = "System";
         }
         names[1] = "CurrentControlSet";
-        KeyPath::from_checked(names.join("\\"))
+        Some(KeyPath::from_checked(names.join("\\")))
     }
 
     /// Returns `true` for HKEY_LOCAL_MACHINE itself.

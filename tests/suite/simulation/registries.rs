@@ -252,6 +252,19 @@ fn only_the_control_set_in_use_counts() {
 }
 
 #[test]
+fn a_key_of_the_scenario_in_a_numbered_control_set_is_read_in_the_current_one() {
+    let key = r"System\ControlSet002\Services\Wins\Parameters";
+    let text = format!(
+        "REGEDIT4\n[HKLM\\SYSTEM\\Select]\n\"Current\"=dword:2\n\
+         [HKLM\\{key}]\n\"RefreshInterval\"=dword:960\n"
+    );
+    let scenario = server("wins.reg", &expect("wins", key, "RefreshInterval", "2400"));
+    let folder = Folder::new(&scenario, &[("wins.reg", text.as_bytes())]);
+    folder.holds();
+    assert_contains(&notes(&folder.plan()).concat(), &[r"is read as `System\CurrentControlSet"]);
+}
+
+#[test]
 fn a_string_is_read_whatever_its_terminators() {
     let key = r"[HKEY_LOCAL_MACHINE\SYSTEM\CurrentControlSet\Services\NetBT";
     let single = format!("{key}\\Adapters\\Lance1]\n\"NameServer\"=hex(1):");

@@ -218,8 +218,8 @@ impl RegFile {
         }
         // What the file says of `CurrentControlSet` itself is certain, so it is applied last.
         winstorm_base::sort_by_key(&mut self.changes, is_current);
-        for change in &mut self.changes {
-            change.path = change.path.clone().in_current_control_set(in_use);
+        for change in self.changes.iter_mut().filter(|own| own.path.control_set() == Some(in_use)) {
+            change.path = change.path.in_current_control_set().expect("the set has a number");
         }
         Ok(())
     }

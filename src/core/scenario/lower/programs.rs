@@ -61,7 +61,11 @@ impl PlanBuilder<'_> {
             Ok(_) if ["HKLM", "HKEY_"].iter().any(|root| first.contains(root)) => {
                 format!(r"`{text}` has an unknown root; write HKLM\Software\Name, for example")
             }
-            Ok(key) => return Some(key.in_current_control_set(1)),
+            Ok(key) => {
+                let Some(in_use) = key.in_current_control_set() else { return Some(key) };
+                self.out.warn(Diagnostic::new(node.span, format!("`{key}` is read as `{in_use}`")));
+                return Some(in_use);
+            }
             Err(PathError::Empty) => {
                 format!("`{text}` does not name a key below HKEY_LOCAL_MACHINE")
             }

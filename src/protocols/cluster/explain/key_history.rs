@@ -25,7 +25,7 @@ use winstorm_sim::HostState;
 
 /// Returns a reader of the key `text`, or `None` if no cluster checkpoints that key.
 pub(crate) fn name_reader(plan: &Plan, text: &str) -> Option<NameReader> {
-    let key = KeyPath::parse(text).ok()?.in_current_control_set(1);
+    let key = KeyPath::parse(text).ok().map(|key| key.in_current_control_set().unwrap_or(key))?;
     let mut readers = Vec::new();
     for cluster in (0..plan.clusters().len() as u32).map(ClusterRef) {
         if checkpointed_keys(plan, cluster).contains(&key) {
