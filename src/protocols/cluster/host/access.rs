@@ -155,6 +155,11 @@ pub(crate) struct Site {
 }
 
 impl Client {
+    /// Returns the client's host, or `None` if the client is assumed.
+    pub(crate) fn host(self) -> Option<HostId> {
+        if let Client::Named { host, .. } = self { Some(host) } else { None }
+    }
+
     /// Returns the subnet on which the plan puts the client, unless it follows the owner.
     pub(crate) fn subnet(self, plan: &Plan) -> Option<SubnetId> {
         match self {

@@ -1,7 +1,6 @@
 //! The SQL Server service on a simulated node: a [`SqlServer`] connected to TCP, the node's disk and its
 //! cluster service. The two services talk through notices.
 
-use super::access::Client;
 use super::admin::{ClusterWorld, ClusteredHost};
 use super::events::{ClusterProtocolEvent, SqlServerChange};
 use super::service::ClusterHost;
@@ -413,9 +412,10 @@ impl Environment for Node<'_, '_> {
         let group = self.spec.config.resources[usize::from(resource.0)].group;
         let set = access.client_set(group);
         if !set.is_assumed() {
-            let is_running = |&index: &usize| matches!(set.clients[index], Client::Named { host, .. } if world.host(host).is_running());
             return access.cohorts(group).iter().any(|cohort| {
-                access.reaches(cohort, self.me, world) && cohort.clients.iter().any(is_running)
+                let mut hosts = cohort.clients.iter().filter_map(|&own| set.clients[own].host());
+                access.reaches(cohort, self.me, world)
+                    && hosts.any(|host| world.host(host).is_running())
             });
         }
         if access.was_calm {

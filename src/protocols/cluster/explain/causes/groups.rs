@@ -7,7 +7,6 @@
 use super::case::{Case, Reported};
 use super::waits::{IMPAIRED, Part};
 use crate::history::{Holdup, NodeEvent, Outage, OutageCause, Readiness, describe_outage_cause};
-use crate::host::access::Client;
 use crate::host::current::service;
 use crate::machines::io::{ClusterObservation, Inaction, MoveReason, ResourceState};
 use crate::machines::wire::{GroupId, NodeId, ResourceId, SHARE_PORT};
@@ -525,10 +524,7 @@ impl Case<'_, '_> {
     pub(super) fn client_in(&self, outage: &Outage) -> Option<HostId> {
         let access = &self.site.access;
         let &first = access.cohorts(outage.group)[outage.cohort?].clients.first()?;
-        let Client::Named { host, .. } = access.client_set(outage.group).clients[first] else {
-            return None;
-        };
-        Some(host)
+        access.client_set(outage.group).clients[first].host()
     }
 }
 

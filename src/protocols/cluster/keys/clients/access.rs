@@ -199,10 +199,7 @@ fn split(
 /// Otherwise, a client counts as if it were on: switching it off neither causes downtime nor hides any.
 fn dark_sites<'a>(client_set: &'a ClientSet, spec: &ClusterSpec, world: &World) -> Vec<&'a Site> {
     let is_off = |host| world.host(host).state() == HostState::Off;
-    let is_client_off = |&index: &usize| match client_set.clients[index] {
-        Client::Named { host, .. } => is_off(host),
-        Client::Assumed(_) | Client::BesideOwner => false,
-    };
+    let is_client_off = |&index: &usize| client_set.clients[index].host().is_some_and(is_off);
     let mut dark = Vec::new();
     for site in client_set.sites.iter().filter(|site| !site.nodes.is_empty()) {
         let mut nodes = site.nodes.iter().map(|node| spec.hosts[usize::from(node.0) - 1]);

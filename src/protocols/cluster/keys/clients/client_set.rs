@@ -165,7 +165,7 @@ fn sites(clients: &[Client], cluster: &ClusterPlan, plan: &Plan) -> Vec<Site> {
 
     let mut by_name = SortedMap::<&str, Vec<usize>>::new();
     for (index, &client) in clients.iter().enumerate() {
-        let own = if let Client::Named { host, .. } = client { site_of(host) } else { None };
+        let own = client.host().and_then(site_of);
         if let Some(site) = own.or_else(|| *site_of_subnet.get(&client.subnet(plan)?)?) {
             by_name.entry(site).or_default().push(index);
         }
