@@ -183,8 +183,9 @@ fn why_begins_with_the_owner_when_all_nodes_halt() {
         { at = '15min', lasts = '5min', disk_failed = 'q' },
     ]";
     let why = why(CLUSTER, faults, "downtime = { group = 'work', at_most = '1min' }");
-    let trigger = why["causes"].as_array().unwrap().iter().find(|cause| cause["role"] == "trigger");
-    assert_eq!(trigger.unwrap()["host"], "key");
+    let began_it = |cause: &&Value| cause["role"] == "trigger" || cause["is_also_trigger"] == true;
+    let triggers = why["causes"].as_array().unwrap().iter().filter(began_it);
+    assert_eq!(Vec::from_iter(triggers.map(|cause| &cause["host"])), ["key"]);
 }
 
 #[test]
