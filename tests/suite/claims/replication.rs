@@ -159,7 +159,7 @@ fn refute(seed: u64) -> (Vec<String>, usize) {
 #[test]
 fn new_names_travel_exactly_where_the_table_says() {
     let mut problems = Vec::new();
-    let results = for_each_scenario(sized(4, 24), refute, &mut problems);
+    let results = for_each_scenario(sized(24, 4), refute, &mut problems);
     let mut stops = 0;
     for (seed, (found, count)) in results {
         problems.extend(found.into_iter().map(|problem| (seed, problem)));
