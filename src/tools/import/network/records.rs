@@ -168,16 +168,14 @@ impl ImportedNetwork {
         registration: Registration,
     ) -> Option<&'static str> {
         let Registration { servers, addresses } = registration;
-        let is_wins_server = |address| self.servers.contains_key(address);
+        let has_wins_server = addresses.iter().any(|address| self.servers.contains_key(address));
         if record.kind != NameKind::Group && addresses != record.addresses.iter().copied().collect()
         {
             Some(
                 "different addresses (a host has one address per subnet, and uses its first \
                  address in groups)",
             )
-        } else if record.is_group() {
-            None
-        } else if addresses.len() > 1 && addresses.iter().any(is_wins_server) {
+        } else if !record.is_group() && addresses.len() > 1 && has_wins_server {
             Some("possibly only one address (multihomed WINS servers)")
         } else if owner.is_some_and(|owner| !servers.contains(&owner)) {
             Some("different owner (their computers register with another server first)")

@@ -146,6 +146,18 @@ fn a_second_address_in_a_group_is_marked() {
 }
 
 #[test]
+fn a_group_whose_members_all_register_with_another_server_is_marked() {
+    let records = "10.1.0.2 DC1 0 10.1.0.5\n10.1.0.3 CORP 28 10.1.0.5";
+    let text = scenario(&[dump("a.txt", records)]);
+    assert_contains_all(&text, &["Records that differ (1)", "another server first): CORP<1C>"]);
+
+    // One member that registers with the owner is enough.
+    let mut export = dump("a.txt", &format!("{records}\n10.1.0.3 DC2 0 10.1.0.6"));
+    export.records[1].addresses.push(Ipv4Addr::new(10, 1, 0, 6));
+    assert!(!scenario(&[export]).contains("Records that differ"));
+}
+
+#[test]
 fn assuming_that_a_silent_server_is_running_causes_a_warning() {
     let warns = |net: &mut SyntheticCapture| {
         scenario(&captured(&net.pcap())).contains("that never responded is assumed to be running")
