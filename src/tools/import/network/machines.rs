@@ -109,7 +109,8 @@ impl ImportedNetwork {
     fn likely_member(&self, group: &RecordFact) -> Option<Ipv4Addr> {
         let candidates = group.addresses.iter().chain(&group.owner);
         candidates.map(|&address| self.primary_address(address)).find(|&address| {
-            self.machines.get(&address).is_some_and(|host| host.scope == group.scope)
+            self.machines.contains_key(&address)
+                && self.options_at(address).netbios_scope.unwrap_or_default() == group.scope
                 && self.server_of(address).is_some()
         })
     }

@@ -359,8 +359,13 @@ impl ImportedNetwork {
             Some(scope) if machine.is_leased() => machine.options.or(&scope.options),
             _ => machine.options.clone(),
         };
-        // Samba and Windows before 2000 do not support the DHCP option that disables NetBIOS.
-        if machine.is_before_2000() || machine.is_samba() {
+        if machine.is_samba() {
+            // Samba ignores all NetBIOS options of a lease.
+            let OptionFacts { wins, node_type, netbios_scope, netbios, .. } =
+                machine.options.clone();
+            options = OptionFacts { wins, node_type, netbios_scope, netbios, ..options };
+        } else if machine.is_before_2000() {
+            // These systems do not support the option that disables NetBIOS.
             options.netbios = machine.options.netbios;
         }
         options

@@ -158,6 +158,39 @@ fn a_group_whose_members_all_register_with_another_server_is_marked() {
 }
 
 #[test]
+fn samba_registers_as_its_own_settings_say_whatever_its_lease_offers() {
+    let import = |option: &str, setting: &str| {
+        let dhcp = format!(
+            "subnet 10.2.0.0 netmask 255.255.255.0 {{ range 10.2.0.9 10.2.0.99; {option} }}"
+        );
+        let samba = format!("[global]\nnetbios name = NAS\ninterfaces = 10.2.0.50/24\n{setting}\n");
+        let mut nas = file("smb.conf", &samba);
+        nas.clients[0].names.push(("NAS#20".parse().unwrap(), false));
+        scenario(&[dump("a.txt", "10.1.0.2 DC 0 10.1.0.2"), file("dhcpd.conf", &dhcp), nas])
+    };
+    for (option, setting, registers) in [
+        ("option netbios-node-type 1;", "wins server = 10.1.0.2", true),
+        ("option netbios-name-servers 10.1.0.2;", "", false),
+    ] {
+        let text = import(option, setting);
+        let held = databases(&text)[&Ipv4Addr::new(10, 1, 0, 2)].contains_key("NAS<20>");
+        let is_announced = text.contains("registered in the scenario");
+        assert_eq!((held, is_announced), (registers, registers), "{text}");
+    }
+}
+
+#[test]
+fn a_host_that_leases_another_netbios_scope_is_not_made_the_member_of_a_group() {
+    let mut export = dump("a.txt", "10.1.0.2 CORP 0 10.2.0.150\n10.1.0.2 OLD 28 10.2.0.150");
+    export.records[0].kind = winstorm_netbios::wins::NameKind::Group;
+    export.records[1].kind = winstorm_netbios::wins::NameKind::Unique;
+    let dhcp = file("dhcpd.conf", &format!("option netbios-scope \"NORTH\";\n{DHCP}"));
+    let text = scenario(&[export, dhcp]);
+    let held = &databases(&text)[&Ipv4Addr::new(10, 1, 0, 2)];
+    assert_eq!(Vec::from_iter(held.keys()), ["CORP<00>", "OLD<1C>"], "{text}");
+}
+
+#[test]
 fn assuming_that_a_silent_server_is_running_causes_a_warning() {
     let warns = |net: &mut SyntheticCapture| {
         scenario(&captured(&net.pcap())).contains("that never responded is assumed to be running")
