@@ -10,8 +10,7 @@
 
 #![allow(clippy::disallowed_types)] // a benchmark measures real time; no run sees it
 
-use redb::StorageBackend;
-use std::io;
+use redb::{BackendError, StorageBackend};
 use std::net::Ipv4Addr;
 use std::path::Path;
 use std::sync::Arc;
@@ -48,20 +47,20 @@ impl CountingFile {
 }
 
 impl StorageBackend for CountingFile {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         self.file.len()
     }
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         self.file.read(offset, out)
     }
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         self.file.set_len(len)
     }
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.counts.syncs.fetch_add(1, Ordering::Relaxed);
         self.file.sync_data()
     }
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         self.counts.bytes.fetch_add(data.len() as u64, Ordering::Relaxed);
         self.file.write(offset, data)
     }

@@ -22,7 +22,7 @@ jobs:
     timeout-minutes: 90
     container:
       # The tests were written against Debian 12's Samba, dhcpd and dnsmasq.
-      image: rust:1.95-bookworm
+      image: rust:1.100-bookworm
       # They create network namespaces and trace programs, and expect orphans to be reaped.
       options: --privileged --init
     steps:
@@ -31,7 +31,7 @@ jobs:
       # Debian 12's Node.js is too old for the front end.
       - uses: actions/setup-node@v4
         with:
-          node-version: 22
+          node-version: 26
       - run: rustup component add clippy rustfmt
       - name: Install the outside programs, and run `cargo xtask ci`
         run: .ci/run

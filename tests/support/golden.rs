@@ -25,7 +25,7 @@ pub fn parse_hex(text: &str) -> Vec<u8> {
         .map(|c| c.to_digit(16).unwrap_or_else(|| panic!("{text}: `{c}` is no digit")) as u8)
         .collect();
     assert!(digits.len().is_multiple_of(2), "{text}: half a byte");
-    digits.chunks_exact(2).map(|pair| pair[0] << 4 | pair[1]).collect()
+    digits.as_chunks().0.iter().map(|[high, low]| high << 4 | low).collect()
 }
 
 /// Returns the file name, without `.hex`, and the bytes of each name service message.

@@ -10,8 +10,8 @@ const PROTOCOL_INDEPENDENT: [&str; 6] = ["sim", "scenario", "explore", "results"
 const SIMULATOR: [&str; 2] = ["winstorm-sim", "winstorm-scenario"];
 /// The real server, and the libraries that only it needs.
 const SERVER: [&str; 4] = ["winstorm-serve", "winstorm-wins", "sd-notify", "tracing-subscriber"];
-/// Large libraries that old versions in Cargo.lock keep out of the program; `deny.toml` says how.
-const AVOIDED: [&str; 2] = ["icu_normalizer", "zerocopy"];
+/// A large library that the choice in Cargo.lock keeps out of the program; `deny.toml` says how.
+const AVOIDED: [&str; 1] = ["icu_normalizer"];
 /// The packages that a user of the library leaves out with the feature `cli`.
 const COMMAND_LINE: [&str; 8] = [
     "clap",

@@ -7,6 +7,30 @@ use xshell::{Cmd, Shell, cmd};
 
 use crate::target_dir;
 
+/// The newest compiler on conda-forge, which is older than our `rust-version`.
+const CONDA_RUST: &str = "1.96.0";
+/// The features of the standard library that we use, and that were still unstable in [`CONDA_RUST`].
+const LATER_FEATURES: &str = "isolate_most_least_significant_one";
+
+/// Returns `cargo {subcommand}` for `target`, with the compiler's `flags`. If the installed compiler
+/// lacks the target, conda-forge's takes its place.
+pub(crate) fn cross_cargo<'a>(
+    sh: &'a Shell,
+    subcommand: &str,
+    target: &str,
+    flags: &str,
+) -> Result<Cmd<'a>> {
+    let args = [subcommand, "--locked", "--target", target];
+    if has_target(sh, target) {
+        return Ok(cmd!(sh, "cargo {args...}").env("RUSTFLAGS", flags));
+    }
+    let rust = conda_prefix(sh, &format!("rust={CONDA_RUST} rust-std-{target}={CONDA_RUST}"))
+        .with_context(|| format!("alternatively, run `rustup target add {target}`"))?;
+    let flags = format!("{flags} -Zcrate-attr=feature({LATER_FEATURES}) -Aunused_features");
+    let cargo = conda_cargo(sh, &rust).args(args).arg("--ignore-rust-version");
+    Ok(cargo.env("RUSTFLAGS", flags).env("RUSTC_BOOTSTRAP", "1"))
+}
+
 /// Installs `package` from conda-forge in the target directory, and returns a `PATH` that has it.
 pub(crate) fn conda_path(sh: &Shell, package: &str) -> Result<String> {
     Ok(format!("{}:{}", conda_prefix(sh, package)?.join("bin").display(), sh.var("PATH")?))

@@ -6,19 +6,16 @@ use anyhow::{Context, Result, ensure};
 use xshell::{Cmd, Shell, cmd};
 
 use crate::target_dir;
-use crate::tools::{conda_cargo, conda_prefix, has_target};
+use crate::tools::cross_cargo;
 
 const WASM: &str = "wasm32-unknown-unknown";
-/// The compiler that is fetched if the installed one lacks the target. conda-forge does not have the
-/// target for every version.
-const CONDA_RUST: &str = "1.96.0";
 
 /// Installs the locked packages and runs a script of `src/tools/web/package.json`.
 pub(crate) fn npm(sh: &Shell, script: &str) -> Result<()> {
     let _web = sh.push_dir("src/tools/web");
     cmd!(sh, "npm ci --ignore-scripts --no-audit --no-fund")
         .run()
-        .context("the front end needs Node.js 20 or later")?;
+        .context("the front end needs Node.js 26 or later")?;
     Ok(cmd!(sh, "npm run {script}").run()?)
 }
 
@@ -31,33 +28,18 @@ pub(crate) fn browser_script<'a>(sh: &'a Shell, name: &str, program: &Path) -> C
 
 /// Builds the playground as the file `page`.
 pub(crate) fn build_playground(sh: &Shell, page: &Path) -> Result<()> {
-    let cargo = if has_target(sh, WASM) {
-        cmd!(sh, "cargo")
-    } else {
-        let rust = conda_prefix(sh, &format!("rust={CONDA_RUST} rust-std-{WASM}={CONDA_RUST}"))
-            .with_context(|| format!("alternatively, run `rustup target add {WASM}`"))?;
-        conda_cargo(sh, &rust)
-    };
+    // The DHCP and DNS codecs depend on `getrandom`, which no run calls.
+    let cargo = cross_cargo(sh, "build", WASM, "--cfg getrandom_backend=\"unsupported\"")?;
     let out = target_dir(sh).join("wasm");
     // The profile leaves cold code unoptimized, which would make the download much larger.
     let for_size = cold_packages(sh)?
         .into_iter()
         .map(|package| format!("--config=profile.release.package.'{package}'.opt-level='z'"));
     cargo
-        .args([
-            "build",
-            "--locked",
-            "--release",
-            "--package",
-            "winstorm-playground",
-            "--target",
-            WASM,
-        ])
+        .args(["--release", "--package", "winstorm-playground"])
         .args(for_size)
         .env("CARGO_TARGET_DIR", &out)
         .env("CARGO_PROFILE_RELEASE_STRIP", "true")
-        // The DHCP and DNS codecs depend on `getrandom`, which no run calls.
-        .env("RUSTFLAGS", "--cfg getrandom_backend=\"unsupported\"")
         .run()?;
     let module = out.join(WASM).join("release/winstorm_playground.wasm");
     let packed = cmd!(sh, "gzip -9 --no-name --stdout {module}").output()?.stdout;

@@ -23,6 +23,7 @@
 
 use crate::cloning::{Cloner, Handle};
 use crate::slowdown::{Slowdown, Slowdowns};
+use redb::BackendError;
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::{fmt, io};
@@ -762,30 +763,30 @@ impl DiskFile {
 }
 
 impl redb::StorageBackend for DiskFile {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.lock_checked()?.files[self.file].len)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let mut state = self.lock_checked()?;
         if offset + out.len() as u64 > state.files[self.file].len {
-            return state.refuse(io::ErrorKind::UnexpectedEof, "read beyond the end of the file");
+            state.refuse::<()>(io::ErrorKind::UnexpectedEof, "read beyond the end of the file")?;
         }
         state.files[self.file].read(offset, out);
         state.count_reads(1, out.len());
         Ok(())
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
-        self.lock_checked()?.set_len(self.file, len)
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
+        Ok(self.lock_checked()?.set_len(self.file, len)?)
     }
 
-    fn sync_data(&self) -> io::Result<()> {
-        self.lock_checked()?.sync(self.file)
+    fn sync_data(&self) -> Result<(), BackendError> {
+        Ok(self.lock_checked()?.sync(self.file)?)
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
-        self.lock_checked()?.write(self.file, offset, data.into())
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
+        Ok(self.lock_checked()?.write(self.file, offset, data.into())?)
     }
 }
 

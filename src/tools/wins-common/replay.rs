@@ -8,7 +8,7 @@ use super::input::{HostInput, feed, served_host};
 use super::record::{Recording, RecordingEntry, RecordingError, config_digest, digest_of, kind};
 use super::tap::ReplayTap;
 use crate::settings::SettingError;
-use redb::StorageBackend;
+use redb::{BackendError, StorageBackend};
 use std::io::ErrorKind;
 use std::net::SocketAddrV4;
 use std::sync::{Arc, Mutex, MutexGuard};
@@ -218,23 +218,23 @@ impl MemoryFile {
 }
 
 impl StorageBackend for MemoryFile {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.bytes().len() as u64)
     }
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let range = self.range(offset, out.len())?;
         out.copy_from_slice(&self.bytes()[range]);
         Ok(())
     }
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         let len = usize::try_from(len).map_err(|_| io::Error::from(ErrorKind::FileTooLarge))?;
         self.bytes().resize(len, 0);
         Ok(())
     }
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         Ok(())
     }
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let range = self.range(offset, data.len())?;
         self.bytes()[range].copy_from_slice(data);
         Ok(())

@@ -107,8 +107,8 @@ pub(crate) fn is_group(packet: &[u8]) -> bool {
 /// to wait.
 pub(crate) fn addresses(response: &[u8]) -> Vec<Ipv4Addr> {
     let mut addresses = Vec::new();
-    for entry in response.get(ENTRIES..).unwrap_or_default().chunks_exact(6) {
-        addresses.push(Ipv4Addr::new(entry[2], entry[3], entry[4], entry[5]));
+    for &[_, _, a, b, c, d] in response.get(ENTRIES..).unwrap_or_default().as_chunks().0 {
+        addresses.push(Ipv4Addr::new(a, b, c, d));
     }
     addresses.sort();
     addresses

@@ -89,7 +89,7 @@ fn acknowledgments(folder: &Workspace) -> Vec<DhcpMessage> {
     let mut reader = PcapNgReader::new(file).unwrap();
     let mut messages = Vec::new();
     while let Some(block) = reader.next_block() {
-        if let Block::EnhancedPacket(packet) = block.unwrap()
+        if let Block::EnhancedPacket(packet) = block.unwrap().0
             && let Ok(frame) = SlicedPacket::from_ethernet(&packet.data)
             && let Some(TransportSlice::Udp(udp)) = frame.transport
             && udp.destination_port() == CLIENT_PORT

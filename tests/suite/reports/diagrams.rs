@@ -198,7 +198,7 @@ fn a_captured_dhcp_request_comes_from_the_ethernet_address_in_its_chaddr() {
     let (mut reader, mut requests) = (PcapNgReader::new(file).expect("pcapng"), 0);
     while let Some(block) = reader.next_block() {
         // The UDP source port follows the Ethernet and IP headers, and `chaddr` is at offset 28.
-        if let Block::EnhancedPacket(packet) = block.expect("a block")
+        if let Block::EnhancedPacket(packet) = block.expect("a block").0
             && packet.data[34..36] == [0, 68]
         {
             assert_eq!(packet.data[6..12], packet.data[70..76]);

@@ -5,6 +5,7 @@ use crate::support::assert_contains;
 use crate::support::workspace::Workspace;
 use pcap_file::pcapng::blocks::enhanced_packet::EnhancedPacketOption;
 use pcap_file::pcapng::blocks::interface_description::InterfaceDescriptionOption;
+use pcap_file::pcapng::blocks::opt_common::CommonOption;
 use pcap_file::pcapng::{Block, PcapNgReader};
 use serde_json::Value;
 use winstorm_base::SortedMap;
@@ -50,7 +51,7 @@ fn the_bytes_of_a_link_are_those_in_the_capture() {
     // The bytes by the first word of the interface's name, and by the comment.
     let mut bytes: SortedMap<(String, String), u64> = SortedMap::new();
     while let Some(block) = reader.next_block() {
-        match block.expect("a block") {
+        match block.expect("a block").0 {
             Block::InterfaceDescription(interface) => {
                 let InterfaceDescriptionOption::IfName(name) = &interface.options[0] else {
                     panic!("an interface has no name");
@@ -59,7 +60,9 @@ fn the_bytes_of_a_link_are_those_in_the_capture() {
             }
             Block::EnhancedPacket(packet) => {
                 let comment = match packet.options.first() {
-                    Some(EnhancedPacketOption::Comment(text)) => text.to_string(),
+                    Some(EnhancedPacketOption::Common(CommonOption::Comment(text))) => {
+                        text.to_string()
+                    }
                     _ => String::new(),
                 };
                 let ip_length = u16::from_be_bytes([packet.data[16], packet.data[17]]);

@@ -167,7 +167,7 @@ fn tshark_reads_the_golden_frames_as_we_do_and_a_damaged_one_is_found() {
         ip.udp(datagram::PORT, datagram::PORT).write(&mut frame, payload).expect("a frame");
         let packet =
             pcap_file::pcap::PcapPacket::new(Default::default(), frame.len() as u32, &frame);
-        writer.write_packet(&packet).expect("a packet");
+        writer.write_packet(&packet.expect("a packet")).expect("written");
     }
     let wrong = check(file.path(), &mut NoteCounts::new());
     let damage = format!(

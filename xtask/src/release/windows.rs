@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Context, Result};
 use xshell::{Shell, cmd};
 
-use crate::tools::{conda_cargo, conda_prefix, has_target};
+use crate::tools::{conda_cargo, conda_prefix, cross_cargo, has_target};
 use crate::{profile_dir, target_dir};
 
 const GNU: &str = "x86_64-pc-windows-gnu";
@@ -34,15 +34,9 @@ pub(super) fn build(sh: &Shell, name: &str, profile: &str) -> Result<PathBuf> {
 /// Type-checks the programs for Windows, which needs a standard library but no linker.
 pub(crate) fn check(sh: &Shell) -> Result<()> {
     let target = if has_target(sh, GNU) { GNU } else { MSVC };
-    let mut flags = "-Dwarnings".to_string();
-    if !has_target(sh, target) {
-        let sysroot = conda_prefix(sh, &format!("rust-std-{MSVC}={}", rust_version(sh)?))
-            .with_context(|| format!("alternatively, run `rustup target add {GNU}`"))?;
-        flags += &format!("\x1f--sysroot={}", sysroot.display());
-    }
-    let check = cmd!(sh, "nice cargo check --locked --target {target}");
-    let check = check.args(["--bin", "winstorm", "--bin", "winstorm-wins"]);
-    Ok(check.env("CARGO_ENCODED_RUSTFLAGS", flags).run()?)
+    let check = cross_cargo(sh, "check", target, "-Dwarnings")?;
+    let check = check.arg("--target-dir").arg(target_dir(sh).join("windows"));
+    Ok(check.args(["--bin", "winstorm", "--bin", "winstorm-wins"]).run()?)
 }
 
 fn rust_version(sh: &Shell) -> Result<String> {

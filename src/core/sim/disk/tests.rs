@@ -163,7 +163,7 @@ fn full_failed_and_slow_faults_take_effect() {
     file.sync_data().unwrap();
     let normal = disk.submit(t(0)).unwrap().since(t(0));
     disk.set_full(true);
-    let error = file.write(8, b"9").unwrap_err();
+    let error = io::Error::from(file.write(8, b"9").unwrap_err());
     assert_eq!(error.kind(), io::ErrorKind::StorageFull);
     assert!(file.set_len(100).is_err() && disk.replace_file("b", b"1").is_err());
     file.write(0, b"same").unwrap();

@@ -383,7 +383,7 @@ fn write_synced(platter: &Disk, name: &str, change: FileChange<'_>) -> io::Resul
         }
         FileChange::At(offset, bytes) => file.write(offset, bytes)?,
     }
-    file.sync_data()
+    Ok(file.sync_data()?)
 }
 
 fn to_file_error(error: io::Error) -> FileError {

@@ -259,7 +259,7 @@ impl ServerService {
         let end = file.len()?;
         file.set_len(end + bytes.len() as u64)?;
         file.write(end, bytes)?;
-        file.sync_data()
+        Ok(file.sync_data()?)
     }
 
     fn end(&mut self, cx: &mut HostContext<'_>) {

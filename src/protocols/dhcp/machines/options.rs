@@ -110,7 +110,7 @@ impl Options {
 
     /// Returns an option as a list of addresses, which is empty if the option is absent.
     pub fn addresses(&self, code: OptionCode) -> impl Iterator<Item = Ipv4Addr> {
-        self.get(code).unwrap_or_default().chunks_exact(4).filter_map(get_address)
+        self.get(code).unwrap_or_default().as_chunks().0.iter().copied().map(Ipv4Addr::from_octets)
     }
 
     /// Returns an option as a 32-bit number, or `None` if it is absent or has another length.

@@ -1,23 +1,20 @@
 //! Reads capture files, which may be compressed with gzip. Files in pcap and pcapng format are read
 //! in a single pass through a fixed-size buffer.
 //!
-//! Packets are read raw, because the library rejects truncated packets and treats all timestamps as
-//! nanoseconds (see `findings/pcap-file-misreads-plain-captures.sh`).
+//! Packets are read raw, because the library would stop at a wrong length or a malformed option
+//! that does not affect the packet's data.
 
 use super::netmon::{self, NetmonFile};
 use super::packet::{FrameSkipReason, read_frame};
 use super::recent::key_of;
 use flate2::read::MultiGzDecoder;
-use pcap_file::pcap::PcapReader;
-use pcap_file::pcapng::PcapNgReader;
-use pcap_file::pcapng::blocks::interface_description::{
-    InterfaceDescriptionBlock, InterfaceDescriptionOption,
-};
+use pcap_file::pcap::{PcapReadError, PcapReader, PcapTsResolution};
 use pcap_file::pcapng::blocks::{
     ENHANCED_PACKET_BLOCK, INTERFACE_DESCRIPTION_BLOCK, PACKET_BLOCK, SECTION_HEADER_BLOCK,
     SIMPLE_PACKET_BLOCK,
 };
-use pcap_file::{DataLink, Endianness, PcapError, TsResolution};
+use pcap_file::pcapng::{PcapNgReadError, PcapNgReader};
+use pcap_file::{DataLink, Endianness};
 use std::io::{self, ErrorKind, Read};
 use thiserror::Error;
 use winstorm_base::{Digest, SortedMap, WallTime};
@@ -35,6 +32,8 @@ const INTERFACE_BYTES_MAX: usize = 1 << 20;
 /// The number of bytes in which [`capture_start`] looks for the first packet.
 const START_BYTES: u64 = 1 << 18;
 const SECOND: u64 = 1_000_000_000;
+/// The error for corrupt data, which is also how the gzip decoder reports it.
+const DAMAGED: ErrorKind = ErrorKind::InvalidInput;
 
 /// An error that makes a whole capture file unusable.
 #[derive(Debug, Error)]
@@ -172,7 +171,7 @@ fn read_plain(
             if !NetmonFile::new(&bytes).ok_or(CaptureReadError::Header)?.read(sink) {
                 return Ok(false);
             }
-            read.map(drop).map_err(PcapError::IoError)
+            read.map(drop)
         }
         _ if is_plain_capture(magic) => {
             pcap(PcapReader::new(file).or(Err(CaptureReadError::Header))?, sink)
@@ -181,58 +180,69 @@ fn read_plain(
         b"PK\x03\x04" | b"\x28\xB5\x2F\xFD" => return Err(CaptureReadError::Compressed),
         _ => return Err(CaptureReadError::Foreign),
     };
-    // The gzip decoder reports corrupt data as invalid input.
-    let damage = [ErrorKind::UnexpectedEof, ErrorKind::InvalidInput];
     match read {
-        Err(PcapError::IoError(error)) if !damage.contains(&error.kind()) => Err(error.into()),
+        Err(error) if !matches!(error.kind(), ErrorKind::UnexpectedEof | DAMAGED) => {
+            Err(error.into())
+        }
         read => Ok(read.is_ok()),
     }
 }
 
-fn pcap(mut reader: PcapReader<impl Read>, sink: &mut FrameSink<'_>) -> Result<(), PcapError> {
+fn pcap(mut reader: PcapReader<impl Read>, sink: &mut FrameSink<'_>) -> io::Result<()> {
     let header = reader.header();
-    let tick = if header.ts_resolution == TsResolution::NanoSecond { 1 } else { 1000 };
+    let tick = if header.ts_resolution == PcapTsResolution::NanoSecond { 1 } else { 1000 };
     // The upper 16 bits describe frame check sequences.
     let link = DataLink::from(u32::from(header.datalink) & 0xFFFF);
-    while let Some(packet) = reader.next_raw_packet().transpose()? {
+    while let Some(packet) = reader.next_raw_packet() {
+        let packet = packet.map_err(|error| match error {
+            PcapReadError::Io(error) => error,
+            _ => DAMAGED.into(),
+        })?;
         let time = u64::from(packet.ts_sec) * SECOND + u64::from(packet.ts_frac) * tick;
         sink.frame(WallTime(time), link, &packet.data);
     }
     Ok(())
 }
 
-fn pcapng(mut reader: PcapNgReader<impl Read>, sink: &mut FrameSink<'_>) -> Result<(), PcapError> {
-    let mut interfaces = Vec::new();
+fn pcapng(mut reader: PcapNgReader<impl Read>, sink: &mut FrameSink<'_>) -> io::Result<()> {
     let mut described = 0;
     let mut time = WallTime(0);
-    loop {
-        let order = reader.section().endianness;
-        let Some(block) = reader.next_raw_block().transpose()? else { return Ok(()) };
+    while let Some(block) = reader.next_raw_block() {
+        let (block, state) = block.map_err(|error| match error {
+            PcapNgReadError::Io(error) => error,
+            _ => DAMAGED.into(),
+        })?;
         match block.type_ {
-            SECTION_HEADER_BLOCK => (interfaces, described) = (Vec::new(), 0),
+            SECTION_HEADER_BLOCK => described = 0,
             INTERFACE_DESCRIPTION_BLOCK => {
                 described += block.body.len();
                 if described > INTERFACE_BYTES_MAX {
-                    return Err(PcapError::InvalidField("interfaces"));
+                    return Err(DAMAGED.into());
                 }
-                interfaces.extend(reader.interfaces().last().map(SniffedInterface::new));
             }
             ENHANCED_PACKET_BLOCK | PACKET_BLOCK | SIMPLE_PACKET_BLOCK => {
-                let (id, ticks, bytes) = packet_block(block.type_, &block.body, order)
-                    .ok_or(PcapError::IncompleteBuffer)?;
-                let interface =
-                    interfaces.get(id as usize).ok_or(PcapError::InvalidInterfaceId(id))?;
-                time = ticks.map_or(time, |ticks| interface.time(ticks));
-                sink.frame(time, interface.link, bytes);
+                let (id, ticks, bytes) =
+                    packet_block(block.type_, &block.body, state.endianness()).ok_or(DAMAGED)?;
+                let interface = state.interfaces().get(id as usize).ok_or(DAMAGED)?;
+                if let Some([high, low]) = ticks {
+                    let since_1970 = state.decode_timestamp(id, high, low).or(Err(DAMAGED))?;
+                    time = WallTime(since_1970.as_nanos().try_into().unwrap_or(u64::MAX));
+                }
+                sink.frame(time, interface.linktype, bytes);
             }
             _ => {}
         }
     }
+    Ok(())
 }
 
-/// Parses a packet block into its interface ID, timestamp in ticks and frame
+/// Parses a packet block into its interface ID, the two words of its timestamp, and its frame
 /// (draft-ietf-opsawg-pcapng 4.3, 4.4 and appendix A).
-fn packet_block(kind: u32, body: &[u8], order: Endianness) -> Option<(u32, Option<u64>, &[u8])> {
+fn packet_block(
+    kind: u32,
+    body: &[u8],
+    order: Endianness,
+) -> Option<(u32, Option<[u32; 2]>, &[u8])> {
     let read = if order.is_big() { u32::from_be_bytes } else { u32::from_le_bytes };
     let word = |n: usize| Some(read(*body.get(4 * n..)?.first_chunk()?));
     let interface = match kind {
@@ -241,36 +251,5 @@ fn packet_block(kind: u32, body: &[u8], order: Endianness) -> Option<(u32, Optio
         PACKET_BLOCK => word(0)? & 0xFFFF,
         _ => word(0)?,
     };
-    let ticks = u64::from(word(1)?) << 32 | u64::from(word(2)?);
-    Some((interface, Some(ticks), body.get(20..)?.get(..word(3)? as usize)?))
-}
-
-struct SniffedInterface {
-    link: DataLink,
-    ticks_per_second: u128,
-    offset_s: i64,
-}
-
-impl SniffedInterface {
-    fn new(block: &InterfaceDescriptionBlock<'_>) -> SniffedInterface {
-        let mut ticks_per_second = 1_000_000;
-        let mut offset_s = 0;
-        for option in &block.options {
-            match *option {
-                InterfaceDescriptionOption::IfTsResol(power) => {
-                    let base: u128 = if power & 0x80 == 0 { 10 } else { 2 };
-                    ticks_per_second = base.saturating_pow((power & 0x7F).into());
-                }
-                InterfaceDescriptionOption::IfTsOffset(offset) => offset_s = offset.cast_signed(),
-                _ => {}
-            }
-        }
-        SniffedInterface { link: block.linktype, ticks_per_second, offset_s }
-    }
-
-    fn time(&self, ticks: u64) -> WallTime {
-        let nanos = u128::from(ticks) * u128::from(SECOND) / self.ticks_per_second;
-        let offset = self.offset_s.saturating_mul(SECOND.cast_signed());
-        WallTime(u64::try_from(nanos).unwrap_or(u64::MAX).saturating_add_signed(offset))
-    }
+    Some((interface, Some([word(1)?, word(2)?]), body.get(20..)?.get(..word(3)? as usize)?))
 }

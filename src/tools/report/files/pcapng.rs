@@ -6,12 +6,13 @@
 
 use etherparse::icmpv4::DestUnreachableHeader;
 use etherparse::{Icmpv4Type, IpHeaders, Ipv4Header, PacketBuilder, TcpHeader, UdpHeader};
-use pcap_file::pcapng::PcapNgWriter;
 use pcap_file::pcapng::blocks::enhanced_packet::{EnhancedPacketBlock, EnhancedPacketOption};
 use pcap_file::pcapng::blocks::interface_description::{
-    InterfaceDescriptionBlock, InterfaceDescriptionOption,
+    InterfaceDescriptionBlock, InterfaceDescriptionOption, InterfaceTsResolution,
 };
-use pcap_file::{DataLink, Endianness, PcapError};
+use pcap_file::pcapng::blocks::opt_common::CommonOption;
+use pcap_file::pcapng::{PcapNgWriteError, PcapNgWriter};
+use pcap_file::{DataLink, Endianness};
 use std::borrow::Cow;
 use std::io::{self, Write};
 use std::net::Ipv4Addr;
@@ -94,7 +95,7 @@ impl<W: Write> CaptureWriter<W> {
     pub fn interface(&mut self, name: &str) -> Result<CaptureInterface, CaptureError> {
         let options = vec![
             InterfaceDescriptionOption::IfName(Cow::Borrowed(name)),
-            InterfaceDescriptionOption::IfTsResol(9),
+            InterfaceDescriptionOption::IfTsResol(InterfaceTsResolution::NANO),
         ];
         let block = InterfaceDescriptionBlock { linktype: DataLink::ETHERNET, snaplen: 0, options };
         self.writer.write_pcapng_block(block).map_err(write_error)?;
@@ -132,7 +133,8 @@ impl<W: Write> CaptureWriter<W> {
                 original_len: self.frame.len() as u32,
                 data: Cow::Borrowed(&self.frame),
                 options: Vec::from_iter(packet.dropped.map(|cause| {
-                    EnhancedPacketOption::Comment(format!("dropped: {cause}").into())
+                    let comment = CommonOption::Comment(format!("dropped: {cause}").into());
+                    EnhancedPacketOption::Common(comment)
                 })),
             };
             self.writer.write_pcapng_block(block).map(drop).map_err(write_error)
@@ -152,9 +154,9 @@ impl<W: Write> CaptureWriter<W> {
     }
 }
 
-fn write_error(error: PcapError) -> CaptureError {
+fn write_error(error: PcapNgWriteError) -> CaptureError {
     CaptureError::Write(match error {
-        PcapError::IoError(error) => error,
+        PcapNgWriteError::Io(error) => error,
         other => io::Error::other(other),
     })
 }

@@ -10,7 +10,7 @@
 //! startup, writes are kept in memory instead, and [`Disk::write_backlog`] performs them later.
 
 use super::store_file::StoreFile;
-use redb::StorageBackend;
+use redb::{BackendError, StorageBackend};
 use std::io::{self, ErrorKind};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
@@ -142,7 +142,7 @@ impl RetryingFile {
         RetryingFile(state)
     }
 
-    fn change(&self, change: Change<&[u8]>) -> io::Result<()> {
+    fn change(&self, change: Change<&[u8]>) -> Result<(), BackendError> {
         let FileState { file, disk, overlay, unsynced } = &*self.0;
         let apply = || lock(unsynced).apply(change, file);
         if disk.may_wait.load(SeqCst) {
@@ -170,31 +170,31 @@ impl RetryingFile {
 }
 
 impl StorageBackend for RetryingFile {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         if let Some(overlay) = &*lock(&self.0.overlay) {
             return overlay.len();
         }
         let mut len = 0;
-        self.0.inspect(|file| file.len().map(|found| len = found))?;
+        self.0.inspect(|file| Ok(file.len().map(|found| len = found)?))?;
         Ok(len)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         if let Some(overlay) = &*lock(&self.0.overlay) {
             return overlay.read(offset, out);
         }
-        self.0.inspect(|file| file.read(offset, out))
+        Ok(self.0.inspect(|file| Ok(file.read(offset, out)?))?)
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         self.change(Change::SetLen(len))
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         self.change(Change::Sync)
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         self.change(Change::Write(offset, data))
     }
 }
@@ -253,7 +253,7 @@ impl<D> Change<D> {
 }
 
 impl Change<&[u8]> {
-    fn apply(self, file: &impl StorageBackend) -> io::Result<()> {
+    fn apply(self, file: &impl StorageBackend) -> Result<(), BackendError> {
         match self {
             Change::Write(offset, data) => file.write(offset, data),
             Change::SetLen(len) => file.set_len(len),
@@ -278,19 +278,23 @@ mod tests {
     }
 
     impl StorageBackend for FailingSync {
-        fn len(&self) -> io::Result<u64> {
+        fn len(&self) -> Result<u64, BackendError> {
             Ok(0)
         }
-        fn read(&self, _: u64, _: &mut [u8]) -> io::Result<()> {
+        fn read(&self, _: u64, _: &mut [u8]) -> Result<(), BackendError> {
             Ok(())
         }
-        fn set_len(&self, _: u64) -> io::Result<()> {
+        fn set_len(&self, _: u64) -> Result<(), BackendError> {
             Ok(())
         }
-        fn sync_data(&self) -> io::Result<()> {
-            if self.has_failed.swap(true, SeqCst) { Ok(()) } else { Err(ErrorKind::Other.into()) }
+        fn sync_data(&self) -> Result<(), BackendError> {
+            if self.has_failed.swap(true, SeqCst) {
+                Ok(())
+            } else {
+                Err(io::Error::other("failed").into())
+            }
         }
-        fn write(&self, offset: u64, _: &[u8]) -> io::Result<()> {
+        fn write(&self, offset: u64, _: &[u8]) -> Result<(), BackendError> {
             lock(&self.writes).push(offset);
             Ok(())
         }

@@ -1,7 +1,7 @@
 //! Tests of files, caches, crashes, leases and the two-writer invariant.
 
 use super::*;
-use redb::{ReadableDatabase, StorageBackend};
+use redb::{ReadableDatabase, ReadableTable, StorageBackend};
 use winstorm_base::SortedSet;
 
 fn content(bus: &mut SharedBus, node: Initiator, file: &str, now: SimTime) -> Option<Vec<u8>> {

@@ -131,12 +131,7 @@ impl Channel {
 
     /// Returns the earliest time at which an unacknowledged segment is to be sent.
     fn find_send_due(&self) -> Option<SimTime> {
-        let mut first = None;
-        for at in 0..self.unacked.len() {
-            let piece = &self.unacked[at];
-            first = earliest(&[first, (!piece.acked).then_some(piece.due)]);
-        }
-        first
+        self.unacked.iter().filter(|piece| !piece.acked).map(|piece| piece.due).min()
     }
 
     /// Passes each segment or acknowledgement that is due to `send`.

@@ -168,7 +168,8 @@ fn charts_come_in_order_as_text_and_as_pictures_of_1200_by_600() {
     let files = winstorm_report::render_all(&run, None, None, FileSet::All);
     let (_, png) =
         files.iter().find(|(name, _)| name == "charts/resolution.png").expect("a picture");
-    let reader = png::Decoder::new(png.as_slice()).read_info().expect("a PNG");
+    let reader =
+        png::Decoder::new(std::io::Cursor::new(png.as_slice())).read_info().expect("a PNG");
     assert_eq!((reader.info().width, reader.info().height), (1200, 600));
 }
 

@@ -76,7 +76,7 @@ impl PaddedName {
         let word = u128::from_le_bytes(self.0);
         // The lowest bit that is set here is the high bit of the first NUL.
         let nuls = word.wrapping_sub(repeated(1)) & !word & repeated(0x80);
-        let text = ((nuls & nuls.wrapping_neg()) >> 7).wrapping_sub(1);
+        let text = (nuls.isolate_lowest_one() >> 7).wrapping_sub(1);
         // Adding to the low seven bits of a byte sets its high bit if the byte reaches the bound.
         let at_least = |bound: u8| (word & repeated(0x7F)) + repeated(0x80 - bound);
         let lower_case = at_least(b'a') & !at_least(b'z' + 1) & !word & repeated(0x80);

@@ -276,9 +276,8 @@ impl System {
         let tracee = &process.tracee;
         let vector = fs::read(format!("/proc/{}/auxv", tracee.pid))?;
         let words = Vec::from_iter(vector.as_chunks().0.iter().copied().map(u64::from_le_bytes));
-        let entry = |key| {
-            words.chunks_exact(2).find(|pair| pair[0] == key && pair[1] != 0).map(|pair| pair[1])
-        };
+        let pairs = || words.as_chunks().0.iter().filter(|[_, value]| *value != 0);
+        let entry = |key| pairs().find(|pair| pair[0] == key).map(|pair| pair[1]);
         let Some(loader_start) = entry(libc::AT_BASE) else {
             let file = fs::read_link(format!("/proc/{}/exe", tracee.pid))?;
             let name = file.file_name().unwrap_or_default().display();

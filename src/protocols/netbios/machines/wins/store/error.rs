@@ -61,6 +61,12 @@ impl From<io::Error> for StoreError {
     }
 }
 
+impl From<redb::BackendError> for StoreError {
+    fn from(error: redb::BackendError) -> StoreError {
+        io::Error::from(error).into()
+    }
+}
+
 pub(super) fn damaged(what: impl Into<String>) -> StoreError {
     StoreError::Damaged(what.into())
 }
@@ -72,7 +78,7 @@ pub(super) fn from_redb(error: impl Into<redb::Error>) -> StoreError {
         redb::Error::UpgradeRequired(_) => StoreError::Foreign,
         redb::Error::DatabaseAlreadyOpen => StoreError::InUse,
         redb::Error::RepairAborted => damaged("its repair was aborted"),
-        redb::Error::TableDoesNotExist(_) | redb::Error::TableTypeMismatch { .. } => {
+        redb::Error::TableDoesNotExist(_) | redb::Error::TableTypeMismatch(_) => {
             StoreError::Foreign
         }
         error => StoreError::Io(error.to_string()),

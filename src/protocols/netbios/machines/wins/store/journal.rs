@@ -298,7 +298,7 @@ impl StoreJournal {
             self.len = len;
         }
         self.backend.write(at, frame)?;
-        self.backend.sync_data()
+        Ok(self.backend.sync_data()?)
     }
 
     /// Returns the offset for a frame of `size` bytes: after the last frame, or at the start of the

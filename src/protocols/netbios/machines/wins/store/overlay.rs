@@ -5,7 +5,7 @@
 //! file is therefore opened through the overlay first, and opened directly only after all of it has
 //! been read and found intact.
 
-use redb::StorageBackend;
+use redb::{BackendError, StorageBackend};
 use std::io;
 use std::sync::{Mutex, MutexGuard};
 use winstorm_base::SortedMap;
@@ -62,14 +62,14 @@ impl<B: StorageBackend> Overlay<B> {
 }
 
 impl<B: StorageBackend> StorageBackend for Overlay<B> {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.above().len)
     }
 
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let above = self.above();
         if offset + out.len() as u64 > above.len {
-            return Err(io::ErrorKind::UnexpectedEof.into());
+            return Err(io::Error::from(io::ErrorKind::UnexpectedEof).into());
         }
         if above.pages.is_empty() && offset + out.len() as u64 <= above.below_len {
             return self.below.read(offset, out);
@@ -85,7 +85,7 @@ impl<B: StorageBackend> StorageBackend for Overlay<B> {
         Ok(())
     }
 
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         let mut above = self.above();
         if len < above.len {
             above.pages.retain(|page, _| page * PAGE < len);
@@ -98,11 +98,11 @@ impl<B: StorageBackend> StorageBackend for Overlay<B> {
         Ok(())
     }
 
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         Ok(())
     }
 
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let mut above = self.above();
         above.len = above.len.max(offset + data.len() as u64);
         for (page, start, range) in split_at_pages(offset, data.len()) {

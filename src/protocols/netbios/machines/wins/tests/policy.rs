@@ -13,7 +13,8 @@ fn guarded(policy: Policy) -> Bench {
 }
 
 fn hosts(first: u8, last: u8) -> AccessList {
-    AccessList::Only(vec![host(first)..=host(last)])
+    let range = host(first)..=host(last);
+    AccessList::Only(vec![range])
 }
 
 /// Sends a registration of `text` from host `from` while the server is in burst mode.

@@ -125,7 +125,7 @@ fn keeper(requests: usize, mut held: Vec<NbEntry>, honest: bool) -> Peer {
                 released(packet)
             }
             _ => {
-                held.extend(Some(claim(packet)).filter(|_| honest));
+                held.extend(honest.then(|| claim(packet)));
                 registered(packet, Rcode::Ok, 518_400)
             }
         });
@@ -666,7 +666,7 @@ fn a_pull_keeps_records_in_a_database() {
     peer.join().expect("the peer ends");
 
     let stored = std::fs::OpenOptions::new().read(true).write(true).open(&path).expect("a file");
-    let backend = redb::backends::FileBackend::new(stored).expect("a backend");
+    let backend = redb::backends::FileBackend::new(stored);
     let loaded = WinsStore::open(backend).expect("a database").load().expect("records");
     // The server is listed even though it owns nothing, because `--take-over` identifies its copy
     // that way.

@@ -7,8 +7,8 @@ use super::tables::{FORMAT_KEY, META};
 use super::*;
 use crate::machines::wins::tests::unique_record;
 use crate::machines::wins::{NameRecord, Owner, WinsConfig, WinsProfile, WinsServer};
-use redb::TableDefinition;
 use redb::backends::InMemoryBackend;
+use redb::{BackendError, TableDefinition};
 use std::sync::{Arc, Mutex};
 use winstorm_base::RngFactory;
 use winstorm_wire::ScopeId;
@@ -24,24 +24,24 @@ impl Memory {
 }
 
 impl StorageBackend for Memory {
-    fn len(&self) -> io::Result<u64> {
+    fn len(&self) -> Result<u64, BackendError> {
         Ok(self.0.lock().unwrap().len() as u64)
     }
-    fn read(&self, offset: u64, out: &mut [u8]) -> io::Result<()> {
+    fn read(&self, offset: u64, out: &mut [u8]) -> Result<(), BackendError> {
         let bytes = self.0.lock().unwrap();
         let range = offset as usize..offset as usize + out.len();
         let found = bytes.get(range).ok_or(io::Error::from(io::ErrorKind::UnexpectedEof))?;
         out.copy_from_slice(found);
         Ok(())
     }
-    fn set_len(&self, len: u64) -> io::Result<()> {
+    fn set_len(&self, len: u64) -> Result<(), BackendError> {
         self.0.lock().unwrap().resize(len as usize, 0);
         Ok(())
     }
-    fn sync_data(&self) -> io::Result<()> {
+    fn sync_data(&self) -> Result<(), BackendError> {
         Ok(())
     }
-    fn write(&self, offset: u64, data: &[u8]) -> io::Result<()> {
+    fn write(&self, offset: u64, data: &[u8]) -> Result<(), BackendError> {
         let mut bytes = self.0.lock().unwrap();
         bytes[offset as usize..offset as usize + data.len()].copy_from_slice(data);
         Ok(())
