@@ -249,8 +249,11 @@ fn a_server_needs_room_to_start() {
     // Whether `redb` needs space depends on how much it happens to have preallocated.
     let full_disk = format!("{restart}\nfault = [{{ at = '3min', full_disk = 'wins' }}]");
     assert_eq!(failures(&full_disk)[0], 1.0);
-    let small_disk = "host.wins.disk.capacity = \"1MB\"";
-    assert_eq!(with_both((1, "1min"), small_disk, "server.wins.commits"), [0.0; 2]);
+    for (capacity, fits) in [("60kB", false), ("400kB", true)] {
+        let disk = format!("host.wins.disk.capacity = '{capacity}'");
+        let commits = with_both((1, "1min"), &disk, "server.wins.commits");
+        assert_eq!(commits.map(|count| count > 0.0), [fits; 2], "{capacity}");
+    }
 }
 
 #[test]

@@ -256,13 +256,14 @@ impl FileShape {
     /// the cache.
     const LEAVES_CACHED: u64 = 8;
     const SYNCS_AT_START: u32 = 5;
-    const BYTES_AT_CREATION: u64 = 1032 << 10;
+    const BYTES_AT_CREATION: u64 = 72 << 10;
 
     fn leaves(self) -> u64 {
         self.0.div_ceil(FileShape::LEAF).max(1)
     }
 
-    /// Returns the file size in bytes. The file doubles whenever it is full.
+    /// Returns the file size in bytes. The file doubles whenever it is full. A real one reaches the
+    /// smallest size in steps, over its first thousand records.
     fn bytes(self) -> u64 {
         const SMALLEST: u64 = 300 << 10;
         SMALLEST * (self.0 * 200).div_ceil(SMALLEST).next_power_of_two()
