@@ -10,6 +10,7 @@ use winstorm_import_fixtures::capture_files::{
     Wrapper, ethernet, gzip, in_ip, in_udp, netmon, wrapped,
 };
 use winstorm_import_fixtures::synthetic::{SyntheticCapture, WINS};
+use winstorm_report::files::pcapng::CaptureWriter;
 
 const COMFORTING: &str = "No dependence on WINS seen";
 
@@ -50,6 +51,18 @@ fn a_damaged_file_is_read_as_far_as_it_goes() {
     let file = quiet_with([vec![0; 60]]);
     let output = on_folder("audit", 0, &[("a", file[..file.len() - 1].to_vec())]);
     assert!(output.contains("part of the traffic was not read.") && !output.contains(COMFORTING));
+}
+
+#[test]
+fn timestamps_finer_than_a_nanosecond_are_refused_as_such() {
+    let mut capture = CaptureWriter::new(Vec::new(), 0).expect("a header");
+    capture.interface("lan").expect("an interface");
+    let mut file = capture.finish().expect("written");
+    // The option `if_tsresol` has the code 9 and one byte, which is the power of ten.
+    let option = file.windows(5).position(|bytes| bytes == [9, 0, 1, 0, 9]).expect("the option");
+    file[option + 4] = 12;
+    let read = winstorm_import::traffic::read_capture(&mut &file[..], &mut |_| {});
+    assert_contains(&read.expect_err("it is refused").to_string(), &["finer than a nanosecond"]);
 }
 
 #[test]

@@ -13,7 +13,9 @@ use pcap_file::pcapng::blocks::{
     ENHANCED_PACKET_BLOCK, INTERFACE_DESCRIPTION_BLOCK, PACKET_BLOCK, SECTION_HEADER_BLOCK,
     SIMPLE_PACKET_BLOCK,
 };
-use pcap_file::pcapng::{PcapNgReadError, PcapNgReader};
+use pcap_file::pcapng::{
+    BlockContentParseError, OptionParseError, PcapNgReadError, PcapNgReader, StateUpdateError,
+};
 use pcap_file::{DataLink, Endianness};
 use std::io::{self, ErrorKind, Read};
 use thiserror::Error;
@@ -210,6 +212,12 @@ fn pcapng(mut reader: PcapNgReader<impl Read>, sink: &mut FrameSink<'_>) -> io::
     while let Some(block) = reader.next_raw_block() {
         let (block, state) = block.map_err(|error| match error {
             PcapNgReadError::Io(error) => error,
+            PcapNgReadError::StateUpdate(StateUpdateError::BlockConversion(block))
+                if let BlockContentParseError::Option(option) = &*block.source
+                    && let OptionParseError::InvalidEntry { name: "IfTsResol", .. } = option =>
+            {
+                io::Error::other("timestamps finer than a nanosecond are not supported")
+            }
             _ => DAMAGED.into(),
         })?;
         match block.type_ {
