@@ -87,6 +87,7 @@ pub mod language {
 
 /// The declaration of a plugin, and the services, actions and invariants that it adds to a plan.
 pub mod plugin {
+    pub use winstorm_base::source_checksum;
     pub use winstorm_scenario::{
         ActionContext, Checking, Condition, ConditionEvaluation, Detail, Fault, FaultPlan, History,
         HostHistory, HostTarget, HostView, InstalledService, Instrumentation, Invariant,

@@ -49,7 +49,6 @@ const RUNNING_COMMANDS: &[&str] =
 #[derive(Parser, Debug)]
 #[command(
     name = "winstorm",
-    version,
     about = ABOUT,
     mut_subcommands = add_permission,
     disable_help_subcommand = true,
@@ -127,8 +126,8 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Ok(words) => words,
         Err(exit) => return exit.into(),
     };
-    let matches = match reference::help::grouped(Arguments::command()).try_get_matches_from(&words)
-    {
+    let command = || Arguments::command().version(winstorm_explore::build(plugins).to_string());
+    let matches = match reference::help::grouped(command()).try_get_matches_from(&words) {
         Ok(matches) => matches,
         Err(error) => return report_parse_error(error, &words, elsewhere::tip).into(),
     };
@@ -158,19 +157,15 @@ pub fn main(plugins: &Plugins) -> ExitCode {
         Command::Show(arguments) => diagnose::show::main(plugins, &arguments),
         Command::Shrink(arguments) => diagnose::shrink::main(plugins, &arguments),
         Command::Check(arguments) => simulate::check::main(plugins, &arguments),
-        Command::Help(arguments) => {
-            reference::help::main(plugins, Arguments::command(), &arguments)
-        }
+        Command::Help(arguments) => reference::help::main(plugins, command(), &arguments),
         Command::Audit(arguments) => audit::main(&arguments),
         Command::Import(arguments) => import::main(plugins, &arguments),
         Command::Survive(arguments) => survive::main(plugins, arguments),
         Command::Retire(arguments) => retire::main(plugins, &arguments),
         Command::Schema => reference::schema::main(plugins),
-        Command::Completions(arguments) => {
-            completions(Arguments::command(), &program_name(), &arguments)
-        }
+        Command::Completions(arguments) => completions(command(), &program_name(), &arguments),
         Command::Manpages(arguments) => {
-            manpages(Arguments::command(), env!("CARGO_PKG_DESCRIPTION"), &arguments)
+            manpages(command(), env!("CARGO_PKG_DESCRIPTION"), &arguments)
         }
     };
     exit.unwrap_or_else(|early| early).into()

@@ -40,6 +40,7 @@ pub static NTP: Plugin = Plugin {
         ..Tracing::EMPTY
     },
     investigator: Investigator { answer, ..Investigator::EMPTY },
+    sources: winstorm::plugin::source_checksum!(),
     ..Plugin::named("ntp")
 };
 

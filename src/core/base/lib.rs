@@ -17,6 +17,7 @@
 //! assert_ne!(draw("host/a"), draw("host/b"));
 //! ```
 
+mod build_identity;
 mod bytes;
 mod digest;
 mod enum_names;
@@ -42,6 +43,7 @@ pub mod text;
 mod time;
 mod timer_phase;
 
+pub use build_identity::Build;
 pub use bytes::{
     BigEndian, BinaryFormatError, ByteReader, LittleEndian, TruncatedInput, leading_bytes,
 };
@@ -64,6 +66,7 @@ pub use shared::Shared;
 pub use sorted_map::{SortedMap, SortedSet};
 pub use time::{DurationRange, SimDuration, SimTime, WallTime};
 pub use timer_phase::TimerPhase;
+pub use winstorm_derive::source_checksum;
 
 /// Defines a `u32` newtype for indices into one particular list.
 #[macro_export]

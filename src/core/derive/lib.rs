@@ -1,9 +1,11 @@
-//! The derive macros for the keys of scenario files. `winstorm-language` documents and tests them.
+//! The derive macros for the keys of scenario files, which `winstorm-language` documents and tests,
+//! and the checksum of a crate's sources.
 
 mod attributes;
 mod field;
 mod keys;
 mod profile;
+mod sources;
 
 use proc_macro::TokenStream;
 use quote::quote;
@@ -32,4 +34,13 @@ pub fn derive_profile(input: TokenStream) -> TokenStream {
     let input = parse_macro_input!(input as DeriveInput);
     let support = quote!(::winstorm_language::profile::__derive);
     profile::expand(&input, &support).unwrap_or_else(Error::into_compile_error).into()
+}
+
+/// Expands to a `u32` that changes with the Rust sources of the calling crate, apart from its tests.
+///
+/// The number is the same on every platform, in every profile and with any features.
+#[proc_macro]
+pub fn source_checksum(input: TokenStream) -> TokenStream {
+    parse_macro_input!(input as syn::parse::Nothing);
+    sources::expand().unwrap_or_else(Error::into_compile_error).into()
 }

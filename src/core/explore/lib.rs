@@ -50,3 +50,18 @@ pub use studies::survival::{
     predict_outages,
 };
 pub use studies::sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep};
+
+/// Returns the identity of the simulator with `plugins`. It changes with the sources of every crate
+/// that takes part in a run, but not with those of the command line or the reports.
+pub fn build(plugins: &winstorm_scenario::Plugins) -> winstorm_base::Build {
+    let core = [
+        winstorm_wire::SOURCES,
+        winstorm_registry::SOURCES,
+        winstorm_language::SOURCES,
+        winstorm_sim::SOURCES,
+        winstorm_scenario::SOURCES,
+        winstorm_base::source_checksum!(),
+    ];
+    let of_plugins = plugins.iter().map(|plugin| plugin.sources);
+    winstorm_base::Build::from_sources(core.into_iter().chain(of_plugins))
+}

@@ -62,3 +62,6 @@ pub mod vary_ranges;
 pub use keys::{Keys, Spanned, Value};
 pub use profile::{Overrides, Profile, ProfileDefaults};
 pub use winstorm_derive::{Keys, PluginKeys, Profile};
+
+/// The checksum of this crate's sources, for [`winstorm_base::Build`].
+pub const SOURCES: u32 = winstorm_base::source_checksum!();

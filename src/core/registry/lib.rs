@@ -58,5 +58,8 @@ pub use value::{
 };
 pub use watch::WatchFilter;
 
+/// The checksum of this crate's sources, for [`winstorm_base::Build`].
+pub const SOURCES: u32 = winstorm_base::source_checksum!();
+
 #[cfg(test)]
 mod tests;

@@ -192,3 +192,6 @@ pub fn parse_moment(text: &str) -> Result<winstorm_base::SimTime, String> {
 pub fn parse_interval(text: &str) -> Result<winstorm_base::SimDuration, String> {
     winstorm_language::values::interval(text).map_err(|error| error.why)
 }
+
+/// The checksum of this crate's sources, for [`winstorm_base::Build`].
+pub const SOURCES: u32 = winstorm_base::source_checksum!();

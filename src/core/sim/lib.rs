@@ -78,3 +78,6 @@ pub use world::system::{
     same_program,
 };
 pub use world::{HostSpec, SharedValue, World};
+
+/// The checksum of this crate's sources, for [`winstorm_base::Build`].
+pub const SOURCES: u32 = winstorm_base::source_checksum!();

@@ -32,3 +32,6 @@ pub use name_syntax::ParsedName;
 /// The most bytes that a UDP datagram carries in one Ethernet frame: 1,500 less the IPv4 and UDP
 /// headers. The simulated network does not fragment, so senders must keep to this limit.
 pub const UDP_PAYLOAD_MAX: usize = 1472;
+
+/// The checksum of this crate's sources, for [`winstorm_base::Build`].
+pub const SOURCES: u32 = winstorm_base::source_checksum!();

@@ -173,6 +173,7 @@ const CLUSTER: Plugin = Plugin {
         exports: exports::exports,
         ..Reporting::EMPTY
     },
+    sources: winstorm_base::source_checksum!(),
     ..Plugin::named("cluster")
 };
 

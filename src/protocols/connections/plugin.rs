@@ -42,5 +42,6 @@ const CONNECTIONS: Plugin = Plugin {
         resilience: resilience::resilience,
         ..Reporting::EMPTY
     },
+    sources: winstorm_base::source_checksum!(),
     ..Plugin::named("connections")
 };

@@ -51,5 +51,6 @@ const DHCP: Plugin = Plugin {
         approximations: setup::approximations,
         ..Reporting::EMPTY
     },
+    sources: winstorm_base::source_checksum!(),
     ..Plugin::named("dhcp")
 };

@@ -48,5 +48,6 @@ const DNS: Plugin = Plugin {
         resilience: resilience::resilience,
         ..Reporting::EMPTY
     },
+    sources: winstorm_base::source_checksum!(),
     ..Plugin::named("dns")
 };

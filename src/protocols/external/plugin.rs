@@ -37,5 +37,6 @@ const EXTERNAL: Plugin = Plugin {
         exports: exports::exports,
         ..Reporting::EMPTY
     },
+    sources: winstorm_base::source_checksum!(),
     ..Plugin::named("external")
 };

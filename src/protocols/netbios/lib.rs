@@ -16,6 +16,8 @@
 //!
 //! Only `machines` is compiled without the feature `simulator`.
 //!
+//! The database is kept by redb 5.0.1, on whose disk accesses the digests of some runs depend.
+//!
 //! This crate is internal to winstorm and promises no stability.
 
 // Some helpers of the state machines are used only by the plugin.
@@ -36,3 +38,6 @@ mod plugin;
 pub use machines::{nameserver, nbt, wins, wire};
 #[cfg(feature = "simulator")]
 pub use plugin::{names::names_plugin, nbt::nbt_plugin, wins::wins_plugin};
+
+/// The checksum of this crate's sources, for [`winstorm_base::Build`].
+pub const SOURCES: u32 = winstorm_base::source_checksum!();

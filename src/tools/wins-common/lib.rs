@@ -28,3 +28,13 @@ pub mod record;
 pub mod replay;
 pub mod settings;
 mod tap;
+
+/// Returns the identity of the real server. It changes with the sources of every crate that takes
+/// part in a replay.
+pub fn build() -> winstorm_base::Build {
+    winstorm_base::Build::from_sources([
+        winstorm_wire::SOURCES,
+        winstorm_netbios::SOURCES,
+        winstorm_base::source_checksum!(),
+    ])
+}

@@ -38,7 +38,12 @@ Set up tools:
   winstorm-wins manpages DIR         The manual pages";
 
 #[derive(Parser, Debug)]
-#[command(name = "winstorm-wins", version, about = ABOUT, after_help = AFTER_HELP)]
+#[command(
+    name = "winstorm-wins",
+    version = winstorm_wins_common::build().to_string(),
+    about = ABOUT,
+    after_help = AFTER_HELP
+)]
 struct Arguments {
     #[command(subcommand)]
     command: Command,

@@ -133,6 +133,17 @@ fn unix_only_code_is_guarded_and_has_an_alternative() {
     assert_no_problems(&problems);
 }
 
+/// Digests depend on the release of redb, so it is pinned. The crate's documentation names it, which
+/// makes an update change the identity of the build.
+#[test]
+fn redb_is_pinned_and_part_of_the_build() {
+    let manifest: toml::Table = toml::from_str(include_str!("../../../Cargo.toml")).unwrap();
+    let required = manifest["workspace"]["dependencies"]["redb"].as_str().unwrap();
+    let release = required.strip_prefix('=').expect("an exact release");
+    let library = include_str!("../../../src/protocols/netbios/lib.rs");
+    assert!(library.contains(&format!("redb {release},")));
+}
+
 #[test]
 fn lines_are_not_too_long() {
     let mut problems = Vec::new();

@@ -43,6 +43,10 @@ pub struct Plugin {
     pub investigator: Investigator,
     /// The contributions to reports and pages.
     pub reporting: Reporting,
+    /// The value of `source_checksum!()` in the plugin's crate. It becomes part of the identity of
+    /// the build, so that results from before a change to the plugin are known as another build's.
+    /// One plugin of each crate is enough.
+    pub sources: u32,
 }
 
 impl Plugin {
@@ -57,6 +61,7 @@ impl Plugin {
             tracing: Tracing::EMPTY,
             investigator: Investigator::EMPTY,
             reporting: Reporting::EMPTY,
+            sources: 0,
         }
     }
 

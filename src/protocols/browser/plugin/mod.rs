@@ -69,5 +69,6 @@ const BROWSERS: Plugin = Plugin {
         resilience: resilience::resilience,
         ..Reporting::EMPTY
     },
+    sources: winstorm_base::source_checksum!(),
     ..Plugin::named("browser")
 };

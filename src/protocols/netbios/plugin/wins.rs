@@ -81,5 +81,6 @@ const WINS: Plugin = Plugin {
         resilience: resilience::resilience,
         ..Reporting::EMPTY
     },
+    sources: crate::SOURCES,
     ..Plugin::named("wins")
 };
