@@ -79,18 +79,17 @@ pub(crate) fn each_entry(sh: &Shell) -> Result<()> {
     Ok(())
 }
 
-/// Runs the sweeps that pages of the book quote below `<!-- swept: FOLDER; .. -->`, and returns the
+/// Runs the sweeps that pages of the book quote below `<!-- swept: NAME; .. -->`, and returns the
 /// saved outputs and charts that differ from the new ones. If `save` is set, they are replaced.
 ///
-/// FOLDER is a path below `results`. Its last part names the sweep's folder in `out`, and its chart.
+/// NAME is the name of the sweep's folder in `out`, of its saved output, and of its chart.
 pub(crate) fn book_sweeps(sh: &Shell, save: bool) -> Result<Vec<String>> {
     let (winstorm, digests) = (winstorm(sh, "release")?, sh.read_file("tests/digests.txt")?);
     let book = cmd!(sh, "find docs -name '*.md' -exec cat '{}' +").read()?;
     let markers =
         book.lines().filter_map(|line| line.strip_prefix("<!-- swept: ")?.split(';').next());
     let mut files = Vec::new();
-    for folder in BTreeSet::from_iter(markers) {
-        let name = folder.rsplit_once('/').map_or(folder, |(_, name)| name);
+    for name in BTreeSet::from_iter(markers) {
         let out = format!("out/{name}");
         let mut commands = book.lines().filter(|line| line.ends_with(&format!(" --out {out}")));
         let sweep = commands.find_map(|line| line.split_once(" sweep "));
@@ -105,7 +104,7 @@ pub(crate) fn book_sweeps(sh: &Shell, save: bool) -> Result<Vec<String>> {
         text.extend(
             body.take_while(|line| !line.starts_with("files ")).flat_map(|line| [line, "\n"]),
         );
-        files.push((format!("results/{folder}/printed.txt"), text.into_bytes()));
+        files.push((format!("tests/suite/data/sweeps/{name}.txt"), text.into_bytes()));
         if book.contains(&format!("images/{name}.svg)")) {
             let chart = sh.read_binary_file(format!("{out}/charts/losses.svg"))?;
             files.push((format!("docs/images/{name}.svg"), chart));

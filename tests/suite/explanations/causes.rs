@@ -485,9 +485,13 @@ fn an_overload_precedes_the_registration_that_it_prevented() {
 
 #[test]
 fn a_fix_that_leaves_the_cause_alone_is_labeled() {
-    for (trial, is_workaround) in [(10, true), (12, false), (13, true)] {
-        let why =
-            output_of(0, &["why", &format!("results/development/blind-trials/3/{trial}.toml")]);
+    let cases = [
+        ("secondary-lacks-zone", true),
+        ("scope-overrides-server", false),
+        ("lease-sets-b-node", true),
+    ];
+    for (name, is_workaround) in cases {
+        let why = output_of(0, &["why", &format!("tests/suite/data/fixes/{name}.toml")]);
         assert_eq!(why.contains("workaround"), is_workaround, "{why}");
     }
 }

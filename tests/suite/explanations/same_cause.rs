@@ -319,6 +319,6 @@ fn without_a_known_correction_shrink_adds_no_hidden_cause() {
 
 #[test]
 fn a_change_that_points_to_a_crashed_host_uncovers_no_further_cause() {
-    let output = output_of(0, &["why", "results/development/blind-trials/3/10.toml"]);
+    let output = output_of(0, &["why", "tests/suite/data/fixes/secondary-lacks-zone.toml"]);
     assert!(output.contains("has no zone") && !output.contains("another cause"), "{output}");
 }

@@ -1,9 +1,8 @@
 //! Checks that the book quotes the current output of slow sweeps.
 //!
 //! `cargo xtask regenerate` saves the output of a page's sweep into `out/NAME` as
-//! `results/FOLDER/printed.txt`, where FOLDER is a path that ends in NAME. The block below
-//! `<!-- swept: FOLDER; SECTION; METRICS -->` is one section of that file. METRICS is optional, and
-//! selects rows of the section by their titles.
+//! `tests/suite/data/sweeps/NAME.txt`. The block below `<!-- swept: NAME; SECTION; METRICS -->` is
+//! one section of that file. METRICS is optional, and selects rows of the section by their titles.
 
 use crate::support::files::{files_in, read_file};
 use winstorm_test_support::generated;
@@ -12,8 +11,8 @@ const MARKER: &str = "\n<!-- swept: ";
 
 /// Returns the section of a saved sweep whose heading starts with `section`, restricted to `groups`
 /// unless that is empty.
-fn swept(folder: &str, section: &str, groups: &[&str]) -> String {
-    let file = format!("results/{folder}/printed.txt");
+fn swept(name: &str, section: &str, groups: &[&str]) -> String {
+    let file = format!("tests/suite/data/sweeps/{name}.txt");
     let kept = read_file(&file);
     let (history, printed) = kept.split_once('\n').expect("lines");
     let digests = read_file("tests/digests.txt");
@@ -52,9 +51,8 @@ fn generated_pages_quote_the_saved_sweeps() {
             let (marker, rest) = part.split_once(" -->\n```text\n").expect("a text block");
             let (_, prose) = rest.split_once("```").expect("the end of the block");
             let mut fields = marker.split("; ");
-            let (folder, section) =
-                fields.next().zip(fields.next()).expect("a sweep and a section");
-            let block = swept(folder, section, &Vec::from_iter(fields));
+            let (name, section) = fields.next().zip(fields.next()).expect("a sweep and a section");
+            let block = swept(name, section, &Vec::from_iter(fields));
             page += &format!("{MARKER}{marker} -->\n```text\n{block}```{prose}");
             blocks += 1;
         }
