@@ -1,9 +1,9 @@
 //! An ordered map and set that compile to a fraction of the code of the standard B-trees.
 //!
 //! Runs must not depend on hash order, so the workspace has ordered maps of some 300 different
-//! types. The compiler generates the whole B-tree algorithm for each type, which made up almost a
-//! third of all generated code. The types here have the same interface and iteration order, but
-//! store their entries in short sorted vectors. See `results/development/build` for the measurements.
+//! types. The compiler generates the whole B-tree algorithm for each type, which would make up
+//! almost a third of all machine code, by the sizes of the symbols that `nm -CS` lists. The types
+//! here have the same interface and iteration order, but store their entries in short sorted vectors.
 
 use serde::{Serialize, Serializer};
 use std::borrow::Borrow;

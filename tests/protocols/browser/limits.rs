@@ -4,7 +4,7 @@
 use crate::lab::{self, figure, run};
 use winstorm_explore::{Diagnosis, TrialRunner};
 
-/// One browser, and more users than it once had room for sessions.
+/// One browser, and many users who each need a session with it.
 const MANY_USERS: &str = r#"
 title = "many users"
 duration = "12min"

@@ -1,8 +1,7 @@
 //! Tests the catalog of injected bugs, `tests/injected_bugs.toml`: it lists every switch, each bug is
 //! caught by its invariant, and `why` identifies most bugs without knowing about them.
 //!
-//! `docs/development/injected-bugs.md` is generated from the catalog by `cargo xtask regenerate`. Seeds and
-//! timings are in `results/development/injected-bugs`.
+//! `docs/development/injected-bugs.md` is generated from the catalog by `cargo xtask regenerate`.
 
 use crate::lab::{self, plan_of, run_plan, with_seed};
 use crate::support::files::{files_in, read_file, relative};

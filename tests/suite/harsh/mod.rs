@@ -2,7 +2,7 @@
 //! the family `unrepaired`, everything must work again without repairs.
 //!
 //! A scenario is a pure function of its family and seed. `cargo xtask harsh` runs a campaign; see
-//! `results/development/harsh/README.md`.
+//! `docs/development/testing.md`.
 
 #![allow(clippy::disallowed_methods, clippy::disallowed_types, reason = "a campaign uses files")]
 

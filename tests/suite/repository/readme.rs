@@ -1,4 +1,4 @@
-//! Checks the length of the README and the book, and the main commands. `walkthroughs` checks the output.
+//! Checks the length of the README and the manual, and the main commands. `walkthroughs` checks the output.
 
 use crate::support::assert_contains;
 use crate::support::files::{files_in, read_file};
@@ -15,9 +15,9 @@ fn the_readme_has_at_most_800_words() {
 }
 
 #[test]
-fn the_book_has_at_most_140000_words() {
-    let words: usize = files_in(&["docs"], &[".md"]).iter().map(words_in).sum();
-    assert!(words <= 140_000, "the book has {words} words");
+fn the_book_and_the_results_have_at_most_155000_words() {
+    let words: usize = files_in(&["docs", "results"], &[".md"]).iter().map(words_in).sum();
+    assert!(words <= 155_000, "the book and the results have {words} words");
 }
 
 #[test]
