@@ -1,7 +1,7 @@
 #!/usr/bin/env python3
 """A sweep and a search as job arrays on HyperQueue and Slurm, with a worker killed, against one process.
 
-    cargo xtask measure engines [hyperqueue] [slurm] > results/development/engines/printed.txt
+    cargo xtask measure engines [hyperqueue] [slurm]
 
 Needs root, Debian's slurmctld, slurmd, slurm-client and munge, and `pip install hyperqueue`.
 WINSTORM names the program; a faster one than the debug build may finish its parts before the kills.

@@ -1,12 +1,5 @@
-"""Prints the table of results/development/view/README.md: how soon the page of `winstorm view` responds.
+"""Measures how soon the page of `winstorm view` responds. Run it with `cargo xtask measure view`."""
 
-    view.py [OLD]
-
-With the path of an older program, both pages act at once on one processor, and the table also has their ratios.
-"""
-
-import contextlib
-import os
 import statistics
 import sys
 import tempfile
@@ -14,10 +7,9 @@ import tempfile
 sys.dont_write_bytecode = True
 sys.path.append("tests/scripts/page")
 import networks
-from driver import WINSTORM, factory, served
+from driver import factory, served
 
 ROUNDS = 7
-PROGRAMS = [WINSTORM, *sys.argv[1:]]
 
 # Clicks a button, or moves the slider to `share`. `window.seconds` becomes the time until `text` is drawn and nothing is pending.
 START = """(element, { share, events, text }) => {
@@ -36,56 +28,45 @@ START = """(element, { share, events, text }) => {
 }"""
 
 
-def timed(views, element_of, **options):
-    """Acts in all `views` at once, and returns the seconds that each took."""
-    for element in [element_of(view).element_handle() for view in views]:
-        element.evaluate(START, options)
-    return [view.page.evaluate("() => window.seconds") for view in views]
+def timed(view, element, **options):
+    """Acts on `element`, and returns the seconds that the page took."""
+    element.element_handle().evaluate(START, options)
+    return view.page.evaluate("() => window.seconds")
 
 
-def cell(rounds):
-    """Formats the median and the maximum of the first program, and the median ratio to the second."""
-    own = [seconds[0] for seconds in rounds]
-    text = f"{statistics.median(own):.3f} ({max(own):.3f})"
-    return text if len(PROGRAMS) == 1 else f"{text}, ratio {statistics.median(new / old for new, old in rounds):.2f}"
+def cell(seconds):
+    """Formats the median and the maximum."""
+    return f"{statistics.median(seconds):.3f} ({max(seconds):.3f})"
 
 
 def measure(title, file, server):
     clicks, tables = [], []
-    with contextlib.ExitStack() as stack:
-        views = [stack.enter_context(served(file, program=program)) for program in PROGRAMS]
-        for view in views:
-            view.settle()
-            # Older pages open on the whole run, and show every host.
-            if view.button("Whole run").count():
-                view.page.get_by_role("slider").press("0")
-                view.page.locator(".node").first.focus()
-                while not view.node(server).count():
-                    view.button("Zoom in on the map").click()
+    with served(file) as view:
+        view.settle()
+        if view.button("Whole run").count():
+            view.page.get_by_role("slider").press("0")
+            view.page.locator(".node").first.focus()
+            while not view.node(server).count():
+                view.button("Zoom in on the map").click()
         def seek(share, events, text):
-            return timed(views, lambda view: view.page.get_by_role("slider"), share=share, events=events, text=text)
+            return timed(view, view.page.get_by_role("slider"), share=share, events=events, text=text)
         frames = [seek(step / 50, ["input"], "") for step in range(50)]
         seek(0.5, ["input", "change"], "")
         for number in range(ROUNDS):
-            for view in views:
-                view.node(server).dispatch_event("click")
-                view.settle()
+            view.node(server).dispatch_event("click")
+            view.settle()
             tables.append(seek(1, ["input", "change"], "Tables at"))
             # Each round acts at another time, so that the run is not among the recent ones.
             seek(0.4 + number / 50, ["input", "change"], "Tables at")
-            clicks.append(timed(views, lambda view: view.button("Cut power"), text="Who lost which names"))
-            for view in views:
-                view.button("Undo").click()
-                view.settle()
-    print(f"| {title} |", *(f"{cell(rounds)} |" for rounds in [clicks, tables, frames]), flush=True)
+            clicks.append(timed(view, view.button("Cut power"), text="Who lost which names"))
+            view.button("Undo").click()
+            view.settle()
+    print(f"| {title} |", *(f"{cell(seconds)} |" for seconds in [clicks, tables, frames]), flush=True)
 
 
-if len(PROGRAMS) > 1:
-    os.sched_setaffinity(0, {min(os.sched_getaffinity(0))})
 print("| scenario | click to changes | tables at the end of the run | one move of the slider |\n|---|---|---|---|")
 with tempfile.TemporaryDirectory() as folder:
-    # A newer program reads the files of an older one.
-    measure("the factory of `docs/guide/retire`, 24 hosts", factory(folder, PROGRAMS[-1]), "wins-b")
+    measure("the factory of `docs/guide/retire`, 24 hosts", factory(folder), "wins-b")
     measure("`cluster/failover`", "scenarios/cluster/failover.toml", "node-1")
     measure("`wins/primary-failover`, 216 hosts (the main job)", "scenarios/wins/primary-failover.toml", "wins-b")
     with open(f"{folder}/hub.toml", "w") as hub:

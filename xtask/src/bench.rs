@@ -17,13 +17,11 @@ use xshell::{Cmd, Shell, cmd};
 use self::Job::{Bench, Check, Report, Reruns, Run, Sweep, View};
 use self::Source::{Exports, Extended, Generated, GuessedSite, Outage, Resized, Shipped, Site};
 use crate::checkout::Checkout;
+use crate::measure::table_head;
 use crate::process::{ANY_VERDICT, Cost, cost, side_by_side};
 use crate::scenarios::{MAIN_JOB, MILLION};
 use crate::target_dir;
 
-/// The commit to which [`TABLE`] refers. Older ones may lack the commands and keys of the workloads.
-const REFERENCE: &str = "34ee4d9b";
-const TABLE: &str = "results/development/speed/table.md";
 /// A comparison is repeated until it has used this many seconds, or [`ROUNDS_MAX`] rounds. The round
 /// with the median ratio is reported.
 const SECONDS: f64 = 15.0;
@@ -162,30 +160,23 @@ fn six_triggers() -> String {
 /// The swarm that is run without its injected bugs.
 const CLUSTER_SWARM: &str = "scenarios/swarms/cluster.toml";
 
-/// Compares the working tree with the commit that `options` name, and prints the table. A complete
-/// table for [`REFERENCE`] is also written to [`TABLE`].
+/// Compares the working tree with the commit that `options` name, or else with `HEAD`, and prints the table.
 pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
     let (commit, only) = parse(options)?;
     let tree = cmd!(sh, "git describe --always --dirty --exclude=*").read()?;
     let other = Checkout::new(sh, commit, &target_dir(sh).join("bench"))?;
     let builds = [Build::new(&other.sh)?, Build::new(sh)?];
-    let mut table = format!(
-        "The working tree at {tree} against {}, written by `cargo xtask bench`. Pairs of figures are \
-         old / new.\n\n| workload | speed | speed per event | seconds | events | MiB |\n{}|\n",
-        other.commit,
-        "|---".repeat(6),
+    println!(
+        "The working tree at {tree} against {}. Pairs of figures are old / new.",
+        other.commit
     );
-    print!("{table}");
+    table_head("workload | speed | speed per event | seconds | events | MiB");
     let usual = WORKLOADS.iter().filter(|(name, _)| only.is_empty() || only.contains(name));
     let reruns =
         RERUNS.iter().filter(|(name, _)| only.contains(&ALL_RERUNS) || only.contains(name));
     for (name, job) in usual.chain(reruns) {
         let rows = compare(name, job, &builds).with_context(|| format!("workload {name}"))?;
         print!("{rows}");
-        table += &rows;
-    }
-    if only.is_empty() && commit == REFERENCE {
-        sh.write_file(TABLE, table)?;
     }
     Ok(())
 }
@@ -194,7 +185,7 @@ pub(crate) fn run(sh: &Shell, options: &[&str]) -> Result<()> {
 fn parse<'a>(options: &[&'a str]) -> Result<(&'a str, Vec<&'a str>)> {
     let (commit, rest) = match options {
         [commit, rest @ ..] if !commit.starts_with('-') => (*commit, rest),
-        _ => (REFERENCE, options),
+        _ => ("HEAD", options),
     };
     let only = match rest {
         [] => Vec::new(),
@@ -283,11 +274,7 @@ impl<'a> Build<'a> {
     /// Builds one executable, and returns a copy that later builds leave alone.
     fn compile(&self, kind: &str, name: &str) -> Result<PathBuf> {
         let sh = self.sh;
-        // `REFERENCE` has all benchmarks in one package.
-        let manifest = ["benches/kernel/Cargo.toml", "benches/Cargo.toml"]
-            .into_iter()
-            .find(|manifest| kind == "--bench" && sh.path_exists(manifest))
-            .unwrap_or("Cargo.toml");
+        let manifest = if kind == "--bench" { "benches/kernel/Cargo.toml" } else { "Cargo.toml" };
         let build = cmd!(sh, "cargo build --manifest-path {manifest} --release {kind} {name}");
         let messages = build.arg("--message-format=json-render-diagnostics").read()?;
         let messages = messages.lines().filter_map(|line| serde_json::from_str::<Value>(line).ok());
@@ -367,8 +354,7 @@ impl<'a> Build<'a> {
             Resized(path, from, to) => self.sh.read_file(path)?.replace(from, to),
             Generated(generate, size) => generate(size),
             Extended(entries) => self.sh.read_file(MAIN_JOB)? + &entries(),
-            // Older commits have these files in another folder.
-            Exports(folder) => without_guesses(&self.import(&crate::root().join(folder))?),
+            Exports(folder) => without_guesses(&self.import(Path::new(folder))?),
             Site(machines) => without_guesses(&self.import_site(machines)?),
             GuessedSite(machines) => self.import_site(machines)?,
             Outage(machines) => {
@@ -431,7 +417,7 @@ mod tests {
 
     #[test]
     fn options_select_the_commit_and_the_workloads() -> Result<()> {
-        assert_eq!(parse(&[])?, (REFERENCE, vec![]));
+        assert_eq!(parse(&[])?, ("HEAD", vec![]));
         assert_eq!(parse(&["main", "--only", "net,mesh-32"])?, ("main", vec!["net", "mesh-32"]));
         for bad in [&["--only"][..], &["--only", "mesh"], &["a", "b"]] {
             assert!(parse(bad).is_err(), "{bad:?}");

@@ -1,5 +1,5 @@
 //! Project automation, invoked as `cargo xtask`: continuous integration, regeneration of generated
-//! files, releases, and the measurements in `results/`.
+//! files, releases, and measurements.
 
 mod bench;
 mod book;

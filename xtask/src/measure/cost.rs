@@ -8,20 +8,11 @@ use anyhow::{Context, Result, ensure};
 use xshell::{Cmd, Shell, cmd};
 
 use super::table_head;
-use crate::process::{ANY_VERDICT, Cost, cost, side_by_side};
+use crate::process::{ANY_VERDICT, cost};
 use crate::scenarios::MILLION;
 use crate::winstorm;
 
 const COLUMNS: &str = "run | processor, s | wall, s | MiB";
-
-pub(super) fn browsers(sh: &Shell) -> Result<()> {
-    let winstorm = winstorm(sh, "release")?;
-    table_head(COLUMNS);
-    for name in ["storms/monday-morning", "browser/idle-day", "kb/Q136935"] {
-        print_row(name, cmd!(sh, "{winstorm} run scenarios/{name}.toml"))?;
-    }
-    Ok(())
-}
 
 pub(super) fn scale(sh: &Shell) -> Result<()> {
     let (winstorm, million) = (winstorm(sh, "dist")?, sh.read_file(MILLION)?);
@@ -40,31 +31,6 @@ pub(super) fn scale(sh: &Shell) -> Result<()> {
         print_row(&format!("1,000,000 clients, servers `{servers}`"), run)?;
     }
     Ok(())
-}
-
-/// Compares the cost of an event in clusters of Server 2003 and Server 2022 that are otherwise equal.
-pub(super) fn cluster_versions(sh: &Shell) -> Result<()> {
-    let winstorm = winstorm(sh, "release")?;
-    table_head("nodes | load | Server 2003, ns | Server 2022, ns | ratio");
-    for (nodes, duration) in [(2, "6d"), (4, "36h"), (8, "8h")] {
-        for load in ["idle", "busy"] {
-            let [old, new] = side_by_side(["w2k3", "w2022"].map(|version| {
-                cmd!(sh, "{winstorm} run xtask/measure/cluster-versions.toml --format json")
-                    .arg(format!("--set=vary.version={version}"))
-                    .arg(format!("--set=vary.load={load}"))
-                    .arg(format!("--set=cluster.c.nodes=node-{{1..{nodes}}}"))
-                    .arg(format!("--set=duration={duration}"))
-            }))?;
-            let (old, new) = (nanos_per_event(&old)?, nanos_per_event(&new)?);
-            println!("| {nodes} | {load} | {old:.0} | {new:.0} | {:.2} |", new / old);
-        }
-    }
-    Ok(())
-}
-
-fn nanos_per_event(run: &Cost) -> Result<f64> {
-    let summary: serde_json::Value = serde_json::from_str(&run.stdout)?;
-    Ok(run.cpu * 1e9 / summary["events"].as_f64().context("the summary has no events")?)
 }
 
 /// Compares `run` of a scenario that passes with the same scenario under a limit that it exceeds.

@@ -1,4 +1,4 @@
-//! The measurements recorded in `results/`. Each topic prints its figures, mostly as Markdown.
+//! The measurements behind the book and `results/`. Each topic prints its figures, mostly as Markdown.
 //!
 //! `WINSTORM` and `WINSTORM_WINS` name programs to measure instead of a fresh build.
 //! Topics that drive outside programs are scripts in `xtask/measure`.
@@ -15,13 +15,10 @@ use xshell::{Shell, cmd};
 use crate::{target_dir, winstorm};
 
 const TOPICS: &str = "\
-topics (see results/README.md and results/development/README.md):
+topics (see docs/reference/performance.md, docs/protocols/validation.md and results/README.md):
   admin [RECORDS]              how long `winstorm-wins admin` commands delay queries
   audit [MEGABYTES [ROUNDS]]   `winstorm audit` beside tshark
-  browsers                     time and memory of the large browser scenarios
   build COMMIT                 build and test times of HEAD against COMMIT
-  cluster [SEEDS]              what the cluster swarms find, and what they cover
-  cluster-versions             the cost of an event in Server 2022 against Server 2003
   early-end bugs | SEED COUNT  the findings of searches with and without --run-to-end
   engines [ENGINE..]           a sweep and a search on HyperQueue and Slurm
   failover-clients SEED        predicted outages against those of six real SQL Server clients
@@ -30,7 +27,6 @@ topics (see results/README.md and results/development/README.md):
   kernel | net | wins [ARG..]  the benchmark of that name
   models                       the models of Samba against the real programs
   programs [twice]             the cost of external programs, or whether 20 seeds repeat
-  programs against OLD         the cost of nmbd, relative to the winstorm executable OLD
   page                         what --out costs, and how soon the page opens
   injected-bugs [BUG..]        how well injected bugs are found, shrunk and explained
   real-traffic FOLDER          our codecs and profiles against a folder of captures
@@ -38,7 +34,7 @@ topics (see results/README.md and results/development/README.md):
   scale                        100,000 and 1,000,000 clients
   search                       the runs that a search needs for each injected bug, and its speed
   serve [FOLDER]               the throughput of `winstorm-wins serve` beside Samba
-  view [OLD]                   how soon `winstorm view` responds to a click, beside an older program";
+  view                         how soon `winstorm view` responds to a click";
 
 /// Measures the topic that `args` name, or lists the topics.
 pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
@@ -59,11 +55,7 @@ pub(crate) fn run(sh: &Shell, args: &[&str]) -> Result<()> {
             let script = cmd!(sh, "python3 xtask/measure/{name}.py {args...}");
             script.env("PYTHONPATH", target_dir(sh).join("playwright")).run()?;
         }
-        ["browsers"] => cost::browsers(sh)?,
         ["build", commit] => build::build(sh, commit)?,
-        ["cluster"] => swarms::cluster(sh, None)?,
-        ["cluster", seeds] => swarms::cluster(sh, Some(seeds.parse()?))?,
-        ["cluster-versions"] => cost::cluster_versions(sh)?,
         ["failover-clients", ref args @ ..] => {
             sh.set_var("WINSTORM", winstorm(sh, "release")?);
             let folder = target_dir(sh).join("failover-clients");
@@ -109,6 +101,6 @@ fn real_traffic(sh: &Shell, captures: PathBuf) -> Result<()> {
 }
 
 /// Prints the head of a Markdown table whose `columns` are separated by `|`.
-fn table_head(columns: &str) {
+pub(crate) fn table_head(columns: &str) {
     println!("\n| {columns} |\n{}|", "|---".repeat(columns.split('|').count()));
 }

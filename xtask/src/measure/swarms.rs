@@ -1,4 +1,4 @@
-//! What swarms find: failures and coverage of clusters, and injected bugs.
+//! How well the swarms find the injected bugs, and how well those are shrunk and explained.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -13,35 +13,6 @@ use crate::winstorm;
 
 /// A row of `runs.csv`, by column name.
 type Run = BTreeMap<String, String>;
-
-/// Prints the failing seeds of each cluster swarm, and how often each event, quirk and violation
-/// occurred. `seeds` replaces the sizes of the recorded sweeps.
-pub(super) fn cluster(sh: &Shell, seeds: Option<u32>) -> Result<()> {
-    let winstorm = winstorm(sh, "release")?;
-    for (name, recorded) in [("two-nodes", 10_000), ("four-nodes", 2000), ("nt40", 10_000)] {
-        let scenario = format!("scenarios/cluster/swarm-{name}.toml");
-        let runs = sweep(sh, &winstorm, &scenario, seeds.unwrap_or(recorded), &[])?;
-        let failed = failing_seeds(&runs);
-        let first = &failed[..failed.len().min(8)];
-        println!("\n## {name}\n\n{} of {} seeds fail; first: {first:?}", failed.len(), runs.len());
-        table_head("metric | runs with it | first seed | median of a run | most | total");
-        let columns = runs.first().context("the sweep has no runs")?.keys();
-        for column in
-            columns.filter(|name| name.starts_with("cluster.") || name.starts_with("events."))
-        {
-            let value = |run: &Run| run[column].parse().unwrap_or(0.0);
-            let hits: Vec<&Run> = runs.iter().filter(|run| value(run) > 0.0).collect();
-            let mut values: Vec<f64> = runs.iter().map(value).collect();
-            values.sort_by(f64::total_cmp);
-            let first = hits.first().map_or("-", |run| &run["seed"]);
-            let (median, most) = (values[(values.len() - 1) / 2], values[values.len() - 1]);
-            let [median, most, total] =
-                [median, most, values.iter().sum()].map(|value| (value * 1000.0).round() / 1000.0);
-            println!("| {column} | {} | {first} | {median} | {most} | {total} |", hits.len());
-        }
-    }
-    Ok(())
-}
 
 /// Searches for, shrinks and explains the named bugs of `tests/injected_bugs.toml`, or all of them.
 pub(super) fn injected_bugs(sh: &Shell, names: &[&str]) -> Result<()> {
