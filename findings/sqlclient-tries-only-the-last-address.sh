@@ -2,10 +2,10 @@
 # System.Data.SqlClient 4.9.1 on Linux (in PowerShell 7.6.6): of a name's two addresses, only the last is
 # tried.
 #
-# Microsoft's page "SqlClient support for high availability, disaster recovery" says, as we recall it, that
-# without MultiSubnetFailover the driver goes through all addresses of a name in turn. This driver never
-# contacts the first address, even if the last one refuses at once. It repeats the refused attempt until its
-# timeout, although the server listens at the first address.
+# Microsoft's page "SqlClient support for high availability, disaster recovery" says that without
+# MultiSubnetFailover the driver goes through all addresses of a name in turn (from a language model's
+# memory, unchecked). This driver never contacts the first address, even if the last one refuses at once.
+# It repeats the refused attempt until its timeout, although the server listens at the first address.
 #
 # Seen 2027-01-01 on Debian 12:
 #   server at the first address, default: not contacted

@@ -1,4 +1,4 @@
-//! A small hand-built cluster in its own world: two or more nodes, two networks and two disks.
+//! A small cluster, built directly in its own world: two or more nodes, two networks and two disks.
 
 use std::net::Ipv4Addr;
 use std::sync::Arc;

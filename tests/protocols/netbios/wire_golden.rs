@@ -1,5 +1,5 @@
-//! Golden bytes of every name service and replication message, written by hand from the layouts in
-//! RFC 1002 4.2 and MS-WINSRA 2.2.
+//! Golden bytes of every name service and replication message, which a language model derived from
+//! the layouts in RFC 1002 4.2 and MS-WINSRA 2.2.
 
 pub(crate) mod samples;
 

@@ -58,7 +58,7 @@ enum Evidence {
     Read,
     /// The figure follows from a packet format in the source.
     Derived,
-    /// The figure is from memory.
+    /// The figure is from a language model's memory, unchecked.
     Recalled,
 }
 

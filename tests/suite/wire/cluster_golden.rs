@@ -1,4 +1,4 @@
-//! Hand-written golden bytes of every kind of message between cluster nodes.
+//! Model-written golden bytes of every kind of message between cluster nodes.
 
 use crate::support::files::{files_in, read_file};
 use winstorm_base::{SimTime, SortedSet};
