@@ -43,6 +43,7 @@ def measure(title, file, server):
     clicks, tables = [], []
     with served(file) as view:
         view.settle()
+        # A page that opens on the whole run shows every host, so zoom in on the server.
         if view.button("Whole run").count():
             view.page.get_by_role("slider").press("0")
             view.page.locator(".node").first.focus()
