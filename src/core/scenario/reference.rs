@@ -1,7 +1,7 @@
 //! Generates the scenario reference: every table and key of the language, and every metric.
 //!
 //! The page is written by walking the grammar from its root, so it cannot omit a key. Only the
-//! description of value syntax (`reference/values.md`) and a few supplements are written by hand.
+//! description of value syntax (`reference/values.md`) and a few supplements are fixed text.
 //!
 //! The walk is depth first. A table that occurs in several places is described at the first, and is
 //! recognized at the others by its `Spec::what`, so different tables need different descriptions.

@@ -470,7 +470,8 @@ profile! {
     cross_subnet_threshold: u32 = if version >= W2016 { 20 } else { 5 };
     /// The interval between heartbeats on a route between sites, from 250ms to 4s.
     ///
-    /// Within one subnet, the values for sites apply only if one of them was changed (recalled).
+    /// Within one subnet, the values for sites apply only if one of them was changed (from a
+    /// language model's memory, unchecked).
     #[key(setting, kind = Interval)]
     cross_site_delay: SimDuration = SimDuration::from_secs(1);
     /// The number of unanswered heartbeats after which a route between sites is down.
@@ -484,14 +485,15 @@ profile! {
     /// Which nodes stay if not all can reach each other; the real order is unknown.
     #[key(advanced)]
     pruning_keeps: PruningRule = PruningRule::MostVotes;
-    /// The node that stays if `pruning_keeps` leaves a choice; the real rule is recalled.
+    /// The node that stays if `pruning_keeps` leaves a choice; the real rule is from a language
+    /// model's memory, unchecked.
     #[key(advanced)]
     pruning_prefers: IdOrder = IdOrder::LowestId;
     /// The delay after which Windows restarts a cluster service that has halted or crashed.
     #[key(setting, advanced, kind = Interval)]
     service_restart_delay: SimDuration = SimDuration::from_secs(if version >= W2025 { 15 } else { 60 });
     /// The time after which a hung cluster service is ended or, up to Server 2012 R2, stops its host. The
-    /// value from Server 2016 on is recalled.
+    /// value from Server 2016 on is from a language model's memory, unchecked.
     #[key(setting, kind = Interval)]
     clus_svc_hang_timeout: SimDuration = SimDuration::from_secs(if version >= W2016 { 135 } else { 60 });
     /// The time for which a member whose disk has stalled may hold up an update before it leaves the cluster.
@@ -509,7 +511,8 @@ profile! {
     /// Otherwise they go offline, and other nodes take them once the node has left.
     #[key(setting)]
     drain_on_shutdown: bool = version >= W2012R2;
-    /// Whether the groups of a lost, stopping or drained node stay in its site if they can (recalled).
+    /// Whether the groups of a lost, stopping or drained node stay in its site if they can (from a
+    /// language model's memory, unchecked).
     #[key(advanced)]
     prefers_same_site: bool = true;
     /// Whether the cluster takes the votes of lost nodes away, so that it can survive further failures.
@@ -543,7 +546,8 @@ profile! {
     /// The value for a cloud witness is unknown.
     #[key(setting)]
     arbitration_delay: SimDuration = SimDuration::from_secs(6);
-    /// Whether a failed witness is tried at once when its vote is needed (recalled).
+    /// Whether a failed witness is tried at once when its vote is needed (from a language model's
+    /// memory, unchecked).
     #[key(advanced)]
     tries_failed_witness: bool = true;
     /// The delay before a witness that was left failed is tried again.

@@ -72,7 +72,7 @@ pub enum Evidence {
     Measured(&'static str),
     /// This version was measured on Linux while it connected. How it notices a dead connection is inferred.
     ConnectingMeasured(&'static str),
-    /// The parameters come from Microsoft's documents, and some are recalled.
+    /// The parameters come from Microsoft's documents, and some from a language model's memory, unchecked.
     Documents,
 }
 
