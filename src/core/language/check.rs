@@ -124,6 +124,10 @@ fn unknown_key(
         let diagnostic = diagnostic.hint("move `include` above the first [table] of the file");
         return UnknownKey { diagnostic, meant: None };
     }
+    if let Some(removed) = vocabulary.removed.iter().find(|removed| removed.name == key) {
+        let diagnostic = diagnostic.hint(format!("this key was removed in {}", removed.release));
+        return UnknownKey { diagnostic: diagnostic.help(removed.advice), meant: None };
+    }
     if let Some(inner) = belongs_in(vocabulary, key, spec, table) {
         let diagnostic = diagnostic.hint(format!("this key belongs in `{inner}`"));
         return UnknownKey { diagnostic: diagnostic.note(accepted_keys(None)), meant: None };

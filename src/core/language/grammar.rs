@@ -189,6 +189,16 @@ pub struct Vocabulary {
     pub keywords: Vec<(KeywordKind, Vec<&'static Key>)>,
     pub contributed: Vec<&'static ContributedKeys>,
     pub synonyms: Vec<Synonyms>,
+    pub removed: Vec<&'static RemovedKey>,
+}
+
+/// A key that an earlier build accepted, and that a stored scenario may still have.
+pub struct RemovedKey {
+    pub name: &'static str,
+    /// The release that removed the key.
+    pub release: &'static str,
+    /// What to write instead.
+    pub advice: &'static str,
 }
 
 impl Vocabulary {

@@ -98,6 +98,12 @@ impl PlanBuilder<'_> {
             }
             return Some(definition);
         }
+        if let Some(advice) = advice_on_removed_metric(name) {
+            let error =
+                Diagnostic::new(node.span, format!("the metric `{name}` was removed in 0.3.0"));
+            self.out.add(error.hint("only a rerun can tell what one fault caused").help(advice));
+            return None;
+        }
         let known = self.metric_names();
         let near = nearest(name, known.iter().map(String::as_str));
         let mut error =
@@ -202,4 +208,19 @@ impl PlanBuilder<'_> {
         let all: Vec<String> = all.collect();
         format!("the pattern is `{}`; {}", definition.display_pattern(), all.join("; "))
     }
+}
+
+/// Says what to write in place of the metric `name`, if an earlier build had it.
+fn advice_on_removed_metric(name: &str) -> Option<&'static str> {
+    let (_, figure) = name.strip_prefix("fault.")?.rsplit_once('.')?;
+    Some(match figure {
+        "failover_time" => "write `failover.time`, which covers the whole run",
+        "failed_lookups" => "write `lookup.failed`, which covers the whole run",
+        "missed_lookups" => "write `lookup.client_down`, which covers the whole run",
+        "stale_answers" => "write `loss.stale_answers`, which covers the whole run",
+        "recovery_time" | "not_recovered" => {
+            "expect `lookup_success`, with a `from` at which the clients must have recovered"
+        }
+        _ => return None,
+    })
 }

@@ -221,5 +221,6 @@ pub(crate) fn vocabulary_of(list: &[&'static Plugin]) -> Vocabulary {
         ],
         contributed: list.iter().filter_map(|plugin| plugin.setup).flat_map(Setup::keys).collect(),
         synonyms: list.iter().map(|plugin| plugin.keywords.aliases).collect(),
+        removed: list.iter().flat_map(|plugin| plugin.keywords.removed_keys).collect(),
     }
 }

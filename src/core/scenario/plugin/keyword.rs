@@ -44,6 +44,8 @@ pub struct Keywords {
     pub routers: &'static [Keyword<InstalledService>],
     /// The names that other tools use for this plugin's keys.
     pub aliases: Synonyms,
+    /// The keys that earlier builds accepted. An error says what to write instead.
+    pub removed_keys: &'static [winstorm_language::grammar::RemovedKey],
 }
 
 impl Keywords {
@@ -57,6 +59,7 @@ impl Keywords {
         hosts: &[],
         routers: &[],
         aliases: &[],
+        removed_keys: &[],
     };
 }
 

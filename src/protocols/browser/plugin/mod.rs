@@ -24,6 +24,12 @@ const BROWSERS: Plugin = Plugin {
         workloads: steps::WORKLOADS,
         probes: steps::PROBES,
         conditions: conditions::CONDITIONS,
+        removed_keys: &[winstorm_language::grammar::RemovedKey {
+            name: "entries_max",
+            release: "0.3.0",
+            advice: "delete it, because a browse list has no limit; `long_lists = false` limits a \
+                     fetched list to 64 KB",
+        }],
         aliases: &[
             (&["local_master", "maintainserverlist", "browse_master"], &["maintain_server_list"]),
             (&["isdomainmaster", "is_domain_master"], &["preferred_master"]),

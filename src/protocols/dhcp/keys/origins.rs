@@ -82,10 +82,14 @@ keyword_enum! { VpnKind {
     "ssl-portal" => SslPortal,
     "openvpn" => OpenVpn,
     "openvpn-client" => OpenVpnClient,
+    // Scenarios that `import` and `retire` have stored contain this word.
+    "ipsec-interface" => Ipsec,
 } }
 keyword_enum! { OptionSyntax {
     "keyword" => Keyword,
     "custom" => Custom,
+    // Scenarios that `import` and `retire` have stored contain this word.
+    "number" => Custom,
 } }
 
 /// An entry of `dhcp_server.origins`.
@@ -96,7 +100,7 @@ pub struct OriginKeys<'a> {
     /// be a tag or a condition.
     #[key(required)]
     pub level: Spanned<'a, Option<OriginLevel>>,
-    /// The kind of VPN, for the level `vpn`. Default: none.
+    /// The kind of VPN, for the level `vpn`. `ipsec-interface` is the same as `ipsec`. Default: none.
     pub vpn: Spanned<'a, Option<VpnKind>>,
     /// The name by which the server addresses the place. Default: none.
     pub name: Option<String>,
@@ -107,6 +111,7 @@ pub struct OriginKeys<'a> {
     /// The address of a reservation, or the first address of a pool. Default: none.
     pub address: Option<Ipv4Addr>,
     /// How the configuration spells the options: by their keywords, or as `custom` options.
+    /// `number` is the same as `custom`.
     #[key(default = "keyword")]
     pub syntax: OptionSyntax,
     /// The value of option 44 here. 0.0.0.0 stands for an unknown address. Default: not set here.
