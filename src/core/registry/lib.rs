@@ -47,7 +47,7 @@ pub use path::{
 };
 pub use reg_text::{
     ExportError, REG_ERRORS_MAX, REG_LINES_MAX, RegDialect, RegFile, RegParseError,
-    RegParseErrorKind, SkippedSections, reg_file_text,
+    RegParseErrorKind, SkippedSections, reg_file_text, without_skipped_sections,
 };
 pub use save_restore::{Caller, RestoreOptions, STORAGE_LOST_MAX};
 pub use security::{ACCOUNT_MAX, EVERYONE, GRANTS_MAX, Rights, SecurityDescriptor};

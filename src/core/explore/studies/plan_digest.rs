@@ -46,6 +46,7 @@ pub(crate) fn plan_digest(plan: &Plan) -> Option<u64> {
         kb: _,
         notes: _,
         files: _,
+        verbatim_files: _,
         has_small: _,
     } = plan;
     let settings = source.settings();

@@ -165,6 +165,15 @@ impl RegFile {
     ///
     /// Returns all errors found in the file, stopping after [`REG_ERRORS_MAX`].
     pub fn parse(text: &str) -> Result<RegFile, Vec<RegParseError>> {
+        RegFile::parse_with(text, &mut |_, _| {})
+    }
+
+    /// Like [`RegFile::parse`], but passes each line after the header to `read`, with what the parser
+    /// made of it. A value that continues on further lines counts as one line.
+    pub(super) fn parse_with(
+        text: &str,
+        read: &mut dyn FnMut(u32, LineUse<'_>),
+    ) -> Result<RegFile, Vec<RegParseError>> {
         let mut parser = Parser::new(text);
         // Without a valid header this is not a `.reg` file, so further errors would be noise.
         let Some(dialect) = parser.header() else { return Err(parser.errors) };
@@ -182,6 +191,7 @@ impl RegFile {
                 parser.errors.push(RegParseError { line: parser.last_line, kind });
                 parser.skip_continuation();
             }
+            read(line, parser.use_of(text));
         }
         let Parser { changes, skipped, escaped_break, errors, .. } = parser;
         if !errors.is_empty() {
@@ -309,8 +319,20 @@ enum Section {
     Deleted,
     /// The section belongs to a root key other than HKEY_LOCAL_MACHINE. Lines are ignored until the
     /// next section starts.
-    Skipped,
+    Skipped {
+        root: String,
+    },
     Key(KeyPath),
+}
+
+/// What the parser makes of a line.
+pub(super) enum LineUse<'a> {
+    /// The line is not in a skipped section.
+    Read,
+    /// The line opens a section that is skipped, because it is below this root.
+    SkippedKey(&'a str),
+    /// The line is in a skipped section.
+    Skipped,
 }
 
 struct Parser<'a> {
@@ -329,14 +351,18 @@ struct Parser<'a> {
     errors: Vec<RegParseError>,
 }
 
+/// Returns the character that ends the lines of `text`.
+pub(super) fn line_end_of(text: &str) -> char {
+    if text.contains('\n') { '\n' } else { '\r' }
+}
+
 impl<'a> Parser<'a> {
     fn new(text: &'a str) -> Parser<'a> {
         let text = text.strip_prefix('\u{FEFF}').unwrap_or(text);
         // DOS-era editors may end the file with ^Z.
         let text = text.strip_suffix('\u{1A}').unwrap_or(text);
-        let line_end = if text.contains('\n') { '\n' } else { '\r' };
         Parser {
-            lines: text.split(line_end).enumerate().peekable(),
+            lines: text.split(line_end_of(text)).enumerate().peekable(),
             last_line: 0,
             continues: false,
             section: Section::None,
@@ -366,6 +392,15 @@ impl<'a> Parser<'a> {
         known
     }
 
+    /// Returns the use of the line `text`, which has just been parsed.
+    fn use_of(&self, text: &str) -> LineUse<'_> {
+        match &self.section {
+            Section::Skipped { root } if text.starts_with('[') => LineUse::SkippedKey(root),
+            Section::Skipped { .. } => LineUse::Skipped,
+            _ => LineUse::Read,
+        }
+    }
+
     /// Skips the remaining continuation lines of a byte list after an error.
     fn skip_continuation(&mut self) {
         while std::mem::take(&mut self.continues) {
@@ -390,7 +425,7 @@ impl<'a> Parser<'a> {
                 self.section = Section::Invalid;
                 self.key(text)
             }
-            Some(_) if matches!(self.section, Section::Skipped) => Ok(()),
+            Some(_) if matches!(self.section, Section::Skipped { .. }) => Ok(()),
             Some('@') => self.value(String::new(), &text[1..], dialect),
             Some('"') => {
                 let (name, rest) = quoted(&text[1..])?;
@@ -410,7 +445,7 @@ impl<'a> Parser<'a> {
         let key = key.strip_suffix('\\').filter(|key| !key.ends_with('\\')).unwrap_or(key);
         let path = match KeyPath::parse_rooted(key) {
             Err(PathError::OtherRoot { root, .. }) => {
-                self.section = Section::Skipped;
+                self.section = Section::Skipped { root: root.clone() };
                 self.skip_section(root);
                 return Ok(());
             }
@@ -457,7 +492,7 @@ impl<'a> Parser<'a> {
         // The data was parsed first, so that its errors are reported even without a valid key.
         let path = match &self.section {
             Section::None => return Err(Kind::NoKey),
-            Section::Invalid | Section::Skipped => return Ok(()),
+            Section::Invalid | Section::Skipped { .. } => return Ok(()),
             Section::Deleted => return Err(Kind::DeletedKey),
             Section::Key(path) if path.is_root() => return Err(Kind::RootValue),
             Section::Key(path) => path.clone(),

@@ -31,11 +31,13 @@
 mod ansi;
 mod export;
 mod import;
+mod redact;
 
 pub use export::ExportError;
 pub use import::{
     REG_ERRORS_MAX, REG_LINES_MAX, RegFile, RegParseError, RegParseErrorKind, SkippedSections,
 };
+pub use redact::without_skipped_sections;
 
 /// The version of the `.reg` file format.
 ///

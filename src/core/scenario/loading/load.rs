@@ -154,7 +154,8 @@ impl Plan {
     }
 
     /// Returns the scenario and then every file that it refers to, as they were when the plan was loaded.
-    /// Each comes with its path relative to the scenario's folder, with `/` as the separator.
+    /// Each comes with its path relative to the scenario's folder, with `/` as the separator, and is
+    /// [fit to be passed on](Plan::copy_to_pass_on).
     pub fn input_files(&self) -> Vec<(String, Vec<u8>)> {
         let sources = &self.source.texts.sources;
         let name = Path::new(&sources.scenario.path).file_name().unwrap_or_default();
@@ -165,12 +166,22 @@ impl Plan {
         for (path, InputFile { bytes, .. }) in &self.source.files {
             // The scenario would not find a copy of a file that it names by an absolute path.
             if let Some(path) = confined("", path) {
-                files.insert(path, bytes.clone());
+                let copy = self.copy_to_pass_on(&path, bytes.clone());
+                files.insert(path, copy);
             }
         }
         let name = name.to_string_lossy().replace(char::is_control, "_");
         files.remove(&name);
         [(name, self.own_text().into())].into_iter().chain(files).collect()
+    }
+
+    /// Returns what a copy of the input file `path` should hold, given its `bytes`. That is all of them,
+    /// except for the keys of a `.reg` file that no run reads, which may be a user's private data.
+    pub fn copy_to_pass_on(&self, path: &str, bytes: Vec<u8>) -> Vec<u8> {
+        if self.verbatim_files.iter().any(|file| confined("", file).as_deref() == Some(path)) {
+            return bytes;
+        }
+        winstorm_registry::without_skipped_sections(&bytes).unwrap_or(bytes)
     }
 
     /// Loads this plan's scenario again with further `path=value` overrides. No file is read again.

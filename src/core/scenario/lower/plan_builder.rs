@@ -135,6 +135,8 @@ impl<'a> PlanBuilder<'a> {
 
     /// Reads the file that `node` names, with its permissions. An error says where files are searched for.
     pub fn read_file_with_mode(&mut self, node: &Item) -> Option<InputFile> {
+        let path = self.out.sources.resolve(node.span, node.text()?);
+        self.plan.verbatim_files.insert(path);
         self.read_input(node, "").inspect(|file| self.source_digest.fold_bytes(&file.bytes))
     }
 

@@ -87,6 +87,9 @@ pub struct Plan {
     pub notes: Vec<Note>,
     /// The files that the plan was read from: the scenario itself, then those it refers to.
     pub files: Vec<PathBuf>,
+    /// The files of which every byte can matter, such as those of external programs, by their paths
+    /// relative to the scenario's folder.
+    pub verbatim_files: winstorm_base::SortedSet<String>,
     /// The document and files that the plan was built from.
     pub source: Arc<ScenarioSource>,
     /// Whether the scenario defines a scaled-down variant of itself. The override
