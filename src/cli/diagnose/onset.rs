@@ -1,13 +1,14 @@
 //! `winstorm why --onset`: finds the time from which a failure was inevitable.
 
 use super::failure_selection::FailedRun;
-use crate::cli::shared::exit::{Exit, print_json, print_styled, report_fatal, style};
-use crate::cli::shared::files::open_output;
+use crate::cli::shared::exit::{Exit, output_failure, print_json, print_styled, style};
+use crate::cli::shared::files::{named_folder, open_output};
 use crate::cli::shared::output::SummaryFormat;
 use clap::{Args, value_parser};
 use std::path::PathBuf;
 use winstorm_explore::OnsetOptions;
 use winstorm_report::{when_files, when_json, when_text};
+use winstorm_results::saved::Purpose;
 
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Options of --onset")]
@@ -37,7 +38,9 @@ pub(crate) fn main(
     arguments: &OnsetArguments,
     format: SummaryFormat,
 ) -> Result<Exit, Exit> {
-    let folder = open_output(arguments.out.as_deref(), &failed.plan)?;
+    let plan = &failed.plan;
+    let open = |out| open_output(&named_folder(out, plan), Purpose::Results, &plan.files);
+    let folder = arguments.out.as_deref().map(open).transpose()?;
     let OnsetArguments { moments, tries, run_to_end, .. } = *arguments;
     let options = OnsetOptions { moments, tries, runs_to_end: run_to_end };
     let curve = failed.diagnose(|diagnosis| diagnosis.when(options))?;
@@ -47,7 +50,7 @@ pub(crate) fn main(
     }
     if let Some(folder) = folder {
         let files = folder.replace(&when_files(&failed.result, &curve), Vec::new());
-        for file in files.map_err(report_fatal)? {
+        for file in files.map_err(output_failure)? {
             noteln!("written: {}", file.display());
         }
     }

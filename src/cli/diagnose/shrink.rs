@@ -1,20 +1,21 @@
 //! `winstorm shrink`: finds a smaller scenario with the same failure and cause.
 
 use super::failure_selection::{CODES, FailureSelection};
-use crate::cli::shared::exit::{Exit, cannot_write, print_data, progress_bar, report_fatal};
+use crate::cli::shared::exit::{Exit, output_failure, print_data, progress_bar, report_fatal};
 use crate::cli::shared::files::{PathArgument, ensure_distinct};
+use crate::cli::shared::scenario_files::name_beside;
 use crate::cli::shared::stored::{keep_modes, path_below};
 use clap::Args;
-use std::fs::File;
-use std::io::Write;
+use std::fs;
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
-use std::{fs, io};
 use winstorm_base::SimDuration;
-use winstorm_console::folder_of;
 use winstorm_explore::{ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink};
+use winstorm_files::{
+    Destination, OutputError, Replace, SEAL, create_folder, failed, folder_of, is_unedited, seal,
+};
 use winstorm_results::command::{command_line, path_argument};
-use winstorm_scenario::{Plugins, parse_interval};
+use winstorm_scenario::{Plan, Plugins, parse_interval};
 
 /// The limit on the number that distinguishes a copied file from other files of the same name.
 const NUMBERED_COPIES_MAX: u32 = 1000;
@@ -34,6 +35,24 @@ pub(crate) struct ShrinkArguments {
     /// Write every attempted change and its outcome to this file.
     #[arg(long, value_name = "FILE")]
     log: Option<PathBuf>,
+    /// Overwrite the files of --out and --log even if `shrink` did not write them, or if they have been
+    /// edited.
+    #[arg(long)]
+    force: bool,
+}
+
+impl ShrinkArguments {
+    fn destination<'a>(&self, file: &'a Path) -> Destination<'a> {
+        let replace = if self.force { Replace::Anything } else { Replace::If(&is_unedited) };
+        Destination::new(file, replace).or_refuse(
+            "`shrink` did not write it, or it has been edited; choose another name, or use --force",
+        )
+    }
+
+    /// Writes `text`, with a last line by which the next `shrink` knows that nobody has edited it.
+    fn write(&self, file: &Path, text: &str) -> Result<(), OutputError> {
+        self.destination(file).write(seal(&format!("{text}# {SEAL}\n")).as_bytes())
+    }
 }
 
 /// The results of the search so far.
@@ -79,14 +98,16 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
         progress().lines.push(line);
     };
 
-    let original = &failed.plan.files[0];
-    let mut saved_to = arguments.out.as_deref();
+    let original = &*failed.plan;
+    // A pipe would get every improvement, one after the other.
+    let mut saved_to =
+        arguments.out.as_deref().filter(|file| !arguments.destination(file).is_stream());
     let mut improved = |shrunk: ShrunkScenario| {
         let mut progress = progress();
         if let Some(file) = saved_to {
-            let is_saved = is_replaceable(file)
-                && relocate_scenario(&shrunk, original, Some(file))
-                    .is_ok_and(|relocated| replace_file(file, &relocated.text).is_ok());
+            let is_saved = relocate_scenario(&shrunk, original, Some(file))
+                .and_then(|relocated| arguments.write(file, &relocated.text))
+                .is_ok();
             if !is_saved {
                 // The final result is still written, and any error is reported then.
                 saved_to = None;
@@ -122,52 +143,25 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ShrinkArguments) -> Result<Exi
 /// Writes the log, and the best scenario with its summary if there is one.
 fn write_results(
     arguments: &ShrinkArguments,
-    original: &Path,
+    original: &Plan,
     Progress { lines, best }: &Progress,
     seconds: f64,
 ) -> Result<(), Exit> {
     if let Some(file) = &arguments.log {
-        fs::write(file, lines.concat()).map_err(cannot_write(file))?;
+        arguments.write(file, &lines.concat()).map_err(output_failure)?;
     }
     let Some(shrunk) = best else { return Ok(()) };
-    let Relocated { text, notes } = relocate_scenario(shrunk, original, arguments.out.as_deref())?;
+    let Relocated { text, notes } =
+        relocate_scenario(shrunk, original, arguments.out.as_deref()).map_err(output_failure)?;
     for note in notes {
         noteln!("note: {note}");
     }
     noteln!("\n  tried   {} changes in {} runs and {seconds:.1}s", lines.len(), shrunk.runs);
     print_summary(shrunk, &text);
     let Some(file) = &arguments.out else { return print_data(&text) };
-    let written = match is_replaceable(file).then(|| replace_file(file, &text)) {
-        // A file may be writable in a folder that is not.
-        Some(Err(error)) if error.kind() == io::ErrorKind::PermissionDenied => {
-            fs::write(file, text)
-        }
-        Some(replaced) => replaced,
-        None => fs::write(file, text),
-    };
-    written.map_err(cannot_write(file))?;
+    arguments.write(file, &text).map_err(output_failure)?;
     noteln!("  rerun   {}", command_line("run", &[path_argument(file)]));
     Ok(())
-}
-
-/// Returns `false` for a device, pipe, symbolic link or read-only file, which a rename would destroy.
-fn is_replaceable(file: &Path) -> bool {
-    let found = fs::symlink_metadata(file).ok();
-    found.is_none_or(|found| found.is_file() && !found.permissions().readonly())
-}
-
-/// Writes `file` so that it is complete whenever the process ends. The file keeps its permissions.
-fn replace_file(file: &Path, text: &str) -> io::Result<()> {
-    let part = file.with_file_name(format!(".winstorm-{}.part", std::process::id()));
-    let write = |mut new: File| {
-        if let Ok(old) = fs::metadata(file) {
-            new.set_permissions(old.permissions())?;
-        }
-        new.write_all(text.as_bytes())
-    };
-    write(File::create_new(&part)?)
-        .and_then(|()| fs::rename(&part, file))
-        .inspect_err(|_| _ = fs::remove_file(&part))
 }
 
 /// Describes the `shrunk` scenario, whose text is `text`, on standard error.
@@ -200,19 +194,20 @@ fn shrink_failure(error: &ShrinkError) -> Exit {
     Exit::Failed
 }
 
-/// Checks that no input file would be overwritten, and creates the output folders. Called before
+/// Checks that no file would be lost, and creates the output folders. Called before
 /// shrinking starts, so that a bad path does not waste the time budget.
 fn prepare_files(arguments: &ShrinkArguments, read: &[PathBuf]) -> Result<(), Exit> {
     let mut all = Vec::from_iter(read.iter().map(|file| PathArgument::read("the scenario", file)));
     for (option, file) in [("--out", &arguments.out), ("--log", &arguments.log)] {
         let Some(file) = file else { continue };
-        if file.is_dir() {
-            return Err(usage_error!("{option} {} is a folder; specify a file", file.display()));
-        }
-        fs::create_dir_all(folder_of(file)).map_err(cannot_write(file))?;
         all.push(PathArgument::written(option, file));
     }
-    ensure_distinct(&all)
+    ensure_distinct(&all)?;
+    for file in arguments.out.iter().chain(&arguments.log) {
+        arguments.destination(file).check().map_err(output_failure)?;
+        create_folder(folder_of(file)).map_err(output_failure)?;
+    }
+    Ok(())
 }
 
 /// Returns the text of the shrunk scenario, with its file paths made relative to the folder of
@@ -222,18 +217,30 @@ fn prepare_files(arguments: &ShrinkArguments, read: &[PathBuf]) -> Result<(), Ex
 /// `out`. So are the files that an LMHOSTS file includes, which are looked up next to the scenario.
 fn relocate_scenario(
     shrunk: &ShrunkScenario,
-    original: &Path,
+    original: &Plan,
     out: Option<&Path>,
-) -> Result<Relocated, Exit> {
+) -> Result<Relocated, OutputError> {
     let folder = out.map_or(Path::new("."), folder_of);
     let mut included = shrunk.files.clone();
-    let home = folder_of(original);
+    let home = folder_of(&original.files[0]);
+    let copy_of = |file: &Path| {
+        let bytes = fs::read(file).map_err(failed("read", file))?;
+        Ok::<_, OutputError>(original.copy_to_pass_on(&name_beside(home, file), bytes))
+    };
+    let is_copy = |name: &Path, file: &Path| {
+        let found = read_below(folder, name);
+        found.is_some() && (found == fs::read(file).ok() || found == copy_of(file).ok())
+    };
     let mut copies = Vec::new();
     let text = shrunk.text(|file| {
         included.retain(|other| other != file);
         let name = path_below(folder, file).unwrap_or_else(|| {
             let name = path_below(home, file).unwrap_or_else(|| file.to_path_buf());
-            let name = if out.is_some() { unused_name(folder, &name, file) } else { name };
+            let name = if out.is_some() {
+                unused_name(folder, &name, &|name| is_copy(name, file))
+            } else {
+                name
+            };
             copies.push((file.to_path_buf(), name.clone()));
             name
         });
@@ -246,12 +253,10 @@ fn relocate_scenario(
     for (file, name) in winstorm_base::unique_in_order(copies.into_iter()) {
         let copy = folder.join(&name);
         if out.is_some() && is_free(folder, &name) {
-            let copied = fs::create_dir_all(folder_of(&copy))
-                .and_then(|()| io::copy(&mut File::open(&file)?, &mut File::create_new(&copy)?));
-            copied.map_err(cannot_write(&copy))?;
+            Destination::new(&copy, Replace::Nothing).write(&copy_of(&file)?)?;
             keep_modes(&[file], std::slice::from_ref(&copy));
             noteln!("written: {}", copy.display());
-        } else if !is_copy(folder, &name, &file) {
+        } else if !is_copy(&name, &file) {
             let (file, name) = (file.display(), name.display());
             notes.push(format!("the scenario needs a copy of {file} in its folder, as {name}"));
         }
@@ -259,14 +264,12 @@ fn relocate_scenario(
     Ok(Relocated { text, notes })
 }
 
-/// Returns a name in `folder` that is free or already holds a copy of `file`, preferring `name`.
-fn unused_name(folder: &Path, name: &Path, file: &Path) -> PathBuf {
+/// Returns a name in `folder` that is free or already holds the copy, preferring `name`.
+fn unused_name(folder: &Path, name: &Path, is_copy: &dyn Fn(&Path) -> bool) -> PathBuf {
     let base = name.file_name().unwrap_or_default().display();
     let numbered = (2..NUMBERED_COPIES_MAX).map(|number| PathBuf::from(format!("{number}-{base}")));
     let mut names = [name.to_path_buf()].into_iter().chain(numbered);
-    names
-        .find(|name| is_free(folder, name) || is_copy(folder, name, file))
-        .unwrap_or(name.to_path_buf())
+    names.find(|name| is_free(folder, name) || is_copy(name)).unwrap_or(name.to_path_buf())
 }
 
 /// Returns whether `name` can be created in `folder` without following a symbolic link.
@@ -275,10 +278,9 @@ fn is_free(folder: &Path, name: &Path) -> bool {
     !folder.join(name).exists() && !parts.any(|part| folder.join(part).is_symlink())
 }
 
-/// Returns whether `name` is a file in `folder` with the same contents as `file`.
-fn is_copy(folder: &Path, name: &Path, file: &Path) -> bool {
-    let copy = folder.join(name);
-    path_below(folder, &copy).is_some()
-        && copy.is_file()
-        && fs::read(file).ok() == fs::read(copy).ok()
+/// Returns the contents of `name`, if that is a file in `folder`.
+fn read_below(folder: &Path, name: &Path) -> Option<Vec<u8>> {
+    let file = folder.join(name);
+    path_below(folder, &file).filter(|_| file.is_file())?;
+    fs::read(file).ok()
 }

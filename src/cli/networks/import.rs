@@ -1,7 +1,7 @@
 //! `winstorm import`: builds one scenario from live servers, captures and exports.
 
 use super::traffic;
-use crate::cli::shared::exit::{Exit, cannot_write, print, print_data, report_invalid_input};
+use crate::cli::shared::exit::{Exit, output_failure, print, print_data, report_invalid_input};
 use crate::cli::shared::files::{PathArgument, ensure_distinct};
 use clap::{Args, ValueEnum};
 use std::fs::File;
@@ -10,6 +10,7 @@ use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 use winstorm_base::SortedSet;
+use winstorm_files::{Destination, Replace};
 use winstorm_import::facts::Export;
 use winstorm_import::formats::{EXPORT_LEN_MAX, FormatError};
 use winstorm_import::{ImportedScenario, anonymous, formats, is_about_cluster, unread_files};
@@ -80,11 +81,7 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exi
     if let Some(out) = &arguments.out {
         let sources = paths.iter().map(|path| PathArgument::read("the source", path));
         ensure_distinct(&Vec::from_iter(sources.chain([PathArgument::written("--out", out)])))?;
-        let is_taken = out.metadata().map_or(out.is_symlink(), |metadata| metadata.len() > 0);
-        if is_taken && !arguments.force {
-            let out = out.display();
-            return Err(usage_error!("{out} already exists; choose another name, or use --force"));
-        }
+        destination(out, arguments).check().map_err(output_failure)?;
     }
 
     let (mut exports, mut notes) = read_sources(arguments, &paths)?;
@@ -112,8 +109,7 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exi
         note!("{}", scenario.summary);
         return print_data(&scenario.toml).map(|()| Exit::Success);
     };
-    fs::create_dir_all(out.parent().unwrap_or(out)).map_err(cannot_write(out))?;
-    fs::write(out, &scenario.toml).map_err(cannot_write(out))?;
+    destination(out, arguments).write(scenario.toml.as_bytes()).map_err(output_failure)?;
     let summary = scenario.summary;
     let file = shell_line(&[path_argument(out)]);
     let (purpose, command) = if is_cluster {
@@ -126,6 +122,13 @@ pub(crate) fn main(plugins: &Plugins, arguments: &ImportArguments) -> Result<Exi
          {purpose}:\n  {command}\n"
     ))?;
     Ok(Exit::Success)
+}
+
+/// Returns the place of the scenario. An earlier import is kept too, because its sources may be gone.
+fn destination<'a>(out: &'a Path, arguments: &ImportArguments) -> Destination<'a> {
+    let replace = if arguments.force { Replace::Anything } else { Replace::If(&<[u8]>::is_empty) };
+    Destination::new(out, replace)
+        .or_refuse("it already exists; choose another name, or use --force")
 }
 
 /// Expands each folder to the files in it and in its subfolders. Hidden files, scenarios and the

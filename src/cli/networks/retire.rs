@@ -4,7 +4,7 @@ use crate::cli::shared::exit::{
     Exit, output_failure, print, print_json, print_styled, print_warnings, refuse_option,
     report_fatal, report_invalid_input, style,
 };
-use crate::cli::shared::files::ensure_output_apart_from;
+use crate::cli::shared::files::{open_output, output_folder};
 use crate::cli::shared::memory::ensure_fits;
 use crate::cli::shared::output::SummaryFormat;
 use crate::cli::shared::signals::Signals;
@@ -18,7 +18,7 @@ use winstorm_explore::{
 use winstorm_import::retire::{Alternative, Fix, Simulator, scenario_text};
 use winstorm_report::impact_text;
 use winstorm_results::command::{command_line, path_argument, shell_line};
-use winstorm_results::saved::Folder;
+use winstorm_results::saved::Purpose;
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::{Plan, Plugins, load_file, load_sweep};
 
@@ -85,9 +85,10 @@ pub(crate) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
     }
     ensure_fits(plan.memory())?;
     let stem = file.file_stem().unwrap_or_default().to_string_lossy();
-    let out = arguments.out.clone().unwrap_or_else(|| Path::new("out").join(format!("{stem}-fix")));
-    ensure_output_apart_from(&out, &base.files)?;
-    let folder = Folder::open_finished(&out).map_err(output_failure)?;
+    let default = Path::new("out").join(format!("{stem}-fix"));
+    let out = output_folder(arguments.out.as_deref(), &default, &base);
+    let folder = open_output(&out, Purpose::Results, &base.files)?;
+    let out = out.path();
 
     let signals = Signals::listen();
     let runs = (HOST_RUNS / base.hosts.len().max(1)).clamp(*RUNS.start(), *RUNS.end());
@@ -191,7 +192,9 @@ fn output_files(plugins: &Plugins, file: &Path, fix: &Fix) -> Result<Vec<(String
             && relative.extension().is_none_or(|extension| extension != "toml")
         {
             let bytes = std::fs::read(path).map_err(report_fatal)?;
-            files.push((relative.to_string_lossy().replace('\\', "/"), bytes));
+            let name = relative.to_string_lossy().replace('\\', "/");
+            let copy = fixed.plan.copy_to_pass_on(&name, bytes);
+            files.push((name, copy));
         }
     }
     Ok(files)

@@ -4,29 +4,31 @@ use crate::cli::shared::exit::{
     Exit, output_failure, print_json, print_styled, print_warnings, report_fatal,
     report_invalid_input, style, verdict_exit_code,
 };
-use crate::cli::shared::files::ensure_output_apart_from;
+use crate::cli::shared::files::{open_output, output_folder};
 use crate::cli::shared::memory::ensure_fits;
 use crate::cli::shared::output::ReportFormat;
 use crate::cli::shared::run_selection::RunSelection;
 use crate::cli::shared::scenario_files::{ScenarioFile, name_beside, with_inputs};
 use crate::cli::shared::signals::Signals;
-use crate::cli::shared::stored::keep_modes;
+use crate::cli::shared::stored::{keep_modes, note_other_builds};
 use crate::cli::shared::trials::{JobsOption, with_runner_and_bar};
 use clap::{Args, ValueEnum, value_parser};
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, OnceLock};
 use winstorm_base::SimDuration;
 use winstorm_base::figures::pluralize;
-use winstorm_console::folder_of;
 use winstorm_explore::studies::results::survival::SurvivalTable;
 use winstorm_explore::{
     SurvivalError, SurvivalOptions, SurvivalProgress, SurvivalStudy, TrialError,
 };
+use winstorm_files::folder_of;
 use winstorm_report::{SummaryExtras, SurvivalComparison, SurvivalReport};
 use winstorm_results::command::path_argument;
-use winstorm_results::saved::{Folder, OutputError, SurvivalHeader};
+use winstorm_results::saved::{
+    Folder, Format, OutputError, Purpose, SurvivalHeader, Work, WorkKind,
+};
 use winstorm_results::statistics::SurvivalGate;
-use winstorm_scenario::{AssumptionKind, Plugins, load_sweep, parse_interval};
+use winstorm_scenario::{AssumptionKind, Plan, Plugins, load_sweep, parse_interval};
 
 #[derive(Args, Debug)]
 #[command(
@@ -130,10 +132,6 @@ impl SurviveArguments {
         }
         words
     }
-
-    fn folder(&self) -> PathBuf {
-        self.out.clone().unwrap_or_else(|| self.run.default_folder("survive"))
-    }
 }
 
 pub(crate) fn main(plugins: &Plugins, mut arguments: SurviveArguments) -> Result<Exit, Exit> {
@@ -146,23 +144,23 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SurviveArguments) -> Result
         load_sweep(plugins, &run.file, &run.overrides(), &[]).map_err(report_invalid_input)?;
     print_warnings(&loaded.plan.notes);
     ensure_fits(loaded.plan.memory())?;
-    let dir = arguments.folder();
-    ensure_output_apart_from(&dir, &loaded.plan.files)?;
+    let out = output_folder(arguments.out.as_deref(), &run.default_folder("survive"), &loaded.plan);
+    let dir = out.path();
 
     let options = arguments.options();
-    let header = SurvivalHeader {
-        survival_digest: options.digest(&loaded.plan),
-        arguments: [vec![path_argument(&run.file)], arguments.words()].concat(),
-    };
+    let header = SurvivalHeader { survival_digest: options.digest(&loaded.plan) };
     let signals = Signals::listen();
-    let folder = Folder::open(&dir).map_err(output_failure)?;
-    let (journal, finished) = header.resume(&folder).map_err(output_failure)?;
+    let folder = open_output(&out, Purpose::Resumable, &loaded.plan.files)?;
+    let words = [vec![path_argument(&run.file)], arguments.words()].concat();
+    let work = Work::new(WorkKind::Survive, words, &loaded.plan.files, &folder);
+    let (journal, finished) = header.resume(&folder, &work).map_err(output_failure)?;
     if !finished.is_empty() {
         noteln!("resuming with {}", pluralize(finished.len() as u64, "saved trial"));
     }
     let journal = Mutex::new(journal);
     let has_warned = OnceLock::new();
     let report_of = |table: &SurvivalTable, gate| SurvivalReport {
+        build: winstorm_explore::build(plugins),
         scenario: run.name(),
         options: arguments.words(),
         table: table.clone(),
@@ -202,11 +200,11 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SurviveArguments) -> Result
     let study = match outcome {
         Ok(Ok(study)) => study,
         Ok(Err(error)) => {
-            journal.remove(&folder).map_err(report_fatal)?;
+            journal.remove().map_err(report_fatal)?;
             return Err(usage_error!("{error}"));
         }
         Err(exit) => {
-            noteln!("the finished cases are saved; to resume: {}", header.command(&dir));
+            noteln!("the finished cases are saved; to resume: {}", work.command(dir));
             return Err(exit);
         }
     };
@@ -218,7 +216,7 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SurviveArguments) -> Result
     }
     let gate = |limit: Limit| SurvivalGate::new(&study.table, &arguments.accept, limit.outage_max);
     let report = report_of(&study.table, arguments.fail_if.map(gate));
-    let written = signals.finishing(|| write_files(&study, &report, folder_of(&run.file), &folder));
+    let written = signals.finishing(|| write_files(&study, &report, &loaded.plan, &folder));
     let extras = SummaryExtras {
         wall_s: Some(started.elapsed().as_secs_f64()),
         files: written.as_ref().cloned().unwrap_or_default(),
@@ -227,24 +225,25 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SurviveArguments) -> Result
         ..SummaryExtras::default()
     };
     let exit =
-        show(&report, shown.get(), written.is_ok().then_some(&dir), &extras, arguments.format);
-    written.and_then(|_| journal.remove(&folder)).map_err(output_failure)?;
+        show(&report, shown.get(), written.is_ok().then_some(dir), &extras, arguments.format);
+    written.and_then(|_| journal.remove()).map_err(output_failure)?;
     exit
 }
 
 /// Shows the table in one of `folders` again, or compares those in two.
 pub(crate) fn compare(
+    plugins: &Plugins,
     folders: &[PathBuf],
     extras: &SummaryExtras,
     format: ReportFormat,
 ) -> Result<Exit, Exit> {
     let (base, new) = match folders {
-        [dir] => return show(&read(dir)?, None, Some(dir), extras, format),
+        [dir] => return show(&read(plugins, dir)?, None, Some(dir), extras, format),
         [base, new] => (base, new),
         _ => return Err(usage_error!("only two survival tables can be compared, BASE and NEW")),
     };
     let names = [base, new].map(|dir| dir.display().to_string());
-    let comparison = SurvivalComparison::new(names, &read(base)?.table, &read(new)?.table);
+    let comparison = SurvivalComparison::new(names, &read(plugins, base)?, &read(plugins, new)?);
     if format == ReportFormat::Json {
         print_json(&comparison.json())?;
     } else {
@@ -253,14 +252,14 @@ pub(crate) fn compare(
     Ok(verdict_exit_code(comparison.verdict))
 }
 
-fn read(dir: &Path) -> Result<SurvivalReport, Exit> {
+fn read(plugins: &Plugins, dir: &Path) -> Result<SurvivalReport, Exit> {
     let read = || -> Result<SurvivalReport, Box<dyn std::error::Error>> {
         // Any table beside a journal is that of an earlier command.
-        if let Some(message) = Folder::unfinished_in(dir) {
+        if let Some(message) = Folder::unfinished_in(dir, &winstorm_explore::build(plugins)) {
             return Err(message.into());
         }
-        let report: SurvivalReport =
-            serde_json::from_slice(&std::fs::read(dir.join(SurvivalReport::FILE))?)?;
+        let report: SurvivalReport = Format::SurvivalTable.read(dir)?;
+        note_other_builds(plugins, dir, [&report.build]);
         if report.table.is_consistent() { Ok(report) } else { Err("the file is damaged".into()) }
     };
     read().map_err(|error| {
@@ -283,20 +282,21 @@ fn show(
     Ok(report.gate.as_ref().map_or(Exit::Success, |gate| verdict_exit_code(gate.verdict)))
 }
 
-/// Writes the report, and the scenario of each row. `home` is the folder of the original scenario.
+/// Writes the report, and the scenario of each row.
 fn write_files(
     study: &SurvivalStudy,
     report: &SurvivalReport,
-    home: &Path,
+    original: &Plan,
     folder: &Folder,
 ) -> Result<Vec<PathBuf>, OutputError> {
+    let home = folder_of(&original.files[0]);
     let mut scenarios = Vec::new();
     for index in 0..report.table.rows.len() {
         let text = study.scenario_text(index, &mut |path| name_beside(home, path));
         scenarios.push(ScenarioFile { name: SurvivalReport::row_file(index), text });
     }
     let mut files = report.files(study.plan());
-    files.extend(with_inputs(scenarios, home, study.files())?);
+    files.extend(with_inputs(scenarios, home, study.files(), Some(original))?);
     let written = folder.replace(&files, Vec::new())?;
     keep_modes(study.files(), &written);
     Ok(written)

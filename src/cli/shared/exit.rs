@@ -1,8 +1,8 @@
 //! The exit codes for the results of simulations, and the style of the output.
 
 pub(crate) use winstorm_console::{
-    Exit, cannot_write, print, print_data, print_json, print_json_text, print_styled, report_fatal,
-    report_invalid_input,
+    Exit, output_failure, print, print_data, print_json, print_json_text, print_styled,
+    report_fatal, report_invalid_input,
 };
 
 use indicatif::{ProgressBar, ProgressStyle};
@@ -10,7 +10,6 @@ use std::fmt::Display;
 use std::io::IsTerminal;
 use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_report::Style;
-use winstorm_results::saved::OutputError;
 use winstorm_scenario::metrics::{Note, Verdict};
 use winstorm_scenario::{Diagnostic, Diagnostics};
 
@@ -24,7 +23,7 @@ Exit codes:
   4    An internal error or an operating system error occurred
   5    Inconclusive: nothing failed, but an expectation could not be evaluated or runs are missing
   130  Interrupted by Ctrl-C; completed results are kept
-  143  Terminated by SIGTERM or by closing the console; completed results are kept";
+  143  Terminated by SIGTERM or by closing the terminal; completed results are kept";
 
 /// Prints the `errors` of an override that winstorm has derived from `option`. The user did not write
 /// the override, so it is not quoted.
@@ -56,12 +55,6 @@ pub(crate) fn sweep_exit_code(sweep: &Sweep) -> Exit {
 pub(crate) fn not_deterministic(how: &dyn Display) -> Exit {
     noteln!("NOT DETERMINISTIC: {how}");
     Exit::NotDeterministic
-}
-
-/// Prints why an output folder could not be used, and returns the exit code. A folder that winstorm
-/// refuses to overwrite is reported as invalid input, and any other error as a fatal error.
-pub(crate) fn output_failure(error: OutputError) -> Exit {
-    if error.is_refusal() { usage_error!("{error}") } else { report_fatal(error) }
 }
 
 /// Returns the style for standard output: no wider than the terminal, and colored only if the

@@ -1,13 +1,65 @@
-//! Checks that keep a command from overwriting a file that it also uses for another purpose, or a
-//! file that winstorm did not write.
+//! Chooses and opens output folders, and keeps a command from overwriting a file that it also reads.
 
 pub(crate) use winstorm_console::{PathArgument, ensure_distinct};
 
 use super::exit::{Exit, output_failure};
 use std::fs;
 use std::path::{Path, PathBuf};
-use winstorm_results::saved::{Folder, is_results_folder};
+use winstorm_explore::build;
+use winstorm_results::saved::{
+    Folder, KEPT_FOLDER, OutputFolder, Purpose, Source, is_results_folder,
+};
 use winstorm_scenario::Plan;
+
+/// Returns the folder for results of `plan`: the one that `--out` has `named`, or else `default`.
+pub(crate) fn output_folder(named: Option<&Path>, default: &Path, plan: &Plan) -> OutputFolder {
+    if let Some(path) = named {
+        return named_folder(path, plan);
+    }
+    let folder = OutputFolder::by_default(default, build(&plan.plugins), source_of(plan));
+    note_other_default(default, folder.path());
+    folder
+}
+
+/// Returns the folder at `path`, which the user has named for results of `plan`.
+pub(crate) fn named_folder(path: &Path, plan: &Plan) -> OutputFolder {
+    OutputFolder::named(path, build(&plan.plugins), source_of(plan))
+}
+
+fn source_of(plan: &Plan) -> Source {
+    Source::of(plan.files.first().map(PathBuf::as_path))
+}
+
+/// Says so if the default folder is `chosen` in place of the `usual` one.
+pub(crate) fn note_other_default(usual: &Path, chosen: &Path) {
+    if usual != chosen {
+        let (usual, chosen) = (usual.display(), chosen.display());
+        noteln!("note: {usual} holds the results of another scenario, so these go to {chosen}");
+    }
+}
+
+/// Opens `out` for the results of a scenario that is read from `inputs`.
+pub(crate) fn open_output(
+    out: &OutputFolder,
+    purpose: Purpose,
+    inputs: &[PathBuf],
+) -> Result<Folder, Exit> {
+    ensure_output_apart_from(out.path(), inputs)?;
+    let folder = out.open(purpose).map_err(output_failure)?;
+    note_kept_files(&folder);
+    Ok(folder)
+}
+
+/// Says so if the earlier files of `folder` are going to be moved instead of replaced.
+pub(crate) fn note_kept_files(folder: &Folder) {
+    if folder.keeps_old_files() {
+        noteln!(
+            "note: an earlier release wrote {}, and its edits cannot be detected; its files are kept in {}",
+            folder.path().display(),
+            folder.path().join(KEPT_FOLDER).display()
+        );
+    }
+}
 
 /// Fails if the output folder contains a file that the scenario is read from, because the new
 /// output would replace that file. This can happen when the scenario reads a registry file that
@@ -17,21 +69,12 @@ pub(crate) fn ensure_output_apart_from(out: &Path, scenario: &[PathBuf]) -> Resu
     let Ok(folder) = fs::canonicalize(out) else { return Ok(()) };
     let is_inside =
         |file: &PathBuf| fs::canonicalize(file).is_ok_and(|real| real.starts_with(&folder));
-    let Some(file) = scenario.iter().find(|file| is_inside(file)) else {
-        return super::stored::StoredInputs::ensure_unedited(out);
-    };
+    let Some(file) = scenario.iter().find(|file| is_inside(file)) else { return Ok(()) };
     let (out, file) = (out.display(), file.display());
     Err(usage_error!(
         "--out {out} would replace {file}, which is an input of the scenario; choose another \
          folder"
     ))
-}
-
-/// Opens the folder that `--out` names, if any, for the results of a run of `plan`.
-pub(crate) fn open_output(out: Option<&Path>, plan: &Plan) -> Result<Option<Folder>, Exit> {
-    let Some(out) = out else { return Ok(None) };
-    ensure_output_apart_from(out, &plan.files)?;
-    Folder::open_finished(out).map(Some).map_err(output_failure)
 }
 
 /// Returns the files and the output folders in and below `folder`, in sorted order. Hidden entries are left

@@ -2,14 +2,14 @@
 
 use super::exit::{Exit, not_deterministic, print_warnings, report_fatal, report_invalid_input};
 use super::memory::ensure_fits;
-use super::stored::{ScenarioInput, StoredRun};
-use crate::cli::shared::stored::read_rows;
+use super::stored::{ScenarioInput, StoredRun, read_rows, unreadable};
 use clap::Args;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use winstorm_base::SimTime;
+use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_explore::{RunOptions, run};
-use winstorm_results::command::shell_line;
+use winstorm_results::command::{path_argument, shell_line};
 use winstorm_scenario::metrics::{RunResult, Verdict};
 use winstorm_scenario::{Diagnostics, Plan, Plugins, SMALL, load_file, parse_moment};
 
@@ -32,7 +32,10 @@ pub(crate) struct RunSelection {
     /// The run that an output folder has recorded for these options.
     #[arg(skip)]
     pub stored: Option<StoredRun>,
-    /// Whether the stored run has the same inputs and version, so that another digest is an error.
+    /// Whether that run failed.
+    #[arg(skip)]
+    pub has_stored_failure: bool,
+    /// Whether the stored run has the same inputs and build, so that another digest is an error.
     #[arg(skip)]
     pub must_repeat: bool,
 }
@@ -43,7 +46,7 @@ impl RunSelection {
     pub(crate) fn resolve(&self, plugins: &Plugins) -> Result<RunSelection, Exit> {
         let folder = &self.file;
         let ScenarioInput { file, overrides, origin } =
-            ScenarioInput::at(folder, &self.overrides())?;
+            ScenarioInput::at(plugins, folder, &self.overrides())?;
         let Some(origin) = origin else { return Ok(self.clone()) };
         let mut resolved = RunSelection {
             file,
@@ -52,13 +55,15 @@ impl RunSelection {
             must_repeat: origin.is_intact,
             ..RunSelection::default()
         };
+        let sweep = read_rows(plugins, folder).map_err(unreadable(folder))?;
         let seed = match origin.run {
             Some(run) => {
+                resolved.has_stored_failure = sweep.verdict() == Verdict::Fail;
                 let seed = self.seed.unwrap_or(run.seed);
                 resolved.stored = Some(run).filter(|run| run.seed == seed && !origin.is_overridden);
                 Some(seed)
             }
-            None => resolved.select_from_sweep(plugins, folder),
+            None => resolved.select_from_sweep(&sweep, folder),
         };
         if seed_override(&resolved.set).is_none() {
             resolved.seed = seed;
@@ -88,11 +93,7 @@ impl RunSelection {
 
     /// Selects the first failing run of the sweep in `folder` that fits the options, or else the first that
     /// fits them. Returns the seed.
-    fn select_from_sweep(&mut self, plugins: &Plugins, folder: &Path) -> Option<u64> {
-        // The rows of another version may be unreadable, and the scenario should still run.
-        let Ok(sweep) = read_rows(plugins, folder) else {
-            return self.seed;
-        };
+    fn select_from_sweep(&mut self, sweep: &Sweep, folder: &Path) -> Option<u64> {
         let overrides_of = |combination: u32| &sweep.combinations[combination as usize].overrides;
         let fitting = sweep.rows.iter().filter(|row| {
             self.seed.is_none_or(|seed| seed == row.seed)
@@ -112,6 +113,7 @@ impl RunSelection {
             );
         }
         self.set.clone_from(overrides);
+        self.has_stored_failure = row.verdict == Verdict::Fail;
         if !row.panicked() {
             self.stored = Some(StoredRun {
                 seed: row.seed,
@@ -144,18 +146,21 @@ impl RunSelection {
         result: Option<&RunResult>,
     ) -> Result<(), Exit> {
         let Some(stored) = &self.stored else { return Ok(()) };
-        let own = match result.map(StoredRun::of) {
-            Some(own) if own.until_ns == stored.until_ns => own,
+        let repeated;
+        let result = match result {
+            Some(result) if StoredRun::of(result).until_ns == stored.until_ns => result,
             _ => {
                 let options = RunOptions {
                     seed: self.seed,
                     until: stored.until_ns.map(SimTime),
-                    skips_evaluation: true,
+                    skips_evaluation: self.must_repeat,
                     ..RunOptions::default()
                 };
-                StoredRun::of(&run(&self.name(), plan, options).map_err(report_fatal)?)
+                repeated = run(&self.name(), plan, options).map_err(report_fatal)?;
+                &repeated
             }
         };
+        let own = StoredRun::of(result);
         let difference = format!(
             "the digest is {}, but that of the stored run is {}",
             own.digest, stored.digest
@@ -163,13 +168,18 @@ impl RunSelection {
         if own.digest == stored.digest {
             noteln!("reproduced: this run is identical to the stored one (digest {})", own.digest);
         } else if self.must_repeat {
+            let selection = shell_line(&[vec![path_argument(&self.file)], self.words()].concat());
             return Err(not_deterministic(&format!(
-                "{difference}, although the inputs and the version are the same. Another build of winstorm or \
-                 of an external program may have written it. To go on anyway, use {}",
-                self.name()
+                "{difference}, although the inputs and the build are the same. Another build of an \
+                 external program may have taken part. To go on anyway, use {selection}"
             )));
         } else {
             noteln!("warning: this is a different run: {difference}");
+        }
+        // Only `run` takes a warning for a failure.
+        let is_comparable = !self.must_repeat && stored.denies_warnings == result.denies_warnings;
+        if is_comparable && self.has_stored_failure && result.verdict() != Verdict::Fail {
+            noteln!("warning: the stored run failed, but this one does not");
         }
         Ok(())
     }

@@ -3,7 +3,8 @@
 use super::stored::path_below;
 use std::path::{Component, Path, PathBuf};
 use winstorm_base::SortedMap;
-use winstorm_results::saved::OutputError;
+use winstorm_files::{OutputError, failed};
+use winstorm_scenario::Plan;
 
 /// A scenario that is written to the output folder.
 pub(crate) struct ScenarioFile {
@@ -14,11 +15,12 @@ pub(crate) struct ScenarioFile {
 
 /// Returns the `scenarios` as (relative name, contents), together with a copy of each of `inputs`
 /// beside them, because a scenario can read only files in its own folder. `home` is the folder of the
-/// original scenario.
+/// original scenario. `plan`, if it was loaded from there, keeps private data out of the copies.
 pub(crate) fn with_inputs(
     scenarios: Vec<ScenarioFile>,
     home: &Path,
     inputs: &[PathBuf],
+    plan: Option<&Plan>,
 ) -> Result<Vec<(String, Vec<u8>)>, OutputError> {
     let mut files = SortedMap::new();
     for ScenarioFile { name, text } in scenarios {
@@ -30,8 +32,10 @@ pub(crate) fn with_inputs(
             let is_needed = !beside.ends_with(".toml") || text.contains(&format!("{beside}\""));
             let copy = format!("{folder}/{beside}");
             if is_needed && !files.contains_key(&copy) {
-                let bytes =
-                    std::fs::read(input).map_err(|e| OutputError::other("read", input, &e))?;
+                let mut bytes = std::fs::read(input).map_err(failed("read", input))?;
+                if let Some(plan) = plan {
+                    bytes = plan.copy_to_pass_on(&beside, bytes);
+                }
                 files.insert(copy, bytes);
             }
         }

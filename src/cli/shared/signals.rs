@@ -1,9 +1,9 @@
-//! Handles Ctrl-C and SIGTERM, and their Windows counterparts: work in progress stops at its next
+//! Handles Ctrl-C, SIGTERM and the closing of the terminal: work in progress stops at its next
 //! step and keeps its completed results. Work that is too large to stop quickly is abandoned; see
 //! [`Signals::interruptible`].
 //!
 //! Installing a handler also lets the program be stopped as process 1 of a container, where the
-//! system ignores unhandled signals. A second signal ends the program immediately.
+//! system ignores unhandled signals. A later Ctrl-C or SIGTERM ends the program immediately.
 
 use super::exit::Exit;
 use std::sync::Arc;
@@ -83,18 +83,51 @@ impl Signals {
 
 #[cfg(unix)]
 fn install() -> Signals {
-    use signal_hook::consts::{SIGINT, SIGTERM};
-    use signal_hook::flag::{register, register_conditional_shutdown};
+    use signal_hook::consts::{SIGHUP, SIGINT, SIGTERM};
+    use signal_hook::flag::register;
 
     let signals = Signals::default();
-    for (signal, flag, exit) in [
-        (SIGINT, &signals.interrupted, Exit::Interrupted),
-        (SIGTERM, &signals.terminated, Exit::Terminated),
-    ] {
-        let _ = register_conditional_shutdown(signal, exit as i32, flag.clone());
-        let _ = register(signal, flag.clone());
+    let _ = register(SIGINT, signals.interrupted.clone());
+    let _ = register(SIGTERM, signals.terminated.clone());
+    // `nohup` asks the program to outlive its terminal.
+    if !is_ignored(SIGHUP) {
+        let _ = register(SIGHUP, signals.terminated.clone());
+    }
+    // A closing terminal sends SIGHUP several times, none of which asks for haste.
+    if let Ok(arrivals) = signal_hook::iterator::Signals::new([SIGINT, SIGTERM]) {
+        let _ = std::thread::Builder::new().spawn(move || exit_when_repeated(arrivals));
     }
     signals
+}
+
+/// Ends the process when a signal arrives some time after the first.
+#[cfg(unix)]
+#[expect(clippy::disallowed_types, reason = "signals arrive in real time")]
+fn exit_when_repeated(mut arrivals: signal_hook::iterator::Signals) {
+    /// The time within which signals count as one. `timeout` sends its signal to the program, and then to
+    /// the program's process group.
+    const ECHO: Duration = Duration::from_millis(100);
+
+    let mut first = None;
+    for signal in &mut arrivals {
+        if first.get_or_insert_with(std::time::Instant::now).elapsed() > ECHO {
+            let is_interrupt = signal == signal_hook::consts::SIGINT;
+            let exit = if is_interrupt { Exit::Interrupted } else { Exit::Terminated };
+            signal_hook::low_level::exit(exit as i32);
+        }
+    }
+}
+
+#[cfg(unix)]
+#[expect(unsafe_code, reason = "no library tells the action of a signal without changing it")]
+fn is_ignored(signal: i32) -> bool {
+    // SAFETY: `sigaction` is plain data, for which zeros are valid. Without a new action, the call only
+    // writes the current one to `action`.
+    unsafe {
+        let mut action: libc::sigaction = std::mem::zeroed();
+        libc::sigaction(signal, std::ptr::null(), &raw mut action) == 0
+            && action.sa_sigaction == libc::SIG_IGN
+    }
 }
 
 #[cfg(windows)]

@@ -4,16 +4,14 @@ use super::exit::Exit;
 use serde::{Deserialize, Serialize};
 use std::fs;
 use std::path::{Component, Path, PathBuf};
-use winstorm_base::{NAMED_BYTES_MAX, file_mode, hash_bytes, read_bytes};
-use winstorm_explore::studies::results::sweep::{Sweep, VERSION};
-use winstorm_results::saved::{ReadError, is_results_folder, read_sweep};
+use winstorm_base::{Build, NAMED_BYTES_MAX, file_mode, hash_bytes, read_bytes};
+use winstorm_explore::studies::results::sweep::Sweep;
+use winstorm_results::saved::{Format, Manifest, ReadError, is_results_folder, read_sweep};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{Plan, Plugins, is_replaced};
 
 /// The subfolder with the copies of the scenario and of the files that it refers to.
 const INPUTS: &str = "inputs";
-/// The file that holds [`StoredInputs`]. Every version must be able to read it.
-const RECORD: &str = "inputs.json";
 
 /// The files of an output folder, as (relative name, contents).
 pub(crate) type Files = Vec<(String, Vec<u8>)>;
@@ -33,7 +31,7 @@ pub(crate) struct Origin {
     pub run: Option<StoredRun>,
     /// The `--vary` options of a sweep.
     pub varied: Vec<String>,
-    /// Whether the version and the files are the same as when the folder was written.
+    /// Whether the build and the files are the same as when the folder was written.
     pub is_intact: bool,
     /// Whether the command line changes a value.
     pub is_overridden: bool,
@@ -42,8 +40,9 @@ pub(crate) struct Origin {
 /// The inputs of a run, as its output folder records them.
 #[derive(Serialize, Deserialize, Debug)]
 pub(crate) struct StoredInputs {
-    /// The version of winstorm that wrote the folder.
-    version: String,
+    /// The build that made the runs.
+    #[serde(flatten)]
+    build: Build,
     /// The name of the scenario file in [`INPUTS`].
     scenario: String,
     /// The `--set` options of the command.
@@ -79,10 +78,15 @@ pub(crate) struct StoredRun {
 impl ScenarioInput {
     /// Finds the scenario at `path`, and adds the overrides `given` on the command line. Warns if a stored
     /// scenario may not repeat its runs.
-    pub(crate) fn at(path: &Path, given: &[String]) -> Result<ScenarioInput, Exit> {
+    pub(crate) fn at(
+        plugins: &Plugins,
+        path: &Path,
+        given: &[String],
+    ) -> Result<ScenarioInput, Exit> {
         let mut given = given.to_vec();
         if !StoredInputs::is_in(path) {
             if is_results_folder(path) {
+                Manifest::read(path).map_err(unreadable(path))?;
                 return Err(usage_error!(
                     "{} holds no inputs, because it is from a search or a comparison; give a scenario \
                      file instead",
@@ -99,7 +103,7 @@ impl ScenarioInput {
                 || others.iter().any(|old| is_replaced(old, std::slice::from_ref(new)))
         });
         let file = path.join(INPUTS).join(&inputs.scenario);
-        let is_intact = inputs.check(path);
+        let is_intact = inputs.check(plugins, path);
         let origin = Origin {
             run: inputs.run,
             varied: inputs.varied,
@@ -143,7 +147,7 @@ pub(crate) fn input_files(
     let inputs = plan.input_files();
     let (scenario, _) = inputs.first().expect("the scenario comes first");
     let record = StoredInputs {
-        version: VERSION.into(),
+        build: winstorm_explore::build(&plan.plugins),
         scenario: scenario.clone(),
         overrides: overrides.to_vec(),
         varied: varied.to_vec(),
@@ -172,7 +176,7 @@ pub(crate) fn keep_modes(originals: &[PathBuf], written: &[PathBuf]) {
 impl StoredInputs {
     /// Returns whether `path` is an output folder that has its inputs.
     pub(crate) fn is_in(path: &Path) -> bool {
-        path.join(RECORD).is_file()
+        Format::Inputs.belongs_in(path)
     }
 
     /// Returns whether `path` is the output folder of a single run.
@@ -182,11 +186,7 @@ impl StoredInputs {
     }
 
     pub(crate) fn read(folder: &Path) -> Result<StoredInputs, Exit> {
-        let path = folder.join(RECORD);
-        let invalid =
-            |why: &dyn std::fmt::Display| usage_error!("cannot read {}: {why}", path.display());
-        let bytes = read_bytes(&path, NAMED_BYTES_MAX).map_err(|why| invalid(&why))?;
-        let record: StoredInputs = serde_json::from_slice(&bytes).map_err(|why| invalid(&why))?;
+        let record: StoredInputs = Format::Inputs.read(folder).map_err(unreadable(folder))?;
         // The folder may come from a stranger, and must not make us read or copy other files.
         for name in record.files.iter().map(|file| &file.name).chain([&record.scenario]) {
             let file = folder.join(INPUTS).join(name);
@@ -195,7 +195,8 @@ impl StoredInputs {
             if !is_plain
                 || file.exists() && (!file.is_file() || path_below(folder, &file).is_none())
             {
-                return Err(invalid(&format!("`{name}` is not a file in this folder")));
+                let error = Format::Inputs.error(format!("`{name}` is not a file in this folder"));
+                return Err(unreadable(folder)(error));
             }
         }
         Ok(record)
@@ -203,13 +204,14 @@ impl StoredInputs {
 
     /// Warns of everything that may keep the runs in `folder` from repeating, and returns `true` if there
     /// is nothing.
-    fn check(&self, folder: &Path) -> bool {
-        let mut is_intact = self.version == VERSION;
+    fn check(&self, plugins: &Plugins, folder: &Path) -> bool {
+        let own = winstorm_explore::build(plugins);
+        let mut is_intact = self.build == own;
         if !is_intact {
             noteln!(
-                "warning: {} was written by winstorm {}, and this is {VERSION}; the same seed may give another run",
+                "warning: {} was written by winstorm {}, and this is {own}; the same seed may give another run",
                 folder.display(),
-                self.version
+                self.build
             );
         }
         for file in self.changed_files(folder) {
@@ -232,20 +234,6 @@ impl StoredInputs {
         changed
     }
 
-    /// Fails if new results in `folder` would overwrite a user's edit of a stored file.
-    pub(crate) fn ensure_unedited(folder: &Path) -> Result<(), Exit> {
-        if StoredInputs::is_in(folder)
-            && let Some(file) =
-                StoredInputs::read(folder)?.changed_files(folder).iter().find(|file| file.exists())
-        {
-            return Err(usage_error!(
-                "{} has been edited and would be replaced; move it, or choose another folder",
-                file.display()
-            ));
-        }
-        Ok(())
-    }
-
     /// Returns the stored inputs of `folder`, if it has any, as the files of another output folder.
     pub(crate) fn copy(folder: &Path) -> Result<InputCopies, Exit> {
         if !StoredInputs::is_in(folder) {
@@ -266,9 +254,8 @@ impl StoredInputs {
     }
 
     fn with_files(&self, inputs: Files) -> Files {
-        let record = serde_json::to_string_pretty(self).expect("plain data") + "\n";
         let copies = inputs.into_iter().map(|(name, bytes)| (format!("{INPUTS}/{name}"), bytes));
-        copies.chain([(RECORD.into(), record.into_bytes())]).collect()
+        copies.chain([Format::Inputs.file(self)]).collect()
     }
 }
 
@@ -287,8 +274,40 @@ fn set_mode(_: &Path, _: u32) {}
 
 /// Reads the runs in the output folder of a sweep or run.
 pub(crate) fn read_rows(plugins: &Plugins, folder: &Path) -> Result<Sweep, ReadError> {
-    let read = |file| std::fs::read_to_string(folder.join(file)).map_err(|error| error.to_string());
-    read_sweep(plugins.catalogue(), &read)
+    let sweep = read_sweep(plugins.catalogue(), &Format::Rows.read_text(folder)?)?;
+    // A manifest from before 0.4.0 has no lengths, so only the summary shows that lines are missing.
+    if sweep.missing() > 0
+        && let Ok(summary) = read_bytes(&folder.join("summary.json"), NAMED_BYTES_MAX)
+        && let Ok(RunCount { runs }) = serde_json::from_slice(&summary)
+        && runs > sweep.rows.len()
+    {
+        let why = format!("the file is cut short: it has {} of {runs} runs", sweep.rows.len());
+        return Err(Format::Rows.error(why));
+    }
+    Ok(sweep)
+}
+
+/// The part of a sweep's summary that [`read_rows`] needs.
+#[derive(Deserialize)]
+struct RunCount {
+    runs: usize,
+}
+
+/// Returns a function that reports why the results in `folder` cannot be read.
+pub(crate) fn unreadable(folder: &Path) -> impl Fn(ReadError) -> Exit {
+    move |error| usage_error!("cannot read the results in `{}`: {error}", folder.display())
+}
+
+/// Says so if the results in `folder` were made by other `builds` than the running one.
+pub(crate) fn note_other_builds<'a>(
+    plugins: &Plugins,
+    folder: &Path,
+    builds: impl IntoIterator<Item = &'a Build>,
+) {
+    let own = winstorm_explore::build(plugins);
+    for build in builds.into_iter().filter(|build| **build != own) {
+        noteln!("note: {} holds results of winstorm {build}, and this is {own}", folder.display());
+    }
 }
 
 /// Returns the path of `file` relative to `folder`, or `None` if it is not in that folder.

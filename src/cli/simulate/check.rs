@@ -51,7 +51,7 @@ pub(crate) fn main(plugins: &Plugins, arguments: &CheckArguments) -> Result<Exit
             }
         };
         for path in paths {
-            match ScenarioInput::at(&path, &arguments.set) {
+            match ScenarioInput::at(plugins, &path, &arguments.set) {
                 Ok(input) => inputs.push(input),
                 Err(exit) => unreadable = Some(exit),
             }

@@ -11,26 +11,31 @@
 //!
 //! An input folder is never overwritten.
 
+use super::index::{ListedRun, runs_in};
 use super::parts::{self, Part};
 use super::search::SearchComparison;
-use super::suite::{ListedRun, runs_in};
 use super::sweep::write_and_show;
 use crate::cli::reference::metrics::{MetricSelection, known_names};
 use crate::cli::shared::exit::{
     Exit, not_deterministic, output_failure, print_json, print_styled, report_fatal, style,
     sweep_exit_code, verdict_exit_code,
 };
-use crate::cli::shared::files::{PathArgument, ensure_distinct};
+use crate::cli::shared::files::{PathArgument, ensure_distinct, note_other_default, open_output};
 use crate::cli::shared::output::{ReportFormat, ReportOptions, SummaryFormat};
-use crate::cli::shared::stored::{InputCopies, StoredInputs, read_rows};
+use crate::cli::shared::stored::{
+    InputCopies, StoredInputs, note_other_builds, read_rows, unreadable,
+};
 use clap::Args;
 use std::path::{Path, PathBuf};
+use winstorm_base::SortedSet;
+use winstorm_explore::build;
 use winstorm_explore::studies::results::merge::MergeError;
 use winstorm_explore::studies::results::sweep::Sweep;
-use winstorm_report::{Comparison, SummaryExtras, SurvivalReport};
+use winstorm_report::{Comparison, SummaryExtras};
 use winstorm_results::command::{command_line, path_argument, sweep_command};
 use winstorm_results::saved::{
-    Folder, Journal, ReadError, SavedSearch, is_results_folder, read_unfinished_part,
+    Folder, Format, Journal, OutputFolder, Purpose, ReadError, SavedSearch, Source,
+    is_results_folder, new_folder_beside, read_unfinished,
 };
 use winstorm_results::statistics::{Threshold, are_parts, compare_sweeps, is_measured};
 use winstorm_scenario::Plugins;
@@ -75,9 +80,27 @@ struct Side<'a> {
 }
 
 impl CompareArguments {
-    /// Returns the folder for merged results.
-    fn merged_folder(&self) -> &Path {
-        self.out.as_deref().unwrap_or(Path::new("comparison"))
+    /// Returns the folder for the merged or compared results of `scenarios`, which is none of the inputs.
+    fn output_folder<'a>(
+        &self,
+        plugins: &Plugins,
+        scenarios: impl IntoIterator<Item = &'a str>,
+    ) -> Result<OutputFolder, Exit> {
+        let scenarios = winstorm_base::unique_in_order(scenarios.into_iter());
+        let source = Source::of(scenarios.into_iter().map(Path::new));
+        let folder = match &self.out {
+            Some(out) => OutputFolder::named(out, build(plugins), source),
+            None => {
+                let usual = Path::new("comparison");
+                let folder = OutputFolder::by_default(usual, build(plugins), source);
+                note_other_default(usual, folder.path());
+                folder
+            }
+        };
+        let mut paths = vec![PathArgument::written("--out", folder.path())];
+        paths.extend(self.folders.iter().map(|dir| PathArgument::read("the results in", dir)));
+        ensure_distinct(&paths)?;
+        Ok(folder)
     }
 }
 
@@ -89,11 +112,11 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: CompareArguments) -> Result
         return Err(usage_error!("--fail-if needs exactly two folders, BASE and NEW"));
     }
     let arguments = &arguments;
-    if arguments.folders.iter().any(|dir| dir.join(SurvivalReport::FILE).exists()) {
-        return compare_tables(arguments, metrics);
+    if arguments.folders.iter().any(|dir| Format::SurvivalTable.belongs_in(dir)) {
+        return compare_tables(plugins, arguments, metrics);
     }
     if let Some(dir) = arguments.folders.iter().find(|dir| SavedSearch::is_in(dir)) {
-        return compare_searches(arguments, metrics, dir);
+        return compare_searches(plugins, arguments, metrics, dir);
     }
     if let [base, new] = &arguments.folders[..]
         && !arguments.merge
@@ -105,6 +128,10 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: CompareArguments) -> Result
             _ => false,
         };
         if !is_one_sweep || !arguments.fail_if.is_empty() {
+            for side in [&base, &new] {
+                let builds = side.results.iter().flat_map(|(_, sweep)| sweep.builds());
+                note_other_builds(plugins, side.folder, SortedSet::from_iter(builds));
+            }
             return compare_with_baseline(plugins, arguments, metrics, &base, &new);
         }
     }
@@ -128,7 +155,11 @@ fn skip_unstarted_parts(plugins: &Plugins, folders: &mut Vec<PathBuf>) {
     }
 }
 
-fn compare_tables(arguments: &CompareArguments, metrics: &[String]) -> Result<Exit, Exit> {
+fn compare_tables(
+    plugins: &Plugins,
+    arguments: &CompareArguments,
+    metrics: &[String],
+) -> Result<Exit, Exit> {
     let report = arguments.report;
     for (option, is_given) in [
         ("--out", arguments.out.is_some()),
@@ -141,7 +172,12 @@ fn compare_tables(arguments: &CompareArguments, metrics: &[String]) -> Result<Ex
             return Err(usage_error!("{option} does not apply to survival tables"));
         }
     }
-    crate::cli::networks::survive::compare(&arguments.folders, &report.extras(), report.format)
+    crate::cli::networks::survive::compare(
+        plugins,
+        &arguments.folders,
+        &report.extras(),
+        report.format,
+    )
 }
 
 fn is_search_part(folder: &Path) -> bool {
@@ -150,6 +186,7 @@ fn is_search_part(folder: &Path) -> bool {
 
 /// Shows the search in `dir` if it is whole and the only folder, or else merges the parts of a search.
 fn compare_searches(
+    plugins: &Plugins,
     arguments: &CompareArguments,
     metrics: &[String],
     dir: &Path,
@@ -172,12 +209,11 @@ fn compare_searches(
     }
     let format =
         if report.format == ReportFormat::Json { SummaryFormat::Json } else { SummaryFormat::Text };
-    let comparison = SearchComparison { format, verbose: report.verbose };
+    let comparison = SearchComparison { plugins, format, verbose: report.verbose };
     if is_whole {
         return comparison.show(dir);
     }
-    ensure_apart_from_inputs(arguments.merged_folder(), arguments)?;
-    comparison.merge(&arguments.folders, arguments.merged_folder())
+    comparison.merge(&arguments.folders, &|scenario| arguments.output_folder(plugins, [scenario]))
 }
 
 /// Reads the results in `folder`, which have no name, or those in its subfolders, which `run` and `sweep`
@@ -202,7 +238,7 @@ fn read_side<'a>(plugins: &Plugins, folder: &'a Path) -> Result<Side<'a>, Exit> 
 
 /// Returns the runs in the subfolders of `folder`, or none if `folder` itself holds results.
 fn inner_runs(folder: &Path) -> Result<Vec<ListedRun>, Exit> {
-    let has_results = is_results_folder(folder) || Folder::unfinished_in(folder).is_some();
+    let has_results = is_results_folder(folder) || Journal::is_in(folder);
     if folder.is_dir() && !has_results { runs_in(folder) } else { Ok(Vec::new()) }
 }
 
@@ -244,15 +280,15 @@ fn compare_with_baseline(
     let mut comparison = Comparison::new(names, results, metrics, &thresholds);
     add_errors(&mut comparison, base, new)?;
 
-    if let Some(out) = &arguments.out {
-        ensure_apart_from_inputs(out, arguments)?;
+    if arguments.out.is_some() {
         let both = join_sides(base, new)?;
+        let out = arguments.output_folder(plugins, scenarios_of(&both))?;
         let set = arguments.report.file_set();
         let files = comparison.files(&both, &extras, set);
-        let folder = Folder::open_finished(out).map_err(output_failure)?;
+        let folder = open_output(&out, Purpose::Results, &[])?;
         let tables =
             winstorm_report::write_long_tables(&both, set, &folder).map_err(report_fatal)?;
-        extras.files = folder.replace(&files, tables).map_err(report_fatal)?;
+        extras.files = folder.replace(&files, tables).map_err(output_failure)?;
     } else if arguments.report.all_files {
         return Err(usage_error!("--all-files needs --out"));
     }
@@ -293,10 +329,8 @@ fn join_sides(base: &Side<'_>, new: &Side<'_>) -> Result<Sweep, Exit> {
     compare_sweeps(sweeps).map_err(merge_failure)
 }
 
-fn ensure_apart_from_inputs(out: &Path, arguments: &CompareArguments) -> Result<(), Exit> {
-    StoredInputs::ensure_unedited(out)?;
-    let read = arguments.folders.iter().map(|dir| PathArgument::read("the results in", dir));
-    ensure_distinct(&[vec![PathArgument::written("--out", out)], read.collect()].concat())
+fn scenarios_of(sweep: &Sweep) -> impl Iterator<Item = &str> {
+    sweep.combinations.iter().map(|combination| combination.scenario.as_str())
 }
 
 fn merge_failure(why: MergeError) -> Exit {
@@ -312,14 +346,12 @@ fn merge(
     arguments: &CompareArguments,
     metrics: &[String],
 ) -> Result<Exit, Exit> {
-    let out = arguments.merged_folder();
-    ensure_apart_from_inputs(out, arguments)?;
-
     let mut sweeps = Vec::new();
     let mut parts = Vec::new();
     for folder in &arguments.folders {
         let sweep = read_results(plugins, folder)?;
-        parts.push(SweepPart::of(folder, &sweep));
+        note_other_builds(plugins, folder, sweep.builds());
+        parts.push(SweepPart::of(plugins, folder, &sweep));
         sweeps.push((name_of(folder), sweep));
     }
     let mut inputs = InputCopies::default();
@@ -344,11 +376,16 @@ fn merge(
     }
     let whole = compare_sweeps(sweeps).map_err(merge_failure)?;
 
-    let folder = Folder::open_finished(out).map_err(output_failure)?;
+    let out = arguments.output_folder(plugins, scenarios_of(&whole))?;
+    let folder = open_output(&out, Purpose::Results, &[])?;
+    let out = out.path();
     // The tables of an incomplete comparison do not record the commands that would complete it.
     let mut resume_commands = Vec::new();
     if whole.missing() > 0 && parts.iter().all(|part| part.can_be_completed) {
         resume_commands = completion_commands(arguments, metrics, out, &parts, &whole);
+    } else if whole.missing() > 0 && whole.compared.is_none() {
+        // This build cannot add to the runs of another.
+        resume_commands.push(sweep_command(&whole, None, metrics, &new_folder_beside(out)));
     }
     if arguments.report.format == ReportFormat::Json {
         for command in &resume_commands {
@@ -361,32 +398,40 @@ fn merge(
     Ok(sweep_exit_code(&whole))
 }
 
+/// Why a folder has no runs to compare.
+enum NoRuns {
+    /// The folder has unfinished work, of which this is the description. Any results are older.
+    Unfinished(String),
+    Unreadable(ReadError),
+}
+
 /// Like [`read_rows`], but also reads the runs that an unfinished part has saved so far.
-fn read_sweep_or_part(plugins: &Plugins, folder: &Path) -> Result<Sweep, ReadError> {
-    let journals = Journal::read_all(folder).unwrap_or_default();
+fn read_sweep_or_part(plugins: &Plugins, folder: &Path) -> Result<Sweep, NoRuns> {
+    let journals = Journal::read_all(folder).map_err(|why| NoRuns::Unfinished(why.to_string()))?;
     let written = read_rows(plugins, folder);
-    let Some(part) = read_unfinished_part(plugins.catalogue(), &journals) else {
-        return written;
+    let Some(unfinished) = Folder::unfinished_in(folder, &build(plugins)) else {
+        return written.map_err(NoRuns::Unreadable);
     };
-    // The results of this part are complete, but those of an earlier sweep are outdated.
-    if let Ok(written) = written
-        && written.is_same_sweep(&part)
-        && written.shard == part.shard
-    {
-        return Ok(written);
+    let Some(begun) = read_unfinished(plugins.catalogue(), &journals) else {
+        return Err(NoRuns::Unfinished(unfinished));
+    };
+    match written {
+        // Those of any other sweep are outdated.
+        Ok(written) if written.is_same_sweep(&begun) && written.shard == begun.shard => Ok(written),
+        _ if begun.shard.is_some() => Ok(begun),
+        _ => Err(NoRuns::Unfinished(unfinished)),
     }
-    Ok(part)
 }
 
 /// Reads the results of the sweep or run in `folder`, or prints why there are none.
 fn read_results(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
-    let read = read_sweep_or_part(plugins, folder);
-    let mut sweep = read.map_err(|error| match Folder::unfinished_in(folder) {
-        Some(why) => usage_error!("`{}` has no results yet: {why}", folder.display()),
-        None => usage_error!(
-            "`{}` is not the output folder of a sweep or run: {error}",
-            folder.display()
-        ),
+    let name = folder.display();
+    let mut sweep = read_sweep_or_part(plugins, folder).map_err(|error| match error {
+        NoRuns::Unfinished(why) => usage_error!("`{name}` has no results yet: {why}"),
+        NoRuns::Unreadable(error) if Format::Rows.belongs_in(folder) => unreadable(folder)(error),
+        NoRuns::Unreadable(error) => {
+            usage_error!("`{name}` is not the output folder of a sweep or run: {error}")
+        }
     })?;
     sweep.dedup_runs().map_err(merge_failure)?;
     Ok(sweep)
@@ -406,7 +451,7 @@ struct SweepPart<'a> {
 }
 
 impl<'a> SweepPart<'a> {
-    fn of(folder: &'a Path, sweep: &Sweep) -> SweepPart<'a> {
+    fn of(plugins: &Plugins, folder: &'a Path, sweep: &Sweep) -> SweepPart<'a> {
         let is_complete = sweep.missing() == 0;
         let shard = sweep.shard;
         let completion_command = if is_complete && shard.is_none() {
@@ -414,7 +459,12 @@ impl<'a> SweepPart<'a> {
         } else {
             Some(sweep_command(sweep, None, &[], folder))
         };
-        let can_be_completed = is_complete || sweep.compared.is_none();
+        let is_own = sweep.builds().into_iter().all(|other| *other == build(plugins));
+        let can_be_completed = if is_own {
+            is_complete || sweep.compared.is_none()
+        } else {
+            is_complete && shard.is_none()
+        };
         SweepPart { folder, shard, is_complete, can_be_completed, completion_command }
     }
 }

@@ -1,42 +1,46 @@
 //! The JUnit XML of `winstorm run --junit`: a test suite for each scenario, and a test case for each of
 //! its expectations.
 
-use crate::cli::shared::exit::{Exit, cannot_write};
+use crate::cli::shared::exit::{Exit, output_failure};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
-use std::fs;
 use std::path::{Path, PathBuf, absolute};
 use std::time::Duration;
-use winstorm_console::folder_of;
+use winstorm_files::{Destination, Replace, SEAL, has_seal, is_unedited, seal};
 use winstorm_report::{Style, SuiteCase, SummaryExtras};
 use winstorm_scenario::metrics::Verdict;
 
-/// Fails if `file` is something other than earlier XML, or lies in the output folder `out`.
+/// Fails if `file` must not be replaced, or lies in one of `output_folders`.
 pub(crate) fn check_destination(file: &Path, output_folders: &[PathBuf]) -> Result<(), Exit> {
-    // `run --junit *.toml` would otherwise overwrite the first scenario.
-    let is_foreign = || {
-        fs::read(file).is_ok_and(|bytes| {
-            !bytes.is_empty() && !String::from_utf8_lossy(&bytes).contains("<testsuites")
-        })
-    };
     let is_inside =
         |out| absolute(file).is_ok_and(|file| absolute(out).is_ok_and(|out| file.starts_with(out)));
-    let why = if file.is_dir() || file.is_file() && is_foreign() {
-        "exists and is not a JUnit file"
-    } else if output_folders.iter().any(is_inside) {
-        "is inside the output folder, which winstorm replaces as a whole"
-    } else {
-        return Ok(());
-    };
-    Err(usage_error!("--junit {} {why}; choose another name", file.display()))
+    if output_folders.iter().any(is_inside) {
+        return Err(usage_error!(
+            "--junit {} is inside the output folder, which winstorm replaces as a whole; choose another \
+             name",
+            file.display()
+        ));
+    }
+    destination(file).check().map_err(output_failure)
 }
 
 pub(crate) fn write(file: &Path, cases: &[SuiteCase]) -> Result<(), Exit> {
     let mut report = Report::new("winstorm");
     report.add_test_suites(cases.iter().map(test_suite));
     let xml = report.to_string().expect("writing to memory cannot fail");
-    fs::create_dir_all(folder_of(file))
-        .and_then(|()| fs::write(file, xml))
-        .map_err(cannot_write(file))
+    destination(file)
+        .write(seal(&format!("{xml}<!-- {SEAL} -->\n")).as_bytes())
+        .map_err(output_failure)
+}
+
+fn destination(file: &Path) -> Destination<'_> {
+    // `run --junit *.toml` would otherwise overwrite the first scenario.
+    Destination::new(file, Replace::If(&is_earlier_report))
+}
+
+fn is_earlier_report(old: &[u8]) -> bool {
+    // A workspace of a CI server may still have the report of a release without seals.
+    let is_ours = || String::from_utf8_lossy(old).contains(r#"<testsuites name="winstorm""#);
+    is_unedited(old) || !has_seal(old) && is_ours()
 }
 
 fn test_suite(case: &SuiteCase) -> TestSuite {

@@ -3,7 +3,8 @@
 pub(crate) mod capture;
 pub(crate) mod check;
 pub(crate) mod compare;
-pub(crate) mod junit;
+pub(crate) mod index;
+mod junit;
 pub(crate) mod new;
 pub(crate) mod parts;
 pub(crate) mod run;

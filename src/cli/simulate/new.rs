@@ -1,13 +1,13 @@
 //! `winstorm new`: writes a commented starter scenario or a shipped example, and the schema that its first
 //! line names. Both are embedded in the program, so the command needs no other file.
 
-use crate::cli::shared::exit::{Exit, cannot_write, print};
+use crate::cli::shared::exit::{Exit, output_failure, print};
 use crate::cli::shared::stored::Files;
 use clap::Args;
 use serde_json::Value;
-use std::fs::{self, File};
-use std::io::{self, ErrorKind, Write};
+use std::fs;
 use std::path::{Path, PathBuf};
+use winstorm_files::{Destination, Replace, SEAL, has_seal, is_unedited, seal};
 use winstorm_language::document;
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_results::command::{command_line, path_argument};
@@ -159,12 +159,15 @@ pub(crate) fn main(plugins: &Plugins, arguments: &NewArguments) -> Result<Exit, 
     }
     let created =
         Vec::from_iter(files.iter().map(|(path, _)| path.display().to_string())).join(", ");
-    // Replace an old schema instead of writing into it, because it may be a link.
-    let _ = fs::remove_file(&schema_file);
-    files.push((schema_file.clone(), schema(plugins.vocabulary()).into_bytes()));
     create_all(&files)?;
+    let has_new_schema = write_schema(plugins, &schema_file).inspect_err(|_| remove_all(&files))?;
     let advice = next_steps(&file, template.and_then(|template| template.vary));
-    print(&format!("Created {created}, and {} for editors.\n\n{advice}", schema_file.display()))?;
+    let schema = schema_file.display();
+    if has_new_schema {
+        print(&format!("Created {created}, and {schema} for editors.\n\n{advice}"))?;
+    } else {
+        print(&format!("Created {created}. Your own {schema} was kept.\n\n{advice}"))?;
+    }
     Ok(Exit::Success)
 }
 
@@ -298,19 +301,30 @@ fn check_destination(file: &Path, schema_file: &Path) -> Result<(), Exit> {
 /// Creates all of `files` or none, so that the same command can be tried again.
 fn create_all(files: &[(PathBuf, Vec<u8>)]) -> Result<(), Exit> {
     for (index, (path, bytes)) in files.iter().enumerate() {
-        if let Err(error) = create(path, bytes) {
-            for (earlier, _) in &files[..index] {
-                let _ = fs::remove_file(earlier);
-            }
-            return Err(cannot_write(path)(error));
+        if let Err(error) = Destination::new(path, Replace::Nothing).write(bytes) {
+            remove_all(&files[..index]);
+            return Err(output_failure(error));
         }
     }
     Ok(())
 }
 
-/// Writes a new file, creating its folder if necessary. Leaves no partial file behind.
-fn create(file: &Path, bytes: &[u8]) -> io::Result<()> {
-    fs::create_dir_all(file.parent().ok_or(ErrorKind::InvalidInput)?)?;
-    let written = File::create_new(file)?.write_all(bytes);
-    written.inspect_err(|_| drop(fs::remove_file(file)))
+fn remove_all(files: &[(PathBuf, Vec<u8>)]) {
+    for (path, _) in files {
+        let _ = fs::remove_file(path); // The error that led here is the one to report.
+    }
+}
+
+/// Writes the schema. Returns `false` if `file` is a schema that the user has edited or linked, which is
+/// then kept.
+fn write_schema(plugins: &Plugins, file: &Path) -> Result<bool, Exit> {
+    let text =
+        schema(plugins.vocabulary()).replacen('{', &format!("{{\n  \"$comment\": \"{SEAL}\","), 1);
+    // `check_destination` has found that any old file is a schema. Those of earlier releases have no seal.
+    let is_ours = |old: &[u8]| is_unedited(old) || !has_seal(old);
+    match Destination::new(file, Replace::If(&is_ours)).write(seal(&text).as_bytes()) {
+        Ok(()) => Ok(true),
+        Err(error) if error.is_refusal() => Ok(false),
+        Err(error) => Err(output_failure(error)),
+    }
 }

@@ -2,7 +2,7 @@
 
 use crate::cli::shared::exit::Exit;
 use std::path::{Path, PathBuf};
-use winstorm_base::SortedMap;
+use winstorm_base::{SimDuration, SortedMap};
 use winstorm_results::command::{command_line, path_argument};
 use winstorm_results::saved::Folder;
 
@@ -50,6 +50,11 @@ pub(super) fn refuse_budget() -> Exit {
         "--budget cannot be used with --shard, because the result would depend on the speed of each \
          computer; use the scheduler's time limit, after which the same command resumes the part"
     )
+}
+
+/// Returns `option` with the value `time`, in a form that needs no quotes.
+pub(super) fn time_option(option: &str, time: SimDuration) -> String {
+    format!("{option}={}", time.to_exact_string().replace(' ', ""))
 }
 
 /// Prints that the part at `index` in `folders` is of other work than the first. The error that says why

@@ -4,8 +4,10 @@
 use super::capture::CaptureFile;
 use super::trace::TraceFiles;
 use crate::cli::networks::retire::print_hint;
-use crate::cli::shared::exit::{Exit, print_json, print_styled, progress_bar, report_fatal, style};
-use crate::cli::shared::files::open_output;
+use crate::cli::shared::exit::{
+    Exit, output_failure, print_json, print_styled, progress_bar, report_fatal, style,
+};
+use crate::cli::shared::files::{named_folder, open_output};
 use crate::cli::shared::output::{ReportFormat, ReportOptions};
 use crate::cli::shared::run_selection::{RunSelection, parse_time_option};
 use crate::cli::shared::signals::Signals;
@@ -22,6 +24,7 @@ use winstorm_explore::{
     run_keeping_world, weigh_assumptions,
 };
 use winstorm_report::{SummaryExtras, render_all};
+use winstorm_results::saved::Purpose;
 use winstorm_scenario::metrics::{ExpectationKind, ExpectationResult, RunResult, Verdict};
 use winstorm_scenario::{Plan, parse_moment};
 use winstorm_sim::{HostId, World};
@@ -103,7 +106,8 @@ pub(crate) fn execute(
         return Err(usage_error!("the range of --messages starts after the run ends at --until"));
     }
     let registries = registry_hosts(&arguments.registry, &plan)?;
-    let folder = open_output(out, &plan)?;
+    let open = |out| open_output(&named_folder(out, &plan), Purpose::Results, &plan.files);
+    let folder = out.map(open).transpose()?;
 
     let name = chosen.name();
     #[expect(clippy::disallowed_types, reason = "how long the run took here, shown and never used")]
@@ -182,7 +186,7 @@ pub(crate) fn execute(
                 print_hint(&chosen.file, &plan)?;
             }
         }
-        written.map_err(report_fatal)
+        written.map_err(output_failure)
     };
 
     // Dropping a million hosts takes seconds. Do so only if further runs need the memory, or to

@@ -11,13 +11,15 @@ mod merge;
 
 pub(crate) use merge::SearchComparison;
 
-use super::parts::{self, SHARD_HELP, parse_shard, refuse_budget};
+use super::parts::{self, SHARD_HELP, parse_shard, refuse_budget, time_option};
 use super::sweep::abandon_runs;
 use crate::cli::shared::exit::{
     Exit, not_deterministic, output_failure, print_json, print_styled, print_warnings,
     progress_bar, report_fatal, report_invalid_input, style, verdict_exit_code,
 };
-use crate::cli::shared::files::ensure_output_apart_from;
+use crate::cli::shared::files::{
+    ensure_output_apart_from, note_kept_files, open_output, output_folder,
+};
 use crate::cli::shared::memory::{available, ensure_fits, jobs};
 use crate::cli::shared::output::SummaryFormat;
 use crate::cli::shared::run_selection::RunSelection;
@@ -31,18 +33,19 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 use winstorm_base::figures::{duration, grouped, pluralize};
 use winstorm_base::{SimDuration, hash_bytes};
-use winstorm_console::folder_of;
 use winstorm_explore::studies::results::search::SearchOutline;
 use winstorm_explore::{Search, SearchError, SearchOptions, TrialRunner, in_order};
+use winstorm_files::folder_of;
 use winstorm_report::{
     EarlyFailure, SearchExtras, SummaryExtras, search_files, search_json, search_text,
 };
-use winstorm_results::command::path_argument;
+use winstorm_results::command::{path_argument, shard_option};
 use winstorm_results::saved::{
-    BaselineFailure, Folder, Journal, OutputError, SavedSearch, SavedSearchError, SearchHeader,
+    BaselineFailure, Folder, Journal, OutputError, OutputFolder, Purpose, ResumedSearch,
+    SavedSearch, SavedSearchError, SearchHeader, Work, WorkKind,
 };
 use winstorm_results::statistics::SearchReport;
-use winstorm_scenario::{Plugins, SweepPlan, load_sweep, parse_interval};
+use winstorm_scenario::{Plan, Plugins, SweepPlan, load_sweep, parse_interval};
 
 /// The name of the scenario file that shows a failure without an added fault.
 const BASELINE_FILE: &str = "findings/no-added-fault.toml";
@@ -103,6 +106,7 @@ pub(crate) struct SearchArguments {
 struct SearchWorker<'a> {
     arguments: &'a SearchArguments,
     search: &'a Search,
+    plan: &'a Plan,
     folder: &'a Folder,
     signals: &'a Signals,
     threads: usize,
@@ -118,7 +122,6 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     #[expect(clippy::disallowed_types, reason = "the budget limits only the number of runs")]
     let started = std::time::Instant::now();
     let run = &arguments.run;
-    let dir = arguments.folder();
     if arguments.shard.is_some() && arguments.budget.is_some() {
         return Err(refuse_budget());
     }
@@ -127,14 +130,15 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
         load_sweep(plugins, &run.file, &run.overrides(), &[]).map_err(report_invalid_input)?;
     print_warnings(&plan.plan.notes);
     ensure_fits(plan.plan.memory())?;
-    ensure_output_apart_from(&dir, &plan.plan.files)?;
+    let out = output_folder(arguments.out.as_deref(), &run.default_folder("search"), &plan.plan);
+    ensure_output_apart_from(out.path(), &plan.plan.files)?;
 
     let signals = Signals::listen();
     let search = match prepare(&plan, arguments.search_options(), available()?, &signals) {
         Ok(search) => search,
         Err(SearchError::FailsAlready { reproduction, baseline, text }) => {
             let failure = BaselineFailure { reproduction: *reproduction, baseline };
-            return fails_already(arguments, &failure, text, &plan.plan.files);
+            return fails_already(arguments, &failure, text, &plan.plan, &out);
         }
         Err(
             error @ (SearchError::NoPoints(_)
@@ -148,15 +152,33 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     let preparation = started.elapsed();
 
     let outline = search.outline().clone();
-    let empty = SearchReport::new(run.name(), arguments.words(), outline);
+    let empty =
+        SearchReport::new(winstorm_explore::build(plugins), run.name(), arguments.words(), outline);
     let threads = jobs(plan.plan.memory(), arguments.jobs, empty.jobs())?;
     let header = SearchHeader::new(empty, arguments.shard, arguments.until_failure);
-    let folder = Folder::open_for_search(&dir).map_err(output_failure)?;
-    let saved = SavedSearch::resume(header, &folder).map_err(saved_failure)?;
+    let folder = open_output(&out, Purpose::Search, &plan.plan.files)?;
+    let mut words = [vec![path_argument(&run.file)], arguments.words()].concat();
+    words.extend(arguments.until_failure.then(|| "--until-failure".into()));
+    words.extend(shard_option(arguments.shard));
+    let work = Work::new(WorkKind::Search, words, &plan.plan.files, &folder);
+    let ResumedSearch { saved, journal, abandoned } =
+        SavedSearch::resume(header, &folder, &work).map_err(saved_failure)?;
+    if let Some(SearchHeader { search: old, .. }) = abandoned {
+        let why = if old.build == saved.header.search.build {
+            "another scenario or other options".to_string()
+        } else {
+            format!("winstorm {}", old.build)
+        };
+        noteln!(
+            "note: the search starts anew, because the jobs in {} are those of {why}",
+            out.path().display()
+        );
+    }
     noteln!("{}", estimate(search.outline(), arguments.shard, preparation, threads));
     let worker = SearchWorker {
         arguments,
         search: &search,
+        plan: &plan.plan,
         folder: &folder,
         signals: &signals,
         threads,
@@ -165,7 +187,7 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
             .budget
             .map(|budget| started.elapsed() + Duration::from_nanos(budget.nanos())),
     };
-    worker.main(saved)
+    worker.main(saved, journal)
 }
 
 /// Runs the scenario without added faults and plans the jobs, while showing the elapsed time.
@@ -195,10 +217,6 @@ impl SearchArguments {
         }
     }
 
-    fn folder(&self) -> PathBuf {
-        self.out.clone().unwrap_or_else(|| self.run.default_folder("search"))
-    }
-
     /// Returns the options that determine the jobs.
     fn words(&self) -> Vec<String> {
         let mut words = self.run.words();
@@ -217,8 +235,8 @@ impl SearchArguments {
         words
     }
 
-    /// Returns the further options of the command that resumes the search.
-    fn resume_words(&self, has_stopped_at_finding: bool) -> Vec<String> {
+    /// Returns the further options of the command that resumes the search in `dir`.
+    fn resume_words(&self, dir: &Path, has_stopped_at_finding: bool) -> Vec<String> {
         let mut words = Vec::new();
         if let Some(budget) = self.budget {
             words.push(time_option("--budget", budget));
@@ -229,7 +247,7 @@ impl SearchArguments {
         if let Some(jobs) = self.jobs {
             words.push(format!("--jobs={jobs}"));
         }
-        words.extend(["--out".into(), path_argument(&self.folder())]);
+        words.extend(["--out".into(), path_argument(dir)]);
         words
     }
 
@@ -241,7 +259,7 @@ impl SearchArguments {
 
 impl SearchWorker<'_> {
     /// Runs the jobs that `saved` lacks, and reports on all that are then finished.
-    fn main(&self, mut saved: SavedSearch) -> Result<Exit, Exit> {
+    fn main(&self, mut saved: SavedSearch, mut journal: Journal) -> Result<Exit, Exit> {
         let resumed = saved.finished_jobs();
         if resumed > 0 {
             let of = match self.arguments.shard {
@@ -250,8 +268,6 @@ impl SearchWorker<'_> {
             };
             noteln!("resuming after {} of {of}", grouped(resumed));
         }
-        let mut journal =
-            Journal::create(self.folder, &saved.header.line()).map_err(report_fatal)?;
         self.signals.interruptible_with(|| self.run(&mut saved, &mut journal), abandon_runs)?;
 
         let is_incomplete = saved.missing().next().is_some();
@@ -272,7 +288,7 @@ impl SearchWorker<'_> {
             // The journal of an interrupted search keeps other searches out of the folder.
             return Err(exit);
         }
-        journal.remove(self.folder).map_err(report_fatal)?;
+        journal.remove().map_err(report_fatal)?;
         Ok(self.arguments.exit(exit_code(&report)))
     }
 
@@ -349,7 +365,7 @@ impl SearchWorker<'_> {
             let text = self.search.scenario_text(file.reproduction, rename);
             scenarios.push(ScenarioFile { name: file.name, text });
         }
-        files.extend(with_inputs(scenarios, home, self.search.files())?);
+        files.extend(with_inputs(scenarios, home, self.search.files(), Some(self.plan))?);
         // The jobs come last, because they tell that the other files have been written.
         files.extend(saved.file(report));
         let written = self.folder.replace(&files, Vec::new())?;
@@ -360,11 +376,11 @@ impl SearchWorker<'_> {
     /// Writes the output files and prints the summary, even if the files could not be written.
     fn write_and_show(&self, saved: &SavedSearch, report: &SearchReport) -> Result<(), Exit> {
         let arguments = self.arguments;
-        let dir = arguments.folder();
+        let dir = self.folder.path();
         let written = self.signals.finishing(|| self.write_files(saved, report));
 
         let has_stopped = arguments.until_failure && !report.results.findings.is_empty();
-        let mut resume_commands = vec![report.command(&arguments.resume_words(has_stopped))];
+        let mut resume_commands = vec![report.command(&arguments.resume_words(dir, has_stopped))];
         let stop_reason = match (arguments.shard, self.signals.received()) {
             (Some((number, count)), _) => {
                 resume_commands.clear();
@@ -381,7 +397,7 @@ impl SearchWorker<'_> {
             verbose: arguments.verbose,
             ..SummaryExtras::default()
         };
-        let folder = written.is_ok().then_some(dir.as_path());
+        let folder = written.is_ok().then_some(dir);
         let extras = SearchExtras { summary, folder, stop_reason: Some(stop_reason) };
         show(report, &extras, arguments.format)?;
         written.map(drop).map_err(output_failure)
@@ -409,29 +425,32 @@ fn saved_failure(error: SavedSearchError) -> Exit {
     match error {
         SavedSearchError::Output(error) => output_failure(error),
         SavedSearchError::Differs(_) => not_deterministic(&error),
-        SavedSearchError::Searches(_) => usage_error!("cannot merge these folders: {error}"),
-        SavedSearchError::Unreadable(_) | SavedSearchError::Version { .. } => {
-            usage_error!("{error}")
+        SavedSearchError::Searches(_) | SavedSearchError::Builds { .. } => {
+            usage_error!("cannot merge these folders: {error}")
         }
+        SavedSearchError::Unreadable(..) => usage_error!("{error}"),
     }
 }
 
 /// Reports a failure without an added fault. `text` is the failing scenario, which may check more
-/// invariants than the original, and `files` are the original and the files that it reads.
+/// invariants than the original `plan`.
 fn fails_already(
     arguments: &SearchArguments,
     failure: &BaselineFailure,
     text: String,
-    files: &[PathBuf],
+    plan: &Plan,
+    out: &OutputFolder,
 ) -> Result<Exit, Exit> {
-    let dir = arguments.folder();
+    let dir = out.path();
+    let files = &plan.files;
     let home = folder_of(&arguments.run.file);
-    let part = arguments.shard.and_then(|_| failed_part(arguments, failure, &text));
-    let written = Folder::open_for_search(&dir).and_then(|folder| {
+    let part = arguments.shard.and_then(|_| failed_part(arguments, failure, &text, plan));
+    let written = out.open(Purpose::SearchResults).and_then(|folder| {
+        note_kept_files(&folder);
         let scenario = ScenarioFile { name: BASELINE_FILE.into(), text };
-        let mut files = with_inputs(vec![scenario], home, &files[1..])?;
+        let mut files = with_inputs(vec![scenario], home, &files[1..], Some(plan))?;
         files.extend(part);
-        folder.without_journals()?.replace(&files, Vec::new())
+        folder.replace(&files, Vec::new())
     });
     let written = written.inspect(|written| keep_modes(files, written));
     let (file, options) = match written {
@@ -453,11 +472,13 @@ fn failed_part(
     arguments: &SearchArguments,
     failure: &BaselineFailure,
     text: &str,
+    plan: &Plan,
 ) -> Option<(String, Vec<u8>)> {
     // The comments have the name of the scenario file, which may differ between the parts.
     let keys = String::from_iter(text.lines().skip_while(|line| line.starts_with('#')));
     let outline = SearchOutline { digest: hash_bytes(keys.as_bytes()), ..SearchOutline::default() };
-    let report = SearchReport::new(arguments.run.name(), arguments.words(), outline);
+    let build = winstorm_explore::build(&plan.plugins);
+    let report = SearchReport::new(build, arguments.run.name(), arguments.words(), outline);
     let mut header = SearchHeader::new(report.clone(), arguments.shard, arguments.until_failure);
     header.baseline_failure = Some(failure.clone());
     SavedSearch::new(header).file(&report)
@@ -497,9 +518,4 @@ fn estimate(
     format!(
         "{points} in {classes}; planned: about {runs}, which probably take less than {time} on {threads}"
     )
-}
-
-/// Returns `option` with the value `time`, in a form that needs no quotes.
-fn time_option(option: &str, time: SimDuration) -> String {
-    format!("{option}={}", time.to_exact_string().replace(' ', ""))
 }

@@ -5,22 +5,19 @@
 //! does not stop the others. Every [`Entry`] yields one [`SuiteCase`], in the same order, even
 //! after a signal. The exit code is that of the signal, or else the most serious by [`SEVERITY`].
 
+use super::index::Index;
 use super::junit;
 use super::run::{Job, RunArguments, execute};
-use crate::cli::shared::exit::{
-    Exit, cannot_write, print_json, print_styled, style, verdict_exit_code,
-};
+use crate::cli::shared::exit::{Exit, print_json, print_styled, style, verdict_exit_code};
 use crate::cli::shared::files::entries_below;
 use crate::cli::shared::output::ReportFormat;
 use crate::cli::shared::run_selection::RunSelection;
 use crate::cli::shared::signals::Signals;
 use crate::cli::shared::stored::StoredInputs;
-use serde::{Deserialize, Serialize};
-use std::fs;
 use std::path::{Path, PathBuf};
 use winstorm_explore::catch_panic;
 use winstorm_report::{SuiteCase, SummaryExtras, suite_text};
-use winstorm_results::saved::is_results_folder;
+use winstorm_results::saved::{Format, Source, is_results_folder};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{Diagnostics, Plugins, load_file};
 
@@ -39,17 +36,6 @@ pub(super) struct Entry {
     pub path: PathBuf,
     /// The folder for its results below `--out`.
     pub subfolder: String,
-}
-
-/// The file in `--out` that lists the scenarios of the latest command. Other subfolders are outdated.
-const INDEX: &str = "winstorm-runs.json";
-
-/// An entry of the [`INDEX`].
-#[derive(Serialize, Deserialize)]
-pub(crate) struct ListedRun {
-    pub subfolder: String,
-    /// Why the scenario has no results.
-    pub error: Option<String>,
 }
 
 /// The settings that the runs of all scenarios share.
@@ -75,8 +61,8 @@ impl From<Exit> for NoResult {
 
 pub(crate) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, Exit> {
     let is_alone = arguments.more.is_empty() && !is_scenario_folder(&arguments.chosen.file);
-    let entries =
-        find_entries(plugins, [&arguments.chosen.file].into_iter().chain(&arguments.more))?;
+    let given = [&arguments.chosen.file].into_iter().chain(&arguments.more);
+    let entries = find_entries(plugins, given.clone())?;
     let output_folder = |entry: &Entry| {
         let out = arguments.out.as_ref()?;
         Some(if is_alone { out.clone() } else { out.join(&entry.subfolder) })
@@ -84,8 +70,9 @@ pub(crate) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
     if let Some(file) = &arguments.junit {
         junit::check_destination(file, &Vec::from_iter(entries.iter().filter_map(output_folder)))?;
     }
+    let mut index = None;
     if !is_alone && let Some(out) = &arguments.out {
-        ensure_no_results(out)?;
+        index = Some(Index::begin(out, Source::of(given.map(PathBuf::as_path)), &entries)?);
     }
 
     let signals = Signals::listen();
@@ -113,9 +100,9 @@ pub(crate) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
 
     if !is_alone {
         show(&cases, arguments)?;
-        if let Some(out) = &arguments.out {
-            write_index(out, &entries, cases.iter().map(|case| case.error.clone()))?;
-        }
+    }
+    if let Some(index) = index {
+        index.finish(cases.iter().map(|case| case.error.clone()))?;
     }
     if let Some(file) = &arguments.junit {
         junit::write(file, &cases)?;
@@ -127,17 +114,6 @@ pub(crate) fn main(plugins: &Plugins, arguments: &RunArguments) -> Result<Exit, 
 pub(super) fn most_serious(exits: &[Exit], signals: &Signals) -> Exit {
     let worst = SEVERITY.into_iter().rfind(|exit| exits.contains(exit));
     signals.received().or(worst).expect("every scenario has ended with a code or a signal")
-}
-
-/// Fails if `out` cannot get a subfolder for each scenario, because it holds results itself.
-pub(super) fn ensure_no_results(out: &Path) -> Result<(), Exit> {
-    if is_results_folder(out) {
-        return Err(usage_error!(
-            "--out {} holds the results of a single scenario; choose another folder",
-            out.display()
-        ));
-    }
-    Ok(())
 }
 
 impl Runner<'_> {
@@ -174,38 +150,6 @@ pub(super) fn describe_first_error(diagnostics: &Diagnostics) -> Option<String> 
     let errors = diagnostics.errors();
     let first = errors.first()?;
     Some(format!("{} ({}:{})", first.message, first.file, first.line))
-}
-
-/// Writes the [`INDEX`]. `errors` has an item for each of `entries`.
-pub(super) fn write_index(
-    out: &Path,
-    entries: &[Entry],
-    errors: impl Iterator<Item = Option<String>>,
-) -> Result<(), Exit> {
-    let mut runs = Vec::new();
-    for (entry, error) in entries.iter().zip(errors) {
-        runs.push(ListedRun { subfolder: entry.subfolder.clone(), error });
-    }
-    let file = out.join(INDEX);
-    let json = serde_json::to_string_pretty(&runs).expect("plain data");
-    fs::create_dir_all(out)
-        .and_then(|()| fs::write(&file, json + "\n"))
-        .map_err(cannot_write(&file))
-}
-
-/// Returns the runs in `folder`: those that its index lists, or else all output folders below it.
-pub(crate) fn runs_in(folder: &Path) -> Result<Vec<ListedRun>, Exit> {
-    let file = folder.join(INDEX);
-    if file.is_file() {
-        let runs = fs::read(&file).and_then(|bytes| Ok(serde_json::from_slice(&bytes)?));
-        return runs.map_err(|error| usage_error!("cannot read {}: {error}", file.display()));
-    }
-    let mut runs = Vec::new();
-    for inner in entries_below(folder)?.iter().filter(|entry| is_results_folder(entry)) {
-        let subfolder = inner.strip_prefix(folder).unwrap_or(inner).display().to_string();
-        runs.push(ListedRun { subfolder, error: None });
-    }
-    Ok(runs)
 }
 
 pub(super) fn is_scenario_folder(path: &Path) -> bool {
@@ -272,8 +216,11 @@ fn scenarios_in(plugins: &Plugins, folder: &Path) -> Result<Vec<PathBuf>, Exit> 
     // A broken file that nothing includes stays, so that its error is reported.
     files.retain(|file| !(incomplete.contains(file) && included.contains(file)));
     if files.is_empty() {
-        let hint =
-            if folder.join(INDEX).exists() { "; to repeat a run, name its subfolder" } else { "" };
+        let hint = if Format::Index.belongs_in(folder) {
+            "; to repeat a run, name its subfolder"
+        } else {
+            ""
+        };
         return Err(usage_error!("{} contains no scenario (*.toml){hint}", folder.display()));
     }
     Ok(files)

@@ -7,9 +7,10 @@
 //! The scenarios of a folder are swept one after another, each into a subfolder, and share one summary.
 //!
 //! A sweep can stop in two ways. A signal or an unwritable journal leaves planned runs missing.
-//! `--budget` and `--until-failure` instead end the range of seeds early.
+//! `--budget` and `--until-failure` instead end the range of seeds early, and the sweep is then complete.
 
-use super::parts::{self, SHARD_HELP, parse_shard, refuse_budget};
+use super::index::{self, Index};
+use super::parts::{self, SHARD_HELP, parse_shard, refuse_budget, time_option};
 use super::run::SEED_HELP;
 use super::suite::{self, NoResult};
 use crate::cli::networks::retire::print_hint;
@@ -18,7 +19,7 @@ use crate::cli::shared::exit::{
     Exit, not_deterministic, output_failure, print_json, print_styled, print_warnings,
     progress_bar, report_fatal, report_invalid_input, style, sweep_exit_code,
 };
-use crate::cli::shared::files::ensure_output_apart_from;
+use crate::cli::shared::files::{note_other_default, open_output, output_folder};
 use crate::cli::shared::memory::jobs;
 use crate::cli::shared::output::{ReportFormat, ReportOptions};
 use crate::cli::shared::run_selection::seed_override;
@@ -36,10 +37,13 @@ use winstorm_base::figures::pluralize;
 use winstorm_base::{SimDuration, SortedMap, sort_by_key};
 use winstorm_explore::studies::results::merge::MergeError;
 use winstorm_explore::studies::results::sweep::Sweep;
-use winstorm_explore::{SweepError, SweepOptions, begin_sweep, sweep};
+use winstorm_explore::{SeedLimit, SweepError, SweepOptions, begin_sweep, sweep};
 use winstorm_report::{SummaryExtras, SweptScenario};
-use winstorm_results::command::sweep_command;
-use winstorm_results::saved::{Folder, Journal, OutputError, RowWriter, resume_rows};
+use winstorm_results::command::sweep_arguments;
+use winstorm_results::saved::{
+    Folder, Journal, OutputError, Purpose, RowWriter, Source, SweepHeader, Work, WorkKind,
+    is_journal_of, resume_rows,
+};
 use winstorm_results::statistics::is_measured;
 use winstorm_scenario::{Plugins, SweepPlan, is_replaced, load_sweep, parse_interval};
 
@@ -88,7 +92,8 @@ pub(crate) struct SweepArguments {
     exit_zero: bool,
     /// The folder for the tables, report and charts. If the sweep is interrupted, the same command
     /// resumes it. Default: `out/NAME`, where NAME is the name of the scenario file, or
-    /// `out/NAME-sweep` if that folder holds a single run or is FILE.
+    /// `out/NAME-sweep` if that folder holds a single run or is FILE. A default folder that holds the
+    /// results of another scenario is left alone, and the name gets a number.
     #[arg(long, value_name = "DIR")]
     out: Option<PathBuf>,
     #[command(flatten)]
@@ -102,12 +107,20 @@ struct SweepInput {
     varied: Vec<String>,
 }
 
+/// The output folder of one of several scenarios.
+#[derive(Copy, Clone)]
+struct Subfolder<'a> {
+    path: &'a Path,
+    /// Whether the command resumes one that was interrupted, which may have finished this scenario.
+    is_resumed: bool,
+}
+
 /// A sweep, or one part of it, that is ready to run.
 struct PlannedSweep<'a> {
     arguments: &'a SweepArguments,
     input: &'a SweepInput,
     /// The output folder, if the scenario is one of a folder and so prints no summary of its own.
-    subfolder: Option<&'a Path>,
+    subfolder: Option<Subfolder<'a>>,
     plan: &'a SweepPlan,
     options: &'a SweepOptions<'a>,
     /// The resolved arguments of `--metric`.
@@ -121,11 +134,12 @@ struct PlannedSweep<'a> {
 
 impl SweepArguments {
     /// Combines the command line with the stored options, if `file` is an output folder.
-    fn input(&self, file: &Path) -> Result<SweepInput, Exit> {
+    fn input(&self, plugins: &Plugins, file: &Path) -> Result<SweepInput, Exit> {
         if let Some(set) = seed_override(&self.set) {
             return Err(usage_error!("--set {set}: use --seeds to choose the seeds of a sweep"));
         }
-        let ScenarioInput { file, mut overrides, origin } = ScenarioInput::at(file, &self.set)?;
+        let ScenarioInput { file, mut overrides, origin } =
+            ScenarioInput::at(plugins, file, &self.set)?;
         let varied = match origin {
             Some(mut origin) if self.vary.is_empty() => {
                 origin.varied.retain(|axis| !is_replaced(axis, &self.set));
@@ -207,20 +221,24 @@ fn sweep_folder(
         }
     }
     let entries = suite::find_entries(plugins, [&arguments.file])?;
-    let out = &arguments.out.clone().unwrap_or_else(|| default_folder(&arguments.file));
-    suite::ensure_no_results(out)?;
-    // If the process is killed, `compare` must not take the results of an earlier sweep for new ones.
-    let unfinished = Some(suite::describe(Exit::Interrupted).to_string());
-    suite::write_index(out, &entries, std::iter::repeat(unfinished))?;
+    let source = Source::of([arguments.file.as_path()]);
+    let out = &arguments.out.clone().unwrap_or_else(|| {
+        let usual = default_folder(&arguments.file);
+        let chosen = source.default_folder(&usual, &index::source_in);
+        note_other_default(&usual, &chosen);
+        chosen
+    });
+    let index = Index::begin(out, source, &entries)?;
 
     let signals = &Signals::listen();
     let mut scenarios = Vec::new();
     let mut exits = Vec::new();
     for entry in &entries {
-        let subfolder = out.join(&entry.subfolder);
+        let path = &out.join(&entry.subfolder);
+        let subfolder = Subfolder { path, is_resumed: index.follows_interruption };
         let swept = match signals.received() {
             Some(exit) => Err(exit.into()),
-            None => sweep_file(plugins, arguments, metrics, signals, &entry.path, Some(&subfolder)),
+            None => sweep_file(plugins, arguments, metrics, signals, &entry.path, Some(subfolder)),
         };
         exits.push(
             swept.as_ref().map_or_else(|error| error.exit, |swept| arguments.exit_code(swept)),
@@ -228,11 +246,7 @@ fn sweep_folder(
         let name = entry.path.display().to_string();
         scenarios.push(SweptScenario { name, sweep: swept.map_err(|error| error.message) });
     }
-    suite::write_index(
-        out,
-        &entries,
-        scenarios.iter().map(|one| one.sweep.as_ref().err().cloned()),
-    )?;
+    index.finish(scenarios.iter().map(|one| one.sweep.as_ref().err().cloned()))?;
 
     if arguments.report.format == ReportFormat::Json {
         let sweeps = scenarios.iter().map(|SweptScenario { name, sweep }| match sweep {
@@ -254,9 +268,9 @@ fn sweep_file(
     metrics: &[String],
     signals: &Signals,
     file: &Path,
-    subfolder: Option<&Path>,
+    subfolder: Option<Subfolder<'_>>,
 ) -> Result<Sweep, NoResult> {
-    let input = arguments.input(file)?;
+    let input = arguments.input(plugins, file)?;
     let SweepInput { file, overrides, varied } = &input;
     let plan = signals.interruptible(|| load_sweep(plugins, file, overrides, varied)).map_err(
         |errors| {
@@ -272,12 +286,10 @@ fn sweep_file(
     let stopped = || signals.received().is_some() || unwritable.load(Ordering::Relaxed);
     #[expect(clippy::disallowed_types, reason = "the budget limits only the number of runs")]
     let started = std::time::Instant::now();
-    let enough = |sweep: &Sweep| {
-        arguments.is_budget_spent(started.elapsed())
-            || (arguments.until_failure && has_just_failed(sweep))
-    };
+    let is_budget_spent = &|| arguments.is_budget_spent(started.elapsed());
+    let limit = SeedLimit { at_failure: arguments.until_failure, is_budget_spent };
     let mut options = SweepOptions {
-        enough: arguments.may_end_early().then_some(&enough),
+        enough: arguments.may_end_early().then_some(limit),
         scenario: &name,
         overrides,
         varied,
@@ -310,16 +322,14 @@ fn sweep_file(
 
 impl PlannedSweep<'_> {
     /// Runs or resumes the sweep `begun`, which has no rows yet, and reports on it.
-    fn main(&self, mut begun: Sweep) -> Result<Sweep, Exit> {
-        let arguments = self.arguments;
-        let given = self.subfolder.or(arguments.out.as_deref());
-        let out = given.map_or_else(|| default_folder(&self.input.file), PathBuf::from);
-        ensure_output_apart_from(&out, &self.plan.plan.files)?;
-        let folder = Folder::open(&out).map_err(output_failure)?;
-        // Take the header first: resumed rows add metrics and faults, which would change it.
-        let header = RowWriter::header(&begun);
-        begun = self.resume(begun, &header, &folder)?;
-        let mut journal = Journal::create(&folder, &header).map_err(report_fatal)?;
+    fn main(&self, begun: Sweep) -> Result<Sweep, Exit> {
+        let plan = &self.plan.plan;
+        let named =
+            self.subfolder.map(|subfolder| subfolder.path).or(self.arguments.out.as_deref());
+        let out = output_folder(named, &default_folder(&self.input.file), plan);
+        let folder = open_output(&out, Purpose::Resumable, &plan.files)?;
+        let work = Work::new(WorkKind::Sweep, self.words(&begun), &plan.files, &folder);
+        let (begun, mut journal) = self.resume(begun, &folder, &work)?;
         let run = || self.run(begun, &mut journal);
         let swept = self.signals.interruptible_with(run, abandon_runs)?;
         if let Some(exit) = self.signals.received()
@@ -330,45 +340,64 @@ impl PlannedSweep<'_> {
             abandon_runs();
             return Err(exit);
         }
-        self.report(&swept, &folder, &out)?;
+        self.report(&swept, &folder, &work)?;
 
-        match self.signals.received() {
-            Some(exit) if arguments.may_end_early() => {
-                journal.remove(&folder).map_err(report_fatal)?;
-                return Err(exit);
-            }
-            // Keep the rows, from which the same command resumes.
-            Some(exit) if swept.missing() > 0 => return Err(exit),
-            _ => journal.remove(&folder).map_err(report_fatal)?,
+        // The same command resumes from the journal.
+        if swept.missing() > 0 {
+            return self.signals.received().map_or(Ok(swept), Err);
         }
+        journal.remove().map_err(report_fatal)?;
         Ok(swept)
     }
 
-    /// Adds the runs that earlier attempts have left in `folder` to `sweep`, whose header line is
-    /// `header`.
-    fn resume(&self, mut sweep: Sweep, header: &str, folder: &Folder) -> Result<Sweep, Exit> {
-        for journal in Journal::read_all(folder.path()).map_err(report_fatal)? {
-            if !resume_rows(&mut sweep, header, &journal) {
-                return Err(output_failure(folder.refused_as_unfinished(&journal)));
-            }
-        }
-        // A finished part is not run again, so that a whole array can be submitted a second time.
-        if sweep.shard.is_some()
-            && let Ok(written) = read_rows(&self.plan.plan.plugins, folder.path())
-            && written.is_same_sweep(&sweep)
-        {
+    /// Returns the arguments, without `--out`, of the command that runs or resumes the sweep `begun`.
+    fn words(&self, begun: &Sweep) -> Vec<String> {
+        let arguments = self.arguments;
+        let mut words = sweep_arguments(begun, arguments.shard, self.metrics);
+        words.extend(arguments.budget.map(|budget| time_option("--budget", budget)));
+        words.extend(arguments.until_failure.then(|| "--until-failure".into()));
+        words
+    }
+
+    /// Begins the journal of `work` in `folder`. Returns it, and `sweep` with the runs that earlier
+    /// attempts have left there.
+    fn resume(
+        &self,
+        mut sweep: Sweep,
+        folder: &Folder,
+        work: &Work,
+    ) -> Result<(Sweep, Journal), Exit> {
+        // A finished part is not run again, so that a whole array can be submitted a second time. Nor is
+        // a finished scenario of an interrupted folder. Opening the folder has shown that its files are
+        // unedited, so rows that cannot be read were deleted, or were being replaced from a journal.
+        let keeps_finished =
+            sweep.shard.is_some() || self.subfolder.is_some_and(|own| own.is_resumed);
+        let written =
+            keeps_finished.then(|| read_rows(&self.plan.plan.plugins, folder.path()).ok());
+        let written = written.flatten().filter(|written| written.is_same_sweep(&sweep));
+        if let Some(written) = &written {
             folder.ensure_same_part(written.shard, sweep.shard).map_err(output_failure)?;
-            if (written.shard, &written.options) == (sweep.shard, &sweep.options) {
-                match Sweep::merge(vec![sweep.clone(), written]) {
-                    Ok(merged) => sweep = merged,
-                    Err(error @ MergeError::Differs { .. }) => {
-                        return Err(not_deterministic(&error));
-                    }
-                    // The results of another version are replaced.
-                    Err(_) => {}
-                }
-                sweep.shard = self.arguments.shard;
+        }
+
+        // Take the header first: resumed rows add metrics and faults, which would change it.
+        let head = RowWriter::header(&sweep);
+        let is_same_sweep = |journal: &str| is_journal_of(&head, journal);
+        let (journal, earlier) =
+            Journal::begin(folder, work, &SweepHeader::of(&sweep), &is_same_sweep)
+                .map_err(output_failure)?;
+        for text in earlier {
+            resume_rows(&mut sweep, &text);
+        }
+        if let Some(written) = written
+            && (written.shard, &written.options) == (sweep.shard, &sweep.options)
+        {
+            match Sweep::merge(vec![sweep.clone(), written]) {
+                Ok(merged) => sweep = merged,
+                Err(error @ MergeError::Differs { .. }) => return Err(not_deterministic(&error)),
+                // The results have other expectations, and are replaced.
+                Err(_) => {}
             }
+            sweep.shard = self.arguments.shard;
         }
         sort_by_key(&mut sweep.rows, |row| (row.combination, row.seed));
         sweep.dedup_runs().map_err(|error| not_deterministic(&error))?;
@@ -376,7 +405,7 @@ impl PlannedSweep<'_> {
             let planned = pluralize(sweep.planned(), "run");
             noteln!("resuming after {} of {planned}", sweep.rows.len());
         }
-        Ok(sweep)
+        Ok((sweep, journal))
     }
 
     /// Executes the runs that `begun` still lacks, while showing a progress bar, and saves each.
@@ -410,9 +439,9 @@ impl PlannedSweep<'_> {
         Ok(swept)
     }
 
-    /// Writes the output files to `folder`, which commands name as `out`, and prints the summary.
-    fn report(&self, swept: &Sweep, folder: &Folder, out: &Path) -> Result<(), Exit> {
-        let &SweepArguments { shard, report, .. } = self.arguments;
+    /// Writes the output files of `work` to `folder`, and prints the summary.
+    fn report(&self, swept: &Sweep, folder: &Folder, work: &Work) -> Result<(), Exit> {
+        let report = self.arguments.report;
         let SweepInput { file, overrides, varied } = self.input;
         let has_ended_early = swept.missing() == 0 && swept.seeds != self.options.seeds;
         if has_ended_early && self.arguments.is_budget_spent((self.elapsed)()) {
@@ -422,7 +451,7 @@ impl PlannedSweep<'_> {
 
         let mut resume_commands = Vec::new();
         if swept.missing() > 0 {
-            resume_commands.push(sweep_command(swept, shard, self.metrics, out));
+            resume_commands.push(work.command(folder.path()));
         }
         let extras = SummaryExtras {
             wall_s: Some((self.elapsed)().as_secs_f64()),
@@ -434,7 +463,7 @@ impl PlannedSweep<'_> {
         if self.subfolder.is_some() {
             let written =
                 self.signals.finishing(|| write_files(swept, inputs, folder, report, &extras));
-            return written.map(drop).map_err(report_fatal);
+            return written.map(drop).map_err(output_failure);
         }
         self.signals.finishing(|| write_and_show(swept, inputs, folder, report, extras))?;
         if report.format == ReportFormat::Text {
@@ -488,7 +517,7 @@ pub(crate) fn write_and_show(
             print_styled(&winstorm_report::sweep_text(sweep, &extras, style()))?
         }
     }
-    written.map(drop).map_err(report_fatal)
+    written.map(drop).map_err(output_failure)
 }
 
 /// Writes a sweep's output files and its `inputs`, and returns their paths.

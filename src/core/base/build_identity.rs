@@ -11,7 +11,7 @@ const SOURCES: u32 = winstorm_derive::source_checksum!();
 /// scenario and a seed.
 ///
 /// Its text is `0.4.0 (build 5e0f3a91c2d7)`. In JSON, it has the fields `version` and `build`.
-#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Debug, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug, Serialize, Deserialize)]
 pub struct Build {
     /// The number of the release.
     pub version: String,

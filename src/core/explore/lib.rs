@@ -49,7 +49,7 @@ pub use studies::survival::{
     Downtime, FinishedCase, SurvivalError, SurvivalOptions, SurvivalProgress, SurvivalStudy,
     predict_outages,
 };
-pub use studies::sweep::{SweepError, SweepOptions, begin as begin_sweep, sweep};
+pub use studies::sweep::{SeedLimit, SweepError, SweepOptions, begin as begin_sweep, sweep};
 
 /// Returns the identity of the simulator with `plugins`. It changes with the sources of every crate
 /// that takes part in a run, but not with those of the command line or the reports.

@@ -1,8 +1,8 @@
 //! Exit codes, and the functions that print an error and return its code.
 
 use std::fmt::Display;
-use std::path::Path;
 use std::process::ExitCode;
+use winstorm_files::OutputError;
 
 /// The exit code of the program. For a signal, the code is 128 plus the signal number.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
@@ -21,7 +21,7 @@ pub enum Exit {
     Inconclusive = 5,
     /// Interrupted by Ctrl-C, Ctrl-Break or SIGINT. Completed work is kept.
     Interrupted = 130,
-    /// Terminated by SIGTERM, or by closing the Windows console. Completed work is kept.
+    /// Terminated by SIGTERM, or by closing the terminal. Completed work is kept.
     Terminated = 143,
 }
 
@@ -51,7 +51,13 @@ pub fn report_fatal(error: impl Display) -> Exit {
     Exit::Fault
 }
 
+/// Prints why a file or folder was not written, and returns the exit code. A path that winstorm refuses
+/// to replace is reported as invalid input, and any other error as a fatal error.
+pub fn output_failure(error: OutputError) -> Exit {
+    if error.is_refusal() { usage_error!("{error}") } else { report_fatal(error) }
+}
+
 /// Returns a function that reports an error in writing `file`, and returns the exit code.
-pub fn cannot_write(file: &Path) -> impl Fn(std::io::Error) -> Exit {
+pub fn cannot_write(file: &std::path::Path) -> impl Fn(std::io::Error) -> Exit {
     move |error| report_fatal(format_args!("cannot write {}: {error}", file.display()))
 }

@@ -3,6 +3,7 @@
 use crate::exit::Exit;
 use std::fs::{self, Metadata};
 use std::path::{Path, PathBuf};
+use winstorm_files::folder_of;
 
 /// Maximum number of symbolic links followed to a file that does not exist yet. Linux has the same
 /// limit.
@@ -52,11 +53,6 @@ pub fn ensure_distinct(files: &[PathArgument]) -> Result<(), Exit> {
         }
     }
     Ok(())
-}
-
-/// Returns the directory that contains `file`.
-pub fn folder_of(file: &Path) -> &Path {
-    file.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 /// Returns the identity of the file at `path`. Returns `None` for terminals, pipes and `/dev/null`,

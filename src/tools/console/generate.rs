@@ -1,11 +1,12 @@
 //! The commands `completions` and `manpages`, which generate their output from the definition of a
 //! command line.
 
-use crate::exit::{Exit, cannot_write};
+use crate::exit::{Exit, output_failure};
 use crate::print;
 use clap::{Args, Command};
 use clap_complete::Shell;
 use std::path::PathBuf;
+use winstorm_files::{Destination, Replace, SEAL, has_seal, is_unedited, seal};
 
 #[derive(Args, Debug)]
 pub struct CompletionsArguments {
@@ -57,21 +58,42 @@ pub fn manpages(
     arguments: &ManpagesArguments,
 ) -> Result<Exit, Exit> {
     let description = command.get_about().cloned().unwrap_or_default();
-    let command = command.long_about(description).about(summary);
+    let mut command = command.long_about(description).about(summary).disable_help_subcommand(true);
+    command.build();
     let folder = &arguments.folder;
     if folder.is_file() {
         return Err(usage_error!("{} is a file; specify a folder", folder.display()));
     }
-    let mut entries = std::fs::read_dir(folder).into_iter().flatten().flatten();
-    let is_page = |name: &str| name.starts_with(command.get_name());
-    if let Some(link) = entries
-        .find(|entry| entry.path().is_symlink() && is_page(&entry.file_name().to_string_lossy()))
-    {
-        let link = link.path();
-        return Err(usage_error!("{} is a symbolic link; remove it", link.display()));
+    let mut pages = Vec::new();
+    render_pages(&command, &mut pages);
+
+    // The pages of releases without seals begin as these do.
+    let heading = format!("\n.TH {}", command.get_name());
+    let is_ours = |old: &[u8]| {
+        is_unedited(old) || !has_seal(old) && String::from_utf8_lossy(old).contains(&heading)
+    };
+    // Check all pages first, so that the folder never has those of two releases.
+    for (name, _) in &pages {
+        Destination::new(&folder.join(name), Replace::If(&is_ours))
+            .check()
+            .map_err(output_failure)?;
     }
-    std::fs::create_dir_all(folder)
-        .and_then(|()| clap_mangen::generate_to(command, folder))
-        .map_err(cannot_write(folder))?;
+    for (name, text) in &pages {
+        let written =
+            Destination::new(&folder.join(name), Replace::If(&is_ours)).write(text.as_bytes());
+        written.map_err(output_failure)?;
+    }
     print(&format!("Wrote the manual pages to {}.\n", folder.display())).map(|()| Exit::Success)
+}
+
+/// Adds the file name and the text of the page of `command`, and of each of its visible subcommands.
+fn render_pages(command: &Command, pages: &mut Vec<(String, String)>) {
+    let page = clap_mangen::Man::new(command.clone());
+    let mut text = Vec::new();
+    page.render(&mut text).expect("writing to memory cannot fail");
+    let text = format!("{}.\\\" {SEAL}\n", String::from_utf8_lossy(&text));
+    pages.push((page.get_filename(), seal(&text)));
+    for subcommand in command.get_subcommands().filter(|subcommand| !subcommand.is_hide_set()) {
+        render_pages(subcommand, pages);
+    }
 }

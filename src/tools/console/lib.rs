@@ -31,9 +31,10 @@ mod generate;
 mod print;
 
 pub use arguments::{program_name, report_parse_error};
-pub use exit::{Exit, cannot_write, report_fatal, report_invalid_input};
-pub use files::{PathArgument, ensure_distinct, folder_of};
+pub use exit::{Exit, cannot_write, output_failure, report_fatal, report_invalid_input};
+pub use files::{PathArgument, ensure_distinct};
 pub use generate::{
     CompletionsArguments, ManpagesArguments, completions, completions_help, manpages,
 };
 pub use print::{print, print_data, print_json, print_json_text, print_styled, write_stderr};
+pub use winstorm_files::folder_of;

@@ -56,8 +56,26 @@ fn write_stdout(text: &str) -> Result<(), Exit> {
     match out.write_all(text.as_bytes()).and_then(|()| out.flush()) {
         Ok(()) => Ok(()),
         Err(error) if error.kind() == std::io::ErrorKind::BrokenPipe => Ok(()),
+        // Nobody is left to read the output, and the command may still have files to write.
+        Err(error) if is_hangup(&error) => Ok(()),
         Err(error) => Err(report_fatal(format_args!("cannot write to standard output: {error}"))),
     }
+}
+
+/// Returns whether `error` means that standard output was a terminal, which has been closed.
+#[cfg(unix)]
+fn is_hangup(error: &std::io::Error) -> bool {
+    use std::os::unix::fs::FileTypeExt;
+    const EIO: i32 = 5;
+    // A closed terminal no longer passes the test for a terminal.
+    let stdout = std::fs::metadata("/dev/stdout");
+    error.raw_os_error() == Some(EIO)
+        && stdout.is_ok_and(|found| found.file_type().is_char_device())
+}
+
+#[cfg(not(unix))]
+fn is_hangup(_: &std::io::Error) -> bool {
+    false
 }
 
 /// Returns whether `stream` is a pipe or file on Windows. PowerShell decodes such output in the OEM

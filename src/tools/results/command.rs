@@ -113,6 +113,17 @@ pub fn sweep_command(
     metrics: &[String],
     out: &Path,
 ) -> String {
+    let mut words = sweep_arguments(sweep, shard, metrics);
+    words.extend(["--out".into(), path_argument(out)]);
+    command_line("sweep", &words)
+}
+
+/// Returns the arguments of [`sweep_command`], without `--out`.
+pub fn sweep_arguments(
+    sweep: &Sweep,
+    shard: Option<(u32, u32)>,
+    metrics: &[String],
+) -> Vec<String> {
     let scenario = sweep.combinations.first().map_or("", |c| c.scenario.as_str());
     let scenario = path_argument(Path::new(scenario));
     let seeds = format!("{}..{}", sweep.seeds.start(), sweep.seeds.end());
@@ -120,12 +131,11 @@ pub fn sweep_command(
     words.extend(sweep.options.iter().cloned());
     words.extend(shard_option(shard));
     words.extend(metrics.iter().flat_map(|name| ["--metric".to_string(), name.clone()]));
-    words.extend(["--out".into(), path_argument(out)]);
-    command_line("sweep", &words)
+    words
 }
 
 /// Returns the words that select the part `shard`, or none for the whole.
-pub(crate) fn shard_option(shard: Option<(u32, u32)>) -> Vec<String> {
+pub fn shard_option(shard: Option<(u32, u32)>) -> Vec<String> {
     shard.map_or(Vec::new(), |(i, n)| vec!["--shard".into(), format!("{i}/{n}")])
 }
 

@@ -10,7 +10,7 @@
 //! | [`json`], [`labels`] | JSON with ordered keys, and the titles of metrics |
 //! | [`shell`], [`command`] | the commands that repeat a run or resume a study, quoted for a shell |
 //! | [`statistics`] | medians, confidence intervals, key metrics, `--fail-if`, and the combining of sweeps |
-//! | [`saved`] | output folders and their locks, and the journals from which an unfinished study resumes |
+//! | [`saved`] | output folders, their locks and formats, and the journals from which an unfinished study resumes |
 //!
 //! This crate is internal to winstorm and promises no stability.
 

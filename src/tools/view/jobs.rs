@@ -111,7 +111,9 @@ pub(crate) fn survive(
     let study =
         SurvivalStudy::run(loaded, &SurvivalOptions::default(), Vec::new(), &|_| {}, runner)?;
     let table = study.table.clone();
-    let report = SurvivalReport { scenario: String::new(), options: Vec::new(), table, gate: None };
+    let build = winstorm_explore::build(&loaded.plan.plugins);
+    let report =
+        SurvivalReport { build, scenario: String::new(), options: Vec::new(), table, gate: None };
     for index in 0..study.table.rows.len() {
         let (title, details) = report.describe_row(index);
         let text = study.scenario_text(index, &mut |path| relative(&loaded.plan, path));
@@ -141,7 +143,8 @@ pub(crate) fn search(
         }
     })?;
 
-    let mut report = SearchReport::new(String::new(), Vec::new(), search.outline().clone());
+    let build = winstorm_explore::build(&loaded.plan.plugins);
+    let mut report = SearchReport::new(build, String::new(), Vec::new(), search.outline().clone());
     let jobs = report.jobs();
     let mut sent = SortedSet::new();
     let mut error = None;

@@ -292,7 +292,8 @@ fn a_closed_pipe_is_not_an_error() {
 #[test]
 fn json_has_exactly_its_keys() {
     let result = json(&["run", TWO_HOSTS, "--seed", "5"]);
-    let wanted = "digest events expectations headline metrics scenario seed sim_time_ns verdict version wall_s";
+    let wanted = "build digest events expectations headline metrics scenario seed sim_time_ns verdict \
+                  version wall_s";
     assert_eq!(keys(&result), wanted.split(' ').collect());
     assert_eq!(result["scenario"], TWO_HOSTS);
     assert_eq!(result["seed"], 5);

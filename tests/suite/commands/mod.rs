@@ -4,9 +4,13 @@ mod brevity;
 mod browse_lists;
 mod cli;
 mod command_names;
+#[cfg(unix)]
+mod earlier_builds;
 #[cfg(target_os = "linux")]
 mod file_safety;
 mod gate;
+#[cfg(target_os = "linux")]
+mod interruptions;
 mod main_jobs;
 mod printed_commands;
 mod show;
@@ -16,4 +20,6 @@ mod stored_runs;
 mod test_runner;
 mod traces;
 mod untrusted_files;
+#[cfg(unix)]
+mod users_files;
 mod windows;

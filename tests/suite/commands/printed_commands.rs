@@ -346,18 +346,9 @@ fn the_printed_command_resumes_an_interrupted_sweep() {
         let line = format!("winstorm sweep './-my office.toml' --seeds {seeds} --out '{out}'");
         paste(&place, &line)
     };
-    // A killed sweep leaves rows without tables. Emulate that with the rows of a finished sweep.
-    sweep("1..2", "cut off");
-    let summary = fs::read(place.join("cut off/summary.json")).expect("a summary");
-    let mut header: Value = serde_json::from_slice(&summary).expect("JSON");
-    let keys = "scenario title seeds shard options vary combinations expectations units";
-    header
-        .as_object_mut()
-        .expect("a table")
-        .retain(|key, _| keys.split(' ').any(|kept| kept == key));
-    fs::remove_dir_all(place.join("cut off")).expect("removed");
-    fs::create_dir(place.join("cut off")).expect("a folder");
-    fs::write(place.join("cut off/unfinished-1.jsonl"), format!("{header}\n")).expect("written");
+    // A sweep that cannot write its report leaves only its journal, as a killed one does.
+    let limited = "trap '' XFSZ; ulimit -f 40; winstorm sweep './-my office.toml' --seeds 1..2";
+    paste(&place, &format!("{limited} --out 'cut off'")).expect_code(4);
     for other in [
         sweep("1..3", "cut off"),
         paste(&place, "winstorm run './-my office.toml' --out 'cut off'"),

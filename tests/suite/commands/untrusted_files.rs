@@ -161,7 +161,7 @@ fn other_commands_do_not_write_through_links() {
     assert_contains(&run(here, 2, "manpages ."), &["is a symbolic link"]);
     insta::assert_snapshot!(
         run(here, 2, "import wins.txt --out winstorm.1"),
-        @"error: winstorm.1 already exists; choose another name, or use --force"
+        @"error: cannot replace `winstorm.1`: it is a symbolic link; choose another name"
     );
     assert!(!here.join("x").exists());
 }

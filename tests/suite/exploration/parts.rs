@@ -213,7 +213,7 @@ fn parts_of_different_scenarios_options_or_versions_are_refused() {
 }
 
 #[test]
-fn a_damaged_job_is_run_again_and_a_job_with_two_results_is_reported() {
+fn a_part_that_is_cut_short_and_a_job_with_two_results_are_reported() {
     let here = workspace();
     run_whole(&here, POINTS);
     for (part, out) in [(1, "a"), (2, "b"), (2, "again")] {
@@ -221,11 +221,12 @@ fn a_damaged_job_is_run_again_and_a_job_with_two_results_is_reported() {
     }
     let jobs = read_file(here.dir.join("b/search-jobs.jsonl"));
     here.write("b/search-jobs.jsonl", &jobs[..jobs.len() - 9]);
-    // An unfinished copy does not matter if there is a finished one.
+    assert_contains(&here.run(2, "compare a b again").stderr, &["`b`", "cut short"]);
+    let part = format!("{POINTS} --shard 2/2 --out b");
+    assert_contains(&here.run(2, &part).stderr, &["`search-jobs.jsonl`", "delete that file"]);
+    std::fs::remove_file(here.dir.join("b/search-jobs.jsonl")).unwrap();
+    here.run(0, &part);
     assert_merges(&here, 0, "a b again");
-    let output = here.run(5, "compare a b --out merged");
-    assert_contains(&output.stdout, &["--shard 2/2 --out b\n"]);
-    assert_eq!(complete(&here, 0, &output), 2);
 
     here.write("again/search-jobs.jsonl", &jobs.replace("\"jobs\":1", "\"jobs\":2"));
     assert_contains(&here.run(3, "compare a b again").stderr, &["NOT DETERMINISTIC: job 1 "]);

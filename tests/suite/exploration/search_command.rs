@@ -280,7 +280,7 @@ fn an_expectation_that_no_run_reaches_fails_only_a_complete_search() {
         ..Default::default()
     };
     let job = SearchResults { jobs: 1, ..Default::default() };
-    let mut report = SearchReport::new(String::new(), Vec::new(), outline);
+    let mut report = SearchReport::new(Default::default(), String::new(), Vec::new(), outline);
     report.results = job.clone();
     assert_eq!(report.verdict(), Verdict::Inconclusive);
     let mut reached = report.clone();

@@ -77,7 +77,8 @@ impl ShrinkFixture {
         let output = self.run_command(0, &format!("--budget 1h --out to/small.toml {options}"));
         let (text, plan) = (self.read("to/small.toml"), self.plan("to/small.toml"));
         println!("{output}{text}");
-        assert!(text.lines().count() <= 25 && text.lines().all(|line| line.len() <= 110));
+        // The last line is the checksum.
+        assert!(text.lines().count() - 1 <= 25 && text.lines().all(|line| line.len() <= 110));
         assert!(plan.notes.is_empty() && !text.contains("seed ="));
         for seed in [1, 77_777, 88_888] {
             let found = failure_of(&plan, seed).expect("it fails");

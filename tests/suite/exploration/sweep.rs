@@ -380,8 +380,8 @@ fn equivalent_settings_are_reported_and_printed_metrics_can_be_requested() {
         let printed = expect_code(2, &["compare", arg(&out), "--metric", name]).stderr;
         assert!(printed.contains("unknown metric"), "{name}: {printed}");
     }
-    let read = |file: &'static str| fs::read_to_string(out.join(file)).map_err(|e| e.to_string());
-    let swept = read_sweep(winstorm::plugins().catalogue(), &read).expect("the sweep");
+    let rows = read_file(out.join("rows.jsonl"));
+    let swept = read_sweep(winstorm::plugins().catalogue(), &rows).expect("the sweep");
     let files = ["report.html", "summary.json", "runs.csv", "failures.csv", "rows.jsonl"];
     for (width, verbose) in
         [60, 80, 100].into_iter().flat_map(|width| [(width, false), (width, true)])

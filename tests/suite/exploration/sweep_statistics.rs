@@ -158,7 +158,7 @@ fn a_setting_that_never_converges_is_shown_as_such_everywhere() {
         part.rows.retain(|row| row.seed % 2 == u64::from(number % 2));
         part.shard = Some((number, 2));
         let saved = sweep_files(&part, &Default::default(), winstorm_report::FileSet::All);
-        let read = read_sweep(&whole.catalogue, &|name| Ok(file(&saved, name)));
+        let read = read_sweep(&whole.catalogue, &file(&saved, "rows.jsonl"));
         (number.to_string(), read.expect("its own files"))
     };
     let merged = compare_sweeps(vec![shard(2), shard(1)]).expect("parts of one sweep");

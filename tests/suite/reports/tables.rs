@@ -9,7 +9,7 @@ use winstorm_explore::studies::results::sweep::{
     Combination, CommonFaults, FinishedRun, INTERNAL_EXPECTATION, Sweep,
 };
 use winstorm_report::{LONG_TABLES, render_all, sweep_files};
-use winstorm_results::saved::{RowWriter, read_sweep, resume_rows};
+use winstorm_results::saved::{RowWriter, is_journal_of, read_sweep, resume_rows};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::lookups::TIME;
 use winstorm_scenario::metrics::{
@@ -61,7 +61,7 @@ pub(crate) fn over(values: &[&str]) -> Sweep {
         programs: Vec::new(),
         scenario: "a.toml".into(),
         plan: Some(1),
-        version: env!("CARGO_PKG_VERSION").into(),
+        build: Default::default(),
         values: vec![value.to_string()],
         overrides: vec![format!("x={value}")],
         changes: Vec::new(),
@@ -217,19 +217,25 @@ fn rows_keep_everything_and_damaged_ones_are_refused() {
     let (sweep, rows) = three_runs();
     let mut resumed = over(&["1s"]);
     let head = RowWriter::header(&resumed);
-    assert!(resume_rows(&mut resumed, &head, &rows));
+    assert!(is_journal_of(&head, &rows));
+    resume_rows(&mut resumed, &rows);
     resumed.finish();
     assert_eq!(resumed, sweep);
     let files = sweep_files(&sweep, &Default::default(), winstorm_report::FileSet::All);
     let text = std::str::from_utf8(bytes(&files, "rows.jsonl")).expect("text");
-    let read = |text: &str| {
-        read_sweep(winstorm::plugins().catalogue(), &|_| Ok(text.to_string()))
-            .map_err(|e| e.to_string())
-    };
+    let read =
+        |text: &str| read_sweep(winstorm::plugins().catalogue(), text).map_err(|e| e.to_string());
     assert_eq!(read(text), Ok(sweep));
-    assert_eq!(read(&text[..text.len() - 9]), Err("rows.jsonl: line 4 is not a valid run".into()));
+    assert_eq!(
+        read(&text[..text.len() - 9]),
+        Err("rows.jsonl: the file is damaged or cut short: line 4 is not a valid run".into())
+    );
     for list in ["\"bins\":[", "\"numbers\":["] {
         let unknown = text.replace(list, &format!("{list}[9999,1],"));
-        assert_eq!(read(&unknown), Err("rows.jsonl: line 2 is not a valid run".into()), "{list}");
+        assert_eq!(
+            read(&unknown),
+            Err("rows.jsonl: the file is damaged or cut short: line 2 is not a valid run".into()),
+            "{list}"
+        );
     }
 }

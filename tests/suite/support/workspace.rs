@@ -37,6 +37,13 @@ impl Workspace {
         winstorm(&words).current_dir(&self.0).finish().expect_code(code)
     }
 
+    /// Runs `line` in a shell, and asserts its exit code.
+    #[cfg(unix)]
+    #[track_caller]
+    pub(crate) fn shell(&self, code: i32, line: &str) -> Finished {
+        super::program::paste(self.0.path(), line).expect_code(code)
+    }
+
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.0.path().join(name)
     }

@@ -6,20 +6,27 @@
 
 use super::{BASELINE_FILE, exit_code, saved_failure, show, show_baseline_failure};
 use crate::cli::shared::exit::{Exit, output_failure};
+use crate::cli::shared::files::open_output;
 use crate::cli::shared::output::SummaryFormat;
 use crate::cli::shared::scenario_files::{ScenarioFile, with_inputs};
-use crate::cli::shared::stored::{InputCopies, keep_modes, path_below};
+use crate::cli::shared::stored::{
+    InputCopies, keep_modes, note_other_builds, path_below, unreadable,
+};
 use crate::cli::simulate::parts::{Part, completion_commands, name_odd_part};
 use std::path::{Path, PathBuf};
 use winstorm_base::SortedMap;
 use winstorm_explore::studies::results::search::Reproduction;
 use winstorm_report::{SearchExtras, SummaryExtras, search_files};
 use winstorm_results::command::path_argument;
-use winstorm_results::saved::{Folder, SavedSearch, SavedSearchError, listed_files};
+use winstorm_results::saved::{
+    Manifest, OutputFolder, Purpose, SavedSearch, SavedSearchError, new_folder_beside,
+};
 use winstorm_results::statistics::SearchReport;
+use winstorm_scenario::Plugins;
 
 /// The options of `winstorm compare` that apply to searches.
-pub(crate) struct SearchComparison {
+pub(crate) struct SearchComparison<'a> {
+    pub plugins: &'a Plugins,
     pub format: SummaryFormat,
     pub verbose: bool,
 }
@@ -30,20 +37,21 @@ struct Source<'a> {
     report: SearchReport,
 }
 
-impl SearchComparison {
+impl SearchComparison<'_> {
     /// Prints the result of the whole search in `dir`, and returns the exit code of its verdict.
     pub(crate) fn show(&self, dir: &Path) -> Result<Exit, Exit> {
         let saved = SavedSearch::read(dir).map_err(saved_failure)?;
         // The summary refers to the files in the folder only if they are up to date.
         let (report, folder) = match saved.filter(|saved| !saved.is_written) {
             Some(saved) => (saved.report(), None),
-            None => match SavedSearch::written_report(dir).map_err(saved_failure)? {
-                Some(report) => (report, Some(dir)),
-                None => return Err(usage_error!("the search in `{}` is damaged", dir.display())),
-            },
+            None => (SavedSearch::written_report(dir).map_err(saved_failure)?, Some(dir)),
         };
+        note_other_builds(self.plugins, dir, [&report.build]);
 
-        let again = report.command(&["--out".into(), path_argument(dir)]);
+        // Another build cannot add to these jobs.
+        let is_own = report.build == winstorm_explore::build(self.plugins);
+        let out = if is_own { dir.to_path_buf() } else { new_folder_beside(dir) };
+        let again = report.command(&["--out".into(), path_argument(&out)]);
         let has_result = report.missing_jobs() == 0 || !report.results.findings.is_empty();
         if folder.is_none() && has_result {
             noteln!("note: the files in this folder are not up to date; `{again}` writes them");
@@ -53,8 +61,13 @@ impl SearchComparison {
         Ok(exit_code(&report))
     }
 
-    /// Merges the parts in `folders` into `out`, and returns the exit code of the verdict.
-    pub(crate) fn merge(&self, folders: &[PathBuf], out: &Path) -> Result<Exit, Exit> {
+    /// Merges the parts in `folders`, and returns the exit code of the verdict. `output_folder` returns the
+    /// folder for the merged results of a scenario.
+    pub(crate) fn merge(
+        &self,
+        folders: &[PathBuf],
+        output_folder: &dyn Fn(&str) -> Result<OutputFolder, Exit>,
+    ) -> Result<Exit, Exit> {
         let mut searches = Vec::new();
         let mut parts = Vec::new();
         let mut sources = Vec::new();
@@ -76,12 +89,20 @@ impl SearchComparison {
             searches.push(saved);
         }
         let whole = SavedSearch::merge(&searches);
-        if let Err(SavedSearchError::Searches(index)) = whole {
+        if let Err(
+            SavedSearchError::Searches(index) | SavedSearchError::Builds { part: index, .. },
+        ) = whole
+        {
             name_odd_part(folders, index);
         }
         let whole = whole.map_err(saved_failure)?;
-        let folder = Folder::open_for_search(out).and_then(Folder::without_journals);
-        let folder = folder.map_err(output_failure)?;
+        note_other_builds(self.plugins, &folders[0], [&whole.header.search.build]);
+        let folder = open_output(
+            &output_folder(&whole.header.search.scenario)?,
+            Purpose::SearchResults,
+            &[],
+        )?;
+        let out = folder.path();
         let write = |copies: &InputCopies| {
             let written = folder.replace(&copies.files, Vec::new()).map_err(output_failure)?;
             keep_modes(&copies.originals, &written);
@@ -103,7 +124,12 @@ impl SearchComparison {
         let out_option = ["--out".into(), path_argument(out)];
         let (stop_reason, resume_commands) = if whole.missing().next().is_some() {
             let command = |shard, folder: &Path| whole.header.command(Some(shard), folder);
-            let commands = completion_commands(&parts, &out_option, &command);
+            let commands = if report.build == winstorm_explore::build(self.plugins) {
+                completion_commands(&parts, &out_option, &command)
+            } else {
+                // This build cannot add to the parts of another.
+                vec![whole.header.command(None, &new_folder_beside(out))]
+            };
             if self.format == SummaryFormat::Json {
                 for command in &commands {
                     noteln!("{command}");
@@ -167,16 +193,17 @@ fn copy_scenario(
     };
     let (subfolder, _) = name.split_once('/').expect("a scenario is written to a subfolder");
     let mut originals = Vec::new();
-    for other in listed_files(folder) {
-        let is_scenario = other == name || scenarios.contains(&other.as_str());
-        if !is_scenario && Path::new(&other).starts_with(subfolder) {
-            originals.push(inside(&other)?);
+    let manifest = Manifest::read(folder).map_err(unreadable(folder))?.unwrap_or_default();
+    for other in manifest.names() {
+        let is_scenario = other == name || scenarios.contains(&other);
+        if !is_scenario && Path::new(other).starts_with(subfolder) {
+            originals.push(inside(other)?);
         }
     }
     let path = inside(name)?;
     let text = std::fs::read_to_string(&path)
         .map_err(|error| usage_error!("cannot read {}: {error}", path.display()))?;
     let scenario = ScenarioFile { name: new_name.into(), text };
-    let files = with_inputs(vec![scenario], &folder.join(subfolder), &originals);
+    let files = with_inputs(vec![scenario], &folder.join(subfolder), &originals, None);
     Ok(InputCopies { files: files.map_err(output_failure)?, originals })
 }

@@ -395,6 +395,7 @@ fn evaluate(
     RunResult {
         catalogue: plan.plugins.catalogue().clone(),
         title: plan.title.clone(),
+        build: crate::build(&plan.plugins),
         programs: plan.program_identities(Some(world)),
         epoch_unix_s: plan.epoch_unix_s,
         sim_time: end.since(SimTime::ZERO),

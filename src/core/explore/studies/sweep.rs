@@ -14,7 +14,7 @@ use crate::run::RunOptions;
 use crate::run::execution::world_builder::RunError;
 use crate::run::results::investigation::Investigation;
 use crate::studies::results::sweep::{
-    Combination, CommonFaults, FinishedRun, LINES_SEEDS_MAX, Sweep, VERSION,
+    Combination, CommonFaults, FinishedRun, LINES_SEEDS_MAX, Row, Sweep,
 };
 use std::ops::RangeInclusive;
 use std::sync::atomic::{AtomicU64, Ordering};
@@ -50,16 +50,25 @@ pub struct SweepOptions<'a> {
     /// The shard `(i, n)`: only every n-th run is executed, starting with the i-th (counted from
     /// 1).
     pub shard: Option<(u32, u32)>,
-    /// An optional predicate that ends the sweep early by returning `true`. It is called after each
-    /// run, and applies only to a sweep without shards.
+    /// What may end the sweep before its last seed. Applies only to a sweep without shards.
     ///
     /// If it is set, all combinations are run with one seed before the next seed begins. The sweep
     /// then ends with the same seeds completed for every combination.
-    pub enough: Option<&'a (dyn Fn(&Sweep) -> bool + Sync)>,
+    pub enough: Option<SeedLimit<'a>>,
     /// The number of worker threads.
     pub threads: usize,
     /// Returns whether to stop. Runs in progress are then discarded, and completed runs are kept.
     pub stopped: &'a (dyn Fn() -> bool + Sync),
+}
+
+/// The conditions under which a sweep has enough seeds. Such a sweep is complete, unlike one that is
+/// [stopped](SweepOptions::stopped).
+#[derive(Copy, Clone)]
+pub struct SeedLimit<'a> {
+    /// Whether the first seed that fails is the last.
+    pub at_failure: bool,
+    /// Returns whether the time is up. It is called after each new run.
+    pub is_budget_spent: &'a (dyn Fn() -> bool + Sync),
 }
 
 /// An error that prevents a sweep from starting or continuing.
@@ -102,6 +111,11 @@ pub fn sweep(
 
     // Lowered once the sweep has enough runs. Workers may be past that seed by then.
     let last_seed = AtomicU64::new(u64::MAX);
+    let ends_at =
+        |row: &&Row| options.enough.is_some_and(|end| end.at_failure) && !row.failures.is_empty();
+    if let Some(seed) = sweep.rows.iter().filter(ends_at).map(|row| row.seed).min() {
+        last_seed.store(seed, Ordering::Relaxed);
+    }
     let plans = PlanCache { plan, keeps_all: options.enough.is_some(), kept: Mutex::default() };
     let runner = TrialRunner::new(options.threads, options.stopped);
     let first_error = Mutex::new(None);
@@ -136,7 +150,8 @@ pub fn sweep(
         let faults = faults_of(&finished);
         sweep.add(combination, seed, finished);
         done(&sweep, &faults);
-        if options.enough.is_some_and(|enough| enough(&sweep)) {
+        let is_budget_spent = options.enough.is_some_and(|end| (end.is_budget_spent)());
+        if is_budget_spent || sweep.rows.last().filter(ends_at).is_some() {
             last_seed.store(seed, Ordering::Relaxed);
         }
     });
@@ -144,15 +159,25 @@ pub fn sweep(
         return Err(error);
     }
 
-    if options.enough.is_some() {
-        let first = *options.seeds.start();
-        let last = sweep.rows.iter().map(|row| row.seed).max();
-        sweep.seeds = first..=last.unwrap_or(first);
-        sweep.ended_early = sweep.seeds != options.seeds
-            && sweep.rows.iter().any(|row| !row.for_some_run.is_empty());
+    let last_seed = last_seed.into_inner();
+    if last_seed < *options.seeds.end() {
+        end_early(&mut sweep, last_seed);
     }
     sweep.finish();
     Ok(sweep)
+}
+
+/// Makes `last_seed` the end of the seeds of `sweep`, if it has exactly the runs up to that seed.
+/// Otherwise the sweep was stopped, and the runs that it lacks stay missing.
+fn end_early(sweep: &mut Sweep, last_seed: u64) {
+    let first_seed = *sweep.seeds.start();
+    // An earlier attempt may have gone further.
+    let last_seed = sweep.rows.iter().map(|row| row.seed).fold(last_seed, u64::max);
+    let runs = (last_seed - first_seed + 1) * sweep.combinations.len() as u64;
+    if sweep.rows.len() as u64 == runs && last_seed < *sweep.seeds.end() {
+        sweep.seeds = first_seed..=last_seed;
+        sweep.ended_early = sweep.rows.iter().any(|row| !row.for_some_run.is_empty());
+    }
 }
 
 /// Returns the run of `job`, which is counted within the shard. See [`SweepOptions::enough`] for
@@ -208,7 +233,7 @@ pub fn begin(
         combinations.push(Combination {
             changes: named.flat_map(|value| value.changes.iter().cloned()).collect(),
             scenario: options.scenario.to_string(),
-            version: VERSION.to_string(),
+            build: crate::build(&combined.plugins),
             programs: combined.program_identities(None),
             values: values.map(|(&i, axis)| axis.values[i].name.clone()).collect(),
             overrides: [options.overrides, &plan.picks(index)].concat(),

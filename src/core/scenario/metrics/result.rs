@@ -33,6 +33,8 @@ pub struct RunResult {
     pub overrides: Vec<String>,
     /// The digest over every dispatched event.
     pub digest: u64,
+    /// The build of winstorm that made the run.
+    pub build: winstorm_base::Build,
     /// The external programs that took part.
     pub programs: Vec<ProgramIdentity>,
     /// The number of events dispatched.

@@ -16,7 +16,6 @@ use crate::charts::chart::{Placement, RenderedChart, figures};
 use crate::sections::summary::{self, SummaryExtras};
 use crate::sections::{causes, diagnosis};
 use winstorm_base::SimTime;
-use winstorm_explore::studies::results::sweep::VERSION;
 use winstorm_results::command::{command_line, failure_command, replay_command};
 use winstorm_results::json::compact;
 use winstorm_scenario::Plan;
@@ -83,9 +82,11 @@ pub(crate) fn page_with(
 fn reproduction(page: &mut Document, result: &RunResult) {
     page.section("reproduce this run");
     page.paragraph(format!(
-        "With winstorm {VERSION}, the same scenario, overrides and seed give the same {} on any computer. \
+        "With winstorm {}, the same scenario, overrides and seed give the same {} on any computer. \
          This command repeats the run in the folder of this page, and checks its digest:",
-        pluralize(result.events, "event")));
+        result.build,
+        pluralize(result.events, "event")
+    ));
     page.paragraph(Text::code(command_line("run", &[".".into()])));
     page.paragraph("These commands use the original scenario file:");
     page.labelled("rerun", Text::code(replay_command(result)));

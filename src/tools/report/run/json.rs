@@ -21,7 +21,8 @@ use winstorm_scenario::metrics::{
 
 #[derive(Serialize)]
 struct RunSummary<'a> {
-    version: &'static str,
+    #[serde(flatten)]
+    build: &'a winstorm_base::Build,
     scenario: &'a str,
     seed: u64,
     digest: String,
@@ -121,7 +122,7 @@ fn fault(fault: &FaultSpan) -> FaultJson<'_> {
 
 fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
     RunSummary {
-        version: winstorm_explore::studies::results::sweep::VERSION,
+        build: &result.build,
         scenario: &result.scenario,
         headline: result.account.headlines.iter().map(|headline| &*headline.metric).collect(),
         seed: result.seed,

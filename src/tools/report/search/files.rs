@@ -8,13 +8,15 @@ use std::io;
 use std::path::Path;
 use winstorm_explore::studies::results::search::{AddedFault, PointKind};
 use winstorm_results::json::{OrderedObject, compact, indented};
-use winstorm_results::saved::SAVED_REPORT;
+use winstorm_results::saved::Format;
 use winstorm_results::statistics::{OutcomeKind, PointCounts, ReproductionFile, SearchReport};
 use winstorm_scenario::metrics::Verdict;
 
 /// The JSON summary. The digest is sixteen hex digits, as in the summary of a run.
 #[derive(Serialize)]
 struct SearchSummary<'a> {
+    #[serde(flatten)]
+    build: &'a winstorm_base::Build,
     scenario: &'a str,
     options: &'a [String],
     title: &'a str,
@@ -79,7 +81,7 @@ pub fn search_files(report: &SearchReport) -> Vec<(String, Vec<u8>)> {
         ("report.html", page(report)),
         ("search.json", indented(&summary(report, Some(Path::new("")), None))),
         ("classes.csv", csv_text(|table| write_classes(report, table))),
-        (SAVED_REPORT, compact(report) + "\n"),
+        (Format::SearchReport.file_name(), Format::SearchReport.line(report)),
     ];
     texts.map(|(name, text)| (name.to_string(), text.into_bytes())).into()
 }
@@ -89,7 +91,7 @@ fn summary<'a>(
     folder: Option<&Path>,
     wall_s: Option<f64>,
 ) -> SearchSummary<'a> {
-    let SearchReport { scenario, options, outline, results, .. } = report;
+    let SearchReport { build, scenario, options, outline, results, .. } = report;
     let reproduction = |file: &ReproductionFile<'a>| {
         let commands = folder.into_iter().flat_map(|folder| wording::commands(file, folder));
         ReproductionJson {
@@ -113,6 +115,7 @@ fn summary<'a>(
     let of_kind = |kind| files.iter().filter(|file| file.kind == kind).map(reproduction).collect();
     let kinds = report.counts_by_kind().into_iter();
     SearchSummary {
+        build,
         scenario,
         options,
         title: &outline.title,

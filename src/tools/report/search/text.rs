@@ -93,7 +93,9 @@ pub fn search_text(report: &SearchReport, extras: &SearchExtras<'_>, style: Styl
 /// Renders the page of a search. Its paths are relative to the output folder.
 pub(super) fn page(report: &SearchReport) -> String {
     let extras = SearchExtras { folder: Some(Path::new("")), ..SearchExtras::default() };
-    document(report, &extras, limits::PAGE).html()
+    let mut page = document(report, &extras, limits::PAGE);
+    page.labelled("build", format!("winstorm {}", report.build));
+    page.html()
 }
 
 fn document(report: &SearchReport, extras: &SearchExtras<'_>, limits: Limits) -> Document {

@@ -81,3 +81,17 @@ pub(crate) fn maximum(metric: &Metric) -> String {
         value(metric.max, &metric.unit)
     )
 }
+
+/// Returns a sentence that warns of comparing the results of `builds`, unless they are all the same.
+pub(crate) fn different_builds<'a>(
+    builds: impl IntoIterator<Item = &'a winstorm_base::Build>,
+) -> Option<String> {
+    let builds = winstorm_base::unique_in_order(builds.into_iter().map(ToString::to_string));
+    (builds.len() > 1).then(|| {
+        format!(
+            "These results come from different builds of winstorm, {}, so a difference may be due to the \
+             model and not to the scenario. Make them all with one build to be sure.",
+            builds.join(" and ")
+        )
+    })
+}

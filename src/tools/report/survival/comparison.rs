@@ -1,12 +1,15 @@
 //! The report on the differences between two survival tables.
 
+use super::SurvivalReport;
 use crate::document::{Column, Document, row};
 use crate::format::{grouped, pluralize};
 use crate::sections::summary::SummaryExtras;
+use crate::sections::wording::different_builds;
 use crate::style::{Paint, Style};
 use serde::Serialize;
+use winstorm_base::Build;
 use winstorm_base::figures::abbreviate_list;
-use winstorm_explore::studies::results::survival::{Effect, SurvivalTable, TableChanges};
+use winstorm_explore::studies::results::survival::{Effect, TableChanges};
 use winstorm_results::json::compact;
 use winstorm_results::statistics::judge_tables;
 use winstorm_scenario::metrics::Verdict;
@@ -21,6 +24,8 @@ pub struct SurvivalComparison {
     pub verdict: Verdict,
     /// The folders of the older and of the newer table.
     folders: [String; 2],
+    /// The builds that made them.
+    builds: [Build; 2],
     #[serde(flatten)]
     changes: TableChanges,
     /// The defects and warnings that only the newer table has.
@@ -31,9 +36,11 @@ impl SurvivalComparison {
     /// Compares the tables `base` and `new`, which are in the two `folders`.
     pub fn new(
         folders: [String; 2],
-        base: &SurvivalTable,
-        new: &SurvivalTable,
+        base: &SurvivalReport,
+        new: &SurvivalReport,
     ) -> SurvivalComparison {
+        let builds = [base.build.clone(), new.build.clone()];
+        let (base, new) = (&base.table, &new.table);
         let changes = new.changes_since(base);
         let defects = new.defects.iter().filter(|defect| !base.defects.contains(defect));
         let mut warnings =
@@ -42,7 +49,7 @@ impl SurvivalComparison {
             new.warnings.iter().filter(|warning| !base.warnings.contains(warning)).cloned(),
         );
         let verdict = judge_tables(base, new, &changes);
-        SurvivalComparison { verdict, folders, changes, warnings }
+        SurvivalComparison { verdict, folders, builds, changes, warnings }
     }
 
     /// Returns everything as one line of JSON, without a trailing newline.
@@ -64,6 +71,9 @@ impl SurvivalComparison {
             grouped(better.len() as u64),
             pluralize(changes.compared, "case"),
         ));
+        if let Some(remark) = different_builds(&self.builds) {
+            out.paragraph(Paint::Open.text(remark));
+        }
         for warning in &self.warnings {
             out.paragraph(Paint::Open.text(format!("warning: {warning}")));
         }

@@ -15,18 +15,22 @@ use crate::sections::summary::{SummaryExtras, files};
 use crate::style::Style;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
-use winstorm_base::hash_bytes;
+use winstorm_base::{Build, hash_bytes};
 use winstorm_explore::studies::results::survival::{
     Advice, CaseResult, PatchAnswer, SurvivalTable,
 };
 use winstorm_results::command::{command_line, path_argument};
-use winstorm_results::json::{compact, indented};
+use winstorm_results::json::compact;
+use winstorm_results::saved::Format;
 use winstorm_results::statistics::SurvivalGate;
 use winstorm_scenario::Plan;
 
 /// A survival table, and how it was made.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SurvivalReport {
+    /// The build that made the table.
+    #[serde(flatten)]
+    pub build: Build,
     /// The scenario file as it was named on the command line.
     pub scenario: String,
     /// The options of `winstorm survive` that determine the table.
@@ -50,9 +54,6 @@ struct Summary<'a> {
 }
 
 impl SurvivalReport {
-    /// The file in an output folder from which the report can be read again.
-    pub const FILE: &str = "survival.json";
-
     /// Returns the name in the output folder of the scenario that reproduces the row at `index`.
     pub fn row_file(index: usize) -> String {
         format!("rows/{}.toml", index + 1)
@@ -118,8 +119,8 @@ impl SurvivalReport {
         let mut page = text::page(self, crate::map::picture(plan).as_deref());
         page.gap();
         page.labelled("runs", self.facts());
-        let json = indented(&self.summary(Some(Path::new("")), None));
-        vec![("report.html".into(), page.html().into()), (Self::FILE.into(), json.into())]
+        let json = Format::SurvivalTable.file(&self.summary(Some(Path::new("")), None));
+        vec![("report.html".into(), page.html().into()), json]
     }
 
     /// Returns the command that makes the whole table with `advice` applied, in a folder of its own.

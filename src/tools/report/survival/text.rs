@@ -17,7 +17,6 @@ use winstorm_explore::studies::results::survival::{
     Advice, Case, CaseResult, Change, ColumnKind, LOST_DATA, Outcome, RowCaveat, Section, Survival,
     SurvivalRow, SurvivalTable,
 };
-use winstorm_explore::studies::results::sweep::VERSION;
 
 /// The number of fatal single failures that the answer names.
 const FATAL_NAMED_MAX: usize = 12;
@@ -73,7 +72,7 @@ pub(super) fn page(report: &SurvivalReport, picture: Option<&str>) -> Document {
     let table = &report.table;
     let cases = pluralize(table.cases().count() as u64, "case");
     let facts =
-        [&table.designs[..], &[format!("{cases} simulated by winstorm {VERSION}")]].concat();
+        [&table.designs[..], &[format!("{cases} simulated by winstorm {}", report.build)]].concat();
     let mut out = match &report.gate {
         Some(gate) => Document::new(Some(gate.verdict), title(report), facts),
         None => Document::without_verdict(title(report), facts),

@@ -18,10 +18,11 @@ use crate::format::pluralize;
 use crate::limits::{Limits, PAGE, fit};
 use crate::sections::caveats;
 use crate::sections::summary::{SummaryExtras, files};
-use crate::sections::wording::mark;
+use crate::sections::wording::{different_builds, mark};
 use crate::style::{Paint, Style, stated_verdict_name};
 use serde::{Serialize, Serializer};
 use winstorm_base::figures::number;
+use winstorm_base::{Build, unique_in_order};
 use winstorm_explore::studies::results::sweep::Sweep;
 use winstorm_results::statistics::{
     Bounds, ComparedMetric, NoInterval, Spread, Statistic, Threshold, changed_expectations,
@@ -34,6 +35,8 @@ use winstorm_scenario::metrics::{Caveat, Verdict};
 pub struct Comparison {
     base: String,
     new: String,
+    /// The builds that made the results, starting with those of the base.
+    builds: Vec<Build>,
     /// `None` if neither an expectation nor a threshold could have failed.
     #[serde(serialize_with = "serialize_stated")]
     verdict: Option<Verdict>,
@@ -110,9 +113,11 @@ impl Comparison {
         thresholds: &[Threshold],
     ) -> Comparison {
         let has_expectations = new.iter().any(|(_, sweep)| sweep.stated_verdict().is_some());
+        let builds = base.iter().chain(&new).flat_map(|(_, sweep)| sweep.builds()).cloned();
         let mut comparison = Comparison {
             base: base_name,
             new: new_name,
+            builds: unique_in_order(builds),
             verdict: (has_expectations || !thresholds.is_empty()).then_some(Verdict::Pass),
             ..Comparison::default()
         };
@@ -371,6 +376,9 @@ impl Comparison {
         }
         if self.metrics.is_empty() {
             out.paragraph("No metric differs.");
+        }
+        if let Some(remark) = different_builds(&self.builds) {
+            out.paragraph(Paint::Open.text(remark));
         }
         if self.rests_on_one_seed && self.verdict.is_some() {
             out.paragraph(

@@ -51,7 +51,7 @@ pub const LONG_TABLES: [LongTable; 6] = [
     },
     LongTable {
         file: "tables/runs.csv",
-        columns: &["verdict", "failed", "digest", "events", "duration", "version"],
+        columns: &["verdict", "failed", "digest", "events", "duration", "version", "build"],
         rows: runs,
     },
     LongTable {
@@ -186,8 +186,9 @@ fn runs(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_, '_>) -> io::Result<()> 
     let digest = if row.panicked() { Empty } else { Text(&digest) };
     let events = if row.panicked() { Empty } else { Plain(&row.events) };
     let duration = Decimal(combination.duration.as_secs_f64());
-    let version = Text(&combination.version);
-    rows.add(&[Text(verdict_of(row)), Text(&failed), digest, events, duration, version])
+    let version = Text(&combination.build.version);
+    let build = combination.build.id.as_deref().map_or(Empty, Text);
+    rows.add(&[Text(verdict_of(row)), Text(&failed), digest, events, duration, version, build])
 }
 
 fn expectations(sweep: &Sweep, row: &Row, rows: &mut RunRows<'_, '_>) -> io::Result<()> {

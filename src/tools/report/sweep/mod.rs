@@ -36,7 +36,7 @@ pub use text::sweep_text;
 use super::{FileSet, SummaryExtras};
 use crate::charts::chart::{Chart, RenderedChart, chart_files};
 use winstorm_explore::studies::results::sweep::Sweep;
-use winstorm_results::saved::{ROWS, all_rows};
+use winstorm_results::saved::{Format, all_rows};
 use winstorm_results::statistics::whole_run;
 use winstorm_scenario::metrics::RunResult;
 
@@ -80,7 +80,7 @@ pub(crate) fn run_files(result: &RunResult, set: FileSet) -> Vec<(String, Vec<u8
 
 /// Renders the files common to runs and sweeps.
 fn tables_of(sweep: &Sweep) -> Vec<(String, Vec<u8>)> {
-    let mut files = vec![(ROWS.to_string(), all_rows(sweep).into_bytes())];
+    let mut files = vec![(Format::Rows.file_name().to_string(), all_rows(sweep).into_bytes())];
     files.extend(tables::impact_csv(sweep).map(|table| ("impact.csv".into(), table.into_bytes())));
     files
 }

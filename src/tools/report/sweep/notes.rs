@@ -2,6 +2,7 @@
 //! difference, too few runs for a confidence interval, and verdicts that depend on a guess.
 
 use crate::sections::caveats::include;
+use crate::sections::wording::different_builds;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SortedMap, SortedSet};
 use winstorm_explore::studies::results::sweep::Sweep;
@@ -20,7 +21,8 @@ pub(super) fn notes(
     metrics: &[ComparedMetric],
     shown: &[ComparedMetric],
 ) -> Vec<String> {
-    let mut notes = seed_notes(sweep, shown);
+    let mut notes = Vec::from_iter(different_builds(sweep.builds()));
+    notes.extend(seed_notes(sweep, shown));
     if are_settings_alike(sweep, shown) {
         let mut others = informative_metrics(sweep, metrics);
         others.retain(|metric| differs_visibly(sweep, metric));

@@ -54,11 +54,9 @@ fn missing_runs_stay_missing_in_nested_comparisons() {
     let first = compared(&[("part", &part), ("whole", &whole)]);
     assert_eq!((first.planned(), first.outcome()), (10, Verdict::Inconclusive));
     let files = sweep_files(&first, &Default::default(), crate::FileSet::All);
-    let read = |name: &str| {
-        let (_, bytes) = files.iter().find(|(own, _)| own == name).ok_or("no such file")?;
-        String::from_utf8(bytes.clone()).map_err(|e| e.to_string())
-    };
-    let back = read_sweep(&Default::default(), &|name| read(name)).expect("its own files");
+    let (_, rows) = files.iter().find(|(name, _)| name == "rows.jsonl").expect("its rows");
+    let back =
+        read_sweep(&Default::default(), str::from_utf8(rows).unwrap()).expect("its own rows");
     assert_eq!(back, first);
     assert_eq!(compared(&[("again", &back)]), first);
     let more = compared(&[("cmp", &back), ("b", &whole)]);

@@ -99,6 +99,10 @@ impl<'a> SweepReport<'a> {
         let mut page = self.document(charts, PAGE);
         contrasts::heat_maps(&mut page, self.sweep, &self.metrics);
         details::sections(&mut page, self.sweep, &self.metrics);
+        page.gap();
+        for build in self.sweep.builds() {
+            page.labelled("build", format!("winstorm {build}"));
+        }
         page.html()
     }
 

@@ -1,37 +1,29 @@
 //! Reads and writes the rows of a sweep, one line of JSON per run.
 //!
 //! Rows are written as runs finish, so completed work survives however the program ends. At the end
-//! all rows are written to [`ROWS`], which `winstorm compare` reads.
+//! all rows are written to `rows.jsonl`, which `winstorm compare` reads.
 //!
 //! The first line identifies the sweep, so rows of another sweep are never accepted by accident.
 //! Metrics are numbered in the order in which the lines first name them.
 //!
 //! [`RowJson`] is the file format. Its tuples are JSON arrays, so the order of their items is part
-//! of the format, and a new field needs `serde(default)` for existing files to stay readable. A
-//! file may be damaged, and the reports use a row's indexes without checking them, so [`read_row`]
+//! of the format, and any change but a new field with a default needs a new version of [`Format::Rows`].
+//! A file may be damaged, and the reports use a row's indexes without checking them, so [`read_row`]
 //! must check every index that a row holds.
 
+use super::format::{Format, ReadError};
+use super::migration::migrate_row;
 use super::sweep_header::{StoredFault, SweepHeader};
-use crate::command::sweep_command;
 use crate::json::compact;
 use serde::{Deserialize, Serialize};
 use std::fmt::{Display, Write};
-use std::path::Path;
 use winstorm_explore::studies::results::assumptions::RowAssumptions;
 use winstorm_explore::studies::results::failures::RowFailure;
 use winstorm_explore::studies::results::sampled::{CELLS, SampledSeries};
-use winstorm_explore::studies::results::sweep::{MetricValues, Row, Sweep, VERSION};
+use winstorm_explore::studies::results::sweep::{MetricValues, Row, Sweep};
 use winstorm_scenario::metrics::distribution::BIN_MAX;
 use winstorm_scenario::metrics::impact::Impact;
 use winstorm_scenario::metrics::{Catalogue, Dispersion, FaultSpan, Verdict};
-
-/// Name of the file that holds all rows of a finished sweep or run.
-pub const ROWS: &str = "rows.jsonl";
-
-/// The error returned when the rows file of a folder is missing or malformed.
-#[derive(Debug, thiserror::Error)]
-#[error("{ROWS}: {0}")]
-pub struct ReadError(String);
 
 /// A stored distribution: metric index, sample count, `[min, median, p90, p99, max]` and
 /// dispersion.
@@ -93,7 +85,7 @@ pub struct RowWriter {
 impl RowWriter {
     /// Returns the line that describes `sweep` at the start of its file of results.
     pub fn header(sweep: &Sweep) -> String {
-        compact(&SweepHeader::of(sweep)) + "\n"
+        Format::Rows.line(&SweepHeader::of(sweep))
     }
 
     /// Returns the line for the latest run of a sweep in progress. `faults` are the faults of that
@@ -110,32 +102,32 @@ impl RowWriter {
     }
 }
 
-/// Returns the contents of [`ROWS`]. The header line lists all metrics and faults.
+/// Returns the contents of `rows.jsonl`. The header line lists all metrics and faults.
 pub fn all_rows(sweep: &Sweep) -> String {
     let lines = sweep.rows.iter().map(|row| encode_row(row, Vec::new(), &[]));
     lines.fold(RowWriter::header(sweep), |all, line| all + &line)
 }
 
-/// Reads a sweep, or a single run, from its output folder. `read` returns the contents of a file in
-/// that folder.
+/// Reads a sweep, or a single run, from the `text` of its rows.
 ///
 /// # Errors
 ///
-/// Returns an error if the rows file is missing or malformed.
-pub fn read_sweep(
-    catalogue: &Catalogue,
-    read: &dyn Fn(&'static str) -> Result<String, String>,
-) -> Result<Sweep, ReadError> {
-    let text = read(ROWS).map_err(ReadError)?;
+/// Returns an error if the text is malformed or has a later format.
+pub fn read_sweep(catalogue: &Catalogue, text: &str) -> Result<Sweep, ReadError> {
     let mut lines = text.lines();
-    let (mut sweep, metrics) = read_header(catalogue, lines.next().unwrap_or_default())?;
+    let ReadHeader { mut sweep, metrics, version } =
+        read_header(catalogue, lines.next().unwrap_or_default())?;
 
     let mut rows = Vec::new();
     for (number, line) in (2_u64..).zip(lines) {
-        match read_row(line, &sweep, metrics.len()) {
+        match read_row(line, version, &sweep, metrics.len()) {
             // The header of a finished sweep has declared all metrics.
             Some(read) if read.new_metrics.is_empty() => rows.push(read.row),
-            _ => return Err(ReadError(format!("line {number} is not a valid run"))),
+            _ => {
+                let why =
+                    format!("the file is damaged or cut short: line {number} is not a valid run");
+                return Err(Format::Rows.error(why));
+            }
         }
     }
     sweep.append(metrics, rows, 0);
@@ -143,82 +135,72 @@ pub fn read_sweep(
     Ok(sweep)
 }
 
-/// Reads the runs in the `journals` of an unfinished part of a sweep. Returns `None` if they are not
-/// the journals of such a part. A run that two journals have appears twice.
-pub fn read_unfinished_part(catalogue: &Catalogue, journals: &[String]) -> Option<Sweep> {
+/// Reads the runs in the `journals` of an unfinished sweep, or part of one. Returns `None` if they are not
+/// the journals of one sweep. A run that two journals have appears twice.
+pub fn read_unfinished(catalogue: &Catalogue, journals: &[String]) -> Option<Sweep> {
     let head = journals.first()?.lines().next()?;
-    let (mut part, _) = read_header(catalogue, head).ok()?;
-    if part.shard.is_none() || !journals.iter().all(|text| resume_rows(&mut part, head, text)) {
-        return None;
+    let mut sweep = read_header(catalogue, head).ok()?.sweep;
+    for journal in journals {
+        if !is_journal_of(head, journal) {
+            return None;
+        }
+        resume_rows(&mut sweep, journal);
     }
-    part.finish();
-    Some(part)
+    sweep.finish();
+    Some(sweep)
 }
 
-/// Adds the rows in `journal` to `sweep`, whose header line is `head`. Returns `false`, and adds
-/// nothing, if the journal belongs to other work.
-#[must_use]
-pub fn resume_rows(sweep: &mut Sweep, head: &str, journal: &str) -> bool {
+/// Returns whether `journal` has runs of the sweep whose header line is `head`.
+pub fn is_journal_of(head: &str, journal: &str) -> bool {
     let identity = |line: &str| {
-        let header: SweepHeader = serde_json::from_str(line).ok()?;
+        let (header, _) = Format::Rows.parse::<SweepHeader>(line).ok()?;
         Some(compact(&header.without_paths()))
     };
+    journal.lines().next().and_then(identity).is_some_and(|old| Some(old) == identity(head))
+}
+
+/// Adds the rows in `journal` to `sweep`.
+///
+/// # Panics
+///
+/// Panics if the first line of `journal` is no header. [`is_journal_of`] checks that.
+pub fn resume_rows(sweep: &mut Sweep, journal: &str) {
     let mut lines = journal.lines();
-    if lines.next().and_then(identity) != identity(head) {
-        return false;
-    }
-    let (mut metrics, mut rows) = (Vec::new(), Vec::new());
+    let header = Format::Rows.parse::<SweepHeader>(lines.next().unwrap_or_default());
+    let (_, version) = header.expect("the journal belongs to the sweep");
+    let mut metrics = Vec::new();
+    let mut rows = Vec::new();
     for line in lines {
         // The runs from a damaged line onwards are executed again.
-        let Some(read) = read_row(line, sweep, metrics.len()) else { break };
+        let Some(read) = read_row(line, version, sweep, metrics.len()) else { break };
         metrics.extend(read.new_metrics);
         sweep.combinations[read.row.combination as usize].faults.add(&read.faults);
         rows.push(read.row);
     }
     sweep.append(metrics, rows, 0);
-    true
 }
 
-/// Returns the sweep that the header `line` defines, and the name and unit of each metric that the
-/// line declares.
-fn read_header(
-    catalogue: &Catalogue,
-    line: &str,
-) -> Result<(Sweep, Vec<(String, String)>), ReadError> {
-    let header: SweepHeader = serde_json::from_str(line)
-        .map_err(|e| ReadError(format!("the first line is not a valid header: {e}")))?;
+/// A parsed first line of a rows file.
+struct ReadHeader {
+    /// The sweep, without runs.
+    sweep: Sweep,
+    /// The name and unit of each metric that the line declares.
+    metrics: Vec<(String, String)>,
+    /// The version of the format, which the further lines have too.
+    version: u64,
+}
+
+fn read_header(catalogue: &Catalogue, line: &str) -> Result<ReadHeader, ReadError> {
+    let (header, version) = Format::Rows.parse::<SweepHeader>(line)?;
     let metrics = header.units.clone();
     let sweep = header.sweep(catalogue.clone());
     if sweep.combinations.iter().any(|setting| setting.values.len() != sweep.axes.len()) {
-        return Err(ReadError("a setting does not have one value for each varied key".to_string()));
+        return Err(Format::Rows.error("a setting does not have one value for each varied key"));
     }
     if sweep.shard.is_some_and(|(number, count)| !(1..=count).contains(&number)) {
-        return Err(ReadError("the number of the part is out of range".to_string()));
+        return Err(Format::Rows.error("the number of the part is out of range"));
     }
-    Ok((sweep, metrics))
-}
-
-/// Returns a message explaining that `folder` holds an unfinished sweep and how to resume it.
-/// `first` is the header line of that sweep.
-pub(crate) fn unfinished_sweep_message(first: &str, folder: &Path) -> String {
-    let how = match serde_json::from_str::<SweepHeader>(first) {
-        Ok(header) if header.versions().any(|version| version != VERSION) => {
-            let version = header.versions().find(|other| *other != VERSION).unwrap_or_default();
-            format!(
-                "winstorm {version} started it, and this is winstorm {VERSION}; finish it with \
-                 {version}, choose another folder"
-            )
-        }
-        Ok(header) => {
-            let shard = header.shard;
-            let sweep = header.sweep(Catalogue::default());
-            format!("finish it with `{}`", sweep_command(&sweep, shard, &[], folder))
-        }
-        Err(_) => {
-            "its first line is damaged or from another version; choose another folder".to_string()
-        }
-    };
-    format!("it contains an unfinished sweep; {how}, or remove the folder")
+    Ok(ReadHeader { sweep, metrics, version })
 }
 
 /// Returns the line for `row`. `metrics` has the name and unit of each metric that the line
@@ -286,10 +268,16 @@ struct ReadRow {
     faults: Vec<FaultSpan>,
 }
 
-/// Parses one row, or returns `None` if the line is malformed. `named` is the number of metric
-/// names that earlier lines have declared.
-fn read_row(line: &str, sweep: &Sweep, named: usize) -> Option<ReadRow> {
-    let mut line: RowJson = serde_json::from_str(line).ok()?;
+/// Parses one row in `version` of the format, or returns `None` if the line is malformed. `named` is the
+/// number of metric names that earlier lines have declared.
+fn read_row(line: &str, version: u64, sweep: &Sweep, named: usize) -> Option<ReadRow> {
+    let mut line: RowJson = if version == Format::Rows.version() {
+        serde_json::from_str(line).ok()?
+    } else {
+        let mut value = serde_json::from_str(line).ok()?;
+        migrate_row(&mut value, &sweep.expectations);
+        RowJson::deserialize(value).ok()?
+    };
     if !line.belongs_to(sweep) {
         return None;
     }

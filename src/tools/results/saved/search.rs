@@ -1,33 +1,27 @@
 //! The saved jobs of a search, from which it resumes and from which its parts are merged.
 //!
 //! A running search appends each job to a [`Journal`]. A part, or a search that stops early, then
-//! writes all its jobs to [`SAVED_JOBS`]. Both files have a [`SearchHeader`], followed by a line
+//! writes all its jobs to `search-jobs.jsonl`. Both files have a [`SearchHeader`], followed by a line
 //! `[number, results]` for each job. Reports are always made from these lines, so they do not depend
 //! on threads, interruptions or the division into parts.
 
-use super::folder::{Folder, is_complete};
-use super::journal::{Journal, complete_lines};
-use super::output::OutputError;
+use super::folder::Folder;
+use super::format::{Format, ReadError};
+use super::journal::Journal;
+use super::manifest::Manifest;
+use super::work::{Work, WorkKind};
 use crate::command::{path_argument, shard_option};
 use crate::json::compact;
 use crate::statistics::SearchReport;
-use serde::de::IgnoredAny;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
-use winstorm_base::SortedMap;
+use winstorm_base::{Build, SortedMap};
 use winstorm_explore::studies::results::search::{Reproduction, SearchResults};
-use winstorm_explore::studies::results::sweep::VERSION;
-
-/// The name of the file from which `winstorm compare` reads a [`SearchReport`].
-pub const SAVED_REPORT: &str = "search-state.json";
-
-/// The name of the file with the jobs of a part, or of a search that stopped early.
-pub(crate) const SAVED_JOBS: &str = "search-jobs.jsonl";
+use winstorm_files::OutputError;
 
 /// The definition of a search, or of one part of it.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct SearchHeader {
-    version: String,
     /// The report before any job.
     pub search: SearchReport,
     /// I and N of `--shard I/N`. The part has every N-th job, starting with the I-th.
@@ -66,20 +60,20 @@ pub enum SavedSearchError {
     /// A file could not be read, or the folder holds other work.
     #[error(transparent)]
     Output(#[from] OutputError),
-    /// A file is damaged, or has the format of another version.
-    #[error("`{}` is damaged or was written by another version of winstorm", .0.display())]
-    Unreadable(PathBuf),
-    /// The folder was written by another version.
+    /// A file in this folder is missing or damaged, or has a later format.
+    #[error("cannot read the search in `{}`: {}", .0.display(), .1)]
+    Unreadable(PathBuf, ReadError),
+    /// The part with the index `part` was made by another build than the first.
     #[error(
-        "`{}` contains a search from winstorm {version}, but this is version {VERSION}; use the same \
-         version",
-        dir.display()
+        "one part was written by winstorm {first} and another by {other}; run them with the same build"
     )]
-    Version {
-        /// The path of the folder.
-        dir: PathBuf,
-        /// The version that wrote the folder.
-        version: String,
+    Builds {
+        /// The index of the part.
+        part: usize,
+        /// The build of the first part.
+        first: Build,
+        /// The build of that part.
+        other: Build,
     },
     /// The part with this index belongs to another search than the first.
     #[error(
@@ -92,25 +86,18 @@ pub enum SavedSearchError {
     Differs(u64),
 }
 
-/// The fields of a [`SearchHeader`] that every version can read.
-#[derive(Deserialize)]
-struct Signature {
-    version: String,
-    /// The header of a sweep has no such field.
-    #[serde(rename = "search")]
-    _search: IgnoredAny,
+/// A search that has taken over the jobs of its earlier attempts.
+pub struct ResumedSearch {
+    pub saved: SavedSearch,
+    pub journal: Journal,
+    /// A search that stopped early in the folder, but whose jobs are not those of this one.
+    pub abandoned: Option<SearchHeader>,
 }
 
 impl SearchHeader {
     /// Creates the header of the search whose report before any job is `search`.
     pub fn new(search: SearchReport, shard: Option<(u32, u32)>, until_failure: bool) -> Self {
-        let version = VERSION.to_string();
-        SearchHeader { version, search, shard, until_failure, baseline_failure: None }
-    }
-
-    /// Returns the header as the first line of a journal.
-    pub fn line(&self) -> String {
-        compact(self) + "\n"
+        SearchHeader { search, shard, until_failure, baseline_failure: None }
     }
 
     /// Returns the command that runs or resumes the part `shard`, or the whole search, in `out`.
@@ -123,25 +110,22 @@ impl SearchHeader {
         self.search.command(&words)
     }
 
-    /// Parses the first line of `text`, which is a file in `dir`. Returns `None` if the line is not the
-    /// header of a search.
-    fn parse(text: &str, dir: &Path) -> Result<Option<SearchHeader>, SavedSearchError> {
+    /// Parses the first line of `text`, which is a file in `dir`.
+    fn parse(text: &str, dir: &Path) -> Result<SearchHeader, SavedSearchError> {
         let line = text.lines().next().unwrap_or_default();
-        let Ok(Signature { version, .. }) = serde_json::from_str(line) else { return Ok(None) };
-        if version != VERSION {
-            return Err(SavedSearchError::Version { dir: dir.into(), version });
+        let (header, _) =
+            Format::SearchJobs.parse::<SearchHeader>(line).map_err(unreadable(dir))?;
+        if header.shard.is_some_and(|(number, count)| !(1..=count).contains(&number)) {
+            let error = Format::SearchJobs.error("the number of the part is out of range");
+            return Err(unreadable(dir)(error));
         }
-        match serde_json::from_str::<SearchHeader>(line) {
-            Ok(header) if header.shard.is_none_or(|(i, n)| (1..=n).contains(&i)) => {
-                Ok(Some(header))
-            }
-            _ => Err(SavedSearchError::Unreadable(dir.into())),
-        }
+        Ok(header)
     }
 
-    /// Returns whether both searches have the same jobs, wherever their scenario files are.
+    /// Returns whether one build gives both searches the same jobs, wherever their scenario files are.
     fn is_same_search(&self, other: &SearchHeader) -> bool {
-        self.search.outline.digest == other.search.outline.digest
+        self.search.build == other.search.build
+            && self.search.outline.digest == other.search.outline.digest
     }
 
     fn is_same_part(&self, other: &SearchHeader) -> bool {
@@ -159,60 +143,76 @@ impl SavedSearch {
     ///
     /// # Errors
     ///
-    /// Fails if a file cannot be read or is from another version, or if a job has two results.
+    /// Fails if a file cannot be read or has a later format, or if a job has two results.
     pub fn read(dir: &Path) -> Result<Option<SavedSearch>, SavedSearchError> {
         // A process writes its results before it removes its journal, so this order misses neither.
         let journals = Journal::read_all(dir)?;
-        let written = complete_lines(&dir.join(SAVED_JOBS))?;
+        let written = match written_jobs(dir) {
+            // A process that was killed while it wrote the results has left all its jobs in a journal.
+            Err(_) if !journals.is_empty() => None,
+            written => written?,
+        };
+        let mut saved = match (journals.first(), &written) {
+            (Some(journal), _) if !is_search(journal) => return Ok(None),
+            (Some(journal), _) => SavedSearch::new(SearchHeader::parse(journal, dir)?),
+            (None, Some((header, _))) => SavedSearch::new(header.clone()),
+            (None, None) => return Ok(None),
+        };
         // The results may be those of an earlier search, which the journals are about to replace.
-        let Some(newest) = journals.first().or(written.as_ref()) else { return Ok(None) };
-        let Some(header) = SearchHeader::parse(newest, dir)? else { return Ok(None) };
-        let mut saved = SavedSearch::new(header);
         let mut written_jobs = None;
-        if let Some(text) = &written
-            && let Ok(Some(header)) = SearchHeader::parse(text, dir)
+        if let Some((header, text)) = written
             && header.is_same_part(&saved.header)
         {
             saved.header = header;
-            saved.add_lines(text)?;
+            saved.add_lines(&text)?;
             written_jobs = Some(saved.lines.len());
         }
         for text in &journals {
-            if SearchHeader::parse(text, dir)?.is_some_and(|own| own.is_same_part(&saved.header)) {
+            if SearchHeader::parse(text, dir)?.is_same_part(&saved.header) {
                 saved.add_lines(text)?;
             }
         }
-        saved.is_written = written_jobs == Some(saved.lines.len()) && is_complete(dir);
+        let manifest = Manifest::read(dir).map_err(unreadable(dir))?;
+        saved.is_written = written_jobs == Some(saved.lines.len())
+            && manifest.is_some_and(|manifest| manifest.is_complete(dir));
         Ok(Some(saved))
     }
 
-    /// Returns the search `header` with the jobs that earlier attempts have saved in `folder`.
+    /// Begins a journal of the search `header`, which `work` does, with the jobs that earlier attempts
+    /// have saved in `folder`.
     ///
     /// # Errors
     ///
     /// Fails if the folder has other unfinished work or another part of this search, if a file cannot
     /// be read, or if a job has two results.
-    pub fn resume(header: SearchHeader, folder: &Folder) -> Result<Self, SavedSearchError> {
+    pub fn resume(
+        header: SearchHeader,
+        folder: &Folder,
+        work: &Work,
+    ) -> Result<ResumedSearch, SavedSearchError> {
         let dir = folder.path();
         let mut saved = SavedSearch::new(header);
-        for text in Journal::read_all(dir)? {
-            if !SearchHeader::parse(&text, dir)?.is_some_and(|old| old.is_same_part(&saved.header))
-            {
-                return Err(folder.refused_as_unfinished(&text).into());
+        let mut abandoned = None;
+        // Opening the folder has shown that the file is unedited. So it is unreadable only if it was
+        // deleted, or while it was being replaced, and its jobs are then run again or found in a journal.
+        if let Ok(Some((old, text))) = written_jobs(dir) {
+            if old.is_same_search(&saved.header) {
+                folder.ensure_same_part(old.shard, saved.header.shard)?;
             }
+            if old.is_same_part(&saved.header) {
+                saved.add_lines(&text)?;
+            } else {
+                abandoned = Some(old);
+            }
+        }
+        let is_same_part = |text: &str| {
+            SearchHeader::parse(text, dir).is_ok_and(|old| old.is_same_part(&saved.header))
+        };
+        let (journal, earlier) = Journal::begin(folder, work, &saved.header, &is_same_part)?;
+        for text in earlier {
             saved.add_lines(&text)?;
         }
-        // Finished results of any other search or version are replaced.
-        if let Some(text) = complete_lines(&dir.join(SAVED_JOBS))?
-            && let Ok(Some(old)) = SearchHeader::parse(&text, dir)
-            && old.is_same_search(&saved.header)
-        {
-            folder.ensure_same_part(old.shard, saved.header.shard)?;
-            if old.shard == saved.header.shard {
-                saved.add_lines(&text)?;
-            }
-        }
-        Ok(saved)
+        Ok(ResumedSearch { saved, journal, abandoned })
     }
 
     /// Merges the jobs of the finished `parts` into the whole search. A job counts once, however many
@@ -220,7 +220,7 @@ impl SavedSearch {
     ///
     /// # Errors
     ///
-    /// Fails if the parts belong to different searches, or if a job has two results.
+    /// Fails if the parts belong to different searches or builds, or if a job has two results.
     ///
     /// # Panics
     ///
@@ -228,6 +228,10 @@ impl SavedSearch {
     pub fn merge(parts: &[SavedSearch]) -> Result<SavedSearch, SavedSearchError> {
         let mut whole = SavedSearch::new(SearchHeader { shard: None, ..parts[0].header.clone() });
         for (index, part) in parts.iter().enumerate() {
+            let [first, other] = [&whole, part].map(|saved| saved.header.search.build.clone());
+            if first != other {
+                return Err(SavedSearchError::Builds { part: index, first, other });
+            }
             if !part.header.is_same_search(&whole.header)
                 || part.header.until_failure != whole.header.until_failure
             {
@@ -245,23 +249,20 @@ impl SavedSearch {
         Ok(whole)
     }
 
-    /// Reads the report that was last written to `dir`. Returns `None` if there is none.
+    /// Reads the report that was last written to `dir`.
     ///
     /// # Errors
     ///
-    /// Fails if the file cannot be read, is damaged, or has the format of another version.
-    pub fn written_report(dir: &Path) -> Result<Option<SearchReport>, SavedSearchError> {
-        let path = dir.join(SAVED_REPORT);
-        let Some(text) = complete_lines(&path)? else { return Ok(None) };
-        serde_json::from_str(&text).map_err(|_| SavedSearchError::Unreadable(path))
+    /// Fails if the file cannot be read, is damaged, or has a later format.
+    pub fn written_report(dir: &Path) -> Result<SearchReport, SavedSearchError> {
+        Format::SearchReport.read(dir).map_err(unreadable(dir))
     }
 
     /// Returns whether `dir` contains the progress or the results of a search.
     pub fn is_in(dir: &Path) -> bool {
-        let is_search = |text: &String| !matches!(SearchHeader::parse(text, dir), Ok(None));
         match Journal::read_all(dir).unwrap_or_default().first() {
             Some(journal) => is_search(journal),
-            None => [SAVED_REPORT, SAVED_JOBS].iter().any(|name| dir.join(name).is_file()),
+            None => Format::SearchReport.belongs_in(dir) || Format::SearchJobs.belongs_in(dir),
         }
     }
 
@@ -308,9 +309,9 @@ impl SavedSearch {
         if self.header.shard.is_none() && report.missing_jobs() == 0 {
             return None;
         }
-        let mut text = self.header.line();
+        let mut text = Format::SearchJobs.line(&self.header);
         text.extend(self.lines.values().map(String::as_str));
-        Some((SAVED_JOBS.into(), text.into_bytes()))
+        Some((Format::SearchJobs.file_name().into(), text.into_bytes()))
     }
 
     /// Returns the highest job that counts.
@@ -343,15 +344,28 @@ impl SavedSearch {
     }
 }
 
-/// Returns advice on the unfinished search whose journal in `dir` has the text `journal`, or `None` if
-/// that is not the journal of a search.
-pub(crate) fn unfinished_search_message(journal: &str, dir: &Path) -> Option<String> {
-    let how = match SearchHeader::parse(journal, dir) {
-        Ok(None) => return None,
-        Ok(Some(header)) => format!("finish it with `{}`", header.command(header.shard, dir)),
-        Err(_) => "another version of winstorm started it; choose another folder".into(),
-    };
-    Some(format!("it contains an interrupted search; {how}, or remove the folder"))
+/// Returns the header and the text of the jobs that were written to `dir`, if it should have any.
+fn written_jobs(dir: &Path) -> Result<Option<(SearchHeader, String)>, SavedSearchError> {
+    if !Format::SearchJobs.belongs_in(dir) {
+        return Ok(None);
+    }
+    let text = Format::SearchJobs.read_text(dir).map_err(unreadable(dir))?;
+    let header = SearchHeader::parse(&text, dir)?;
+    // Unlike a journal, this file is written at once, so no kill explains a damaged line.
+    if let Some(index) = text.lines().skip(1).position(|line| parse_line(line).is_none()) {
+        let why =
+            format!("the file is damaged or cut short: line {} is not a valid job", index + 2);
+        return Err(unreadable(dir)(Format::SearchJobs.error(why)));
+    }
+    Ok(Some((header, text)))
+}
+
+fn is_search(journal: &str) -> bool {
+    Work::of_journal(journal).is_some_and(|work| work.kind == WorkKind::Search)
+}
+
+fn unreadable(dir: &Path) -> impl Fn(ReadError) -> SavedSearchError {
+    move |error| SavedSearchError::Unreadable(dir.into(), error)
 }
 
 fn parse_line(line: &str) -> Option<(u64, SearchResults)> {

@@ -1,11 +1,11 @@
 //! The definition of a sweep, which opens both its rows and its `summary.json`.
 //!
 //! The structs in this file are the format: their field names are the keys, in the same order. Times are
-//! whole nanoseconds, which every parser preserves. A sweep resumes only if its header matches the stored
-//! one byte for byte, so a change to the header's form makes unfinished folders unusable.
+//! whole nanoseconds, which every parser preserves. A change needs a new version of
+//! [`Format::Rows`](super::Format::Rows).
 
 use serde::{Deserialize, Serialize};
-use winstorm_base::{SimDuration, SimTime};
+use winstorm_base::{Build, SimDuration, SimTime};
 use winstorm_explore::studies::results::sweep::{Combination, CommonFaults, Sweep};
 use winstorm_scenario::metrics::{Catalogue, FaultSpan, ProgramIdentity};
 
@@ -45,7 +45,8 @@ pub(crate) struct CombinationJson {
     scenario: String,
     /// The digest of the plan, written as sixteen hexadecimal digits.
     plan: Option<String>,
-    version: String,
+    #[serde(flatten)]
+    build: Build,
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     programs: Vec<ProgramIdentity>,
     values: Vec<String>,
@@ -110,11 +111,6 @@ impl SweepHeader {
         self
     }
 
-    /// Returns the versions of winstorm that ran the combinations.
-    pub(super) fn versions(&self) -> impl Iterator<Item = &str> {
-        self.combinations.iter().map(|combination| combination.version.as_str())
-    }
-
     /// Creates a sweep with this definition and no runs.
     pub(crate) fn sweep(self, catalogue: Catalogue) -> Sweep {
         let combinations =
@@ -155,7 +151,7 @@ impl CombinationJson {
         CombinationJson {
             scenario: setting.scenario.clone(),
             plan: setting.plan.map(|digest| format!("{digest:016x}")),
-            version: setting.version.clone(),
+            build: setting.build.clone(),
             programs: setting.programs.clone(),
             values: setting.values.clone(),
             overrides: setting.overrides.clone(),
@@ -175,7 +171,7 @@ impl CombinationJson {
         Combination {
             scenario: self.scenario,
             plan: self.plan.and_then(|digest| u64::from_str_radix(&digest, 16).ok()),
-            version: self.version,
+            build: self.build,
             programs: self.programs,
             values: self.values,
             overrides: self.overrides,

@@ -1,9 +1,9 @@
 //! Combines several sweeps or runs into one comparison.
 
-use winstorm_base::{SimDuration, SortedMap, unique_in_order};
+use winstorm_base::{Build, SimDuration, SortedMap, unique_in_order};
 use winstorm_explore::studies::results::merge::MergeError;
 use winstorm_explore::studies::results::sampled::sampled_series;
-use winstorm_explore::studies::results::sweep::{Combination, CommonFaults, Sweep, VERSION};
+use winstorm_explore::studies::results::sweep::{Combination, CommonFaults, Sweep};
 use winstorm_scenario::metrics::{ExpectationResult, RunResult};
 
 /// The name of the axis that distinguishes the sweeps in a comparison. The axis comes first, and
@@ -112,17 +112,16 @@ fn append_sweep(whole: &mut Sweep, name: &str, sweep: Sweep) {
 /// Returns a combination that varies and overrides nothing.
 pub fn plain_combination(duration: SimDuration) -> Combination {
     let (scenario, values, overrides, changes) = Default::default();
-    let (version, faults) = (VERSION.to_string(), CommonFaults::Unknown);
     Combination {
         scenario,
         plan: None,
-        version,
+        build: Build::default(),
         programs: Vec::new(),
         values,
         overrides,
         changes,
         duration,
-        faults,
+        faults: CommonFaults::Unknown,
     }
 }
 
@@ -132,6 +131,7 @@ pub fn whole_run(result: &RunResult) -> Sweep {
     let combination = Combination {
         scenario,
         overrides,
+        build: result.build.clone(),
         programs: result.programs.clone(),
         ..plain_combination(result.sim_time)
     };

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use std::collections::BTreeMap;
 use std::path::Path;
 use winstorm_base::text::wrap;
-use winstorm_base::{SortedSet, sorted_by_key};
+use winstorm_base::{Build, SortedSet, sorted_by_key};
 use winstorm_explore::studies::results::search::{
     PointKind, Reproduction, SearchOutline, SearchResults,
 };
@@ -18,6 +18,9 @@ const NAME_MAX: usize = 40;
 /// A search and the results of its finished jobs.
 #[derive(Clone, PartialEq, Default, Debug, Serialize, Deserialize)]
 pub struct SearchReport {
+    /// The build that ran the jobs.
+    #[serde(flatten)]
+    pub build: Build,
     /// The scenario file as it was named on the command line.
     pub scenario: String,
     /// The options of `winstorm search` that determine the jobs.
@@ -77,8 +80,13 @@ pub struct PointCounts {
 
 impl SearchReport {
     /// Creates the report of a search that has run only its baselines.
-    pub fn new(scenario: String, options: Vec<String>, outline: SearchOutline) -> SearchReport {
-        SearchReport { scenario, options, outline, ..SearchReport::default() }
+    pub fn new(
+        build: Build,
+        scenario: String,
+        options: Vec<String>,
+        outline: SearchOutline,
+    ) -> SearchReport {
+        SearchReport { build, scenario, options, outline, ..SearchReport::default() }
     }
 
     /// Adds the results of the job `job`. Jobs must be added in ascending order.

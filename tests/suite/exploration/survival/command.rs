@@ -5,7 +5,7 @@ use super::{Table, one_subnet, with_scenario};
 use crate::support::assert_contains;
 use std::sync::Mutex;
 use winstorm_explore::{SurvivalOptions, SurvivalProgress, SurvivalStudy, TrialRunner};
-use winstorm_results::saved::{Folder, SurvivalHeader};
+use winstorm_results::saved::{OutputFolder, Purpose, Source, SurvivalHeader, Work, WorkKind};
 
 #[test]
 fn compare_shows_the_rows_that_got_worse() {
@@ -65,11 +65,12 @@ fn an_interrupted_table_resumes_and_keeps_other_work_out() {
     });
     assert!(rest + 4 <= whole);
 
-    let header = SurvivalHeader {
-        survival_digest: options.digest(&loaded.plan),
-        arguments: vec!["case.toml".into()],
-    };
-    let (mut journal, _) = header.resume(&Folder::open(&here.path("cut")).unwrap()).unwrap();
+    let header = SurvivalHeader { survival_digest: options.digest(&loaded.plan) };
+    let build = winstorm_explore::build(&loaded.plan.plugins);
+    let folder = OutputFolder::named(&here.path("cut"), build, Source::of([]));
+    let folder = folder.open(Purpose::Resumable).unwrap();
+    let work = Work::new(WorkKind::Survive, vec!["case.toml".into()], &loaded.plan.files, &folder);
+    let (mut journal, _) = header.resume(&folder, &work).unwrap();
     for case in &saved {
         journal.append(&(serde_json::to_string(case).unwrap() + "\n")).unwrap();
     }

@@ -1,8 +1,9 @@
 //! Merges the shards of a sweep. The shards must have the same seeds, settings and plans, and come
-//! from the same version of winstorm.
+//! from the same build of winstorm.
 
 use super::sweep::{Combination, CommonFaults, Row, Sweep};
 use std::ops::RangeInclusive;
+use winstorm_base::Build;
 
 /// The reason why results cannot be merged into one sweep.
 #[derive(Clone, PartialEq, Eq, Debug, thiserror::Error)]
@@ -13,11 +14,11 @@ pub enum MergeError {
     /// The parts have different seed ranges.
     #[error("one part has seeds {} to {}, but another has seeds {} to {}", .0.start(), .0.end(), .1.start(), .1.end())]
     Seeds(RangeInclusive<u64>, RangeInclusive<u64>),
-    /// The parts were produced by different versions of winstorm.
+    /// The parts were produced by different builds of winstorm.
     #[error(
-        "one part was written by winstorm {0} and another by {1}; run them with the same version"
+        "one part was written by winstorm {0} and another by {1}; run them with the same build"
     )]
-    Versions(String, String),
+    Builds(Build, Build),
     /// The parts simulated different scenarios or settings.
     #[error(
         "the parts come from different scenarios or settings, or the scenario file was changed \
@@ -71,9 +72,9 @@ impl Sweep {
         differs.map_or(Ok(()), Err)
     }
 
-    /// Returns `true` if `self` and `other` are the same sweep, or parts of it.
+    /// Returns `true` if `self` and `other` are the same sweep of the same build, or parts of it.
     pub fn is_same_sweep(&self, other: &Sweep) -> bool {
-        self.seeds == other.seeds && self.has_same_plans(other)
+        self.seeds == other.seeds && self.builds() == other.builds() && self.has_same_plans(other)
     }
 
     /// Returns `true` if both sweeps have the same axes and plans, regardless of their seeds.
@@ -91,8 +92,8 @@ impl Sweep {
             return Err(MergeError::Seeds(self.seeds.clone(), part.seeds));
         }
         let mut pairs = self.combinations.iter().zip(&part.combinations);
-        if let Some((a, b)) = pairs.find(|(a, b)| a.version != b.version) {
-            return Err(MergeError::Versions(a.version.clone(), b.version.clone()));
+        if let Some((a, b)) = pairs.find(|(a, b)| a.build != b.build) {
+            return Err(MergeError::Builds(a.build.clone(), b.build.clone()));
         }
         if self.expectations != part.expectations || !self.has_same_plans(&part) {
             return Err(MergeError::Plans);
@@ -161,8 +162,9 @@ mod tests {
         edited.combinations[1].plan = Some(8);
         assert_eq!(Sweep::merge(vec![b.clone(), edited]), Err(MergeError::Plans));
         let mut newer = b.clone();
-        newer.combinations[0].version = "2".into();
-        let versions = MergeError::Versions("1".into(), "2".into());
-        assert_eq!(Sweep::merge(vec![b, newer]), Err(versions));
+        newer.combinations[0].build.id = Some("2".into());
+        let [old, new] = [&b, &newer].map(|part| part.combinations[0].build.clone());
+        assert!(!b.is_same_sweep(&newer));
+        assert_eq!(Sweep::merge(vec![b, newer]), Err(MergeError::Builds(old, new)));
     }
 }

@@ -13,7 +13,7 @@ use super::assumptions::RowAssumptions;
 use super::failures::RowFailure;
 use super::sampled::SampledSeries;
 use std::ops::RangeInclusive;
-use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
+use winstorm_base::{Build, SimDuration, SimTime, SortedMap, SortedSet, sort_by_key};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::metrics::Violation;
 use winstorm_scenario::metrics::catalogue::{Catalogue, InvariantGroup};
@@ -24,9 +24,6 @@ use winstorm_scenario::metrics::{ExpectationKind, FaultSpan, Verdict};
 
 /// The number of seeds whose time series are kept; enough for a stable median.
 pub const LINES_SEEDS_MAX: u64 = 100;
-/// The version of winstorm. Every result records it, because a different version may simulate the
-/// same scenario differently.
-pub const VERSION: &str = env!("CARGO_PKG_VERSION");
 /// The expectation name under which a failed assertion in winstorm itself is reported.
 pub const INTERNAL_EXPECTATION: &str = "winstorm has no internal error";
 
@@ -61,7 +58,7 @@ pub struct Sweep {
     /// The total is stored because such sweeps need not share a seed range. In a comparison, the
     /// first axis identifies the sweep that each combination came from.
     pub compared: Option<u64>,
-    /// Whether a time budget, a failure or an interruption shortened [`Sweep::seeds`]. Set only if an
+    /// Whether a time budget or a failure shortened [`Sweep::seeds`]. Set only if an
     /// expectation has `in = "some-run"`, because no other verdict depends on the seeds left out.
     pub ended_early: bool,
     /// The index in `metrics` of each metric, by name.
@@ -76,8 +73,8 @@ pub struct Combination {
     pub scenario: String,
     /// The digest of the expanded plan, which covers everything simulated. `None` for a single run.
     pub plan: Option<u64>,
-    /// The version of winstorm that ran the combination.
-    pub version: String,
+    /// The build of winstorm that ran the combination.
+    pub build: Build,
     /// The external programs that take part.
     pub programs: Vec<winstorm_scenario::metrics::ProgramIdentity>,
     /// The value on each axis.
@@ -622,6 +619,11 @@ impl Sweep {
         by_expectation
     }
 
+    /// Returns the builds that made the runs. Only a comparison can have several.
+    pub fn builds(&self) -> SortedSet<&Build> {
+        self.combinations.iter().map(|combination| &combination.build).collect()
+    }
+
     /// Returns `true` if winstorm panicked in any run.
     pub fn panicked(&self) -> bool {
         self.rows.iter().any(Row::panicked)
@@ -680,7 +682,7 @@ pub(crate) mod tests {
         Combination {
             scenario: "a.toml".into(),
             plan: Some(7),
-            version: "1".into(),
+            build: Build { version: "1".into(), id: None },
             programs: Vec::new(),
             values: vec![value.into()],
             overrides: vec![format!("vary.design={value}")],

@@ -37,7 +37,6 @@ pub(crate) use start::contributions;
 use super::parts::inventory;
 use super::plan_digest::plan_digest;
 use super::results::survival::{Case, SurvivalTable};
-use super::results::sweep::VERSION;
 use super::runner::{TrialError, TrialRunner};
 use super::scenario_text::comment;
 use super::scenario_text::layout::pretty_toml_of;
@@ -115,9 +114,10 @@ impl Default for SurvivalOptions {
 }
 
 impl SurvivalOptions {
-    /// Returns a digest that two studies share only if one can use the other's [`FinishedCase`]s.
+    /// Returns a digest that two studies of one build share only if one can use the other's
+    /// [`FinishedCase`]s.
     pub fn digest(&self, plan: &Plan) -> u64 {
-        hash_bytes(format!("{VERSION} {self:?} {:?}", plan_digest(plan)).as_bytes())
+        hash_bytes(format!("{self:?} {:?}", plan_digest(plan)).as_bytes())
     }
 
     /// Says what these options leave out.

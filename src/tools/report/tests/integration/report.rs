@@ -6,10 +6,14 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 use winstorm_base::SimDuration;
 use winstorm_report::{FileSet, Style, SummaryExtras};
-use winstorm_results::saved::{Folder, OutputError};
+use winstorm_results::saved::{Folder, OutputError, OutputFolder, Purpose, Source};
 use winstorm_scenario::metrics::{FaultSpan, RunResult, Series, Verdict};
 use winstorm_test_size::sized;
 use winstorm_test_support::files::{read_file, temp_dir};
+
+fn open(dir: &Path) -> Result<Folder, OutputError> {
+    OutputFolder::named(dir, Default::default(), Source::of([])).open(Purpose::Results)
+}
 
 /// Writes all files of `result` into `dir`, and returns their paths.
 fn write_all(
@@ -18,7 +22,7 @@ fn write_all(
     wall_s: Option<f64>,
 ) -> Result<Vec<PathBuf>, OutputError> {
     let files = winstorm_report::render_all(result, None, wall_s, FileSet::All);
-    Folder::open_finished(dir)?.replace(&files, Vec::new())
+    open(dir)?.replace(&files, Vec::new())
 }
 
 #[test]
@@ -324,7 +328,7 @@ impl Drop for SmallFileSystem {
 fn a_full_file_system_keeps_the_old_files_and_gets_no_half_ones_needs_root() {
     let small = SmallFileSystem::mount().expect("this user may mount a file system");
     let out = small.0.path();
-    let folder = Folder::open(out).expect("there is room for a small file");
+    let folder = open(out).expect("there is room for a small file");
     folder
         .replace(&[("summary.json".to_string(), b"old".to_vec())], Vec::new())
         .expect("and for this");
@@ -340,12 +344,12 @@ fn a_full_file_system_keeps_the_old_files_and_gets_no_half_ones_needs_root() {
 fn a_pending_file_appears_only_when_committed() {
     let dir = temp_dir();
     let path = dir.path().join("packets.pcapng");
-    let folder = Folder::open(dir.path()).expect("a folder");
+    let folder = open(dir.path()).expect("a folder");
     let mut file = folder.create("packets.pcapng").expect("created");
     file.write_all(b"half").expect("written");
     drop((file, folder));
     assert!(names_in(dir.path()).is_empty(), "an abandoned file leaves nothing");
-    let folder = Folder::open(dir.path()).expect("a folder");
+    let folder = open(dir.path()).expect("a folder");
     let mut file = folder.create("packets.pcapng").expect("created");
     file.write_all(b"whole").expect("written");
     assert!(!path.exists());
