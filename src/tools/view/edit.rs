@@ -241,6 +241,13 @@ pub(crate) fn with_seed(text: &str, seed: &str) -> Answer<String> {
     Ok(with_key(text, ScenarioKeys::SEED, &seed.to_string()))
 }
 
+/// Returns the value of the key `seed` in `text`, as it is written.
+pub(crate) fn seed_of(text: &str) -> Option<&str> {
+    let root = document::parse(text, &mut Diagnostics::default());
+    let span = root.get(ScenarioKeys::SEED)?.span;
+    Some(&text[span.start as usize..span.end as usize])
+}
+
 /// Returns `text` with a top-level key set to the TOML `value`. A new key follows the opening comment.
 pub(crate) fn with_key(text: &str, key: &str, value: &str) -> String {
     // A text with syntax errors gets the key too, so that it has it once they are corrected.

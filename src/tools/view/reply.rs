@@ -16,7 +16,8 @@ use winstorm_scenario::metrics::OfferedAction;
 pub(crate) enum Reply {
     Start(Launch),
     Examples(Vec<examples::Example>),
-    Open { text: String, revision: Option<String>, generation: u64 },
+    // The `seed` is that of the command line, if the page is to put it into the text.
+    Open { text: String, revision: Option<String>, generation: u64, seed: Option<String> },
     Poll { revision: Option<String>, generation: u64 },
     // The new revision of the file.
     Save(String),
@@ -47,7 +48,6 @@ pub(crate) enum Reply {
 #[derive(Serialize, TS)]
 pub(crate) struct Launch {
     pub file: Option<String>,
-    pub seed: Option<String>,
     pub overrides: Vec<String>,
 }
 

@@ -49,7 +49,8 @@ pub struct SessionOptions {
     /// The scenario to open first. The page can access the files in its folder and no others. With
     /// `None`, only the built-in examples are available.
     pub file: Option<PathBuf>,
-    /// The seed to put into each scenario when it is opened.
+    /// The seed to put into each example when it is opened, and into `file` until that is saved or gets
+    /// another seed.
     pub seed: Option<u64>,
     /// The overrides with which `file` is opened, each `path=value` as for `--set`. The page then shows a
     /// flattened copy of the scenario, which is saved under a new name.
@@ -63,6 +64,8 @@ pub struct Session {
     plugins: Plugins,
     folder: Option<Folder>,
     options: SessionOptions,
+    /// The text of the first file when the session began, until a page saves that file.
+    first_text: Mutex<Option<String>>,
     /// The most recently used runs, latest first.
     runs: Mutex<Vec<Arc<Run>>>,
     /// The snapshots of the run that was executed last. They also serve any other run for as long
@@ -121,10 +124,14 @@ pub(crate) enum Request {
 impl Session {
     /// Creates a session whose scenarios can use `plugins`.
     pub fn new(plugins: Plugins, options: SessionOptions) -> Session {
+        let folder = options.file.clone().map(Folder::of);
+        // A file that cannot be read is reported when a page opens it.
+        let first = folder.as_ref().and_then(|folder| folder.read(&folder.first_name()).ok());
         Session {
             plugins,
-            folder: options.file.clone().map(Folder::of),
+            folder,
             options,
+            first_text: Mutex::new(first.map(|(text, _)| text)),
             runs: Mutex::default(),
             snapshots: Mutex::default(),
         }
@@ -156,25 +163,30 @@ impl Session {
         match request {
             Request::Start {} => Ok(Reply::Start(Launch {
                 file: self.folder.as_ref().map(Folder::first_name),
-                seed: self.options.seed.map(|seed| seed.to_string()),
                 overrides: self.options.overrides.clone(),
             })),
             Request::Examples {} => Ok(Reply::Examples(examples::list())),
             Request::Open { name, is_example: true } => {
                 let text = examples::text(&name).ok_or(format!("there is no example {name}"))?;
-                Ok(Reply::Open { text: text.into(), revision: None, generation: 0 })
+                let seed = self.options.seed.map(|seed| seed.to_string());
+                Ok(Reply::Open { text: text.into(), revision: None, generation: 0, seed })
             }
             Request::Open { name, is_example: false } => {
                 let (text, revision) = self.folder()?.read(&name)?;
                 let generation = self.folder()?.generation();
-                Ok(Reply::Open { text, revision: Some(revision), generation })
+                let seed = self.seed_for(&name, &text).map(|seed| seed.to_string());
+                Ok(Reply::Open { text, revision: Some(revision), generation, seed })
             }
             Request::Poll { name } => {
                 let revision = self.folder()?.read(&name).ok().map(|(_, revision)| revision);
                 Ok(Reply::Poll { revision, generation: self.folder()?.generation() })
             }
             Request::Save { name, text, revision } => {
-                self.folder()?.save(&name, &text, revision.as_deref()).map(Reply::Save)
+                let revision = self.folder()?.save(&name, &text, revision.as_deref())?;
+                if name == self.folder()?.first_name() {
+                    *self.first_text.lock().expect("the value is only replaced") = None;
+                }
+                Ok(Reply::Save(revision))
             }
             Request::Check { source } => {
                 let file = self.loader(&source)?.path;
@@ -292,6 +304,15 @@ impl Session {
             _ => format!("line {line} of {file}"),
         };
         Err(format!("first change {place}, which would be wrong: {message}").into())
+    }
+
+    /// Returns the seed of the command line if it applies to the file `name`, which holds `text`. It
+    /// yields to any seed that was chosen later, which the next save would otherwise take back.
+    fn seed_for(&self, name: &str, text: &str) -> Option<u64> {
+        let seed = self.options.seed?;
+        let first_text = self.first_text.lock().expect("the value is only replaced").clone()?;
+        let is_first_file = name == self.folder.as_ref()?.first_name();
+        (is_first_file && edit::seed_of(text) == edit::seed_of(&first_text)).then_some(seed)
     }
 
     fn folder(&self) -> Answer<&Folder> {

@@ -121,8 +121,9 @@ fn overrides_give_the_same_run_as_on_the_command_line() {
         };
         let page = Page(Session::new(winstorm::plugins(), options));
         let start = page.ask("start", json!({}));
+        let first = page.ask("open", json!({ "name": "a.toml", "is_example": false }));
         let variant =
-            json!({ "source": own(SITES), "seed": start["seed"], "picks": start["overrides"] });
+            json!({ "source": own(SITES), "seed": first["seed"], "picks": start["overrides"] });
         let run = page.run(&own(text(&page.ask("variant", variant))));
 
         let mut command = Command::new(env!("CARGO_BIN_EXE_winstorm"));

@@ -225,7 +225,7 @@ export type LaneTone = "on" | "serving" | "failed-over" | "diverged" | "troubled
 /**
  * The options of the command line.
  */
-export type Launch = { file: string | null, seed: string | null, overrides: Array<string>, };
+export type Launch = { file: string | null, overrides: Array<string>, };
 
 /**
  * The name, the style and the bar heights of one series.
@@ -567,7 +567,7 @@ count: number, };
 /**
  * The answer to the request of the same name. The `kind` pairs the two in TypeScript.
  */
-export type Reply = { "kind": "start", "answer": Launch } | { "kind": "examples", "answer": Array<Example> } | { "kind": "open", "answer": { text: string, revision: string | null, generation: number, } } | { "kind": "poll", "answer": { revision: string | null, generation: number, } } | { "kind": "save", "answer": string } | { "kind": "check", "answer": Check } | { "kind": "append", "answer": string } | { "kind": "change_fault", "answer": string } | { "kind": "variant", "answer": string } | { "kind": "extend", "answer": string } | { "kind": "variants", "answer": Array<VariedSetting> } | { "kind": "settings", "answer": Array<Suggestion> } | { "kind": "run", "answer": RunSummary } | { "kind": "actions", "answer": Array<OfferedAction> } | { "kind": "tables", "answer": Tables } | { "kind": "history", "answer": History } | { "kind": "messages", "answer": Messages } | { "kind": "packet", "answer": Packet } | { "kind": "why", "answer": Explanation } | { "kind": "why_lookup", "answer": Explanation } | { "kind": "sweep", "answer": SweepSummary } | { "kind": "search", "answer": Array<string> } | { "kind": "survive", "answer": Array<string> } | { "kind": "shrink", "answer": Array<string> };
+export type Reply = { "kind": "start", "answer": Launch } | { "kind": "examples", "answer": Array<Example> } | { "kind": "open", "answer": { text: string, revision: string | null, generation: number, seed: string | null, } } | { "kind": "poll", "answer": { revision: string | null, generation: number, } } | { "kind": "save", "answer": string } | { "kind": "check", "answer": Check } | { "kind": "append", "answer": string } | { "kind": "change_fault", "answer": string } | { "kind": "variant", "answer": string } | { "kind": "extend", "answer": string } | { "kind": "variants", "answer": Array<VariedSetting> } | { "kind": "settings", "answer": Array<Suggestion> } | { "kind": "run", "answer": RunSummary } | { "kind": "actions", "answer": Array<OfferedAction> } | { "kind": "tables", "answer": Tables } | { "kind": "history", "answer": History } | { "kind": "messages", "answer": Messages } | { "kind": "packet", "answer": Packet } | { "kind": "why", "answer": Explanation } | { "kind": "why_lookup", "answer": Explanation } | { "kind": "sweep", "answer": SweepSummary } | { "kind": "search", "answer": Array<string> } | { "kind": "survive", "answer": Array<string> } | { "kind": "shrink", "answer": Array<string> };
 
 /**
  * A request of the page. Times are in microseconds.

@@ -1,8 +1,7 @@
 // The list of shipped examples and documented failures.
 import { signal, useSignal } from "@preact/signals";
 import type { Example } from "./api";
-import { launch, open } from "./files";
-import { showError } from "./scenario";
+import { showError, workspace } from "./scenario";
 import { Link, Pending, store, useAnswer } from "./widgets";
 
 const FEATURED = [
@@ -15,14 +14,14 @@ const FEATURED = [
 export const showsExamples = signal(false);
 
 function choose(name: string, isExample: boolean) {
-  open(name, isExample).then(() => {
+  workspace.open(name, isExample).then(() => {
     showsExamples.value = false;
   }, showError);
 }
 
 export function Examples() {
   const { answer, error } = useAnswer("examples", {});
-  const [filter, file] = [useSignal(""), launch.value?.file];
+  const [filter, file] = [useSignal(""), workspace.launch.value?.file];
   if (!answer)
     return (
       <main class="examples">

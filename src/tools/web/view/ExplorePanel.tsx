@@ -2,9 +2,8 @@
 import { signal } from "@preact/signals";
 import { plural } from "../shared/format";
 import { ask, type Item, type Options, type SweepSummary } from "./api";
-import { openVariant } from "./files";
 import { SweepChart } from "./SweepChart";
-import { type ShownRun, showError } from "./scenario";
+import { type ShownRun, showError, workspace } from "./scenario";
 import { show } from "./state";
 import { Disclosure, Link, List, Notes, store, useAnswer, VerdictWord } from "./widgets";
 
@@ -175,7 +174,7 @@ function Results({ job }: { job: Job }) {
             <SweepChart
               summary={summary}
               onOpen={(title, seed, picks, metric) =>
-                openVariant(origin, kind, { title, open: { seed, picks } }, metric).catch(showError)
+                workspace.openResult(origin.version, kind, { title, open: { seed, picks } }, metric).catch(showError)
               }
             />
             <Disclosure summary="Summary and metrics">
@@ -191,7 +190,9 @@ function Results({ job }: { job: Job }) {
         row={(item) => [
           <>
             {item.verdict && <VerdictWord verdict={item.verdict} />}{" "}
-            <Link onClick={() => openVariant(origin, kind, item).then(() => show("Result"), showError)}>
+            <Link
+              onClick={() => workspace.openResult(origin.version, kind, item).then(() => show("Result"), showError)}
+            >
               {item.title}
             </Link>
             <Notes lines={item.details} />

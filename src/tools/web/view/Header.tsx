@@ -3,8 +3,9 @@ import { plural, shortClock } from "../shared/format";
 import { firstSplitBrain } from "../shared/picture";
 import { ask } from "./api";
 import { showsExamples } from "./Examples";
-import { conflict, download, isDisconnected, isModified, reload, save } from "./files";
-import { check, history, notice, progress, rewrite, run, runError, showError, travel, version } from "./scenario";
+import { download, isDisconnected, save } from "./files/browser.ts";
+import type { Version } from "./files/history.ts";
+import { check, history, notice, progress, rewrite, run, runError, showError, version, workspace } from "./scenario";
 import { seek, show } from "./state";
 import { Variants } from "./Variants";
 import { assign, Field, Link, VerdictWord } from "./widgets";
@@ -12,15 +13,15 @@ import { assign, Field, Link, VerdictWord } from "./widgets";
 /** Saves the text to its file. An example has no folder, so it is downloaded. */
 export function saveOrDownload() {
   if (version.value?.is_example) download();
-  else if (version.value) save(version.value.file).catch(showError);
+  else save();
 }
 
 function saveAs() {
   const name = prompt(
     "Name of a new file in the scenario's folder:",
-    version.value?.file.replace(/(\.toml)?$/, "-2.toml"),
+    workspace.file.value?.replace(/(\.toml)?$/, "-2.toml"),
   );
-  if (name) save(name).catch(showError);
+  if (name) save(name);
 }
 
 function setSeed(seed: string) {
@@ -47,22 +48,22 @@ export function Header() {
       {current && (
         <div class="tools">
           <span class="soft">
-            {current.file}
-            {isModified.value && " (unsaved)"}
+            {workspace.file.value}
+            {workspace.isModified.value && " (unsaved)"}
           </span>
           {outcome && (
             <span>
               seed <Field aria-label="Seed" size={3} value={outcome.seed} onCommit={setSeed} />
             </span>
           )}
-          <button type="button" disabled={index < 1} title={current.change} onClick={() => travel(-1)}>
+          <button type="button" disabled={index < 1} title={current.change} onClick={() => workspace.travel(-1)}>
             Undo
           </button>
           <button
             type="button"
             disabled={!versions[index + 1]}
             title={versions[index + 1]?.change}
-            onClick={() => travel(1)}
+            onClick={() => workspace.travel(1)}
           >
             Redo
           </button>
@@ -85,12 +86,12 @@ export function Header() {
 }
 
 export function Status() {
-  const [errors, file] = [check.value?.errors.length, version.value?.is_example === false && version.value.file];
+  const errors = check.value?.errors.length;
   return (
     <div class="status" role="status">
       {!!progress.value && (
         <p>
-          Running {version.value?.file}: {Math.floor(progress.value * 100)} %
+          Running {workspace.file.value}: {Math.floor(progress.value * 100)} %
         </p>
       )}
       {runError.value && (
@@ -105,13 +106,8 @@ export function Status() {
           .{run.value && " The page shows the last good run."}
         </p>
       )}
-      {file && conflict.value === "changed" && (
-        <p class="problem">
-          {file} has changed on disk. <Link onClick={() => reload(file).catch(showError)}>Load it</Link>, or{" "}
-          <Link onClick={saveAs}>save your version under another name</Link>.
-        </p>
-      )}
-      {file && conflict.value === "missing" && <p class="problem">{file} can no longer be read.</p>}
+      <ConflictNotice />
+      <UnsavedNotices />
       {isDisconnected.value && (
         <p class="problem">
           winstorm view is no longer running. <Link onClick={download}>Download the text</Link>
@@ -125,4 +121,34 @@ export function Status() {
       )}
     </div>
   );
+}
+
+/** Says that the page does not show what is on disk, and offers the ways out. */
+function ConflictNotice() {
+  const conflict = workspace.conflict.value;
+  if (!conflict) return null;
+  const { kind, file } = conflict;
+  if (kind === "missing") return <p class="problem">{file} can no longer be read.</p>;
+  return (
+    <p class="problem">
+      {kind === "changed" ? file : `A file that ${file} reads`} has changed on disk.{" "}
+      <Link onClick={() => workspace.reload().catch(showError)}>Load it</Link>, or{" "}
+      <Link onClick={saveAs}>save your version under another name</Link>.
+    </p>
+  );
+}
+
+/** Lists the unsaved texts other than the one that is shown. */
+function UnsavedNotices() {
+  const resume = (left: Version) => {
+    workspace.resume(left);
+    showsExamples.value = false;
+  };
+  const others = workspace.unsaved.value.filter((left) => left.draft !== version.value?.draft);
+  return others.map((left) => (
+    <p key={left.draft}>
+      Your version of {workspace.fileOf(left)} is not saved. <Link onClick={() => resume(left)}>Return to it</Link>, or{" "}
+      <Link onClick={() => workspace.discard(left)}>discard it</Link>.
+    </p>
+  ));
 }

@@ -1,7 +1,7 @@
 // Names the variant of the scenario that is open, and offers the others.
 import type { VariedSetting } from "./api";
-import { chooseVariant } from "./files";
-import { type ShownRun, showError, sourceOf, type Version } from "./scenario";
+import type { Version } from "./files/history.ts";
+import { type ShownRun, showError, workspace } from "./scenario";
 import { useAnswer } from "./widgets";
 
 interface Props {
@@ -25,7 +25,7 @@ export function Variants({ run: { version, varied, outcome } }: { run: ShownRun 
 
 /** The text of a variant has no `vary` table, so the choices are those of its base. */
 function MenusOfBase(props: Props) {
-  const { answer = [] } = useAnswer("variants", { source: sourceOf(props.base) });
+  const { answer = [] } = useAnswer("variants", { source: workspace.sourceOf(props.base) });
   return <Menus {...props} varied={answer} />;
 }
 
@@ -34,7 +34,7 @@ function Menus({ base, picks, seed, varied }: Props & { varied: VariedSetting[] 
   const choose = (setting: VariedSetting, pick: string) => {
     // A sweep may have set the path to a value that the `vary` table does not list.
     const kept = picks.filter((old) => !isOf(setting, old) && !old.startsWith(`${setting.name}=`));
-    chooseVariant(base, pick ? [...kept, pick] : kept, seed).catch(showError);
+    workspace.chooseVariant(base, { picks: pick ? [...kept, pick] : kept, seed }).catch(showError);
   };
   const others = picks.filter((pick) => !varied.some((setting) => isOf(setting, pick)));
   return (

@@ -9,13 +9,13 @@ import { EditPanel } from "./EditPanel";
 import { Examples, showsExamples } from "./Examples";
 import { ExplorePanel } from "./ExplorePanel";
 import { faultEditor } from "./Faults";
-import { hasUnsavedWork, launch, start } from "./files";
+import { watch } from "./files/browser.ts";
 import { Header, Status, saveOrDownload } from "./Header";
 import { InspectPanel } from "./InspectPanel";
 import { Packets, Player, stepOnce } from "./Player";
 import { ResultPanel } from "./ResultPanel";
 import { Synopsis } from "./Synopsis";
-import { progress, run, runError, showError, travel, version } from "./scenario";
+import { progress, run, runError, showError, version, workspace } from "./scenario";
 import {
   isPlaying,
   period,
@@ -35,7 +35,7 @@ import { assign, Pending } from "./widgets";
 const PANELS = { Result: ResultPanel, Inspect: InspectPanel, Explore: ExplorePanel };
 
 const isRunning = computed(() => progress.value !== undefined);
-const showsPicker = computed(() => showsExamples.value || (launch.value?.file === null && !version.value));
+const showsPicker = computed(() => showsExamples.value || (workspace.launch.value?.file === null && !version.value));
 
 function App() {
   return (
@@ -153,7 +153,9 @@ const KEYS: Record<string, () => void> = {
 addEventListener("keydown", (event) => {
   const [target, key] = [event.target as Element, event.key.toLowerCase()];
   const isInField = target.closest("input:not([type=range], [type=checkbox]), select");
-  const undoKeys: typeof KEYS = isInField ? {} : { z: () => travel(event.shiftKey ? 1 : -1), y: () => travel(1) };
+  const undoKeys: typeof KEYS = isInField
+    ? {}
+    : { z: () => workspace.travel(event.shiftKey ? 1 : -1), y: () => workspace.travel(1) };
   const plainKeys = isInField || target.closest(".cm-editor") || !run.value ? {} : KEYS;
   const keys: typeof KEYS = event.ctrlKey || event.metaKey ? { ...undoKeys, s: saveOrDownload } : plainKeys;
   if (!keys[key] || event.altKey) return;
@@ -162,7 +164,7 @@ addEventListener("keydown", (event) => {
   if (key in undoKeys && tab.value === "Result" && target.closest("#panel")) show("Result");
   keys[key]();
 });
-addEventListener("beforeunload", (event) => hasUnsavedWork.value && event.preventDefault());
+addEventListener("beforeunload", (event) => workspace.unsaved.value.length > 0 && event.preventDefault());
 
 tab.subscribe(() => document.getElementById("panel")?.scrollTo(0, 0));
 effect(() => {
@@ -171,4 +173,4 @@ effect(() => {
 });
 
 render(<App />, document.getElementById("app") as HTMLElement);
-start(requested).catch(showError);
+workspace.start(requested).then(watch, showError);

@@ -1,29 +1,14 @@
-// The scenario's text with its undo history, and the run that follows every change to it.
-import { batch, computed, effect, signal } from "@preact/signals";
+// The scenario's text, and the run that follows every change to it.
+import { batch, effect, signal } from "@preact/signals";
 import { ask, type Check, type RunSummary, type Source } from "./api";
+import type { Version } from "./files/history.ts";
+import { Workspace } from "./files/workspace.ts";
 
 /** The pause in typing, in milliseconds, after which the text is checked and run. */
 const TYPING_DELAY = 200;
 /** The pause in typing that starts a new step in the undo history. */
 const UNDO_PAUSE = 1000;
 const TYPING = "Edit the text";
-
-export interface Version {
-  /** The scenario to whose folder the file names in the text are relative. */
-  name: string;
-  is_example: boolean;
-  text: string;
-  /** The name under which the text is saved. */
-  file: string;
-  /** The scenario from which the text was derived, the overrides that did so, and their result before any edits. */
-  variant?: { base: Version; picks: string[]; text: string };
-  /** The change that led to this version. */
-  change: string;
-  /** For a version that an action has made, the times to show after undoing and after doing it. */
-  times?: [number, number];
-  /** For a point of a sweep's chart, the metric on whose incident the run opens. */
-  metric?: string;
-}
 
 export interface ShownRun extends RunSummary {
   source: Source;
@@ -34,14 +19,8 @@ export interface ShownRun extends RunSummary {
   before?: RunSummary["outcome"];
 }
 
-export const history = signal({
-  versions: [] as Version[],
-  index: -1,
-  change: "",
-  time: undefined as number | undefined,
-});
-export const version = computed(() => history.value.versions[history.value.index]);
-export const generation = signal(0);
+export const workspace = new Workspace(ask, showError);
+export const { history, version, generation } = workspace;
 /** The latest run that has completed. It stays while the text has errors. */
 export const run = signal<ShownRun>();
 /** The errors and warnings, and the text to which they apply. */
@@ -58,38 +37,24 @@ export function showError(error: Error) {
   if (error.name !== "AbortError") notice.value = { text: error.message, isError: true };
 }
 
-export const sourceOf = ({ name, is_example, text }: Version): Source => ({
-  name,
-  is_example,
-  text,
-  generation: generation.peek(),
-});
-
-/** Makes `content` the current version, in place of the current one if `replaces` is set. */
-export function commit(
-  content: Version,
-  { replaces = false, times, metric }: { replaces?: boolean } & Pick<Version, "times" | "metric"> = {},
-) {
-  const next = { ...content, times, metric };
-  const { versions, index } = history.value;
-  const kept = versions.slice(0, replaces ? index : index + 1);
-  history.value = { versions: [...kept, next], index: kept.length, change: next.change, time: next.times?.[1] };
+// A notice is about the step before.
+history.subscribe(() => {
   notice.value = undefined;
-}
+});
 
 export function typeText(text: string) {
   const continues = history.value.change === TYPING && Date.now() - lastTyped < UNDO_PAUSE;
   lastTyped = Date.now();
-  if (version.value) commit({ ...version.value, text, change: TYPING }, { replaces: continues });
+  workspace.edit({ text, change: TYPING }, continues ? "instead" : "next");
 }
 
 /** Replaces the current text with the result of `edit`. */
 export async function rewrite(change: string, edit: (source: Source) => Promise<string>, times?: Version["times"]) {
   const current = version.value;
   if (!current) return;
-  const text = await edit(sourceOf(current));
+  const text = await edit(workspace.sourceOf(current));
   if (version.value !== current) throw new Error(`"${change}" was not applied, because the text changed meanwhile`);
-  if (text !== current.text) commit({ ...current, text, change }, { times });
+  if (text !== current.text) workspace.edit({ text, change, times });
 }
 
 /** Resolves when no run is in progress. */
@@ -100,17 +65,9 @@ export async function nextRun() {
   stop();
 }
 
-/** Undoes (-1) or redoes (1) one change. */
-export function travel(step: -1 | 1) {
-  const { versions, index } = history.value;
-  const change = step < 0 ? `Undo: ${versions[index]?.change}` : `Redo: ${versions[index + 1]?.change}`;
-  const time = step < 0 ? versions[index]?.times?.[0] : versions[index + 1]?.times?.[1];
-  if (versions[index + step]) history.value = { versions, index: index + step, change, time };
-  notice.value = undefined;
-}
-
-async function checkAndRun(current: Version, change: string, signal: AbortSignal) {
-  const [source, { file, metric }] = [sourceOf(current), current];
+async function checkAndRun(current: Version, file: string, change: string, signal: AbortSignal) {
+  const source = workspace.sourceOf(current);
+  const { metric } = current;
   const previous = run.peek()?.file === file ? run.peek() : undefined;
   const onProgress = (share: number) => {
     progress.value = share;
@@ -141,11 +98,13 @@ async function checkAndRun(current: Version, change: string, signal: AbortSignal
 
 effect(() => {
   const [current, controller] = [version.value, new AbortController()];
-  if (!current) return;
+  const file = workspace.file.value;
+  if (!current || !file) return;
   const isFileChange = generation.value !== run.peek()?.source.generation && current.text === run.peek()?.source.text;
   const change = isFileChange ? "A file that the scenario reads has changed" : history.peek().change;
   progress.value = 0;
-  const timer = setTimeout(checkAndRun, change === TYPING ? TYPING_DELAY : 0, current, change, controller.signal);
+  const delay = change === TYPING ? TYPING_DELAY : 0;
+  const timer = setTimeout(checkAndRun, delay, current, file, change, controller.signal);
   return () => {
     clearTimeout(timer);
     controller.abort();
