@@ -114,6 +114,16 @@ class View:
         assert not self.problems, self.problems
 
 
+def photograph(view, name):
+    view.settle()
+    for width in [800, 1440]:
+        view.page.set_viewport_size({"width": width, "height": 900})
+        for scheme in ["dark", "light"]:
+            view.page.emulate_media(color_scheme=scheme)
+            view.page.screenshot(path=f"out/pages/shots/view-{name}-{width}-{scheme}.png", animations="disabled")
+        assert view.page.evaluate("() => document.documentElement.scrollWidth") <= width
+
+
 @contextlib.contextmanager
 def served(*arguments, program=WINSTORM):
     """Yields the View of `winstorm view ARGUMENTS`, whose `server` is the process."""

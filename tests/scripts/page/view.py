@@ -9,7 +9,8 @@ import time
 import unittest
 
 import networks
-from driver import PATIENCE, WINSTORM, digest_of, expect, factory, served
+from driver import PATIENCE, WINSTORM, digest_of, expect, factory, photograph, served
+from files import FileTests  # noqa: F401 (unittest runs the tests that this module imports)
 
 TWO_HOSTS = pathlib.Path("scenarios/basics/two-hosts.toml").read_text()
 ROOMS = pathlib.Path("tests/suite/data/rooms.toml").read_text()
@@ -62,16 +63,6 @@ def common_area(a, b):
     width = min(a["x"] + a["width"], b["x"] + b["width"]) - max(a["x"], b["x"])
     height = min(a["y"] + a["height"], b["y"] + b["height"]) - max(a["y"], b["y"])
     return round(max(width, 0) * max(height, 0))
-
-
-def photograph(view, name):
-    view.settle()
-    for width in [800, 1440]:
-        view.page.set_viewport_size({"width": width, "height": 900})
-        for scheme in ["dark", "light"]:
-            view.page.emulate_media(color_scheme=scheme)
-            view.page.screenshot(path=f"out/pages/shots/view-{name}-{width}-{scheme}.png", animations="disabled")
-        assert view.page.evaluate("() => document.documentElement.scrollWidth") <= width
 
 
 def wait_until_idle(process):
