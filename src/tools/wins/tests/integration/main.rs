@@ -10,6 +10,8 @@ mod daemon;
 #[cfg(target_os = "linux")]
 mod file_safety;
 mod serve;
+#[cfg(target_os = "linux")]
+mod stored;
 mod support;
 #[cfg(target_os = "linux")]
 mod with_winstorm;
