@@ -1,5 +1,6 @@
 //! Database errors, with messages written for the administrator who has to resolve them.
 
+use super::journal::{JOURNAL_FORMAT, OLDEST_JOURNAL_FORMAT};
 use super::options::FORMAT;
 use std::io;
 use std::net::Ipv4Addr;
@@ -19,6 +20,15 @@ pub enum StoreError {
     OtherFormat {
         /// The file's format.
         found: u64,
+    },
+    /// The journal is from another version of this program.
+    #[error(
+        "the journal has format {found}, but this program reads formats {OLDEST_JOURNAL_FORMAT} and \
+         {JOURNAL_FORMAT}"
+    )]
+    OtherJournalFormat {
+        /// The journal's format.
+        found: u8,
     },
     /// The database belongs to a server with another address (Q140971).
     #[error("the database belongs to the WINS server {found}, but this server is {own}")]
@@ -47,6 +57,11 @@ impl StoreError {
     /// different path is needed.
     pub fn is_foreign(&self) -> bool {
         matches!(self, StoreError::Foreign | StoreError::ForeignJournal)
+    }
+
+    /// Returns `true` if another version of this program wrote the database or its journal.
+    pub fn is_other_format(&self) -> bool {
+        matches!(self, StoreError::OtherFormat { .. } | StoreError::OtherJournalFormat { .. })
     }
 }
 

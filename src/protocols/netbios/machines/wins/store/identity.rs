@@ -57,7 +57,7 @@ pub fn find_id(file: &impl StorageBackend) -> Result<Option<u64>, StoreError> {
 }
 
 /// Returns the sequence number of the last commit in a database file and its journal, or `None` if
-/// the file is damaged or a required journal is missing.
+/// the file is damaged or a required journal is missing or shortened.
 ///
 /// # Errors
 ///
@@ -67,8 +67,11 @@ pub fn last_commit(
     journal: &impl StorageBackend,
 ) -> Result<Option<u64>, StoreError> {
     let meta = meta_of(file)?;
-    let journaled = JournalContents::read(journal)?.last();
-    let complete = meta.filter(|meta| !meta.journal || journaled >= Some(meta.sequence));
+    let found = JournalContents::read(journal)?;
+    let journaled = found.last();
+    let complete = meta.filter(|meta| {
+        !meta.journal || (journaled >= Some(meta.sequence) && !found.is_shortened())
+    });
     Ok(complete.map(|meta| meta.sequence.max(journaled.unwrap_or(0))))
 }
 

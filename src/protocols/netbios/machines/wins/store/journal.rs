@@ -14,12 +14,19 @@
 //! database holds its contents. The file grows in large zero-filled steps, because a sync is much
 //! cheaper if the file's length is unchanged.
 //!
-//! The first sector holds no frame, but the magic number and the label of the database's ID. It stays
-//! when the journal is closed, so it tells that a lost database existed, and which backups are its own.
+//! The first sector holds no frame. It stays when the journal is closed, so it tells that a lost
+//! database existed, and which backups are its own:
+//!
+//! ```text
+//! 0    "WSJ" and the digit of the format, then the label of the database's ID
+//! 500  8 length of the file while it is open   4 checksum of that length (CRC-32)
+//! ```
+//!
+//! Format 2 lacks the length. Its frames are the same, so opening such a journal migrates it.
 //!
 //! Guarantee: a frame that is missing between two others is detected, and so is a file that was cut off
-//! within a step. A damaged *last* frame cannot be distinguished from one that a power cut tore before
-//! it was acknowledged.
+//! (in format 2, only within a step). A damaged *last* frame cannot be distinguished from one that a
+//! power cut tore before it was acknowledged.
 
 use super::changes::Changes;
 use super::error::{StoreError, damaged};
@@ -35,7 +42,15 @@ const SECTOR: usize = 512;
 /// The offset of the first frame.
 const FRAMES_START: u64 = SECTOR as u64;
 const HEADER: usize = 28;
-const MAGIC: [u8; 4] = *b"WSJ2";
+const FRAME_MAGIC: [u8; 4] = *b"WSJ2";
+/// The start of a journal, before the digit of its format.
+const FILE_MAGIC: &[u8] = b"WSJ";
+/// The format that is written.
+pub(super) const JOURNAL_FORMAT: u8 = 3;
+/// The oldest format that is read.
+pub(super) const OLDEST_JOURNAL_FORMAT: u8 = 2;
+/// The offset of the file's length in the first sector.
+const LENGTH_AT: usize = SECTOR - 12;
 
 /// A valid frame.
 #[derive(Copy, Clone, Debug)]
@@ -74,6 +89,10 @@ struct JournalSegment {
 pub(super) struct StoreJournal {
     backend: Box<dyn StorageBackend>,
     len: u64,
+    /// The length that the first sector states, or `None` if that sector is out of date.
+    stated_len: Option<u64>,
+    /// The ID of the database.
+    id: Option<u64>,
     /// The number of bytes by which the file grows.
     step: u64,
     /// The sequence number of the last frame written.
@@ -89,10 +108,19 @@ pub(super) struct StoreJournal {
 
 impl JournalContents {
     /// Reads the whole journal without modifying it.
+    ///
+    /// # Errors
+    ///
+    /// Returns an error if the file cannot be read or has an unknown format.
     pub(super) fn read(backend: &impl StorageBackend) -> Result<JournalContents, StoreError> {
         let len = backend.len()?;
         let mut found = JournalContents { bytes: vec![0; len as usize], frames: SortedMap::new() };
         backend.read(0, &mut found.bytes)?;
+        if let Some(format) = found.format()
+            && !(OLDEST_JOURNAL_FORMAT..=JOURNAL_FORMAT).contains(&format)
+        {
+            return Err(StoreError::OtherJournalFormat { found: format });
+        }
         let mut at = 0;
         while at + HEADER <= found.bytes.len() {
             let Some((sequence, frame)) = parse(&found.bytes, at) else {
@@ -105,16 +133,30 @@ impl JournalContents {
         Ok(found)
     }
 
-    /// Returns `true` if the file is not a journal. A journal starts with [`MAGIC`] or with zeros.
+    /// Returns the format that the first sector states.
+    fn format(&self) -> Option<u8> {
+        let digit = self.bytes.strip_prefix(FILE_MAGIC)?.first()?;
+        digit.is_ascii_digit().then(|| digit - b'0')
+    }
+
+    /// Returns `true` if the file is not a journal. A journal starts with its format or with zeros.
     pub(super) fn is_foreign(&self) -> bool {
         self.frames.is_empty()
-            && !self.bytes.starts_with(&MAGIC)
-            && self.bytes.iter().take(MAGIC.len()).any(|&byte| byte != 0)
+            && self.format().is_none()
+            && self.bytes.iter().take(FRAME_MAGIC.len()).any(|&byte| byte != 0)
     }
 
     /// Returns `true` if an open journal that grows by `step` bytes cannot have this length.
     pub(super) fn is_truncated(&self, step: u64) -> bool {
-        !(self.bytes.len() as u64).is_multiple_of(step)
+        self.is_shortened() || !(self.bytes.len() as u64).is_multiple_of(step)
+    }
+
+    /// Returns `true` if the file is shorter than its first sector states. So is a closed journal.
+    pub(super) fn is_shortened(&self) -> bool {
+        let Some(field) = self.bytes.get(LENGTH_AT..SECTOR) else { return false };
+        let stated = u64::from_be_bytes(*field.first_chunk().expect("the field starts with it"));
+        // The checksum fails in format 2, and if a power cut has torn the sector.
+        field == length_field(stated) && (self.bytes.len() as u64) < stated
     }
 
     /// Returns the highest sequence number, or `None` if there are no frames.
@@ -174,7 +216,7 @@ impl JournalContents {
 fn parse(bytes: &[u8], at: usize) -> Option<(u64, JournalFrame)> {
     let bytes = &bytes[at..];
     let mut head = BigEndian::new(bytes);
-    if head.array() != Ok(MAGIC) {
+    if head.array() != Ok(FRAME_MAGIC) {
         return None;
     }
     let payload = head.u32().ok()? as usize;
@@ -198,6 +240,21 @@ fn checksum(frame: &[u8]) -> u32 {
     hasher.finalize()
 }
 
+/// Returns the first sector of a journal of `len` bytes, for the database with this `id`.
+fn first_sector(id: Option<u64>, len: u64) -> Vec<u8> {
+    let mut sector = FILE_MAGIC.to_vec();
+    sector.push(b'0' + JOURNAL_FORMAT);
+    sector.extend(id.map(id_label).unwrap_or_default().bytes());
+    sector.resize(LENGTH_AT, 0);
+    sector.extend(length_field(len));
+    sector
+}
+
+fn length_field(len: u64) -> Vec<u8> {
+    let bytes = len.to_be_bytes();
+    [&bytes[..], &crc32fast::hash(&bytes).to_be_bytes()].concat()
+}
+
 impl StoreJournal {
     /// Opens the journal for writing, and durably writes an empty frame that counts as a commit.
     ///
@@ -215,6 +272,8 @@ impl StoreJournal {
         let mut journal = StoreJournal {
             backend,
             len,
+            stated_len: found.bytes.starts_with(&first_sector(meta.id, len)).then_some(len),
+            id: meta.id,
             step,
             last: meta.sequence,
             segments: VecDeque::new(),
@@ -223,13 +282,6 @@ impl StoreJournal {
             buf: Vec::new(),
         };
         journal.append(&Changes::default(), meta.reserved)?;
-        // This comes second, because a torn sector in a file without frames would look foreign.
-        let mut first_sector = MAGIC.to_vec();
-        first_sector.extend(meta.id.map(id_label).unwrap_or_default().bytes());
-        first_sector.resize(SECTOR, 0);
-        if !found.bytes.starts_with(&first_sector) {
-            journal.write(0, &first_sector)?;
-        }
         Ok(journal)
     }
 
@@ -255,7 +307,7 @@ impl StoreJournal {
         changes.encode(&mut buf);
         let len = buf.len();
         let sequence = self.last + 1;
-        buf[..4].copy_from_slice(&MAGIC);
+        buf[..4].copy_from_slice(&FRAME_MAGIC);
         let payload = u32::try_from(len - HEADER);
         let payload =
             payload.map_err(|_| StoreError::Io("more than 4 GiB in one commit".into()))?;
@@ -270,6 +322,12 @@ impl StoreJournal {
         let written = self.write(at, &buf);
         self.buf = buf;
         written?;
+        // This comes second, because the file must never be shorter than it states, and because a
+        // torn sector in a file without frames would look foreign.
+        if self.stated_len != Some(self.len) {
+            self.write(0, &first_sector(self.id, self.len))?;
+            self.stated_len = Some(self.len);
+        }
         self.last = sequence;
         self.last_frame = at..at + len.next_multiple_of(SECTOR) as u64;
         match self.segments.back_mut() {

@@ -100,6 +100,8 @@ struct JournalState {
     checkpointing: Option<Arc<Changes>>,
     /// Whether a write has failed, leaving the contents of the files unknown.
     failed: bool,
+    /// Whether opening the store created its database.
+    is_new: bool,
 }
 
 /// A batch of journaled changes to be written to the database file.
@@ -198,6 +200,8 @@ impl WinsStore {
             newer: Changes::default(),
             checkpointing: None,
             failed: false,
+            // Unlike `is_new`, this covers a creation that was interrupted at a later step.
+            is_new: before == Meta::default(),
         };
         Ok(WinsStore::new(database, meta, Some(journaled)))
     }
@@ -347,6 +351,11 @@ impl WinsStore {
     /// claimed it.
     pub fn address(&self) -> Option<Ipv4Addr> {
         self.meta.address
+    }
+
+    /// Returns `true` if [`WinsStore::open_journaled`] found no database, and created this one.
+    pub fn is_new(&self) -> bool {
+        self.journaled.as_ref().is_some_and(|journaled| journaled.is_new)
     }
 
     /// Returns the committed changes that are not yet in the database file, oldest first.

@@ -140,6 +140,37 @@ fn a_database_without_its_journal_or_with_a_hole_in_it_is_damaged_and_left_alone
     assert_eq!(records(&torn.open().unwrap()).len(), 5);
 }
 
+#[test]
+fn a_journal_that_was_cut_at_any_sector_is_damaged() {
+    let options = StoreOptions { journal_step: 2048, ..options() };
+    let open = |pair: &StoreFiles| {
+        WinsStore::open_journaled(pair.file.clone(), pair.journal.clone(), &options)
+    };
+    let mut pair = StoreFiles::default();
+    // The second life follows a graceful close, and the third a kill.
+    for life in 0..3 {
+        let mut store = open(&pair).unwrap();
+        for n in 0..12 - life {
+            put(&mut store, &record(100 * life + n, 1));
+            store.commit().unwrap();
+        }
+        let killed = pair.image();
+        assert_eq!(records(&open(&killed.image()).unwrap()), records(&store));
+        for len in (0..killed.journal.bytes().len()).step_by(512) {
+            let cut = killed.image();
+            cut.journal.0.lock().unwrap().truncate(len);
+            let before = cut.contents();
+            assert!(matches!(open(&cut), Err(StoreError::Damaged(_))), "life {life}, {len} bytes");
+            assert_eq!(last_commit(&cut.file, &cut.journal).unwrap(), None);
+            assert!(cut.contents() == before);
+        }
+        store.close().unwrap();
+        if life == 1 {
+            pair = killed;
+        }
+    }
+}
+
 // rule: backup/foreign
 #[test]
 fn the_database_of_another_server_is_refused_unless_it_is_adopted() {
