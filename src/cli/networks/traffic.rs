@@ -4,13 +4,13 @@ use crate::cli::shared::exit::{Exit, progress_bar, report_fatal};
 use std::fs::{self, File};
 use std::io::{self, BufRead, BufReader, ErrorKind, Read};
 use std::path::{Path, PathBuf};
-use winstorm_base::{SortedSet, WallTime, sorted_by_key};
+use winstorm_base::{SortedMap, SortedSet, WallTime, sorted_by_key};
 use winstorm_import::traffic::{
     CaptureReadError, CaptureSummary, SeenRemark, SeenTraffic, TrafficDigest, capture_fingerprint,
     capture_start, has_capture_magic,
 };
-use winstorm_wins_common::record::{Recording, has_recording_magic};
-use winstorm_wins_common::replay::{ReplayVerdict, replay_tapped};
+use winstorm_wins_common::packets::read_packets;
+use winstorm_wins_common::record::{Recording, RecordingError, has_recording_magic};
 use winstorm_wire::CodePage;
 
 /// The number of leading bytes needed to recognize a capture, which may be compressed.
@@ -18,6 +18,9 @@ pub(crate) const MAGIC_LEN: u64 = 4096;
 /// Parts of file names that suggest captured traffic, even if the format is not supported.
 const TRAFFIC_EXTENSIONS: [&str; 11] =
     [".pcap", ".cap", ".etl", ".erf", ".snoop", ".zip", ".gz", ".zst", ".xz", ".7z", ".cab"];
+/// The remark on a recording without responses, if this build does not behave like the one that made it.
+const RECONSTRUCTED: &str = "an earlier build recorded only what the server received, so the \
+                             responses were reconstructed; some may differ from those that it sent";
 
 /// Returns whether `start`, the first [`MAGIC_LEN`] bytes of a file, identifies a format that
 /// [`read`] accepts.
@@ -47,6 +50,7 @@ pub(crate) fn read(
     let mut digest = TrafficDigest::default();
     let mut recorded = CodePage::DEFAULT;
     let files = expand_folders(paths, &mut digest)?;
+    let files = without_copies_of_recordings(files, &mut digest);
     let files = in_time_order(files, &mut digest);
     for path in &files {
         let mut file =
@@ -129,9 +133,30 @@ fn list_captures(
     Ok(())
 }
 
+/// Of the recordings that start at the same instant, keeps only the longest. The others are copies of
+/// it, perhaps from a time when it was still being written.
+fn without_copies_of_recordings(files: Vec<PathBuf>, digest: &mut TrafficDigest) -> Vec<PathBuf> {
+    let length = |path: &Path| path.metadata().map_or(0, |metadata| metadata.len());
+    let mut kept: Vec<PathBuf> = Vec::new();
+    let mut index_by_start = SortedMap::<WallTime, usize>::new();
+    for mut path in files {
+        let start = recording_start(&path);
+        let Some(&index) = start.and_then(|start| index_by_start.get(&start)) else {
+            index_by_start.extend(start.map(|start| (start, kept.len())));
+            kept.push(path);
+            continue;
+        };
+        if length(&path) > length(&kept[index]) {
+            std::mem::swap(&mut path, &mut kept[index]);
+        }
+        digest.remark(SeenRemark::DUPLICATE, &path.display().to_string());
+    }
+    kept
+}
+
 /// Sorts `files` by the time of their first packet, and removes those that repeat another file.
 fn in_time_order(files: Vec<PathBuf>, digest: &mut TrafficDigest) -> Vec<PathBuf> {
-    let start = |path: &Path| capture_start(&mut reopen(path)?);
+    let start = |path: &Path| recording_start(path).or_else(|| capture_start(&mut reopen(path)?));
     let timed = files.into_iter().map(|path| (start(&path).unwrap_or(WallTime::NEVER), path));
     let timed = sorted_by_key(timed, |&(start, _)| start);
 
@@ -164,30 +189,34 @@ fn reopen(path: &Path) -> Option<File> {
     if path.is_file() { File::open(path).ok() } else { None }
 }
 
-/// Adds the traffic of a recording to `digest`. A recording contains only the requests, so it is
-/// replayed to obtain the responses.
+/// Returns the time at which a recording starts, or `None` if `path` is no readable recording.
+fn recording_start(path: &Path) -> Option<WallTime> {
+    // A pipe can be read only once.
+    if path.is_file() { Recording::read(path).ok()?.start_time() } else { None }
+}
+
+/// Adds the traffic of a recording to `digest`, and returns the code page of its names.
 fn read_recording(path: &Path, digest: &mut TrafficDigest) -> Result<CodePage, Exit> {
     let name = path.display().to_string();
+    let recording = Recording::read(path).map_err(|error| usage_error!("{name}: {error}"))?;
+    let header = recording.header.clone();
     let mut end = CaptureSummary::default();
-    let mut page = CodePage::DEFAULT;
-    let replayed = Recording::read(path).and_then(|recording| {
-        page = recording.header.settings.code_page;
-        replay_tapped(recording, &mut |packet| {
-            end.packets += 1;
-            digest.packet(packet);
-        })
+    let read = read_packets(recording, &mut |packet| {
+        end.packets += 1;
+        digest.packet(packet);
     });
-    match replayed.map_err(|error| usage_error!("{name}: {error}"))?.verdict {
-        ReplayVerdict::Differs(at) => {
-            return Err(usage_error!(
-                "{name}: the replay differs from the recording ({at}); use the version of winstorm \
-                 that made the recording"
-            ));
+    let summary = read.map_err(|error| match error {
+        RecordingError::Settings(_) => {
+            usage_error!("{name}: {error}; read it with winstorm {}, which made it", header.program)
         }
-        verdict => end.is_broken = verdict == ReplayVerdict::CutOff,
+        _ => usage_error!("{name}: {error}"),
+    })?;
+    if !summary.is_exact {
+        digest.remark(RECONSTRUCTED, &name);
     }
+    end.is_broken = summary.is_cut_off;
     digest.end_file(&name, &end);
-    Ok(page)
+    Ok(header.code_page)
 }
 
 fn read_failure(path: &Path, error: &io::Error) -> Exit {

@@ -9,6 +9,7 @@ use crate::database::backups::{
     check_not_behind, check_same_database, existing_backups, write_backup,
 };
 use crate::database::disk::{Disk, RetryingFile};
+use crate::database::recordings::{begin_recording, check_recording_path};
 use crate::database::restore::{Restored, restore, sync_parent_dir, unused_path};
 use crate::database::static_files::is_stored;
 use crate::database::store_file::{StoreFile, has_content, journal_path};
@@ -18,10 +19,10 @@ use crate::takeover::recover_own_records;
 use mio::net::TcpListener;
 use mio::{Interest, Poll, Registry, Token};
 use signal_hook::consts::{SIGINT, SIGTERM, SIGXFSZ};
-use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::AtomicBool;
+use std::{fs, io};
 use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
 use winstorm_netbios::wins::{
     LmhostsWarning, StoreError, StoreOptions, WinsConfig, WinsServer, WinsStore, identify,
@@ -69,6 +70,7 @@ impl SignalFlags {
 pub fn check_options(options: &LiveOptions) -> Result<(), ServeError> {
     options.clone().effective().config()?;
     find_user(options)?;
+    options.record.as_deref().map_or(Ok(()), check_recording_path)?;
     read_statics(&options.statics, options.settings.code_page)?;
     if let Some(program) = &options.on_change {
         Hook::start(program).map_err(|error| ServeError::Hook(program.clone(), error))?;
@@ -88,52 +90,90 @@ pub(crate) fn open_store(
     config: &WinsConfig,
     disk: &Arc<Disk>,
 ) -> Result<(WinsStore, Option<Recorder>), ServeError> {
+    options.record.as_deref().map_or(Ok(()), check_recording_path)?;
+    let paths = [options.store.clone(), journal_path(&options.store)];
+    let missing = Vec::from_iter(paths.iter().filter(|path| path.symlink_metadata().is_err()));
+    let OpenedStore { store, snapshot } =
+        open_or_restore(options, config, disk).inspect_err(|error| {
+            // Do not leave an empty file next to that of another program or version.
+            if let ServeError::Store(_, error) = error
+                && (error.is_foreign() || error.is_other_format())
+            {
+                for path in missing {
+                    let _ = fs::remove_file(path);
+                }
+            }
+        })?;
+    if store.is_new() {
+        tracing::warn!(
+            "created the new, empty database {}; if this server had a database before, stop it and \
+             check --store",
+            options.store.display()
+        );
+    }
+    // The recording begins last, so that a database that is refused leaves the earlier one in place.
+    let (Some(path), Some([file, journal])) = (&options.record, snapshot) else {
+        return Ok((store, None));
+    };
+    let start = |target| Recorder::start(target, path, &options.settings, &file, &journal);
+    let recorder =
+        begin_recording(path, start).map_err(|error| ServeError::Record(path.clone(), error))?;
+    Ok((store, Some(recorder)))
+}
+
+struct OpenedStore {
+    store: WinsStore,
+    /// The bytes of the database and its journal before they were opened, if a recording needs them.
+    snapshot: Option<[Vec<u8>; 2]>,
+}
+
+/// Opens the database, and restores it first if it is damaged.
+fn open_or_restore(
+    options: &LiveOptions,
+    config: &WinsConfig,
+    disk: &Arc<Disk>,
+) -> Result<OpenedStore, ServeError> {
     let store_error = |error| ServeError::Store(options.store.clone(), error);
     let file = StoreFile::open(&options.store).map_err(store_error)?;
     let backups = existing_backups(options.backup.as_deref());
     check_backups(options, &backups)?;
-    let beside = journal_path(&options.store);
-    let had_journal = beside.exists();
-    let journal = StoreFile::open(&beside).map_err(store_error)?;
-    // Sync the directory, so that a power cut cannot lose the entry of a file whose contents are
-    // durable.
-    sync_parent_dir(&options.store)
-        .map_err(|error| store_error(StoreError::Io(error.to_string())))?;
-    let record = |path: &PathBuf| {
-        Recorder::create(path, &options.settings, config, &file, &journal)
-            .map_err(|error| ServeError::Record(path.clone(), error))
-    };
-    let recorder = options.record.as_ref().map(record).transpose()?;
     // A journal gets its first bytes only once its database is durable, and never loses them. Like a
     // backup, they prove that there was a database, so an empty one must not take its place.
-    let was_served = has_content(&beside);
+    let was_served = has_content(&journal_path(&options.store));
     let must_exist = was_served || !backups.is_empty();
-    if had_journal && !must_exist && !has_content(&options.store) {
-        tracing::warn!(
-            "{} and its journal are both empty, as after an interrupted first start; creating a \
-             new database",
-            options.store.display()
-        );
-    }
-    let store_options = StoreOptions { must_exist, ..options.settings.store_options() };
-    let on_disk = |file| RetryingFile::new(file, disk);
-    match WinsStore::open_journaled(on_disk(file.clone()), on_disk(journal), &store_options) {
-        Ok(store) => Ok((store, recorder)),
-        Err(StoreError::Damaged(why)) => {
-            Ok((open_restored(options, config, &backups, why, &file, disk)?, recorder))
-        }
+    let why = match open_with_journal(options, file.clone(), must_exist, disk) {
+        Err(StoreError::Damaged(why)) => why,
         Err(StoreError::Foreign) if was_served => {
-            let why = "it is no longer recognizable as a winstorm WINS database".to_string();
-            Ok((open_restored(options, config, &backups, why, &file, disk)?, recorder))
+            "it is no longer recognizable as a winstorm WINS database".to_string()
         }
-        Err(error) => {
-            if error.is_foreign() && !had_journal {
-                // Do not leave an empty journal next to another program's file.
-                let _ = std::fs::remove_file(beside);
-            }
-            Err(store_error(error))
-        }
-    }
+        opened => return opened.map_err(store_error),
+    };
+    restore_damaged(options, config, &backups, why, &file)?;
+    let restored = StoreFile::open(&options.store).map_err(store_error)?;
+    open_with_journal(options, restored, true, disk).map_err(store_error)
+}
+
+/// Opens the database in `file`, which is at the path of `--store`, together with its journal.
+fn open_with_journal(
+    options: &LiveOptions,
+    file: StoreFile,
+    must_exist: bool,
+    disk: &Arc<Disk>,
+) -> Result<OpenedStore, StoreError> {
+    let beside = journal_path(&options.store);
+    let journal = StoreFile::open(&beside)?;
+    // Sync the directory, so that a power cut cannot lose the entry of a file whose contents are
+    // durable.
+    sync_parent_dir(&options.store).map_err(|error| StoreError::Io(error.to_string()))?;
+    let snapshot = match options.record {
+        Some(_) => Some([fs::read(&options.store)?, fs::read(&beside)?]),
+        None => None,
+    };
+    let file = RetryingFile::new(file, disk);
+    let journal = RetryingFile::new(journal, disk);
+    let store_options = StoreOptions { must_exist, ..options.settings.store_options() };
+    let store = WinsStore::open_journaled(file, journal, &store_options)?;
+    Ok(OpenedStore { store, snapshot })
 }
 
 /// Checks that new backups of the database may safely replace the existing `backups`.
@@ -154,16 +194,15 @@ fn check_backups(options: &LiveOptions, backups: &[PathBuf]) -> Result<(), Serve
     })
 }
 
-/// Replaces a damaged or missing database with the newest usable one of `backups` (Q167806), and
-/// opens the result. `locked` keeps other processes from opening the damaged file in the meantime.
-fn open_restored(
+/// Replaces a damaged or missing database with the newest usable one of `backups` (Q167806).
+/// `locked` keeps other processes from opening the damaged file in the meantime.
+fn restore_damaged(
     options: &LiveOptions,
     config: &WinsConfig,
     backups: &[PathBuf],
     mut why: String,
     locked: &StoreFile,
-    disk: &Arc<Disk>,
-) -> Result<WinsStore, ServeError> {
+) -> Result<(), ServeError> {
     let store_error = |error| ServeError::Store(options.store.clone(), error);
     let store_options = options.settings.store_options();
     let mut sources = backups.to_vec();
@@ -180,6 +219,10 @@ fn open_restored(
                 break;
             }
             Err(StoreError::Full) => return Err(store_error(StoreError::Full)),
+            // Such a backup is not damaged, so an older one must not take its place.
+            Err(error) if error.is_other_format() => {
+                return Err(ServeError::Backup(source.clone(), io::Error::other(error)));
+            }
             Err(error) => {
                 why += &format!("; {} cannot be restored either: {error}", source.display())
             }
@@ -190,7 +233,7 @@ fn open_restored(
     };
     // Set the unusable generations aside: they may be ahead of the restored database.
     for unusable in &backups[..at] {
-        std::fs::rename(unusable, unused_path(unusable, ".damaged"))
+        fs::rename(unusable, unused_path(unusable, ".damaged"))
             .map_err(|error| ServeError::Backup(unusable.clone(), error))?;
     }
     let store = options.store.display();
@@ -209,11 +252,7 @@ fn open_restored(
     } else {
         tracing::error!("{store} is missing or empty{}. {outcome}", &why[own_length..]);
     }
-    recover_own_records(options, summary.complete_upto, &config.profile).map_err(store_error)?;
-    let file = StoreFile::open(&options.store).map_err(store_error)?;
-    let journal = StoreFile::open(&journal_path(&options.store)).map_err(store_error)?;
-    let [file, journal] = [file, journal].map(|file| RetryingFile::new(file, disk));
-    WinsStore::open_journaled(file, journal, &store_options).map_err(store_error)
+    recover_own_records(options, summary.complete_upto, &config.profile).map_err(store_error)
 }
 
 /// Writes a new backup if the database was opened with `--restored`.

@@ -1,47 +1,59 @@
-//! The recording format: every input of a host with its time, plus digests that show whether a
-//! replay behaved identically.
+//! The recording format: every input of a host with its time and the packets that it caused, plus
+//! digests that show whether a replay behaved identically.
 //!
 //! ```text
-//! file     "WINSTORM-SERVE" LF format(1)  length(4) header as JSON
+//! file     "WINSTORM-SERVE" LF format(1)  length(4) header as JSON  check(4)
 //!          length(8) database file at the start  length(8) journal file at the start
-//! input    kind(1) time since the last input(varint)  [change of wall - time(zigzag varint)]  payload
-//!          check(4)  digest(4)
+//! input    kind(1) time since the last input(varint)  [change of wall - time(zigzag varint)]
+//!          length(varint) payload  length(varint) outputs  check(4)  digest(4)
 //! payload  datagram: address(4) port(2) length(varint) bytes    stream opened: stream(4) address(4)
 //!          stream data: stream(4) length(varint) bytes          other stream events: stream(4)
 //!          static mappings: length(varint) text                 durable: 1 checkpoint | 2 next(1)
 //!          reloaded settings or mapping: length(varint) bytes
 //!          operator action: length(varint) JSON                 others: none
+//! output   kind(1), then a datagram, an opened stream or stream data as above, or a closed stream(4)
 //! end      0xFF inputs(8) digest(8) length(8) and digest(8) of the database file at the end, check(4)
 //! ```
 //!
-//! Numbers are little-endian. `check` is a running digest of all entries since the first input, so
+//! Numbers are little-endian. `check` is a running digest of the header and all entries, so
 //! corruption is detected at the entry where it occurs. `digest` covers everything that the host
 //! has done. Bit 7 of `kind` indicates that the wall clock was changed. If a recording is
 //! truncated, its complete entries remain valid.
 //!
+//! Every build can read the packets that another build has recorded in the same format. A build may
+//! therefore change its settings and the inputs that are no packets, but any other change needs a
+//! new format version, and a migration in the module `earlier`.
+//!
 //! A separate thread writes the entries. If the disk fails or falls behind, the recording ends.
 
+mod earlier;
+mod output;
 mod reader;
 
+pub(crate) use earlier::{migrate_settings, restore_profile};
+pub use output::HostOutput;
 pub use reader::Recording;
-pub(crate) use reader::RecordingEntry;
+pub(crate) use reader::{RecordedInput, RecordingEntry};
 
 use super::input::HostInput;
 use super::settings::Settings;
+use earlier::OLDEST_FORMAT;
 use redb::StorageBackend;
 use serde::{Deserialize, Serialize};
 use std::fs::File;
 use std::io::{self, Write};
+use std::net::Ipv4Addr;
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
 use std::time::Duration;
 use thiserror::Error;
-use winstorm_base::{Digest, NAMED_BYTES_MAX, Now, SimTime};
-use winstorm_netbios::wins::{StoreError, StreamEnd, WinsConfig};
+use winstorm_base::{Build, Digest, NAMED_BYTES_MAX, Now, SimTime};
+use winstorm_netbios::wins::{StoreError, StreamEnd};
+use winstorm_wire::CodePage;
 
 const MAGIC: &[u8; 15] = b"WINSTORM-SERVE\n";
-/// The format version that is written. Other versions are rejected.
-const FORMAT: u8 = 3;
+/// The format version that is written.
+const FORMAT: u8 = 4;
 /// Number of bytes buffered in memory before they are written.
 const BUFFER_BYTES: usize = 256 << 10;
 /// Chunk size for reading a whole file.
@@ -52,9 +64,9 @@ const QUEUE_MAX: usize = 64;
 const CLOSE_MAX: Duration = Duration::from_secs(10);
 /// Maximum header length, in bytes, that a recording may declare.
 const HEADER_MAX: u32 = 1 << 20;
-/// The maximum length in bytes of a single recorded input, which is that of a file of static
-/// mappings.
-const INPUT_MAX: u64 = NAMED_BYTES_MAX;
+/// The maximum length in bytes of the payload or the outputs of one input. It leaves room for the
+/// longest input, which is a file of static mappings.
+const PART_MAX: u64 = 2 * NAMED_BYTES_MAX;
 /// The length in bytes of the entry that ends a complete recording.
 const TRAILER_LEN: usize = 1 + 4 * 8 + 4;
 
@@ -90,17 +102,29 @@ const END: u8 = 0xFF;
 /// The JSON header of a recording.
 #[derive(Clone, PartialEq, Eq, Debug, Serialize, Deserialize)]
 pub struct RecordingHeader {
-    /// The version of the program that made the recording.
-    pub program: String,
-    /// The settings of the recorded server.
-    pub settings: Settings,
-    /// A digest of the server configuration that was derived from `settings` when the recording was
-    /// made.
-    pub config: u64,
+    /// The build that made the recording.
+    pub program: Build,
+    /// The address of the recorded server.
+    pub listen: Ipv4Addr,
+    /// The code page of its names.
+    pub code_page: CodePage,
+    /// All its settings, as its build defines them.
+    settings: serde_json::Value,
     /// Digest of the database file at the start.
-    pub store: u64,
+    store: u64,
     /// Digest of the journal at the start.
-    pub journal: u64,
+    journal: u64,
+}
+
+impl RecordingHeader {
+    /// Returns the settings of the recorded server, as far as this build has them.
+    ///
+    /// # Errors
+    ///
+    /// Returns [`RecordingError::Settings`] if this build cannot parse one of them.
+    pub fn settings(&self) -> Result<Settings, RecordingError> {
+        migrate_settings(&self.settings).map_err(RecordingError::settings)
+    }
 }
 
 /// The last entry of a complete recording.
@@ -126,7 +150,10 @@ pub enum RecordingError {
     #[error("the file is not a `winstorm-wins serve` recording")]
     NotARecording,
     /// The recording has an unsupported format version.
-    #[error("the recording has format version {0}, but this program reads version {FORMAT}")]
+    #[error(
+        "the recording has format version {0}, but this program reads versions {OLDEST_FORMAT} to \
+         {FORMAT}; use the release of winstorm that made it"
+    )]
     OtherFormat(u8),
     /// The recording is corrupt.
     #[error("the recording is damaged at input {input} (byte {at} of the file): {why}")]
@@ -146,14 +173,10 @@ pub enum RecordingError {
     Store(#[from] StoreError),
 }
 
-/// Returns a digest of `config` for a recording's header.
-///
-/// A replay compares the digest to detect that its version of the program derives a different
-/// configuration from the same settings.
-pub(crate) fn config_digest(config: &WinsConfig) -> u64 {
-    let mut digest = Digest::default();
-    digest.fold_bytes(format!("{config:?}").as_bytes());
-    digest.value()
+impl RecordingError {
+    pub(crate) fn settings(error: impl std::fmt::Display) -> RecordingError {
+        RecordingError::Settings(error.to_string())
+    }
 }
 
 /// Returns `true` if `start` is the beginning of a recording of any format version.
@@ -168,12 +191,14 @@ pub fn has_recording_magic(start: &[u8]) -> bool {
 /// Returns an error if the file cannot be read.
 pub fn file_digest(file: &impl StorageBackend) -> io::Result<(u64, u64)> {
     let mut digest = Digest::default();
-    let mut length = 0;
-    read_all(file, |bytes| {
-        length += bytes.len() as u64;
-        digest.fold_bytes(bytes);
-        Ok(())
-    })?;
+    let mut chunk = vec![0; CHUNK_BYTES];
+    let length = file.len()?;
+    for at in (0..length).step_by(CHUNK_BYTES) {
+        // Always read full chunks, because the digest depends on the chunk boundaries.
+        let piece = &mut chunk[..(length - at).min(CHUNK_BYTES as u64) as usize];
+        file.read(at, piece)?;
+        digest.fold_bytes(piece);
+    }
     Ok((length, digest.value()))
 }
 
@@ -186,24 +211,8 @@ pub(crate) fn digest_of(bytes: &[u8]) -> u64 {
     digest.value()
 }
 
-/// Passes the whole `file` to `take` in chunks.
-fn read_all(
-    file: &impl StorageBackend,
-    mut take: impl FnMut(&[u8]) -> io::Result<()>,
-) -> io::Result<()> {
-    let mut chunk = vec![0; CHUNK_BYTES];
-    let length = file.len()?;
-    for at in (0..length).step_by(CHUNK_BYTES) {
-        // Always read full chunks, because the digest depends on the chunk boundaries.
-        let piece = &mut chunk[..(length - at).min(CHUNK_BYTES as u64) as usize];
-        file.read(at, piece)?;
-        take(piece)?;
-    }
-    Ok(())
-}
-
 /// The running state of a recording, kept by both the writer and the reader.
-#[derive(Debug, Default)]
+#[derive(Copy, Clone, Debug, Default)]
 struct RecordingCursor {
     check: Digest,
     inputs: u64,
@@ -230,59 +239,80 @@ pub struct Recorder {
     /// Receives the result of the writer thread when it ends.
     written: Receiver<io::Result<()>>,
     buffer: Vec<u8>,
+    /// The payload of the input that is being recorded. Kept for reuse.
+    payload: Vec<u8>,
+    /// The outputs of the input that the host is processing.
+    outputs: Vec<u8>,
     cursor: RecordingCursor,
     /// The error that ended the recording. Later inputs are not written.
     pub failed: Option<io::Error>,
 }
 
 impl Recorder {
-    /// Starts a recording from the current contents of the database.
+    /// Starts a recording in the empty `file`, which messages call `path`. `store` and `journal` are
+    /// the contents of the database's files before it was opened.
     ///
     /// # Errors
     ///
-    /// Returns an error if the file cannot be written or the database cannot be read.
-    pub fn create<F: StorageBackend>(
+    /// Returns an error if the file cannot be written.
+    pub fn start(
+        mut file: File,
         path: &Path,
         settings: &Settings,
-        config: &WinsConfig,
-        store: &F,
-        journal: &F,
+        store: &[u8],
+        journal: &[u8],
     ) -> io::Result<Recorder> {
-        let mut file = File::create(path)?;
-        let (store_len, store_digest) = file_digest(store)?;
-        let (journal_len, journal_digest) = file_digest(journal)?;
-        let header = RecordingHeader {
-            program: env!("CARGO_PKG_VERSION").to_string(),
-            settings: settings.clone(),
-            config: config_digest(config),
-            store: store_digest,
-            journal: journal_digest,
-        };
-        let header = serde_json::to_vec(&header)?;
+        let header = serde_json::to_vec(&RecordingHeader {
+            program: crate::build(),
+            listen: settings.listen,
+            code_page: settings.code_page,
+            settings: serde_json::to_value(settings)?,
+            store: digest_of(store),
+            journal: digest_of(journal),
+        })?;
+        let mut cursor = RecordingCursor::default();
         file.write_all(MAGIC)?;
         file.write_all(&[FORMAT])?;
         file.write_all(&(header.len() as u32).to_le_bytes())?;
         file.write_all(&header)?;
-        for (content, length) in [(store, store_len), (journal, journal_len)] {
-            file.write_all(&length.to_le_bytes())?;
-            read_all(content, |bytes| file.write_all(bytes))?;
+        file.write_all(&cursor.check(&header).to_le_bytes())?;
+        for content in [store, journal] {
+            file.write_all(&(content.len() as u64).to_le_bytes())?;
+            file.write_all(content)?;
         }
+        sync(&file)?;
         let (queue, buffers) = sync_channel::<Vec<u8>>(QUEUE_MAX);
         let (result, written) = sync_channel(1);
         std::thread::Builder::new().name("recording".into()).spawn(move || {
             let outcome = buffers.iter().try_for_each(|bytes| file.write_all(&bytes));
-            let _ = result.send(outcome.and_then(|()| file.sync_all()));
+            let _ = result.send(outcome.and_then(|()| sync(&file)));
         })?;
-        let path = path.into();
-        let cursor = RecordingCursor::default();
-        Ok(Recorder { path, queue: Some(queue), written, buffer: Vec::new(), cursor, failed: None })
+        Ok(Recorder {
+            path: path.into(),
+            queue: Some(queue),
+            written,
+            buffer: Vec::new(),
+            payload: Vec::new(),
+            outputs: Vec::new(),
+            cursor,
+            failed: None,
+        })
+    }
+
+    /// Records an output of the input that the host is processing. [`Recorder::input`] must follow.
+    #[inline]
+    pub fn output(&mut self, output: HostOutput<'_>) {
+        output.encode(&mut self.outputs);
     }
 
     /// Records an input that the host has processed, with the digest of everything the host has
     /// done so far.
     #[inline]
     pub fn input(&mut self, input: &HostInput<'_>, now: Now, digest: u64) {
-        let Recorder { buffer, cursor, .. } = self;
+        if self.outputs.len() as u64 > PART_MAX {
+            self.end_early(io::Error::other("one input caused too many packets"));
+        }
+        let Recorder { buffer, payload, outputs, cursor, .. } = self;
         let begin = buffer.len();
         let offset = now.wall.0.wrapping_sub(now.time.0) as i64;
         let changed = if offset == cursor.offset { 0 } else { WALL_CHANGED };
@@ -291,7 +321,11 @@ impl Recorder {
         if changed != 0 {
             push_varint(zigzag(offset.wrapping_sub(cursor.offset)), buffer);
         }
-        push_payload(input, buffer);
+        push_payload(input, payload);
+        for part in [payload, outputs] {
+            push_bytes(part, buffer);
+            part.clear();
+        }
         cursor.time = now.time;
         cursor.offset = offset;
         cursor.inputs += 1;
@@ -312,6 +346,14 @@ impl Recorder {
         if refused || self.failed.is_some() {
             self.failed.get_or_insert_with(disk_too_slow);
             self.queue = None;
+        }
+    }
+
+    /// Ends the recording after the entries so far, unless it has already ended.
+    fn end_early(&mut self, error: io::Error) {
+        self.flush();
+        if self.queue.take().is_some() {
+            self.failed = Some(error);
         }
     }
 
@@ -350,6 +392,11 @@ impl Drop for Recorder {
     }
 }
 
+/// Makes `file` durable, unless it is a pipe or a device, which cannot be synced.
+fn sync(file: &File) -> io::Result<()> {
+    if file.metadata()?.is_file() { file.sync_all() } else { Ok(()) }
+}
+
 fn disk_too_slow() -> io::Error {
     io::Error::new(io::ErrorKind::TimedOut, "the disk is too slow")
 }
@@ -380,10 +427,6 @@ pub(super) fn kind(input: &HostInput<'_>) -> (u8, &'static str) {
 
 #[inline]
 fn push_payload(input: &HostInput<'_>, out: &mut Vec<u8>) {
-    let push_bytes = |bytes: &[u8], out: &mut Vec<u8>| {
-        push_varint(bytes.len() as u64, out);
-        out.extend_from_slice(bytes);
-    };
     match *input {
         HostInput::Datagram { from, bytes } => {
             out.extend_from_slice(&from.ip().octets());
@@ -422,6 +465,12 @@ fn push_payload(input: &HostInput<'_>, out: &mut Vec<u8>) {
 }
 
 #[inline]
+fn push_bytes(bytes: &[u8], out: &mut Vec<u8>) {
+    push_varint(bytes.len() as u64, out);
+    out.extend_from_slice(bytes);
+}
+
+#[inline]
 fn push_varint(mut number: u64, out: &mut Vec<u8>) {
     while number >= 0x80 {
         out.push(number as u8 | 0x80);
@@ -433,3 +482,6 @@ fn push_varint(mut number: u64, out: &mut Vec<u8>) {
 fn zigzag(number: i64) -> u64 {
     ((number << 1) ^ (number >> 63)) as u64
 }
+
+#[cfg(test)]
+mod tests;

@@ -3,20 +3,25 @@
 //!
 //! The database is also rebuilt in memory, commit by commit. `redb` writes the same bytes for the
 //! same commits, so the final file must be identical.
+//!
+//! Only the build that made a recording is sure to behave the same.
 
 use super::input::{HostInput, feed, served_host};
-use super::record::{Recording, RecordingEntry, RecordingError, config_digest, digest_of, kind};
-use super::tap::ReplayTap;
-use crate::settings::SettingError;
+use super::record::{
+    HostOutput, RecordedInput, Recording, RecordingEntry, RecordingError, digest_of, kind,
+    migrate_settings, restore_profile,
+};
+use crate::settings::{SettingError, Settings};
 use redb::{BackendError, StorageBackend};
 use std::io::ErrorKind;
 use std::net::SocketAddrV4;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::{fmt, io};
 use winstorm_base::{Outbox, SimTime};
-use winstorm_netbios::nameserver::{Effects, RecordTransition, Scratch};
-use winstorm_netbios::wins::{StoreError, StoreOp, StreamId, WinsOutput, WinsStore};
-use winstorm_wire::SniffedPacket;
+use winstorm_netbios::nameserver::{Effects, NameHost, RecordTransition, Scratch};
+use winstorm_netbios::wins::{
+    StoreError, StoreOp, StreamId, WinsConfig, WinsInput, WinsOutput, WinsStore,
+};
 
 /// The result of a replay.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -33,9 +38,6 @@ pub struct ReplayReport {
     pub store: Vec<u8>,
     /// The result of the comparison with the recording.
     pub verdict: ReplayVerdict,
-    /// Whether this version of the program derives a different configuration from the recorded
-    /// settings.
-    pub other_config: bool,
 }
 
 /// The result of comparing a replay with its recording.
@@ -80,33 +82,12 @@ impl fmt::Display for ReplayDifference {
 ///
 /// Returns a [`RecordingError`] if the recording is damaged or its settings or database are
 /// invalid. A difference in behavior is reported in the verdict and is not an error.
-pub fn replay(recording: Recording) -> Result<ReplayReport, RecordingError> {
-    replay_tapped(recording, &mut |_| {})
-}
-
-/// Replays a recording, passing every packet to and from the server to `each`.
-///
-/// # Errors
-///
-/// Fails under the same conditions as [`replay`].
-pub fn replay_tapped(
-    mut recording: Recording,
-    each: &mut dyn FnMut(&SniffedPacket<'_>),
-) -> Result<ReplayReport, RecordingError> {
-    let settings = recording.header.settings.clone();
-    let config = settings
-        .config()
-        .map_err(|all| RecordingError::Settings(SettingError::messages(all).join("; ")))?;
-    let other_config = config_digest(&config) != recording.header.config;
-    let file = MemoryFile::new(recording.store());
-    let journal = MemoryFile::new(recording.journal());
-    let store = WinsStore::open_journaled(file.clone(), journal, &settings.store_options())?;
-    let loaded = store.load()?;
-    let mut host = served_host(&settings, config, loaded)
-        .map_err(|error| RecordingError::Settings(error.to_string()))?;
-    host.keep_digest();
-    let tap = ReplayTap::new(settings.listen, each);
-    let mut effects = ReplayEffects { store, tap, sent: 0, scratch: Scratch::default() };
+pub fn replay(mut recording: Recording) -> Result<ReplayReport, RecordingError> {
+    let mut replayed = ReplayedHost::new(&recording)?;
+    let mut sent = 0;
+    let mut count = |output: HostOutput<'_>| {
+        sent += u64::from(matches!(output, HostOutput::Datagram { .. }));
+    };
     let differs = |input, time, what: &str| {
         ReplayVerdict::Differs(ReplayDifference { input, time, what: what.into() })
     };
@@ -115,22 +96,19 @@ pub fn replay_tapped(
         match recording.next_entry()? {
             RecordingEntry::End(end) => break Ok(end),
             RecordingEntry::CutOff => break Err(ReplayVerdict::CutOff),
-            RecordingEntry::Input { number, now, input, digest } => {
-                effects.replay_store_work(input)?;
-                effects.tap.input(input, now.wall);
-                feed(&mut host, input, now, &mut effects);
-                if host.digest() as u32 != digest {
-                    let (_, description) = kind(&input);
-                    break Err(differs(number, now.time, description));
+            RecordingEntry::Input(entry) => {
+                if !replayed.repeat(&entry, &mut count)? {
+                    let what = entry.input.map_or("an unknown input", |input| kind(&input).1);
+                    break Err(differs(entry.number, entry.now.time, what));
                 }
             }
         }
     };
     // Closing the database writes its last bytes.
-    effects.store.close()?;
-    let store = std::mem::take(&mut *file.bytes());
+    replayed.store.close()?;
+    let store = std::mem::take(&mut *replayed.file.bytes());
     let (inputs, time) = recording.progress();
-    let digest = host.digest();
+    let digest = replayed.host.digest();
     let replayed = digest_of(&store);
     let verdict = match end {
         Err(early) => early,
@@ -142,23 +120,63 @@ pub fn replay_tapped(
         }
         Ok(_) => ReplayVerdict::Same,
     };
-    Ok(ReplayReport { inputs, sent: effects.sent, time, digest, store, verdict, other_config })
+    Ok(ReplayReport { inputs, sent, time, digest, store, verdict })
 }
 
-/// A stand-in for the network and the disk while a recording is replayed. Responses are counted
-/// instead of sent. Database changes are buffered until the point at which the recording shows a
-/// commit.
-struct ReplayEffects<'a> {
-    tap: ReplayTap<'a>,
+/// This build's host with the settings of a recording, and with its database in memory.
+pub(crate) struct ReplayedHost {
+    host: NameHost,
     store: WinsStore,
-    sent: u64,
+    file: MemoryFile,
     scratch: Scratch,
+    has_earlier_format: bool,
 }
 
-impl ReplayEffects<'_> {
+impl ReplayedHost {
+    /// Creates the host as it was when `recording` began.
+    pub(crate) fn new(recording: &Recording) -> Result<ReplayedHost, RecordingError> {
+        let settings = recording.header.settings()?;
+        let has_earlier_format = recording.has_earlier_format();
+        let config = recorded_config(&settings, has_earlier_format)?;
+        let file = MemoryFile::new(recording.store());
+        let journal = MemoryFile::new(recording.journal());
+        let store = WinsStore::open_journaled(file.clone(), journal, &settings.store_options())?;
+        let mut host =
+            served_host(&settings, config, store.load()?).map_err(RecordingError::settings)?;
+        host.keep_digest();
+        Ok(ReplayedHost { host, store, file, scratch: Scratch::default(), has_earlier_format })
+    }
+
+    /// Delivers a recorded input, and passes what the host sends to `output`. Returns whether the
+    /// host has so far done exactly what the recorded one did.
+    pub(crate) fn repeat(
+        &mut self,
+        entry: &RecordedInput<'_>,
+        output: &mut dyn FnMut(HostOutput<'_>),
+    ) -> Result<bool, RecordingError> {
+        let Some(input) = entry.input else { return Ok(false) };
+        self.repeat_store_work(input)?;
+        let ReplayedHost { host, store, scratch, .. } = self;
+        let effects = &mut ReplayEffects { output, store, scratch };
+        if let HostInput::Settings { json } = input {
+            let settings = serde_json::from_slice(json).and_then(|json| migrate_settings(&json));
+            let settings = settings.map_err(RecordingError::settings)?;
+            let json = &serde_json::to_vec(&settings).map_err(RecordingError::settings)?;
+            feed(host, HostInput::Settings { json }, entry.now, effects);
+            if self.has_earlier_format {
+                // The reload has given the host this build's profile.
+                let WinsConfig { profile, partners, .. } = &recorded_config(&settings, true)?;
+                host.handle_wins(WinsInput::Reconfigure { profile, partners }, entry.now, effects);
+            }
+        } else {
+            feed(host, input, entry.now, effects);
+        }
+        Ok(host.digest() as u32 == entry.digest)
+    }
+
     /// Performs the checkpoint or commit that the database thread ran before `input` in the
     /// recorded session. Does nothing if `input` implies neither.
-    fn replay_store_work(&mut self, input: HostInput<'_>) -> Result<(), StoreError> {
+    fn repeat_store_work(&mut self, input: HostInput<'_>) -> Result<(), StoreError> {
         if let HostInput::Durable { checkpoint: true, .. } = input
             && let Some(checkpoint) = self.store.begin_checkpoint()
         {
@@ -172,22 +190,43 @@ impl ReplayEffects<'_> {
     }
 }
 
+/// Returns the configuration that a recorded server had with these `settings`.
+fn recorded_config(
+    settings: &Settings,
+    has_earlier_format: bool,
+) -> Result<WinsConfig, RecordingError> {
+    let mut config = settings
+        .config()
+        .map_err(|all| RecordingError::Settings(SettingError::messages(all).join("; ")))?;
+    if has_earlier_format {
+        restore_profile(&mut config.profile, settings);
+    }
+    Ok(config)
+}
+
+/// A stand-in for the network and the disk while a recording is replayed. Database changes are
+/// buffered until the point at which the recording shows a commit.
+struct ReplayEffects<'a> {
+    output: &'a mut dyn FnMut(HostOutput<'_>),
+    store: &'a mut WinsStore,
+    scratch: &'a mut Scratch,
+}
+
 impl Effects for ReplayEffects<'_> {
     fn scratch(&mut self) -> &mut Scratch {
-        &mut self.scratch
+        self.scratch
     }
     fn send(&mut self, to: SocketAddrV4, bytes: &[u8]) {
-        self.tap.packet(to, true, None, bytes);
-        self.sent += 1;
+        (self.output)(HostOutput::Datagram { to, bytes });
     }
     fn connect(&mut self, stream: StreamId, to: SocketAddrV4) {
-        self.tap.open(stream, *to.ip());
+        (self.output)(HostOutput::Connect { stream, peer: *to.ip() });
     }
     fn stream_send(&mut self, stream: StreamId, bytes: &[u8]) {
-        self.tap.segment(stream, true, bytes);
+        (self.output)(HostOutput::StreamData { stream, bytes });
     }
     fn stream_close(&mut self, stream: StreamId) {
-        self.tap.close(stream);
+        (self.output)(HostOutput::Close { stream });
     }
     fn store(&mut self, op: &StoreOp, out: &Outbox<WinsOutput>, _: Option<RecordTransition>) {
         self.store.apply(op, out);

@@ -1,18 +1,19 @@
-//! Presents a replayed server's traffic as a capture at its network adapter would show it, on the
+//! Presents a recorded server's traffic as a capture at its network adapter would show it, on the
 //! standard ports.
 
 use super::input::HostInput;
+use super::record::HostOutput;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use winstorm_base::{SortedMap, WallTime};
 use winstorm_netbios::wins::StreamId;
 use winstorm_netbios::wire::replication;
 use winstorm_wire::{SniffedPacket, name_service};
 
-/// The lowest of the TCP port numbers that are made up for peers in a replayed capture. A recording
-/// does not store the peers' real TCP ports.
+/// The lowest of the TCP port numbers that are made up for peers. A recording does not store the
+/// peers' real TCP ports.
 const PEER_PORTS: u16 = 0x8000;
 
-pub(super) struct ReplayTap<'a> {
+pub(super) struct RecordingTap<'a> {
     each: &'a mut dyn FnMut(&SniffedPacket<'_>),
     server: Ipv4Addr,
     time: WallTime,
@@ -22,36 +23,49 @@ pub(super) struct ReplayTap<'a> {
     streams: SortedMap<StreamId, (SocketAddrV4, [u32; 2])>,
 }
 
-impl<'a> ReplayTap<'a> {
+impl<'a> RecordingTap<'a> {
     pub(crate) fn new(server: Ipv4Addr, each: &'a mut dyn FnMut(&SniffedPacket<'_>)) -> Self {
-        ReplayTap { each, server, time: WallTime(0), packets: 0, streams: SortedMap::new() }
+        RecordingTap { each, server, time: WallTime(0), packets: 0, streams: SortedMap::new() }
     }
 
-    pub(crate) fn input(&mut self, input: HostInput<'_>, time: WallTime) {
+    /// Reports what the server received at `time`. Inputs that this build does not know are no packets.
+    pub(crate) fn input(&mut self, input: Option<HostInput<'_>>, time: WallTime) {
         self.time = time;
         match input {
-            HostInput::Datagram { from, bytes } => self.packet(from, false, None, bytes),
-            HostInput::StreamOpened { stream, peer } => self.open(stream, peer),
-            HostInput::StreamData { stream, bytes } => self.segment(stream, false, bytes),
-            HostInput::StreamClosed { stream, .. } => self.close(stream),
+            Some(HostInput::Datagram { from, bytes }) => self.packet(from, false, None, bytes),
+            Some(HostInput::StreamOpened { stream, peer }) => self.open(stream, peer),
+            Some(HostInput::StreamData { stream, bytes }) => self.segment(stream, false, bytes),
+            Some(HostInput::StreamClosed { stream, .. }) => self.close(stream),
             _ => {}
         }
     }
 
-    pub(crate) fn open(&mut self, stream: StreamId, peer: Ipv4Addr) {
-        let first = self.packets as u32;
-        let peer = SocketAddrV4::new(peer, PEER_PORTS | first as u16);
+    /// Reports what the server sent because of the latest input.
+    pub(crate) fn output(&mut self, output: HostOutput<'_>) {
+        match output {
+            HostOutput::Datagram { to, bytes } => self.packet(to, true, None, bytes),
+            HostOutput::Connect { stream, peer } => self.open(stream, peer),
+            HostOutput::StreamData { stream, bytes } => self.segment(stream, true, bytes),
+            HostOutput::Close { stream } => self.close(stream),
+        }
+    }
+
+    fn open(&mut self, stream: StreamId, peer: Ipv4Addr) {
+        let peer = SocketAddrV4::new(peer, PEER_PORTS | self.packets as u16);
+        // Another recording can have the same port. As in TCP, the clock gives the first sequence
+        // number, so that its connection is not taken for a retransmission of this one.
+        let first = self.time.0 as u32;
         self.streams.insert(stream, (peer, [first.wrapping_add(1); 2]));
         for is_sent in [false, true] {
             self.packet(peer, is_sent, Some((first, true)), &[]);
         }
     }
 
-    pub(crate) fn close(&mut self, stream: StreamId) {
+    fn close(&mut self, stream: StreamId) {
         self.streams.remove(&stream);
     }
 
-    pub(crate) fn segment(&mut self, stream: StreamId, is_sent: bool, bytes: &[u8]) {
+    fn segment(&mut self, stream: StreamId, is_sent: bool, bytes: &[u8]) {
         let Some(&mut (peer, ref mut next)) = self.streams.get_mut(&stream) else { return };
         let sequence = next[usize::from(is_sent)];
         next[usize::from(is_sent)] = sequence.wrapping_add(bytes.len() as u32);
@@ -60,7 +74,7 @@ impl<'a> ReplayTap<'a> {
 
     /// Reports a packet to or from `peer`. For a TCP segment, `tcp` holds the sequence number and
     /// the SYN flag.
-    pub(crate) fn packet(
+    fn packet(
         &mut self,
         peer: SocketAddrV4,
         is_sent: bool,

@@ -1,4 +1,4 @@
-//! The database on disk: commits, backups, restores and copies.
+//! The database on disk: commits, backups, restores, copies and the files of recordings.
 
 #[cfg(unix)]
 pub(crate) mod backups;
@@ -7,6 +7,8 @@ pub(crate) mod commit;
 pub(crate) mod copy;
 #[cfg(unix)]
 pub(crate) mod disk;
+#[cfg(unix)]
+pub(crate) mod recordings;
 pub(crate) mod restore;
 #[cfg(unix)]
 pub(crate) mod static_files;

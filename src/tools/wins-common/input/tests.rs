@@ -249,8 +249,8 @@ fn record(folder: &Path, change: impl Fn(usize, &mut Vec<u8>)) -> std::path::Pat
     let path = folder.join("recording");
     let (file, journal) = (MemoryFile::default(), MemoryFile::default());
     let config = settings.config().expect("good settings");
-    let mut recorder =
-        Recorder::create(&path, &settings, &config, &file, &journal).expect("a recording");
+    let target = std::fs::File::create(&path).expect("a file");
+    let mut recorder = Recorder::start(target, &path, &settings, &[], &[]).expect("a recording");
     let mut store = WinsStore::open_journaled(file.clone(), journal, &settings.store_options())
         .expect("a store");
     let mut host = served_host(&settings, config, LoadedStore::default()).expect("good names");
@@ -316,7 +316,7 @@ fn every_changed_byte_of_a_recording_is_noticed() {
     let folder = tempfile::tempdir().expect("a folder");
     let path = record(folder.path(), |_, _| {});
     let whole = std::fs::read(&path).expect("the recording");
-    let first = whole.len() - Recording::read(&path).expect("readable").bytes_left();
+    let first = Recording::read(&path).expect("readable").position() as usize;
     for at in (first..whole.len()).step_by(sized(7, 53)) {
         let mut changed = whole.clone();
         changed[at] ^= 1;
@@ -346,8 +346,10 @@ fn a_corrupt_length_is_not_mistaken_for_a_truncated_recording() {
         assert_eq!(verdict(&whole[..end]).expect("no damage"), ReplayVerdict::CutOff, "{end}");
     }
     // One length exceeds the rest of a complete file; the other exceeds that of any input.
-    let beyond_file = [&whole[..at - 1], &[0xFF, 0x7F], &whole[at..]].concat();
-    let beyond_limit = [&whole[..at - 1], &[0xFF, 0xFF, 0xFF, 0xFF, 0x7F]].concat();
+    // The length of the payload precedes the sender's address and port, and the datagram's length.
+    let length = at - 8;
+    let beyond_file = [&whole[..length], &[0xFF, 0x7F], &whole[length + 1..]].concat();
+    let beyond_limit = [&whole[..length], &[0xFF, 0xFF, 0xFF, 0xFF, 0x7F]].concat();
     for bytes in [beyond_file, beyond_limit] {
         assert!(matches!(verdict(&bytes), Err(RecordingError::Damaged { input: 91, .. })));
     }

@@ -8,7 +8,11 @@
 mod command_line;
 mod daemon;
 #[cfg(target_os = "linux")]
+mod database_files;
+#[cfg(target_os = "linux")]
 mod file_safety;
+#[cfg(target_os = "linux")]
+mod recordings;
 mod serve;
 #[cfg(target_os = "linux")]
 mod stored;

@@ -1,11 +1,11 @@
 //! Opens the files that earlier builds wrote (`tests/stored`), and compares what they hold.
 //!
-//! The expected records are those that the earlier build exported.
+//! The expected records are those that the earlier build exported. The recordings are read in
+//! `recordings` and `with_winstorm`.
 
-use crate::support::assert_contains;
 use crate::support::files::{arg, read_file};
 use crate::support::loopback::{Folder, Server};
-use crate::support::program::{CommandExt, expect_code, output_of, winstorm_wins};
+use crate::support::program::{CommandExt, expect_code, winstorm_wins};
 use serde_json::Value;
 use std::fs;
 use std::net::Ipv4Addr;
@@ -36,6 +36,24 @@ impl Stored {
 
     pub(crate) fn path(&self, name: &str) -> PathBuf {
         self.0.path().join(name)
+    }
+
+    /// Returns a copy of the recording with a change in its header, as if its build had behaved
+    /// differently. The header of these formats has no checksum.
+    pub(crate) fn with_other_header(&self, old: &str, new: &str) -> PathBuf {
+        let mut bytes = fs::read(self.path("recording")).unwrap();
+        let at = bytes.windows(old.len()).position(|text| text == old.as_bytes()).unwrap();
+        bytes.splice(at..at + old.len(), new.bytes());
+        // The header's length follows the magic number and the format.
+        let length = bytes[16..].first_chunk_mut().unwrap();
+        *length = (u32::from_le_bytes(*length) + new.len() as u32 - old.len() as u32).to_le_bytes();
+        fs::write(self.path("changed"), bytes).unwrap();
+        self.path("changed")
+    }
+
+    /// Asserts that the database `store` has the records that the earlier build exported.
+    pub(crate) fn assert_holds_the_export(&self, store: &str) {
+        assert_same(&self.served(store, &[]), &self.exported("export.jsonl"), &ALL_FIELDS);
     }
 
     /// Serves the database `store`. The address is fixed, so each server has its own ports.
@@ -106,8 +124,7 @@ fn a_database_opens_whole() {
     for stored in BUILDS.map(Stored::unpack) {
         // The second start reads what this build has made of the files.
         for _ in 0..2 {
-            let found = stored.served("wins.redb", &[]);
-            assert_same(&found, &stored.exported("export.jsonl"), &ALL_FIELDS);
+            stored.assert_holds_the_export("wins.redb");
         }
     }
 }
@@ -164,11 +181,4 @@ fn an_export_is_restored() {
         let fields = Vec::from_iter(ALL_FIELDS.into_iter().filter(|&field| field != "version"));
         assert_same(&found, &stored.exported("export.jsonl"), &fields);
     }
-}
-
-#[test]
-fn a_recording_is_replayed() {
-    let stored = Stored::unpack("0.3.0");
-    let output = output_of(0, &["admin", "replay", arg(&stored.path("recording"))]);
-    assert_contains(&output, &["the responses and the database match"]);
 }

@@ -344,17 +344,6 @@ fn injected_changes_are_detected(folder: &Folder, recording: &[u8]) {
         let output = winstorm_wins(&["admin", "replay", &shown]).finish();
         assert!(output.code != Some(0), "byte {at} of {} went unnoticed", recording.len());
     }
-    // A recording from another program version is reported as such; another format is rejected.
-    let version =
-        recording.windows(11).position(|window| window == br#""program":""#).expect("a header")
-            + 11;
-    for (at, expected) in
-        [(version, "made this recording; this is"), (15, "the recording has format version 57")]
-    {
-        fs::write(&path, [&recording[..at], b"9", &recording[at + 1..]].concat()).expect("written");
-        let output = winstorm_wins(&["admin", "replay", &shown]).finish();
-        assert!(output.stderr.contains(expected), "{output:?}");
-    }
     // A truncated recording ends early, and this is reported.
     fs::write(&path, &recording[..recording.len() - 60]).expect("written");
     let output = winstorm_wins(&["admin", "replay", &shown]).finish();

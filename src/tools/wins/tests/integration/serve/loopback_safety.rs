@@ -224,7 +224,7 @@ fn wpad_is_blocked_by_default_and_every_start_records_a_new_seed() {
         assert_eq!(client.register_against("FILES", 0, &holder, true), Rcode::Active);
         assert_eq!(server.stop("TERM"), Some(0));
         output_of(0, &["admin", "replay", &shown]);
-        seeds.push(Recording::read(&recording).unwrap().header.settings.seed);
+        seeds.push(Recording::read(&recording).unwrap().header.settings().unwrap().seed);
     }
     assert_ne!(seeds[0], seeds[1]);
 }
