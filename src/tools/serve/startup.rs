@@ -169,8 +169,8 @@ fn open_with_journal(
         Some(_) => Some([fs::read(&options.store)?, fs::read(&beside)?]),
         None => None,
     };
-    let file = RetryingFile::new(file, disk);
-    let journal = RetryingFile::new(journal, disk);
+    let file = RetryingFile::new(file, &options.store, disk)?;
+    let journal = RetryingFile::new(journal, &beside, disk)?;
     let store_options = StoreOptions { must_exist, ..options.settings.store_options() };
     let store = WinsStore::open_journaled(file, journal, &store_options)?;
     Ok(OpenedStore { store, snapshot })

@@ -10,12 +10,12 @@
 //! final bytes of the database file.
 
 use super::backups::write_backup;
-use super::disk::Disk;
+use super::disk::{Disk, RETRY_INTERVAL};
 use mio::Waker;
 use std::io;
 use std::path::PathBuf;
 use std::sync::Arc;
-use std::sync::mpsc::{Receiver, Sender, TryRecvError, channel, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, TryRecvError, channel, sync_channel};
 use std::thread::{Builder, JoinHandle};
 use winstorm_base::Outbox;
 use winstorm_netbios::wins::{StoreCheckpoint, StoreError, StoreOp, WinsOutput, WinsStore};
@@ -96,7 +96,7 @@ impl Committer {
             disk.write_backlog();
             let mut writer =
                 StoreThread { store, running_checkpoint: None, operations: 0, backup_thread: None };
-            for command in commands {
+            while let Some(command) = next_command(&commands, &disk) {
                 match command {
                     StoreCommand::Close => break,
                     StoreCommand::Backup(path) => writer.backup(path, &backup_done, waker.clone()),
@@ -229,6 +229,17 @@ impl StoreThread {
     fn close(mut self) -> Result<(), StoreError> {
         self.finish_checkpoint(true)?;
         self.store.close()
+    }
+}
+
+/// Waits for a command. Meanwhile, checks the paths of the files, so that an idle server notices a
+/// move too. Returns `None` if no command can come any more.
+fn next_command(commands: &Receiver<StoreCommand>, disk: &Disk) -> Option<StoreCommand> {
+    loop {
+        match commands.recv_timeout(RETRY_INTERVAL) {
+            Err(RecvTimeoutError::Timeout) => _ = disk.check_paths(),
+            received => return received.ok(),
+        }
     }
 }
 

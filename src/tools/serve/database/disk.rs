@@ -8,21 +8,25 @@
 //!
 //! Opening the database writes too, but must not delay the answers. From the first failure during
 //! startup, writes are kept in memory instead, and [`Disk::write_backlog`] performs them later.
+//!
+//! A sync also waits while the database or its journal is not at its path. Nothing is therefore
+//! acknowledged that the next start would not find.
 
+use super::location::{Location, rescue};
 use super::store_file::StoreFile;
 use redb::{BackendError, StorageBackend};
 use std::io::{self, ErrorKind};
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering::SeqCst};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 use std::time::Duration;
 use winstorm_netbios::wins::Overlay;
 
-/// The time between attempts at a failed operation.
-const RETRY_INTERVAL: Duration = Duration::from_millis(250);
+/// The time between attempts at a failed operation, and between checks of the paths.
+pub(super) const RETRY_INTERVAL: Duration = Duration::from_millis(250);
 
-/// The error for a database that has been deleted or replaced.
-pub(crate) const DELETED: &str = "the database or its journal was deleted or replaced; save the \
-                                  records with `winstorm-wins admin export` before you stop the server";
+/// The error while a path does not lead to its open file.
+const DISPLACED: &str = "the database or its journal was moved, deleted or replaced";
 
 /// The state of the disk that holds a database and its journal, shared by all threads.
 #[derive(Debug, Default)]
@@ -38,6 +42,8 @@ pub(crate) struct Disk {
     /// The database and its journal. The references are weak, because a file keeps its lock while
     /// it is open, and a restore at startup opens the files again.
     files: Mutex<Vec<Weak<FileState>>>,
+    /// Whether the last check found one of `files` missing from its path.
+    is_displaced: AtomicBool,
     errors: AtomicU64,
     begun: AtomicU64,
     ended: AtomicU64,
@@ -50,6 +56,7 @@ pub(crate) struct RetryingFile(Arc<FileState>);
 #[derive(Debug)]
 struct FileState {
     file: StoreFile,
+    location: Location,
     disk: Arc<Disk>,
     /// The file's contents including the backlog, while there is one.
     overlay: Mutex<Option<Overlay<StoreFile>>>,
@@ -76,15 +83,38 @@ enum Change<D> {
 }
 
 impl Disk {
-    /// Returns the latest error if an operation is waiting to be retried.
+    /// Returns the reason why the database cannot be written, if there is one.
     pub(crate) fn error(&self) -> Option<String> {
+        if self.is_displaced() {
+            return Some(DISPLACED.to_string());
+        }
         (self.failing.load(SeqCst) > 0).then(|| lock(&self.last_error).clone())
     }
 
-    /// Returns `true` if the database or its journal has been deleted or replaced. Writing to it
-    /// would still succeed, but the data would be gone at the next start.
-    fn has_deleted_file(&self) -> bool {
-        lock(&self.files).iter().filter_map(Weak::upgrade).any(|open| open.file.is_deleted())
+    /// Returns whether the last [`Disk::check_paths`] failed.
+    pub(crate) fn is_displaced(&self) -> bool {
+        self.is_displaced.load(SeqCst)
+    }
+
+    /// Checks that the database and its journal are at their paths, and returns `true` if so. This
+    /// can block, like any access to the disk.
+    pub(super) fn check_paths(&self) -> bool {
+        let is_in_place =
+            self.watched(|| self.open_files().iter().all(|open| open.location.is_in_place()));
+        self.is_displaced.store(!is_in_place, SeqCst);
+        is_in_place
+    }
+
+    /// Copies a displaced database, and returns the path of the copy. See [`rescue`].
+    pub(crate) fn rescue(&self) -> io::Result<PathBuf> {
+        match &self.open_files()[..] {
+            [store, journal] => rescue(&store.location, &journal.location),
+            _ => Err(io::Error::other("the database is no longer open")),
+        }
+    }
+
+    fn open_files(&self) -> Vec<Arc<FileState>> {
+        lock(&self.files).iter().filter_map(Weak::upgrade).collect()
     }
 
     /// Returns the number of failed attempts so far.
@@ -110,12 +140,17 @@ impl Disk {
         self.failing.fetch_sub(u64::from(!backlog.is_empty()), SeqCst);
     }
 
-    /// Runs `operation` once, and returns whether it succeeded.
-    fn attempt(&self, operation: impl FnOnce() -> io::Result<()>) -> bool {
+    /// Runs `operation` so that [`Disk::progress`] shows if it hangs.
+    fn watched<T>(&self, operation: impl FnOnce() -> T) -> T {
         self.begun.fetch_add(1, SeqCst);
         let result = operation();
         self.ended.fetch_add(1, SeqCst);
-        let Err(error) = result else { return true };
+        result
+    }
+
+    /// Runs `operation` once, and returns whether it succeeded.
+    fn attempt(&self, operation: impl FnOnce() -> io::Result<()>) -> bool {
+        let Err(error) = self.watched(operation) else { return true };
         self.errors.fetch_add(1, SeqCst);
         *lock(&self.last_error) = error.to_string();
         false
@@ -135,23 +170,24 @@ impl Disk {
 }
 
 impl RetryingFile {
-    pub(crate) fn new(file: StoreFile, disk: &Arc<Disk>) -> RetryingFile {
+    /// Puts `file`, which was opened at `path`, on `disk`. A database must precede its journal.
+    pub(crate) fn new(file: StoreFile, path: &Path, disk: &Arc<Disk>) -> io::Result<RetryingFile> {
+        let location = Location::new(&file, path)?;
         let (overlay, unsynced) = Default::default();
-        let state = Arc::new(FileState { file, disk: disk.clone(), overlay, unsynced });
+        let state = Arc::new(FileState { file, location, disk: disk.clone(), overlay, unsynced });
         lock(&disk.files).push(Arc::downgrade(&state));
-        RetryingFile(state)
+        Ok(RetryingFile(state))
     }
 
     fn change(&self, change: Change<&[u8]>) -> Result<(), BackendError> {
-        let FileState { file, disk, overlay, unsynced } = &*self.0;
+        let FileState { file, disk, overlay, unsynced, .. } = &*self.0;
         let apply = || lock(unsynced).apply(change, file);
         if disk.may_wait.load(SeqCst) {
-            disk.retry(|| {
-                if matches!(change, Change::Sync) && disk.has_deleted_file() {
-                    return Err(io::Error::other(DELETED));
-                }
-                apply()
-            });
+            disk.retry(apply);
+            // The check follows the sync, so a file that is moved later takes the data with it.
+            while matches!(change, Change::Sync) && !disk.check_paths() {
+                std::thread::sleep(RETRY_INTERVAL);
+            }
             return Ok(());
         }
         let mut backlog = lock(&disk.backlog);

@@ -8,6 +8,8 @@ pub(crate) mod copy;
 #[cfg(unix)]
 pub(crate) mod disk;
 #[cfg(unix)]
+pub(crate) mod location;
+#[cfg(unix)]
 pub(crate) mod recordings;
 pub(crate) mod restore;
 #[cfg(unix)]

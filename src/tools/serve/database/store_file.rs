@@ -54,10 +54,8 @@ impl StoreFile {
         }
     }
 
-    /// Returns `true` if the file no longer has a name in any directory.
-    #[cfg(unix)]
-    pub(crate) fn is_deleted(&self) -> bool {
-        self.file.metadata().is_ok_and(|metadata| crate::platform::link_count(&metadata) == 0)
+    pub(super) fn as_file(&self) -> &File {
+        &self.file
     }
 
     /// Opens a file for reading, treating a missing file as empty.

@@ -1,8 +1,9 @@
 //! Commits, backups and health: the event loop's side of the database thread.
 //!
-//! While the disk fails or hangs, the server is *suspended*. It answers queries from memory, but
-//! the inputs that lead to changes (requests, replication data and deadlines) do not reach the
-//! host. Nothing accumulates in memory, no name expires, and a recording needs no special entry.
+//! While the disk fails or hangs, or the database is not at its path, the server is *suspended*. It
+//! answers queries from memory, but the inputs that lead to changes (requests, replication data and
+//! deadlines) do not reach the host. Nothing accumulates in memory, no name expires, and a recording
+//! needs no special entry.
 
 use super::LiveServer;
 use crate::database::backups::newest_backup_time;
@@ -250,24 +251,42 @@ impl LiveServer {
     pub(super) fn close_store(&mut self) -> Result<(), ServeError> {
         self.effects.committer.begin_close();
         loop {
-            let store = self.options.store.clone();
             if let Some(why) = self.effects.suspended.clone() {
-                let loses = !self.options.settings.strict && self.has_unsaved_changes();
-                let outcome = if why == crate::database::disk::DELETED {
-                    "The changes since the last backup may be lost"
-                } else if loses {
-                    "The changes since the last commit are lost (--commit lazy)"
-                } else {
-                    "Every acknowledged change is saved"
-                };
-                return Err(ServeError::Unclosed { store, why, outcome });
+                return Err(self.abandon_store(why));
             }
             if let Some(closed) = self.effects.committer.take_close_outcome() {
-                return closed.map_err(|error| ServeError::Store(store, error));
+                return closed
+                    .map_err(|error| ServeError::Store(self.options.store.clone(), error));
             }
             self.pause();
             self.check_disk(true);
         }
+    }
+
+    /// Gives up closing the database, and returns the error that says what is saved, and where.
+    fn abandon_store(&self, mut why: String) -> ServeError {
+        let store = self.options.store.clone();
+        let mut outcome = if !self.options.settings.strict && self.has_unsaved_changes() {
+            "The changes since the last commit may be lost (--commit lazy)"
+        } else {
+            "Every acknowledged change is saved"
+        };
+        // The open files may have no name left, and would then end with this process.
+        if self.storage.disk.is_displaced() {
+            match self.storage.disk.rescue() {
+                Ok(copy) => {
+                    why += &format!(
+                        "; the server's own files are now {} and its journal",
+                        copy.display()
+                    )
+                }
+                Err(error) => {
+                    why += &format!(", and it cannot be copied: {error}");
+                    outcome = "Move the files back, or the changes since the last backup are lost";
+                }
+            }
+        }
+        ServeError::Unclosed { store, why, outcome }
     }
 
     fn has_unsaved_changes(&self) -> bool {

@@ -1,4 +1,4 @@
-//! Tests of failing disks, backups, scavenging and monitoring.
+//! Tests of failing disks, moved databases, backups, scavenging and monitoring.
 //!
 //! Most tests make writes fail by lowering the server's file size limit with `prlimit`.
 
@@ -9,7 +9,7 @@ use crate::support::program::{CommandExt, Finished, PROGRAM, output_of, send_sig
 use std::fs;
 use std::io::{Read, Write};
 use std::net::{Ipv4Addr, TcpStream, UdpSocket};
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::process::{Child, Command};
 use std::sync::atomic::{AtomicBool, Ordering};
 use winstorm_base::{Outbox, WallTime};
@@ -203,6 +203,94 @@ fn a_full_disk_suspends_changes_until_there_is_space() {
     fs::remove_file(format!("/proc/{}/root{path}/filler", server.id())).expect("removed");
     client.register_many("NEW", 10);
     server.stop("TERM").expect_code(0);
+}
+
+/// The ways in which the paths of a database can stop leading to its files, as shell commands for its
+/// directory, with the commands that undo them.
+const MOVES: [(&str, &str); 5] = [
+    ("mv wins.db a && cp a wins.db", "mv a wins.db"),
+    ("mv wins.db.journal b && cp b wins.db.journal", "mv b wins.db.journal"),
+    ("ln wins.db a && rm wins.db", "mv a wins.db"),
+    ("mv wins.db a && mv wins.db.journal b", "mv a wins.db && mv b wins.db.journal"),
+    ("mv ../data ../moved && mkdir ../data", "cd .. && rmdir data && mv moved data"),
+];
+
+fn shell(line: &str, directory: &Path) {
+    Command::new("sh").args(["-c", line]).current_dir(directory).finish().expect_code(0);
+}
+
+/// Returns a directory called `data` in `parent`, and a folder with its database in there.
+fn data_folder(parent: &Folder) -> (PathBuf, Folder) {
+    let data = parent.path().join("data");
+    fs::create_dir(&data).expect("a directory");
+    let folder = Folder::with_store(&data.join("wins.db"));
+    (data, folder)
+}
+
+#[test]
+fn a_moved_database_suspends_an_idle_server_until_it_is_back() {
+    for mode in ["strict", "lazy"] {
+        let parent = Folder::new();
+        let (data, folder) = data_folder(&parent);
+        let client = prepare(189, &folder);
+        // The relative path still works after the directory has moved, but not for a restart.
+        let relative = Folder::with_store(Path::new("wins.db"));
+        let wrapper = ["env", "-C", arg(&data)];
+        let server = Restricted::start(&wrapper, address(189), &relative, &["--commit", mode]);
+        for (n, (moves, undoes)) in MOVES.into_iter().enumerate() {
+            shell(moves, &data);
+            server.wait_for_health("was moved, deleted or replaced");
+            assert_eq!(client.count_known("OLD", 10), 10);
+            shell(undoes, &data);
+            server.wait_for_health("200 OK");
+            client.register_many(&format!("NEW-{n}"), 1);
+        }
+        server.stop("TERM").expect_code(0);
+        let _server = Server::start(address(189), &folder, &[]);
+        assert!((0..MOVES.len()).all(|n| client.count_known(&format!("NEW-{n}"), 1) == 1));
+    }
+}
+
+#[test]
+fn nothing_is_acknowledged_after_a_move_and_nothing_before_it_is_lost() {
+    let both = "for f in wins.db wins.db.journal; do mv $f $f.saved && cp $f.saved $f; done";
+    let deletions = ["rm wins.db", "rm wins.db.journal", "rm wins.db wins.db.journal"];
+    for moves in MOVES.map(|(moves, _)| moves).into_iter().chain(deletions).chain([both]) {
+        let parent = Folder::new();
+        let (data, folder) = data_folder(&parent);
+        let client = prepare(190, &folder);
+        let server = Restricted::start(&["env"], address(190), &folder, &[]);
+        client.register_many("NEW", 10);
+        shell(moves, &data);
+        let socket = UdpSocket::bind((address(199), 0)).expect("a loopback address");
+        let late = request("LATE", compose::registration);
+        socket.send_to(&late, (server.address, 21_137)).expect("sent");
+        // The request is handled before this query.
+        client.query("OLD-0", 0x20);
+        let log = server.stop("TERM").expect_code(4).stderr;
+        assert!(log.contains("was moved, deleted or replaced"), "{moves}: {log}");
+        socket.set_nonblocking(true).expect("a socket");
+        assert!(socket.recv(&mut [0; 512]).is_err(), "{moves}: the request was answered");
+        let _server = Server::start(address(190), &folder, &[]);
+        assert_eq!(client.count_known("OLD", 10) + client.count_known("NEW", 10), 20, "{moves}");
+    }
+}
+
+#[test]
+fn a_database_that_an_older_copy_has_replaced_is_saved_beside_it() {
+    let folder = Folder::new();
+    let client = prepare(191, &folder);
+    shell("mkdir older && cp wins.db wins.db.journal older", folder.path());
+    let older = fs::read(folder.store()).expect("a database");
+    let server = Restricted::start(&["env"], address(191), &folder, &[]);
+    client.register_many("NEW", 10);
+    shell("mv older/* .", folder.path());
+    let log = server.stop("TERM").expect_code(4).stderr;
+    let rescued = folder.path().join("wins.db.rescued");
+    assert!(log.contains(arg(&rescued)), "{log}");
+    assert!(fs::read(folder.store()).expect("a database") == older);
+    let _server = Server::start(address(191), &Folder::with_store(&rescued), &[]);
+    assert_eq!(client.count_known("OLD", 10) + client.count_known("NEW", 10), 20);
 }
 
 /// Starts a server whose last backup was long ago, as its database says after a crash. The server
