@@ -193,7 +193,7 @@ fn advice(error: &StoreError) -> &'static str {
             "; if it is a damaged journal, move it elsewhere and start again"
         }
         StoreError::InUse => "; a database can be used by only one server at a time",
-        StoreError::OtherFormat { .. } => {
+        StoreError::OtherFormat { .. } | StoreError::OtherJournalFormat { .. } => {
             "; the file was not modified. To convert it, serve it with the program that wrote it \
              and run `winstorm-wins admin export`, then start this program with a new --store and run \
              `winstorm-wins admin restore`"

@@ -3,9 +3,7 @@
 
 pub(super) use system::{EMPTY_FILE, read_exact_at, sync_folder, write_all_at};
 #[cfg(unix)]
-pub(super) use system::{
-    SignalWaker, is_executable, link_count, local_address, mode, reload_flag, set_mode,
-};
+pub(super) use system::{SignalWaker, is_executable, local_address, mode, reload_flag, set_mode};
 
 #[cfg(unix)]
 mod system {
@@ -23,10 +21,6 @@ mod system {
     use std::sync::atomic::AtomicBool;
 
     pub(crate) const EMPTY_FILE: &str = "/dev/null";
-
-    pub(crate) fn link_count(file: &Metadata) -> u64 {
-        file.nlink()
-    }
 
     pub(crate) fn is_executable(file: &Metadata) -> bool {
         file.mode() & 0o111 != 0

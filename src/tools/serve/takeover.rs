@@ -7,13 +7,13 @@
 use crate::clock::time_of_day;
 use crate::database::backups::existing_backups;
 use crate::database::copy::{DatabaseCopy, copy_database, put, reserve_above};
+use crate::database::recordings::try_recording_path;
 use crate::database::store_file::{StoreFile, has_content, journal_path};
 use crate::monitoring::scrape;
 use crate::network::sockets;
 use crate::options::{LiveOptions, ServeError};
 use crate::privileges::as_root;
 use std::cell::Cell;
-use std::fs;
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::path::Path;
@@ -108,15 +108,7 @@ fn check_options(options: &LiveOptions) -> Result<(), ServeError> {
     if let Some(at) = options.metrics {
         scrape::try_port(at, options.settings.listen)?;
     }
-    if let Some(path) = &options.record {
-        let tried = if path.exists() {
-            fs::File::options().append(true).open(path).map(drop)
-        } else {
-            fs::File::create_new(path).and_then(|_| fs::remove_file(path))
-        };
-        tried.map_err(|error| ServeError::Record(path.clone(), error))?;
-    }
-    Ok(())
+    options.record.as_deref().map_or(Ok(()), try_recording_path)
 }
 
 /// Returns the number of static records in the database copy at `store`, or 0 if there is no copy

@@ -1,8 +1,8 @@
 //! The parts of the real WINS server that `winstorm import` and `winstorm audit` need too: the pull
 //! from a replication partner, and recordings.
 //!
-//! A recording holds only a server's inputs. Reading it means running the same host again, so this
-//! crate also defines that host and its settings. The event loop is in `winstorm-serve`.
+//! A replay runs the recorded host again, so this crate also defines that host and its settings. The
+//! event loop is in `winstorm-serve`.
 //!
 //! Each module uses only those before it:
 //!
@@ -11,7 +11,8 @@
 //! | `client`, `pace`, `partner` | what all clients share, the minimum rate of a peer, and the pull of a database |
 //! | `access`, `settings` | access lists, record limits and validated settings |
 //! | `change`, `input` | an administrator's changes, and the served host with all its inputs |
-//! | `record`, `tap`, `replay` | records every input to a file, and replays it |
+//! | `record`, `replay` | records every input and output to a file, and replays it |
+//! | `tap`, `packets` | presents a recording as a capture |
 //!
 //! This crate is not optimized. What the server calls for each packet is generic or `#[inline]`, and
 //! so is compiled with the server.
@@ -23,6 +24,7 @@ pub mod change;
 pub mod client;
 pub mod input;
 pub mod pace;
+pub mod packets;
 pub mod partner;
 pub mod record;
 pub mod replay;

@@ -18,7 +18,7 @@ use winstorm_netbios::wins::{
 };
 use winstorm_netbios::wire::replication::{Message, PACKET_LEN_MAX, ReplicationBody};
 use winstorm_wins_common::input::{HostInput, feed};
-use winstorm_wins_common::record::Recorder;
+use winstorm_wins_common::record::{HostOutput, Recorder};
 use winstorm_wire::name_service::{NamePacket, Opcode, PORT};
 use winstorm_wire::{CodePage, NetbiosName};
 
@@ -74,6 +74,13 @@ impl LiveEffects {
         feed(host, input, self.now, self);
         if let Some(recorder) = &mut self.recorder {
             recorder.input(&input, self.now, host.digest());
+        }
+    }
+
+    /// Adds an output to the recording, if one is active.
+    fn record(&mut self, output: HostOutput<'_>) {
+        if let Some(recorder) = &mut self.recorder {
+            recorder.output(output);
         }
     }
 
@@ -153,6 +160,7 @@ impl Effects for LiveEffects {
         if self.suspended.is_some() && !is_request(bytes) && is_change(bytes) {
             return;
         }
+        self.record(HostOutput::Datagram { to, bytes });
         // Requests go to the configured name service port; responses go to the requester's port.
         let is_own_request = is_request(bytes) && to.port() == PORT;
         let to =
@@ -166,6 +174,7 @@ impl Effects for LiveEffects {
     }
 
     fn connect(&mut self, stream: StreamId, to: SocketAddrV4) {
+        self.record(HostOutput::Connect { stream, peer: *to.ip() });
         self.counters.opened += 1;
         let to = SocketAddrV4::new(*to.ip(), self.replication_port);
         self.streams.connect(stream, self.address, to, self.now.time);
@@ -179,10 +188,12 @@ impl Effects for LiveEffects {
         {
             self.streams.expect_long_message(stream);
         }
+        self.record(HostOutput::StreamData { stream, bytes });
         self.streams.send(stream, bytes, self.now.time);
     }
 
     fn stream_close(&mut self, stream: StreamId) {
+        self.record(HostOutput::Close { stream });
         self.streams.close(stream, self.now.time);
     }
 

@@ -913,9 +913,9 @@ fn static_mappings_are_read_with_a_warning_for_every_skipped_line() {
     assert!(!list.contains("10.0.0.2 ") && list.contains("10.0.0.27 "), "{list}");
     server.stop();
     let output = read_file(&log);
-    // Nothing else is logged, not even the counters, which were not requested.
+    // Only the new database is logged too, not even the counters, which were not requested.
     let full = "the member list of a group is full name=CORP<1C>";
-    assert!(output.contains(full) && output.lines().count() == 1, "{output}");
+    assert!(output.contains(full) && output.lines().count() == 2, "{output}");
 
     // Restart with bad lines added: nothing is new, and the lines are reported.
     let (server, log) = start(&wide(&format!("{good}10.0.1.300 BAD\r\n10.0.1.3 ŁÓDŹ\r\n")));
