@@ -99,6 +99,7 @@ const STEPS: &[Step] = &[
     step("dhcp-precedence", Full, Background(|sh| scripts(sh, &["dhcp/precedence.py"]))),
     step("dhcp-checklist", Full, Background(|sh| scripts(sh, &["dhcp/checklist.py"]))),
     step("faults", Full, Background(|sh| scripts(sh, &["faults/run.sh"]))),
+    step("storms", Full, Background(|sh| scripts(sh, &["faults/storms.sh"]))),
     step("long-pulls", Full, Background(|sh| scripts(sh, &["faults/long-pulls.sh"]))),
     step("scenarios", Always, Foreground(scenarios::run_twice)),
     step("snapshots", Always, Foreground(crate::snapshots::check)),

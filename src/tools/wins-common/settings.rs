@@ -101,8 +101,8 @@ pub struct Settings {
     /// The number of local changes after which partners are notified, or `never`.
     #[arg(long, value_name = "N", value_parser = count_or_never, default_value_t = CountOrNever(Some(UPDATE_COUNT)))]
     pub push_after: CountOrNever,
-    /// The number of queued registrations at which burst handling starts, which responds early with
-    /// a short TTL.
+    /// The number of changes that may wait for a stalled disk. Further requests to change names get
+    /// no response, and their clients repeat them.
     #[arg(long, value_name = "N", default_value_t = BURST_QUEUE)]
     pub burst_queue: u32,
     /// The TTL in query responses, in seconds.
@@ -143,10 +143,8 @@ pub struct Settings {
     pub seed: u64,
 }
 
-/// The default number of responses that must be waiting for a commit before burst handling starts.
-///
-/// The value is the maximum that Windows allows for `BurstQueSize` (Q184693). Commits empty the
-/// queue many times per second, so only a real storm of registrations reaches it.
+/// The default number of changes that may wait for a stalled disk, which is the maximum that Windows
+/// allows for `BurstQueSize` (Q184693).
 pub(crate) const BURST_QUEUE: u32 = 5000;
 
 /// An invalid setting.
@@ -338,8 +336,8 @@ impl Settings {
         }
         profile.commit = if self.strict { CommitMode::Strict } else { CommitMode::Lazy };
         profile.burst_queue_size = self.burst_queue;
-        // The backlog of a real server is its disk. Storing more names would let it grow without limit.
-        profile.burst_stores_later = false;
+        // Burst handling acknowledges a name before it is stored, or without storing it.
+        profile.burst_handling = false;
         profile.migrate_on = self.migrate_on;
         // A real server does not imitate the bugs that alter or delete static mappings.
         profile.group_overruns_static = false;

@@ -1,6 +1,6 @@
 """Runs the cases of a module, each in its own network, mount and process namespaces.
 
-Usage: run.py MODULE [CASE...]. Started by run.sh and long-pulls.sh.
+Usage: run.py MODULE [CASE...]. Started by run.sh, long-pulls.sh and storms.sh.
 """
 
 import importlib

@@ -26,8 +26,6 @@ pub(crate) struct LiveCounters {
     pub host_answers: u64,
     /// The number of rejected attempts by other nodes to register one of this host's own names.
     pub defended: u64,
-    /// The number of registrations that burst handling acknowledged before they were processed.
-    pub burst: u64,
     /// Requests, replicas and notifications refused by an access list or a limit, by reason.
     pub refused: SortedMap<Refusal, u64>,
     /// Changes of holder, counted as in the log.
@@ -81,7 +79,6 @@ impl LiveCounters {
             }
             Observation::Answered { request, .. } => self.counts_for(request).failed += 1,
             Observation::Dropped { request, .. } => self.counts_for(request).dropped += 1,
-            Observation::BurstAnswered { .. } => self.burst += 1,
             Observation::Refused { reason, .. } => *self.refused.entry(reason).or_default() += 1,
             Observation::HolderChanged { .. } => self.holder_changes += 1,
             Observation::ChallengeBegan { .. } => self.challenges += 1,
@@ -132,7 +129,6 @@ pub(crate) fn log_counters(
         host_defended = c.defended,
         refused = c.refused.values().sum::<u64>(),
         holder_changes = c.holder_changes,
-        burst = c.burst,
         challenges = c.challenges,
         challenges_held = c.challenges_held,
         challenging = wins.challenges_in_progress(),

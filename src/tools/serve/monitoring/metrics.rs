@@ -62,7 +62,6 @@ pub(crate) fn exposition(
 }
 
 fn write_activity(page: &mut Page, counters: &LiveCounters) {
-    page.single("burst_answers_total", "Registrations acknowledged in burst mode.", counters.burst);
     page.single("challenges_total", "Name challenges sent to name owners.", counters.challenges);
     page.single(
         "conflicts_total",

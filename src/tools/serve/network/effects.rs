@@ -13,8 +13,8 @@ use winstorm_base::figures::pluralize;
 use winstorm_base::{Now, Outbox};
 use winstorm_netbios::nameserver::{Effects, NameHost, RecordTransition, Scratch, is_request};
 use winstorm_netbios::wins::{
-    BackupReason, NameRecord, Observation, PullKind, StaticError, StoreOp, StreamEnd, StreamId,
-    WinsEvent, WinsOutput,
+    BackupReason, CommitMode, NameRecord, Observation, PullKind, StaticError, StoreOp, StreamEnd,
+    StreamId, WinsEvent, WinsOutput,
 };
 use winstorm_netbios::wire::replication::{Message, PACKET_LEN_MAX, ReplicationBody};
 use winstorm_wins_common::input::{HostInput, feed};
@@ -89,14 +89,17 @@ impl LiveEffects {
     /// Requests are dropped rather than refused, so that clients turn to their secondary server.
     fn screen<'a>(&mut self, host: &NameHost, input: HostInput<'a>) -> Option<HostInput<'a>> {
         let is_suspended = self.suspended.is_some();
-        let burst_queue = || host.wins().map_or(0, |wins| wins.core().profile.burst_queue_size);
-        let refuses =
-            is_suspended || (self.disk_is_slow && host.answers_waiting() >= burst_queue() as usize);
+        let refuses = is_suspended || (self.disk_is_slow && is_backlog_full(host));
         match input {
             HostInput::Datagram { bytes, .. }
                 if refuses && is_request(bytes) && is_change(bytes) =>
             {
                 self.counters.changes_dropped += 1;
+                if !is_suspended {
+                    tracing::warn!(
+                        "dropped a request, because too many changes wait for the disk (--burst-queue)"
+                    );
+                }
                 None
             }
             HostInput::StreamData { stream, .. } if is_suspended => {
@@ -143,6 +146,21 @@ impl LiveEffects {
             format!("the --on-change program has missed {changes}, because its queue was full")
         })
     }
+}
+
+/// Returns whether as many changes wait for the disk as `--burst-queue` allows.
+fn is_backlog_full(host: &NameHost) -> bool {
+    let Some(wins) = host.wins() else { return false };
+    let profile = &wins.core().profile;
+    let backlog = match profile.commit {
+        CommitMode::Strict => host.answers_waiting() as u64,
+        // No response waits in this mode.
+        CommitMode::Lazy => {
+            let unsaved = host.unsaved_operations();
+            unsaved.end - unsaved.start
+        }
+    };
+    backlog >= u64::from(profile.burst_queue_size)
 }
 
 /// Returns whether `bytes` is a name service packet other than a query or its response.
@@ -288,6 +306,11 @@ impl Effects for LiveEffects {
 
     fn backup(&mut self, _reason: BackupReason) {
         self.backup_due = true;
+    }
+
+    fn queue_full(&mut self) {
+        self.counters.changes_dropped += 1;
+        tracing::warn!("dropped a registration, because the queue for the disk is full");
     }
 
     fn host_answered(&mut self) {

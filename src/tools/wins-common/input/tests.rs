@@ -232,15 +232,27 @@ fn a_refused_claim_names_the_holder_and_node_status_invents_no_adapter() {
 }
 
 #[test]
-fn a_storm_beyond_the_queue_is_answered_early() {
-    let settings = Settings { burst_queue: 50, ..settings(true) };
-    let mut fixture = Fixture::start(&settings);
-    for n in 0..60 {
-        fixture.register(&format!("HOST-{n}"));
+fn a_storm_is_acknowledged_only_as_far_as_it_is_stored() {
+    const QUEUE: usize = 25_000;
+    for (profile, strict) in [("w2k3", true), ("w2k3", false), ("nt40", true), ("nt351", true)] {
+        let (profile, max_records_per_client) = (profile.into(), Some(0));
+        let settings =
+            Settings { profile, burst_queue: 50, max_records_per_client, ..settings(strict) };
+        let mut fixture = Fixture::start(&settings);
+        // A reload must not bring burst handling back.
+        fixture.input(HostInput::Settings { json: &serde_json::to_vec(&settings).unwrap() });
+        fixture.commit();
+        let records = |fixture: &Fixture| fixture.host.wins().unwrap().core().names.len();
+        let before = records(&fixture);
+        for n in 0..QUEUE + 10 {
+            fixture.register(&format!("HOST-{n}"));
+        }
+        assert_eq!(fixture.seen.sent.is_empty(), strict, "{}", settings.profile);
+        fixture.commit();
+        let stored = records(&fixture) - before;
+        assert_eq!(stored, if strict { QUEUE } else { QUEUE + 10 });
+        assert_eq!(fixture.seen.codes(), vec![Rcode::Ok; stored]);
     }
-    // Fifty responses wait for the disk. The other requests received a short time to live and are
-    // not stored.
-    assert_eq!((fixture.host.answers_waiting(), fixture.seen.codes().len()), (50, 10));
 }
 
 /// Runs a host with a recorder attached and returns the path of the recording.
