@@ -41,6 +41,7 @@ use crate::monitoring::security_log::{SecurityLog, warn_of_open_access};
 use crate::network::effects::{DELETIONS_SHOWN, LiveEffects};
 use crate::network::flood::RateLimiter;
 use crate::network::listeners;
+use crate::network::port_watch::PortWatch;
 use crate::network::streams::StreamTable;
 use crate::options::DEFAULT_RATE;
 use crate::takeover;
@@ -105,6 +106,7 @@ struct LiveServer {
     clock: RealClock,
     poll: Poll,
     listeners: Vec<TcpListener>,
+    ports: PortWatch,
     reloader: Reloader,
     metrics: Option<MetricsPort>,
     control: admin::Control,
@@ -213,6 +215,7 @@ impl LiveServer {
             clock,
             poll,
             listeners,
+            ports: PortWatch::new(options),
             reloader,
             metrics,
             control,
@@ -480,6 +483,7 @@ impl LiveServer {
         let now = self.effects.now.time;
         self.next_housekeeping = now + HOUSEKEEPING;
         self.maintain_connections();
+        self.ports.check(now);
         self.check_recording();
         self.clock.log_jump();
         if let Some(every) = self.options.counters_every

@@ -1,5 +1,5 @@
-//! A minimal, non-blocking HTTP server for Prometheus that serves one `GET /metrics` or
-//! `GET /health` per connection.
+//! A minimal, non-blocking HTTP server for Prometheus that serves one request for `/metrics` or
+//! `/health` per connection.
 
 use crate::options::ServeError;
 use mio::net::{TcpListener, TcpStream};
@@ -115,17 +115,24 @@ impl Scrape {
     }
 }
 
+/// Returns the response to `request`. That to HEAD lacks only the body (RFC 9110 section 9.3.2).
 fn response(request: &[u8], problems: &[String], page: impl Fn() -> String) -> String {
-    let target = request.strip_prefix(b"GET ").unwrap_or_default();
-    let (status, body) = match target.split(|byte| b" ?".contains(byte)).next() {
-        Some(b"/metrics") => ("200 OK", page()),
-        Some(b"/health") if problems.is_empty() => ("200 OK", "ok\n".to_string()),
-        Some(b"/health") => ("503 Service Unavailable", problems.join("\n") + "\n"),
-        _ => ("404 Not Found", "only GET /metrics and GET /health are supported\n".to_string()),
+    let mut words = request.split(|byte| b" ?".contains(byte));
+    let method = words.next().unwrap_or_default();
+    let path = words.next().unwrap_or_default();
+    let (status, body) = match path {
+        _ if method != b"GET" && method != b"HEAD" => {
+            ("405 Method Not Allowed", "only GET and HEAD are supported\n".to_string())
+        }
+        b"/metrics" => ("200 OK", page()),
+        b"/health" if problems.is_empty() => ("200 OK", "ok\n".to_string()),
+        b"/health" => ("503 Service Unavailable", problems.join("\n") + "\n"),
+        _ => ("404 Not Found", "only /metrics and /health exist\n".to_string()),
     };
-    format!(
-        "HTTP/1.1 {status}\r\nContent-Type: text/plain; version=0.0.4; \
-         charset=utf-8\r\nContent-Length: {}\r\nConnection: close\r\n\r\n{body}",
+    let header = format!(
+        "HTTP/1.1 {status}\r\nAllow: GET, HEAD\r\nContent-Type: text/plain; version=0.0.4; \
+         charset=utf-8\r\nContent-Length: {}\r\nConnection: close\r\n\r\n",
         body.len()
-    )
+    );
+    if method == b"HEAD" { header } else { header + &body }
 }

@@ -4,7 +4,8 @@
 //! A name service bound to the wildcard address, as Samba's nmbd is in addition to its own
 //! addresses, does not block the port. Both programs set `SO_REUSEADDR`, and the OS delivers each
 //! datagram to the socket bound to the exact address. Two sockets on the same address would steal
-//! each other's datagrams; Linux allows this, but this module refuses it.
+//! each other's datagrams; Linux allows this. This module refuses to be the second, and
+//! [`PortWatch`](super::port_watch::PortWatch) notices a program that comes later.
 
 use mio::net::{TcpListener, TcpStream, UdpSocket};
 use socket2::{Domain, Protocol, Socket, TcpKeepalive, Type};
@@ -57,17 +58,22 @@ pub(crate) fn udp(at: SocketAddrV4, exclusive: bool) -> io::Result<UdpSocket> {
     Ok(UdpSocket::from_std(socket.into()))
 }
 
-/// Returns the number of UDP sockets bound to exactly this address and port, according to
-/// `/proc/net/udp`. Returns `None` if the operating system has no such file.
+/// Returns the number of UDP sockets bound to exactly this address and port, or `None` if there is
+/// no [`socket_list`].
 fn sockets_at(at: SocketAddrV4) -> Option<usize> {
-    Some(count_sockets(&std::fs::read_to_string("/proc/net/udp").ok()?, at))
+    Some(count_sockets(&socket_list()?, at))
+}
+
+/// Returns the kernel's list of UDP sockets, or `None` if it cannot be read.
+pub(super) fn socket_list() -> Option<String> {
+    std::fs::read_to_string("/proc/net/udp").ok()
 }
 
 /// Counts the sockets at `at` in the kernel's `list`, which has addresses in native byte order.
 ///
 /// The kernel may list a socket twice if other programs open sockets while the list is read, so
 /// sockets are told apart by their inode numbers.
-fn count_sockets(list: &str, at: SocketAddrV4) -> usize {
+pub(super) fn count_sockets(list: &str, at: SocketAddrV4) -> usize {
     const INODE_COLUMN: usize = 9;
     let address = u32::from_ne_bytes(at.ip().octets());
     let local = format!("{address:08X}:{:04X}", at.port());

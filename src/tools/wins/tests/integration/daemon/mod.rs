@@ -8,6 +8,7 @@ mod admin;
 mod config;
 mod disk;
 mod guard;
+mod health;
 mod pulls;
 mod streams;
 
