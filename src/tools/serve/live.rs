@@ -286,7 +286,6 @@ impl LiveServer {
                 "--push-after {count} is below the minimum for this WINS version; using {minimum}"
             );
         }
-        self.warn_of_statics(settings);
         for address in &self.options.other_addresses {
             tracing::info!("also listening at {address}");
         }
@@ -296,28 +295,6 @@ impl LiveServer {
     /// Returns the WINS server, which is installed for the whole run.
     fn wins_server(&self) -> &WinsServer {
         self.host.wins().expect("the server is installed at startup and never removed")
-    }
-
-    /// Logs a warning if static mappings will be replicated to any partner.
-    ///
-    /// The partner may be Samba. Samba 4.17 was observed to end each pull at a static record, so it
-    /// never receives the records that follow.
-    fn warn_of_statics(&self, settings: &Settings) {
-        let partners = settings.partners.iter().filter(|ip| !settings.only_dynamic.contains(ip));
-        let partners: Vec<String> = partners.map(ToString::to_string).collect();
-        let names = &self.wins_server().core().names;
-        if !partners.is_empty()
-            && let Some(name) =
-                names.iter().find(|record| record.is_static()).map(|record| record.name)
-        {
-            tracing::warn!(
-                name = %name.to_string_in(settings.code_page),
-                peers = partners.join(" "),
-                "static mappings are sent to all of these partners. Samba 4 aborts each pull at \
-                 the first static mapping and misses all later records; use --only-dynamic IP for \
-                 Samba partners"
-            );
-        }
     }
 }
 

@@ -46,8 +46,8 @@ pub struct Settings {
     /// A push/pull replication partner. Can be repeated.
     #[arg(long = "partner", value_name = "IP")]
     pub partners: Vec<Ipv4Addr>,
-    /// A partner that is not sent static mappings (OnlyDynRecs). Can be repeated. Required for
-    /// Samba 4, which aborts each pull at the first static mapping and misses all later records.
+    /// A partner that is not sent static mappings (OnlyDynRecs). Can be repeated. Samba, which
+    /// cannot store them, is recognized without this option.
     #[arg(long, value_name = "IP")]
     pub only_dynamic: Vec<Ipv4Addr>,
     /// Allow servers that are not partners to pull records, but not to change any. With w2k3, only

@@ -5,7 +5,7 @@
 #
 # Two machines joined by a cable, in namespaces: names registered on either side are resolved on the other, lists of
 # a domain are joined, releases travel as tombstones, and after the cable was cut and repaired both sides agree. A
-# static mapping ends what Samba learns of us, and with --only-dynamic it does not. Then
+# static mapping does not keep the later names from Samba, whichever server starts first. Then
 # third-party clients use our server: nmbd registers its names and releases them, nmblookup asks it and
 # reads its node status, the domain controller registers its names and refreshes them.
 #
@@ -98,7 +98,8 @@ start_samba
 
 serve() { # more options
     become ours "$winstorm_wins" serve --listen $ours --name OURSRV --workgroup STORM --profile w2k3 \
-        --partner $theirs --pull-interval 3s --store "$work/wins.redb" --verbose "$@" >> "$work/server.log" 2>&1 &
+        --partner $theirs --pull-interval "${pull_interval:-3s}" --store "$work/wins.redb" --verbose "$@" \
+        >> "$work/server.log" 2>&1 &
     serving=$!
     started+=("$serving")
 }
@@ -180,22 +181,34 @@ soon "both databases agree" agree
 
 # --- static mappings ---------------------------------------------------------------------------------------------
 
-warnings() { [ "$(grep -c 'static mappings are sent to all of these partners' "$work/server.log")" = "$1" ]; }
+withholds() {
+    "$winstorm_wins" admin --store "$work/wins.redb" status | grep -q "^withheld  *static mappings from $theirs"
+}
 echo "10.1.0.50 VAULT" > "$work/lmhosts"
 end "$serving"
 serve --static "$work/lmhosts"
 soon "a static mapping is resolved here" has $ours VAULT 10.1.0.50
-soon "a warning says what it does to a Samba partner" warnings 1
 register ours $ours AFTER 10.1.0.51
-sleep 10
-PATIENCE=1 soon "Samba learns nothing that came after it" lacks $theirs AFTER 10.1.0.51
+soon "Samba gets the name that follows it" has $theirs AFTER 10.1.0.51
+soon "the status says what is withheld" withholds
+
+# Our first pull fails and the next is far off, so Samba is known only by its own pulls.
+end "$samba"
 end "$serving"
-serve --static "$work/lmhosts" --only-dynamic $theirs
-soon "with --only-dynamic it does" has $theirs AFTER 10.1.0.51
+echo "10.1.0.53 SAFE" >> "$work/lmhosts"
+pull_interval=1h serve --static "$work/lmhosts" --push-after never
+soon "our server is back" has $ours SAFE 10.1.0.53
 register ours $ours LATER 10.1.0.52
-soon "and what comes later" has $theirs LATER 10.1.0.52
-PATIENCE=1 soon "the static mapping stays here" lacks $theirs VAULT 10.1.0.50
-PATIENCE=1 soon "the warning is not repeated" warnings 1
+start_samba
+soon "Samba gets later names if it starts last, too" has $theirs LATER 10.1.0.52
+soon "and the status says so again" withholds
+echo "10.1.0.54 LOCKER" >> "$work/lmhosts"
+"$winstorm_wins" admin --store "$work/wins.redb" reload > /dev/null
+# Samba now pulls a range that has nothing but static mappings.
+sleep 5
+register ours $ours LAST 10.1.0.55
+soon "a mapping that is added later does not stop it either" has $theirs LAST 10.1.0.55
+PATIENCE=1 soon "the static mappings stay here" lacks $theirs VAULT 10.1.0.50
 
 # --- third-party clients -----------------------------------------------------------------------------------------
 

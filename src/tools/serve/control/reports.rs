@@ -4,6 +4,7 @@ use super::export::seconds;
 use super::target::Target;
 use serde_json::{Value, json};
 use winstorm_base::SimTime;
+use winstorm_netbios::wins::replication::Withholding;
 
 pub(super) fn status(target: &impl Target) -> Value {
     let core = target.wins().core();
@@ -22,6 +23,7 @@ pub(super) fn status(target: &impl Target) -> Value {
         "commit": if settings.strict { "strict" } else { "lazy" },
         "healthy": problems.is_empty(),
         "problems": problems,
+        "withheld": withheld(target),
         "uptime_seconds": target.now().time.since(core.started).secs(),
         "records": core.names.len(),
         "owners": Value::from_iter(owners),
@@ -32,6 +34,21 @@ pub(super) fn status(target: &impl Target) -> Value {
         "conflicts": counters.conflicts.unique + counters.conflicts.group,
         "last_scavenging": last_scavenging.and_then(seconds),
     })
+}
+
+/// Lists the partners that do not get all records.
+fn withheld(target: &impl Target) -> Vec<Value> {
+    let mut entries = Vec::new();
+    for status in target.wins().replication().partner_statuses() {
+        let reason = match status.statics_withheld {
+            None => continue,
+            Some(Withholding::OnlyDynamic) => "only-dynamic",
+            Some(Withholding::Samba) => "samba",
+        };
+        let partner = status.partner.address;
+        entries.push(json!({ "partner": partner, "records": "static mappings", "reason": reason }));
+    }
+    entries
 }
 
 pub(super) fn partners(target: &impl Target) -> Value {
@@ -50,7 +67,7 @@ pub(super) fn partners(target: &impl Target) -> Value {
         json!({
             "address": status.partner.address,
             "state": state,
-            "only_dynamic": status.partner.push.as_ref().is_some_and(|push| push.only_dynamic),
+            "only_dynamic": status.statics_withheld.is_some(),
             "seconds_since_pull": ago(status.last_success),
             "seconds_since_failure": ago(status.last_failure),
             "error": status.failed_pulls.map(|failed| failed.error.to_string()),

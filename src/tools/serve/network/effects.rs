@@ -297,6 +297,12 @@ impl Effects for LiveEffects {
                     "a server that is not a partner pulled records; static mappings were not sent"
                 );
             }
+            Observation::SambaRecognized { partner } => {
+                tracing::info!(
+                    peer = %partner,
+                    "static mappings are withheld from this partner, because Samba cannot store them"
+                );
+            }
             Observation::LimitReached(limit) => {
                 tracing::warn!("the server has reached {limit}: {}", limit.effect);
             }

@@ -235,6 +235,7 @@ fn status_text(status: &Value) -> String {
         ("health", health.to_string()),
     ];
     rows.extend(items(&status["problems"]).map(|problem| ("problem", plain(problem))));
+    rows.extend(items(&status["withheld"]).map(|entry| ("withheld", withheld_text(entry))));
     rows.extend([
         ("uptime", duration_text(status["uptime_seconds"].as_u64().unwrap_or(0))),
         ("records", field("records")),
@@ -245,6 +246,14 @@ fn status_text(status: &Value) -> String {
         ("owner", format!("{}, highest version {}", plain(&owner["address"]), owner["version"]))
     }));
     rows.iter().map(|(label, text)| format!("{label:<10} {text}\n")).collect()
+}
+
+fn withheld_text(entry: &Value) -> String {
+    let why = match entry["reason"].as_str() {
+        Some("samba") => "because Samba cannot store them",
+        _ => "because of --only-dynamic",
+    };
+    format!("{} from {}, {why}", plain(&entry["records"]), plain(&entry["partner"]))
 }
 
 fn partners_text(result: &Value) -> String {

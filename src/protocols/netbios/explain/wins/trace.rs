@@ -287,6 +287,7 @@ impl TracedServer {
             | Observation::PullCompleted { .. }
             | Observation::CaughtUp { .. }
             | Observation::RangeScavenged { .. }
+            | Observation::SambaRecognized { .. }
             | Observation::LimitReached(_)
             | Observation::Logged(..) => return None,
         })

@@ -551,6 +551,8 @@ pub enum Observation {
         /// The server that pulled.
         from: Ipv4Addr,
     },
+    /// A real server has found that `partner` is Samba, and no longer sends it static records.
+    SambaRecognized { partner: Ipv4Addr },
     /// A line of an LMHOSTS file was skipped or, if `fatal`, caused the import to be abandoned.
     LmhostsLine {
         /// The line, counted from 1.

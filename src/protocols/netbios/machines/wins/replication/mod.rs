@@ -4,6 +4,7 @@
 //! | --- | --- |
 //! | `association` | a single connection: start, handles, frames |
 //! | `serve` | answers partners' map requests, record requests and notifications |
+//! | `samba` | recognizes the partners of a real server that cannot store static records |
 //! | `pull` | runs standard, notified and verification pulls, one at a time |
 //! | `job` | the plan and progress of a single pull |
 //! | `failure` | the reasons why a pull fails |
@@ -37,6 +38,7 @@ mod merge;
 mod pull;
 mod push;
 mod recovery;
+mod samba;
 mod schedule;
 mod serve;
 mod status;
@@ -47,7 +49,7 @@ pub use discovery::DISCOVERED_PARTNERS;
 pub use failure::{FailedPulls, PullError};
 pub use job::SPLITS_MAX;
 pub use pull::NAME_LEN_MAX;
-pub use status::PartnerStatus;
+pub use status::{PartnerStatus, Withholding};
 
 use super::core::{ChallengeOutcome, Core, Ctx, ReplicaChallenge};
 use super::events::WinsEvent;
@@ -65,6 +67,7 @@ use association::{Association, Handshake, Purpose, StartOutcome};
 use job::{Job, JobKind};
 use push::PendingPush;
 use recovery::Recovery;
+use samba::SambaSigns;
 use std::collections::VecDeque;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use verify::Verification;
@@ -126,6 +129,7 @@ struct PartnerState {
     last_success: Option<SimTime>,
     /// The standard and notified pulls that have failed since then.
     failed_pulls: Option<FailedPulls>,
+    samba: SambaSigns,
 }
 
 /// The replication component of a WINS server.
@@ -351,6 +355,11 @@ impl Replication {
         for stream in strangers.collect::<Vec<_>>() {
             self.abort(stream, PullError::Abandoned, ctx);
         }
+        // The associations that stay open have no other handshake.
+        let open = self.associations.values().filter(|a| a.is_open()).map(|a| a.stream);
+        for stream in open.collect::<Vec<_>>() {
+            self.note_peer_handle(stream, ctx);
+        }
         self.schedule_pulls(TimerPhase::ZERO, ctx);
         self.advance(ctx);
     }
@@ -530,8 +539,14 @@ impl Replication {
             };
         }
         match association.start(&message, ctx.minor_version()) {
-            StartOutcome::Answer(answer) => return ctx.send(stream, &answer),
-            StartOutcome::Open => return self.on_association_opened(stream, ctx),
+            StartOutcome::Answer(answer) => {
+                self.note_peer_handle(stream, ctx);
+                return ctx.send(stream, &answer);
+            }
+            StartOutcome::Open => {
+                self.note_peer_handle(stream, ctx);
+                return self.on_association_opened(stream, ctx);
+            }
             StartOutcome::Ignored => {}
         }
         if !association.accepts(&message) {

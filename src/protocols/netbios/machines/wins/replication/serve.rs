@@ -64,16 +64,19 @@ impl Replication {
         ctx: &mut Ctx<'_>,
     ) {
         let Some(peer) = self.admit(stream, WinsEvent::PullRefused, ctx) else { return };
+        let owner = Owner(wanted.owner);
+        let first = VersionId(wanted.version_min);
+        let is_samba = self.is_request_of_samba(stream, owner, first, ctx);
         let partner = self.partner(peer);
         let statics = match partner {
-            _ if !ctx.core.profile.sends_statics => false,
+            _ if is_samba || !ctx.core.profile.sends_statics => false,
             Some(partner) => !partner.push.as_ref().is_some_and(|push| push.only_dynamic),
             None => ctx.core.profile.statics_to_non_partners,
         };
         let scope = ctx.scope(partner);
         // A maximum of zero requests all versions, as Samba interprets it.
         let max = if wanted.version_max == 0 { u64::MAX } else { wanted.version_max };
-        let range = VersionId(wanted.version_min)..=VersionId(max);
+        let range = first..=VersionId(max);
         // Before the fix for Q190506, a group without members is sent as is, and halts the
         // receiver's pull.
         let sends_empty_groups = ctx.core.profile.bad_replica_stops_pull;
@@ -83,12 +86,11 @@ impl Replication {
                 && in_scope(scope, record)
         };
         let own = ctx.core.own;
-        let records = ctx.core.names.of_owner_unstamped(Owner(wanted.owner), range).filter(visible);
-        let mut statics_kept = false;
+        let records = ctx.core.names.of_owner_unstamped(owner, range).filter(visible);
+        let mut has_statics = false;
         let records = records.filter(|record| {
-            let is_kept = !statics && record.is_static();
-            statics_kept |= is_kept;
-            !is_kept
+            has_statics |= record.is_static();
+            statics || !record.is_static()
         });
         let records = records.map(|record| to_wire(record, own));
         let (handle, len_max) = (self.associations[&stream].peer_handle, ctx.message_len_max());
@@ -96,15 +98,18 @@ impl Replication {
         let bytes =
             ctx.out.write(|buf| count = Message::encode_records(handle, records, len_max, buf));
         let Some(count) = count else {
-            ctx.observe(Observation::ResponseTooLong { peer, owner: Owner(wanted.owner) });
+            ctx.observe(Observation::ResponseTooLong { peer, owner });
             return self.abort(stream, PullError::Abandoned, ctx);
         };
-        if statics_kept && partner.is_none() {
+        if has_statics && statics {
+            self.note_statics_sent(stream, owner, first, ctx);
+        } else if has_statics && partner.is_none() {
             ctx.core.observe(Observation::StaticsKept { from: peer }, ctx.out);
         }
         if count == 0 {
             ctx.log_about(WinsEvent::RangeEmpty, EventSubject::peer(peer));
-            if ctx.core.profile.empty_range_is_error {
+            // The error would stop Samba's pull, as the withheld records would have.
+            if ctx.core.profile.empty_range_is_error && !is_samba {
                 return self.abort(stream, PullError::Abandoned, ctx);
             }
         }

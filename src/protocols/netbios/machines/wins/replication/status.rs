@@ -1,5 +1,6 @@
 //! A read-only summary of the state of each replication partner, for display.
 
+use super::samba::SambaSigns;
 use super::{FailedPulls, Replication};
 use crate::machines::wins::partners::{Partner, PullPartner};
 use winstorm_base::SimTime;
@@ -23,6 +24,17 @@ pub struct PartnerStatus<'a> {
     pub is_suspended: bool,
     /// Whether a pull from the partner is queued or in progress.
     pub is_pulling: bool,
+    /// The reason why the partner is not sent static records, if there is one.
+    pub statics_withheld: Option<Withholding>,
+}
+
+/// A reason to withhold static records from a partner.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum Withholding {
+    /// The partner is configured with `OnlyDynRecs`.
+    OnlyDynamic,
+    /// A real server has recognized the partner as Samba, which cannot store them.
+    Samba,
 }
 
 impl Replication {
@@ -34,6 +46,11 @@ impl Replication {
             let is_pulling = self.current.iter().chain(&self.jobs).any(|job| {
                 job.to_ask.contains(&partner.address) || job.responded.contains(&partner.address)
             });
+            let statics_withheld = if partner.push.as_ref().is_some_and(|push| push.only_dynamic) {
+                Some(Withholding::OnlyDynamic)
+            } else {
+                (state.samba == SambaSigns::Certain).then_some(Withholding::Samba)
+            };
             PartnerStatus {
                 partner,
                 last_success: state.last_success,
@@ -42,6 +59,7 @@ impl Replication {
                 next_pull: state.next_pull.map(|at| at + skipped),
                 is_suspended: !skipped.is_zero(),
                 is_pulling,
+                statics_withheld,
             }
         })
     }

@@ -10,6 +10,7 @@ mod disk;
 mod guard;
 mod health;
 mod pulls;
+mod samba;
 mod streams;
 
 use crate::support::loopback::address_in_block;

@@ -17,7 +17,7 @@ use winstorm_wire::name_service::Rcode;
 /// The memory that peers on the replication port may take, in kilobytes.
 const MEMORY_KB_MAX: u64 = 64 << 10;
 
-fn connect(from: Ipv4Addr, server: &Server) -> TcpStream {
+pub(super) fn connect(from: Ipv4Addr, server: &Server) -> TcpStream {
     let socket = Socket::new(Domain::IPV4, Type::STREAM, None).expect("a socket");
     socket.bind(&SocketAddrV4::new(from, 0).into()).expect("a loopback address");
     socket.set_read_timeout(Some(Duration::from_secs(60))).expect("a timeout");
