@@ -80,7 +80,7 @@ fn record(n: u64, version: u64) -> NameRecord {
         owner,
         version: VersionId(version),
         stamp,
-        members: Members::one(Member { address, owner, stamp }),
+        members: Members::one(Member::new(address, owner, stamp)),
     }
 }
 

@@ -28,7 +28,7 @@ fn record(n: u32, version: u64) -> NameRecord {
         owner,
         version: VersionId(version),
         stamp: WallTime(version),
-        members: Members::one(Member { address, owner, stamp: WallTime(version) }),
+        members: Members::one(Member::new(address, owner, WallTime(version))),
     }
 }
 

@@ -40,11 +40,8 @@ pub(crate) fn stored_records() -> Vec<Vec<u8>> {
         [(0, NameKind::InternetGroup), (1, NameKind::Unique), (25, NameKind::Multihomed)]
     {
         for scope in ["", "sales.example"] {
-            let member = |n| Member {
-                address: Ipv4Addr::new(10, 1, 0, n),
-                owner,
-                stamp: WallTime(u64::from(n) * 77),
-            };
+            let member =
+                |n| Member::new(Ipv4Addr::new(10, 1, 0, n), owner, WallTime(u64::from(n) * 77));
             let record = NameRecord {
                 name: "FILES1".parse().expect("a name"),
                 scope: ScopeId::new(scope.as_bytes()).expect("a scope"),

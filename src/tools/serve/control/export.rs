@@ -9,13 +9,13 @@ use std::io::{BufRead, Read};
 use std::net::Ipv4Addr;
 use winstorm_base::WallTime;
 use winstorm_netbios::wins::{
-    MEMBERS_MAX, Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId,
+    MEMBERS_MAX, Member, MemberSource, NameKind, NameRecord, Origin, Owner, RecordState, VersionId,
 };
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 
-/// The version of the export format.
-pub(super) const FORMAT_VERSION: u32 = 1;
+/// The version of the export format. Version 1 differs only in that no address has a `source`.
+pub(super) const FORMAT_VERSION: u32 = 2;
 /// The maximum length of a line in bytes. The longest record takes about half as much.
 pub(super) const LINE_MAX: usize = 8 << 10;
 const NANOS_PER_SECOND: u64 = 1_000_000_000;
@@ -78,6 +78,8 @@ pub struct AddressLine {
     owner: Ipv4Addr,
     #[serde(deserialize_with = "Option::deserialize")]
     expires: Option<u64>,
+    #[serde(default = "Source::unmarked", skip_serializing_if = "Source::is_unmarked")]
+    source: Source,
 }
 
 /// Defines the external form of an enum of the state machine, with conversions in both directions.
@@ -128,6 +130,27 @@ external_enum! {
     Node = NodeType { B = "B", P = "P", M = "M", H = "H" }
 }
 
+external_enum! {
+    /// The way in which an address got into its record.
+    Source = MemberSource {
+        Unmarked = "unmarked",
+        ThirdParty = "third party",
+        File = "file",
+        Administrator = "administrator",
+        Pinned = "pinned"
+    }
+}
+
+impl Source {
+    fn unmarked() -> Source {
+        Source::Unmarked
+    }
+
+    fn is_unmarked(&self) -> bool {
+        *self == Source::Unmarked
+    }
+}
+
 /// The validated contents of an export file.
 #[derive(Debug)]
 pub struct Export {
@@ -156,9 +179,9 @@ impl Export {
             serde_json::from_slice(&read_line(file)?).unwrap_or_default();
         let version = header["winstorm-export"]["version"].as_u64();
         let version = version.ok_or("the file was not written by `winstorm-wins admin export`")?;
-        if version != u64::from(FORMAT_VERSION) {
+        if !(1..=u64::from(FORMAT_VERSION)).contains(&version) {
             return Err(format!(
-                "the export has format version {version}, but this program reads version \
+                "the export has format version {version}, but this program reads versions 1 to \
                  {FORMAT_VERSION}"
             ));
         }
@@ -194,6 +217,7 @@ impl RecordLine {
             address: member.address,
             owner: member.owner.address(),
             expires: seconds(member.stamp),
+            source: member.source.into(),
         };
         RecordLine {
             name: record.name.to_string_in(page),
@@ -225,6 +249,7 @@ impl RecordLine {
             address: line.address,
             owner: Owner(line.owner),
             stamp: stamp(line.expires),
+            source: line.source.into(),
         };
         Ok(NameRecord {
             name,

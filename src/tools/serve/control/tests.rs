@@ -238,7 +238,7 @@ fn an_incomplete_or_unknown_export_is_rejected() {
     assert_eq!(Export::read(good.as_bytes()).unwrap().records.len(), 1);
     for (text, why) in [
         (format!("{header}\n{line}\n"), "line 3: the export is incomplete"),
-        (good.replacen(":1,", ":2,", 1), "format version 2"),
+        (good.replacen(":1,", ":3,", 1), "format version 3"),
         (good.replace("\"A\"", "\"\""), "line 2"),
         (good.repeat(2), "follow the end line"),
         (String::new(), "not written by"),

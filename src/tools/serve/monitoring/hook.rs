@@ -293,7 +293,7 @@ mod tests {
         name[15] = Suffix::SERVER.0;
         let own = Owner(Ipv4Addr::new(10, 0, 0, 5));
         let stamp = WallTime(90_000_000_000);
-        let member = Member { address: Ipv4Addr::new(10, 0, 0, 9), owner: own, stamp };
+        let member = Member::new(Ipv4Addr::new(10, 0, 0, 9), own, stamp);
         NameRecord {
             name: NetbiosName::from_bytes(name),
             scope: ScopeId::none(),

@@ -148,11 +148,11 @@ mod tests {
     use winstorm_base::WallTime;
 
     fn member(n: u8, owner: u8, stamp: u64) -> Member {
-        Member {
-            address: Ipv4Addr::new(10, 0, 0, n),
-            owner: Owner(Ipv4Addr::new(10, 9, 9, owner)),
-            stamp: WallTime(stamp),
-        }
+        Member::new(
+            Ipv4Addr::new(10, 0, 0, n),
+            Owner(Ipv4Addr::new(10, 9, 9, owner)),
+            WallTime(stamp),
+        )
     }
 
     #[test]

@@ -61,7 +61,8 @@ pub use profile::{
     BackupSettings, CommitMode, GroupMask, ProfileError, UPDATE_COUNT, WinsProfile, WinsVersion,
 };
 pub use record::{
-    Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId, is_host_address,
+    Member, MemberSource, NameKind, NameRecord, Origin, Owner, RecordState, VersionId,
+    is_host_address,
 };
 pub use record_bytes::RecordBytesError;
 pub(crate) use requests::burst::OVERLOAD_PAUSE_MAX;

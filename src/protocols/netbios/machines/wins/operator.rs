@@ -70,7 +70,7 @@ impl Ctx<'_> {
             RecordState::Tombstone => wall + profile.replica_tombstone_life(),
         };
         let registrar = put.member_owner.map_or(owner, Owner);
-        let member = |&address| Member { address, owner: registrar, stamp };
+        let member = |&address| Member::new(address, registrar, stamp);
         let record = NameRecord {
             name: put.name,
             scope: put.scope,

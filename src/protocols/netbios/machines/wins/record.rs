@@ -66,6 +66,27 @@ pub struct Member {
     /// The time at which the entry expires unless it is renewed; [`WallTime::NEVER`] for static
     /// entries.
     pub stamp: WallTime,
+    /// The way in which the address got into the record.
+    pub source: MemberSource,
+}
+
+/// The way in which an address got into a record, where that decides what may remove it.
+///
+/// Only a real server notes this. It is stored, but replication does not carry it.
+#[derive(Copy, Clone, PartialEq, Eq, Debug, Default)]
+pub enum MemberSource {
+    /// Code 0: none of the others is known to apply. The address may have registered itself, be
+    /// part of a replica, or date from a database of format 2.
+    #[default]
+    Unmarked,
+    /// Code 1: a computer with another address has registered it in a list.
+    ThirdParty,
+    /// Code 2: a file of static mappings lists it.
+    File,
+    /// Code 3: an administrator has entered it as a static mapping.
+    Administrator,
+    /// Code 4: it was a dynamic member when a static mapping made its whole list static.
+    Pinned,
 }
 
 /// The database record of a NetBIOS name.
@@ -127,6 +148,31 @@ impl VersionId {
     /// Returns the next version, saturating at `u64::MAX`.
     pub const fn next(self) -> VersionId {
         VersionId(self.0.saturating_add(1))
+    }
+}
+
+impl Member {
+    /// Creates a member whose source is [`MemberSource::Unmarked`].
+    pub const fn new(address: Ipv4Addr, owner: Owner, stamp: WallTime) -> Member {
+        Member { address, owner, stamp, source: MemberSource::Unmarked }
+    }
+}
+
+impl MemberSource {
+    /// Returns the code used in the store.
+    pub(super) const fn code(self) -> u8 {
+        self as u8
+    }
+    /// Returns the source with `code`, if there is one.
+    pub(super) const fn from_code(code: u8) -> Option<MemberSource> {
+        match code {
+            0 => Some(MemberSource::Unmarked),
+            1 => Some(MemberSource::ThirdParty),
+            2 => Some(MemberSource::File),
+            3 => Some(MemberSource::Administrator),
+            4 => Some(MemberSource::Pinned),
+            _ => None,
+        }
     }
 }
 

@@ -2,19 +2,29 @@
 //!
 //! ```text
 //! key    16 name, 1 scope length, scope
-//! value  1 kind | state << 2 | static << 4 | node type << 5,  4 owner,  8 version,  8 stamp,
-//!        1 member count, then per member 4 address, 4 owner, 8 stamp
+//! value  1 kind | state << 2 | static << 4 | node type << 5 | has sources << 7,
+//!        4 owner,  8 version,  8 stamp,
+//!        1 member count, then per member 4 address, 4 owner, 8 stamp,
+//!        then, if the record has sources, per member 1 source
 //! ```
 //! Numbers are big-endian. The key comes first, so a database can split the bytes at
 //! [`NameRecord::key_len`].
+//!
+//! A record has sources if a member has one other than [`MemberSource::Unmarked`]. They exist from
+//! database format 3 on; every other record has the same bytes as in format 2.
 
 use super::members::{MEMBERS_MAX, Members};
-use super::record::{Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId};
+use super::record::{
+    Member, MemberSource, NameKind, NameRecord, Origin, Owner, RecordState, VersionId,
+};
 use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_base::{BinaryFormatError, ByteReader, WallTime};
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NetbiosName, ScopeId};
+
+/// The flag of a record whose members are followed by their sources.
+const HAS_SOURCES: u8 = 0x80;
 
 /// An error from decoding a stored record.
 #[derive(Copy, Clone, PartialEq, Eq, Debug, Error)]
@@ -34,6 +44,9 @@ pub enum RecordBytesError {
     /// The member count exceeds the maximum for a record.
     #[error("the stored record has {0} members, but the maximum is {MEMBERS_MAX}")]
     TooManyMembers(u8),
+    /// The source of a member has the given code, which is not defined.
+    #[error("the stored record has a member with the unknown source {0}")]
+    BadSource(u8),
 }
 
 impl BinaryFormatError for RecordBytesError {
@@ -54,6 +67,8 @@ pub(crate) struct EncodedRecord<'a> {
     version: VersionId,
     stamp: WallTime,
     members: &'a [[u8; 16]],
+    /// The valid code of each member's source, or nothing.
+    sources: &'a [u8],
 }
 
 impl<'a> EncodedRecord<'a> {
@@ -77,6 +92,10 @@ impl<'a> EncodedRecord<'a> {
             return Err(RecordBytesError::TooManyMembers(count));
         }
         let members = reader.take(16 * usize::from(count))?.as_chunks().0;
+        let sources = reader.take(if flags & HAS_SOURCES != 0 { members.len() } else { 0 })?;
+        if let Some(&code) = sources.iter().find(|&&code| MemberSource::from_code(code).is_none()) {
+            return Err(RecordBytesError::BadSource(code));
+        }
         match reader.remaining() {
             0 => Ok(EncodedRecord {
                 name,
@@ -88,6 +107,7 @@ impl<'a> EncodedRecord<'a> {
                 version,
                 stamp,
                 members,
+                sources,
             }),
             left => Err(RecordBytesError::TooLong(left)),
         }
@@ -96,10 +116,12 @@ impl<'a> EncodedRecord<'a> {
     /// Returns the members in stored order.
     #[inline]
     pub(crate) fn members(&self) -> impl Iterator<Item = Member> + use<'a> {
-        self.members.iter().map(|&[a, b, c, d, e, f, g, h, stamp @ ..]| Member {
+        let mut sources = self.sources.iter().copied();
+        self.members.iter().map(move |&[a, b, c, d, e, f, g, h, stamp @ ..]| Member {
             address: Ipv4Addr::new(a, b, c, d),
             owner: Owner(Ipv4Addr::new(e, f, g, h)),
             stamp: WallTime(u64::from_be_bytes(stamp)),
+            source: sources.next().and_then(MemberSource::from_code).unwrap_or_default(),
         })
     }
 }
@@ -139,9 +161,13 @@ impl NameRecord {
         NameRecord::encode_key(&self.name, &self.scope, buf);
         let fixed = u8::from(self.is_static()) << 4;
         let members = &self.members[..self.members.len().min(MEMBERS_MAX)];
+        let has_sources = members.iter().any(|member| member.source != MemberSource::Unmarked);
         // Appending whole arrays needs fewer capacity checks than appending each field.
         let mut head = [0; 22];
         head[0] = self.kind.code() | self.state.code() << 2 | fixed | self.node_type.bits() << 5;
+        if has_sources {
+            head[0] |= HAS_SOURCES;
+        }
         head[1..5].copy_from_slice(&self.owner.0.octets());
         head[5..13].copy_from_slice(&self.version.0.to_be_bytes());
         head[13..21].copy_from_slice(&self.stamp.0.to_be_bytes());
@@ -153,6 +179,9 @@ impl NameRecord {
             bytes[4..8].copy_from_slice(&member.owner.0.octets());
             bytes[8..].copy_from_slice(&member.stamp.0.to_be_bytes());
             buf.extend_from_slice(&bytes);
+        }
+        if has_sources {
+            buf.extend(members.iter().map(|member| member.source.code()));
         }
     }
 

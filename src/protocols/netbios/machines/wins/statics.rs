@@ -133,7 +133,7 @@ impl Ctx<'_> {
                 self.log_about(list_full(kind), about);
                 members.evict_for_local(own, |_| false);
             }
-            members.push(Member { address, owner: own, stamp: WallTime::NEVER });
+            members.push(Member::new(address, own, WallTime::NEVER));
         }
         NameRecord {
             name,

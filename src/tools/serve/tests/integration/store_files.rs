@@ -28,7 +28,7 @@ fn record(n: u32) -> NameRecord {
         owner,
         version: VersionId(u64::from(n)),
         stamp,
-        members: Members::one(Member { address, owner, stamp }),
+        members: Members::one(Member::new(address, owner, stamp)),
     }
 }
 

@@ -120,8 +120,7 @@ mod tests {
     fn record(name: u8, version: u64, stamp: u64, members: &[(u8, u64)]) -> NameRecord {
         let base = unique_record(&format!("PC{name}"), version);
         let owner = base.owner;
-        let member =
-            |&(n, stamp): &(u8, u64)| Member { address: host(n), owner, stamp: WallTime(stamp) };
+        let member = |&(n, stamp): &(u8, u64)| Member::new(host(n), owner, WallTime(stamp));
         let members = members.iter().map(member).collect();
         NameRecord { kind: NameKind::Multihomed, stamp: WallTime(stamp), members, ..base }
     }

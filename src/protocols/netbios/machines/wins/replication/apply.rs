@@ -104,7 +104,7 @@ pub fn from_wire(
     } else {
         wall + profile.verification_interval
     };
-    let member = |owner: Ipv4Addr, address| Member { address, owner: Owner(owner), stamp };
+    let member = |owner: Ipv4Addr, address| Member::new(address, Owner(owner), stamp);
     let list = |members: &[ReplicaMember]| -> Members {
         let first = members.iter().take(MEMBERS_MAX);
         first.map(|m| member(m.owner, m.address)).collect()

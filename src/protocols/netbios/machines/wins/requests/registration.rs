@@ -238,7 +238,7 @@ impl Ctx<'_> {
                 let address = request.address;
                 let owner = self.core.own;
                 let stamp = WallTime::NEVER;
-                stored.members = Members::one(Member { address, owner, stamp });
+                stored.members = Members::one(Member::new(address, owner, stamp));
                 stored
             }
             (_, Some(stored)) => self.with_member(stored, request, decision),
@@ -292,7 +292,7 @@ impl Ctx<'_> {
             owner: self.core.own,
             version: VersionId::ZERO,
             stamp,
-            members: Members::one(Member { address, owner: self.core.own, stamp }),
+            members: Members::one(Member::new(address, self.core.own, stamp)),
         }
     }
 
@@ -315,9 +315,9 @@ impl Ctx<'_> {
         match stored.members.find_mut(address) {
             // A static member of a group must not start to age.
             Some(member) if member.stamp == WallTime::NEVER => {}
-            Some(member) => *member = Member { address, owner: own, stamp },
+            Some(member) => *member = Member::new(address, own, stamp),
             // A normal group pulled from a partner may carry some address of its own.
-            None => stored.members = Members::one(Member { address, owner: own, stamp }),
+            None => stored.members = Members::one(Member::new(address, own, stamp)),
         }
         stored
     }
@@ -357,7 +357,7 @@ impl Ctx<'_> {
                 return stored;
             }
         }
-        stored.members.push(Member { address: request.address, owner: own, stamp });
+        stored.members.push(Member::new(request.address, own, stamp));
         stored
     }
 
@@ -415,7 +415,7 @@ impl Ctx<'_> {
             self.log_about(WinsEvent::MultihomedListFull, about);
             record.members.evict_for_local(own, |_| false);
         }
-        record.members.push(Member { address: request.address, owner: own, stamp });
+        record.members.push(Member::new(request.address, own, stamp));
         for member in record.members.iter_mut() {
             // The response confirms every remaining address. Under MigrateOn, static addresses now
             // start to age.

@@ -6,8 +6,12 @@ use std::net::Ipv4Addr;
 /// file's length changes only about once per thousand commits.
 const JOURNAL_STEP: u64 = 1 << 19;
 
-/// The file format version that this program writes. Files in any other format are refused.
-pub(super) const FORMAT: u64 = 2;
+/// The file format version of a real server's database, and of the records in its journal.
+pub(super) const FORMAT: u64 = 3;
+
+/// The format whose records have no sources, and which is otherwise the same. Simulated databases keep
+/// it, and a real server upgrades it by changing the number. Files in any other format are refused.
+pub(super) const FORMAT_WITHOUT_SOURCES: u64 = 2;
 
 /// The page cache size of a simulated database. The server keeps every record in memory and reads
 /// the file only at start-up, so a few pages for the upper levels of the tree suffice.

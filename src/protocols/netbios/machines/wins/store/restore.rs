@@ -89,6 +89,8 @@ pub fn restore(
         sequence: last.max(copied.sequence),
         journal: false,
         backup: false,
+        // The journal may be in a later format than the backup.
+        has_sources: true,
     };
     let snapshot = source.begin_read().map_err(from_redb)?;
     let records = write_database(target, &owners, &meta, |put| {

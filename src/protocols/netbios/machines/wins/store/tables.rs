@@ -8,7 +8,7 @@
 
 use super::changes::Changes;
 use super::error::{StoreError, damaged, from_redb};
-use super::options::{FORMAT, StoreOptions, VERSION_JUMP};
+use super::options::{FORMAT, FORMAT_WITHOUT_SOURCES, StoreOptions, VERSION_JUMP};
 use crate::machines::wins::maintenance::schedule::Schedule;
 use crate::machines::wins::record::{NameRecord, Owner, VersionId};
 use crate::machines::wins::server::LoadedStore;
@@ -57,12 +57,14 @@ pub(super) struct Meta {
     /// Whether the file is a backup. If so, the server may have assigned further version IDs since
     /// the backup was made.
     pub backup: bool,
+    /// Whether the records may have sources, which decides the format version.
+    pub has_sources: bool,
 }
 
 impl Meta {
     fn numbers(&self) -> Vec<(&'static str, u64)> {
         let mut numbers = vec![
-            (FORMAT_KEY, FORMAT),
+            (FORMAT_KEY, if self.has_sources { FORMAT } else { FORMAT_WITHOUT_SOURCES }),
             (RESERVED_KEY, self.reserved.0),
             (SEQUENCE_KEY, self.sequence),
             (JOURNAL_KEY, if self.backup { 2 } else { u64::from(self.journal) }),
@@ -72,8 +74,8 @@ impl Meta {
         numbers
     }
 
-    /// Parses the entries of a `meta` table. Returns `None` if they are incomplete, fail the
-    /// checksum or are in another format.
+    /// Parses the entries of a `meta` table. Returns `None` if they are incomplete or fail the
+    /// checksum.
     fn from_numbers(numbers: &SortedMap<String, u64>) -> Option<Meta> {
         let number = |key: &str| numbers.get(key).copied();
         let address = number(ADDRESS_KEY).map(|bits| Ipv4Addr::from_bits(bits as u32));
@@ -84,19 +86,21 @@ impl Meta {
             sequence: number(SEQUENCE_KEY)?,
             journal: number(JOURNAL_KEY)? == 1,
             backup: number(JOURNAL_KEY)? == 2,
+            has_sources: number(FORMAT_KEY)? == FORMAT,
         };
         let whole = number(CHECK_KEY)? == checksum(&meta.numbers());
-        (whole && number(FORMAT_KEY)? == FORMAT).then_some(meta)
+        whole.then_some(meta)
     }
 
     /// Returns this metadata, updated for a server that is about to use the database.
     ///
     /// If the database is a backup or was restored, the version counter is advanced by a large step
-    /// so that no version is assigned twice.
+    /// so that no version is assigned twice. The database of a real server, which has an ID, gets
+    /// the latest format.
     pub(super) fn in_use(self, restored: bool) -> Meta {
         let jump = if self.backup || restored { VERSION_JUMP } else { 0 };
         let reserved = VersionId(self.reserved.0.saturating_add(jump));
-        Meta { reserved, backup: false, ..self }
+        Meta { reserved, backup: false, has_sources: self.id.is_some(), ..self }
     }
 
     /// Refuses a database that belongs to another server, unless `options` allow adopting it.
@@ -278,7 +282,7 @@ pub(super) fn read_meta(database: &Database) -> Result<Option<Meta>, StoreError>
     let Some(numbers) = numbers().map_err(from_redb)? else { return Ok(None) };
     match numbers.get(FORMAT_KEY) {
         None => Err(StoreError::Foreign),
-        Some(&FORMAT) => match Meta::from_numbers(&numbers) {
+        Some(&(FORMAT | FORMAT_WITHOUT_SOURCES)) => match Meta::from_numbers(&numbers) {
             Some(meta) => Ok(Some(meta)),
             None => Err(damaged("its metadata does not match its checksum")),
         },

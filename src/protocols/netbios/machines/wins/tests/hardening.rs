@@ -160,7 +160,7 @@ fn a_controller_of_another_server_stays_listed_when_the_own_ones_expire() {
     for (mut bench, stays) in [(Bench::new(w2k3()), false), (hardened(1), true)] {
         bench.register(1, "D#1C", InternetGroup);
         let mut merged = bench.get("D#1C").unwrap().clone();
-        merged.members.push(Member { address: host(2), owner: Owner(OTHER), stamp: merged.stamp });
+        merged.members.push(Member::new(host(2), Owner(OTHER), merged.stamp));
         bench.server.core.put(merged.clone(), &mut bench.out);
         bench.wait(SimDuration::from_hours(60 * 24));
         let active = bench.get("D#1C").filter(|record| record.is_active());

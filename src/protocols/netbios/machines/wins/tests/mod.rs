@@ -72,7 +72,7 @@ pub(crate) fn unique_record(text: &str, version: u64) -> NameRecord {
         owner,
         version: VersionId(version),
         stamp,
-        members: Members::one(Member { address: host(1), owner, stamp }),
+        members: Members::one(Member::new(host(1), owner, stamp)),
     }
 }
 
@@ -348,7 +348,7 @@ impl Bench {
             Origin::Static => WallTime::NEVER,
             Origin::Dynamic => self.now.wall + SimDuration::from_hours(10),
         };
-        let member = |&address: &Ipv4Addr| Member { address, owner: Owner(owner), stamp };
+        let member = |&address: &Ipv4Addr| Member::new(address, Owner(owner), stamp);
         let (owner, members) = (Owner(owner), addresses.iter().map(member).collect());
         let base = unique_record(text, version.0);
         core.put(NameRecord { kind, state, origin, owner, stamp, members, ..base }, &mut self.out);

@@ -165,8 +165,8 @@ fn members_of_a_preferred_partner_come_before_those_of_others() {
     bench.seed("D#1C", (InternetGroup, Active, Dynamic), OTHER, &[host(1), host(2)]);
     let mut record = bench.get("D#1C").unwrap().clone();
     let stamp = record.stamp;
-    record.members.push(Member { address: host(3), owner: Owner(preferred), stamp });
-    record.members.push(Member { address: host(4), owner: Owner(OWN), stamp });
+    record.members.push(Member::new(host(3), Owner(preferred), stamp));
+    record.members.push(Member::new(host(4), Owner(OWN), stamp));
     bench.server.core.put(record, &mut Outbox::default());
     assert_eq!(hosts(bench.query("D#1C")), [4, 3, 1, 2]);
 }

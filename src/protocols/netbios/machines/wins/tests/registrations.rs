@@ -384,7 +384,7 @@ fn a_replica_member_is_displaced_before_any_local_one() {
     let mut record = bench.get("D#1C").unwrap().clone();
     // The replica member is evicted even though it is the newest.
     let stamp = bench.now.wall + SimDuration::from_days(90);
-    record.members.push(Member { address: host(99), owner: Owner(OTHER), stamp });
+    record.members.push(Member::new(host(99), Owner(OTHER), stamp));
     bench.server.core.put(record, &mut Outbox::default());
     bench.register(26, "D#1C", InternetGroup);
     assert_eq!(bench.members("D#1C"), (1..=24).chain([26]).collect::<Vec<u8>>());

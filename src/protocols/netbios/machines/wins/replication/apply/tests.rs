@@ -50,7 +50,7 @@ fn unique(text: &str, version: u64, n: u8) -> ReplicaRecord {
 
 /// Returns an active record. Each member is given as its host number and its owner.
 fn stored(text: &str, kind: NameKind, owner: Owner, members: &[(u8, Owner)]) -> NameRecord {
-    let member = |&(n, owner): &(u8, Owner)| Member { address: host(n), owner, stamp: WallTime(9) };
+    let member = |&(n, owner): &(u8, Owner)| Member::new(host(n), owner, WallTime(9));
     NameRecord {
         kind,
         owner,

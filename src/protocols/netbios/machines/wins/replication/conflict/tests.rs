@@ -58,7 +58,7 @@ const OWN_351: Columns = [
 ];
 
 fn members(list: &[(u8, Owner)]) -> Members {
-    let member = |&(n, owner)| Member { address: host(n), owner, stamp: WallTime(5) };
+    let member = |&(n, owner)| Member::new(host(n), owner, WallTime(5));
     list.iter().map(member).collect()
 }
 

@@ -2,8 +2,8 @@
 //! files stay unchanged.
 
 use super::{Memory, put, record, reserve};
-use crate::machines::wins::NameRecord;
 use crate::machines::wins::store::*;
+use crate::machines::wins::{MemberSource, NameRecord};
 use winstorm_base::RngFactory;
 
 const ADDRESS: Ipv4Addr = Ipv4Addr::new(10, 9, 9, 9);
@@ -249,8 +249,39 @@ fn foreign_files_and_other_formats_stay_as_they_are() {
     }
     let before = older.contents();
     let error = older.open().unwrap_err().to_string();
-    assert_eq!(error, "the database has format 1, but this program reads format 2");
+    assert_eq!(error, "the database has format 1, but this program reads format 3");
     assert_eq!(older.contents(), before);
+}
+
+#[test]
+fn a_real_server_upgrades_format_2_before_it_stores_a_source() {
+    let format = |pair: &StoreFiles| {
+        let database = Builder::new().create_with_backend(pair.image().file).unwrap();
+        let transaction = redb::ReadableDatabase::begin_read(&database).unwrap();
+        let table = transaction.open_table(tables::META).unwrap();
+        redb::ReadableTable::get(&table, tables::FORMAT_KEY).unwrap().unwrap().value()
+    };
+    let served = |pair: &StoreFiles| {
+        let options = StoreOptions { id: Some(7), ..options() };
+        WinsStore::open_journaled(pair.file.clone(), pair.journal.clone(), &options).unwrap()
+    };
+    let running = StoreFiles::default();
+    let mut store = running.open().unwrap();
+    put(&mut store, &record(1, 1));
+    store.commit().unwrap();
+    let killed = running.image();
+    store.close().unwrap();
+
+    for old in [killed, running.image()] {
+        assert_eq!(format(&old), 2);
+        let mut store = served(&old);
+        assert_eq!(format(&old), 3);
+        let mut marked = record(2, 2);
+        marked.members[0].source = MemberSource::File;
+        put(&mut store, &marked);
+        store.commit().unwrap();
+        assert_eq!(records(&served(&old.image())), [record(1, 1), marked]);
+    }
 }
 
 #[test]

@@ -128,7 +128,7 @@ fn foreign_and_other_files_are_refused_by_name() {
     transaction.commit().unwrap();
     drop(store);
     let error = WinsStore::open(newer).unwrap_err();
-    assert_eq!(error.to_string(), "the database has format 7, but this program reads format 2");
+    assert_eq!(error.to_string(), "the database has format 7, but this program reads format 3");
 }
 
 #[test]
