@@ -9,7 +9,7 @@ use winstorm_netbios::wins::{ChangeSource, Observation, RecordState, Refusal};
 use winstorm_wire::{CodePage, Suffix};
 
 /// Each reason for a refusal, with its label in the metrics and its explanation in the log.
-pub(crate) const REFUSALS: [(Refusal, &str, &str); 8] = [
+pub(crate) const REFUSALS: [(Refusal, &str, &str); 9] = [
     (Refusal::Query, "allow_query", "the sender may not query (--allow-query)"),
     (Refusal::Register, "allow_register", "the sender may not change names (--allow-register)"),
     (
@@ -37,6 +37,12 @@ pub(crate) const REFUSALS: [(Refusal, &str, &str); 8] = [
         Refusal::NotReplicable,
         "not_replicable",
         "the name or its scope would change in replication, so it cannot be in the database",
+    ),
+    (
+        Refusal::ListFull,
+        "list_full",
+        "the list of addresses is full of static members or, for a sender that registers another \
+         address than its own, of members that registered themselves",
     ),
 ];
 

@@ -1,6 +1,6 @@
 //! The address list of a record. A single address is stored inline, and a longer list is boxed.
 
-use super::record::{Member, Owner};
+use super::record::{Member, MemberSource, Owner};
 use std::net::Ipv4Addr;
 
 /// Maximum number of addresses in a group or multihomed record (NBTE 3.2.1, Q140064).
@@ -93,14 +93,17 @@ impl Members {
     ///
     /// The oldest member that registered at another server is chosen. If there is none, the oldest
     /// member that registered at `own` is chosen (Q140064). Members for which `keep` returns
-    /// `true`, such as static ones, are never removed.
+    /// `true`, such as static ones, are never removed. A real server first removes the members
+    /// that a third party has registered.
     pub(crate) fn evict_for_local(
         &mut self,
         own: Owner,
         keep: impl Fn(&Member) -> bool,
     ) -> Option<Member> {
         let candidates = self.iter().filter(|member| !keep(member));
-        let victim = *candidates.min_by_key(|member| (member.owner == own, member.stamp))?;
+        let victim = *candidates.min_by_key(|member| {
+            (member.source != MemberSource::ThirdParty, member.owner == own, member.stamp)
+        })?;
         self.remove(victim.address);
         Some(victim)
     }

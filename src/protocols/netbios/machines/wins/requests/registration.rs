@@ -19,9 +19,9 @@ use crate::machines::wins::injected_bugs::WinsInjectedBug;
 use crate::machines::wins::io::{EventSubject, Observation, RequestKind};
 use crate::machines::wins::members::Members;
 use crate::machines::wins::record::{
-    Member, NameKind, NameRecord, Origin, Owner, RecordState, VersionId,
+    Member, MemberSource, NameKind, NameRecord, Origin, Owner, RecordState, VersionId,
 };
-use crate::machines::wins::security::policy::ChangeSource;
+use crate::machines::wins::security::policy::{ChangeSource, Refusal};
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
 use winstorm_base::WallTime;
@@ -204,6 +204,13 @@ impl Ctx<'_> {
         if matches!(decision, Decision::Refuse | Decision::Challenge) {
             self.core.counters.conflicts.add(request.nb_flags.is_group());
         }
+        if let (Decision::AddMember | Decision::MigrateGroup, Some(stored)) = (decision, &stored) {
+            let stays_static = stored.is_static() && decision == Decision::AddMember;
+            if self.core.list_refuses(stored, &request, stays_static, self.now.wall) {
+                self.refuse_request(&request, Refusal::ListFull);
+                return None;
+            }
+        }
         match decision {
             Decision::Challenge => return Some(request),
             Decision::Acknowledge => self.answer(&request, Rcode::Ok),
@@ -282,6 +289,10 @@ impl Ctx<'_> {
         let stamp = self.now.wall + self.core.profile.lifetime(request.ttl);
         let kind = request.kind(&self.core.profile);
         let address = if kind == NameKind::Group { GROUP_ADDRESS } else { request.address };
+        let mut member = Member::new(address, self.core.own, stamp);
+        if kind.has_member_list() {
+            member.source = self.core.source_of(request);
+        }
         NameRecord {
             name: request.name,
             scope: request.scope.clone(),
@@ -292,7 +303,7 @@ impl Ctx<'_> {
             owner: self.core.own,
             version: VersionId::ZERO,
             stamp,
-            members: Members::one(Member::new(address, self.core.own, stamp)),
+            members: Members::one(member),
         }
     }
 
@@ -315,6 +326,10 @@ impl Ctx<'_> {
         match stored.members.find_mut(address) {
             // A static member of a group must not start to age.
             Some(member) if member.stamp == WallTime::NEVER => {}
+            // A third party must not take the protection from a member by refreshing it.
+            Some(member) if self.core.source_of(request) == MemberSource::ThirdParty => {
+                *member = Member { owner: own, stamp, ..*member };
+            }
             Some(member) => *member = Member::new(address, own, stamp),
             // A normal group pulled from a partner may carry some address of its own.
             None => stored.members = Members::one(Member::new(address, own, stamp)),
@@ -357,7 +372,8 @@ impl Ctx<'_> {
                 return stored;
             }
         }
-        stored.members.push(Member::new(request.address, own, stamp));
+        let source = self.core.source_of(request);
+        stored.members.push(Member { address: request.address, owner: own, stamp, source });
         stored
     }
 
@@ -402,12 +418,15 @@ impl Ctx<'_> {
         let stored = self.core.names.get(&request.name, &request.scope);
         // A challenge of a record that was deleted in the meantime ends as `Changed`.
         let mut record = stored.expect("the challenged record is unchanged").into_owned();
+        record.members.retain(|member| listed.contains(&member.address));
+        if self.core.list_refuses(&record, request, false, self.now.wall) {
+            return self.refuse_request(request, Refusal::ListFull);
+        }
         let Some(version) = self.core.assign_version(request.name, self.out) else {
             return self.postpone_request(request);
         };
         let own = self.core.own;
         let stamp = self.now.wall + self.core.profile.lifetime(request.ttl);
-        record.members.retain(|member| listed.contains(&member.address));
         // The record may still hold the requested address as an expired member.
         record.members.remove(request.address);
         while record.members.len() >= self.core.profile.members_max {
@@ -415,7 +434,8 @@ impl Ctx<'_> {
             self.log_about(WinsEvent::MultihomedListFull, about);
             record.members.evict_for_local(own, |_| false);
         }
-        record.members.push(Member::new(request.address, own, stamp));
+        let source = self.core.source_of(request);
+        record.members.push(Member { address: request.address, owner: own, stamp, source });
         for member in record.members.iter_mut() {
             // The response confirms every remaining address. Under MigrateOn, static addresses now
             // start to age.

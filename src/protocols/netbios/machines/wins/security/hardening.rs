@@ -18,7 +18,7 @@
 //! A server with a policy departs from two rules that harm running hosts. When its own members of a
 //! special group expire, it keeps those of other servers (`scavenge/special-group`). When a record
 //! changes during a challenge, it judges the registration by the new record
-//! (`challenge/frozen-record`).
+//! (`challenge/frozen-record`). The `full_lists` module has a third.
 
 use super::guard::Creators;
 use super::policy::{ChangeSource, PeerAccess, Policy, Refusal};

@@ -70,6 +70,8 @@ pub enum Refusal {
     ReadOnlyPeer,
     /// The name or its scope would change in replication. No setting permits such a name.
     NotReplicable,
+    /// The name's list of addresses is full, and the request may displace none of them.
+    ListFull,
 }
 
 /// The cause of a change to a record.

@@ -47,6 +47,27 @@ fn blocked(bench: &Bench) -> usize {
 }
 
 #[test]
+fn only_a_real_server_protects_a_full_list_from_a_third_party() {
+    let members = Vec::from_iter((1..=25).map(host));
+    let listed = Vec::from_iter((1..=26).map(host));
+    for (text, kind) in [("CORP#1C", InternetGroup), ("GATE", Multihomed)] {
+        for (mut bench, is_real) in [(hardened(1), true), (Bench::new(w2k3()), false)] {
+            bench.seed(text, (kind, Active, Dynamic), OWN, &members);
+            let request = bench.claim(26, &name(text), kind, false);
+            let before = bench.sent.len();
+            if bench.request(host(66), &request) == Reply::Wack {
+                bench.answer_challenge(host(1), text, Some(&listed));
+            }
+            let last = bench.sent.iter().rposition(|sent| *sent.to.ip() == host(66));
+            let reply = bench.reply_since(last.unwrap_or(before), host(66));
+            let expected = if is_real { Reply::Negative(Rcode::Refused) } else { Reply::Positive };
+            assert_eq!(reply, expected, "{text}");
+            assert_eq!(bench.get(text).unwrap().has_address(host(1)), is_real, "{text}");
+        }
+    }
+}
+
+#[test]
 fn only_an_address_that_was_asked_can_answer_a_challenge() {
     for (positive, by_replica) in [(false, false), (true, false), (false, true), (true, true)] {
         let mut bench = hardened(1);

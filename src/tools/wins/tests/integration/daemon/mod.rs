@@ -9,6 +9,7 @@ mod config;
 mod disk;
 mod guard;
 mod health;
+mod members;
 mod pulls;
 mod samba;
 mod streams;
