@@ -18,6 +18,7 @@
 mod admin;
 mod connections;
 mod reload;
+mod statics;
 mod storage;
 
 use self::storage::StorageState;
@@ -27,7 +28,7 @@ use super::options::{LiveOptions, OptionLoader, ServeError};
 use super::privileges;
 use super::startup::{
     NAMES, REPLICATION, SIGNALS, SignalFlags, back_up_restored, create_poll, finish_recording,
-    is_imported, open_store, read_statics, survive_file_size_limit,
+    open_store, read_statics, survive_file_size_limit,
 };
 use crate::database::backups::{check_backup_path, check_not_lost};
 use crate::database::commit::Committer;
@@ -238,7 +239,7 @@ impl LiveServer {
         if live.effects.recorder.is_some() {
             live.host.keep_digest();
         }
-        live.begin(settings, statics)?;
+        live.begin(settings, &statics)?;
         Ok(live)
     }
 
@@ -246,7 +247,7 @@ impl LiveServer {
     ///
     /// Blocks until the server's first reservation of version numbers and the static mappings are
     /// durable, so that no request is handled before then. Does not wait for a failing disk.
-    fn begin(&mut self, settings: &Settings, statics: Vec<Vec<u8>>) -> Result<(), ServeError> {
+    fn begin(&mut self, settings: &Settings, statics: &[Vec<u8>]) -> Result<(), ServeError> {
         self.input(HostInput::Start);
         let deleted = self.effects.deleted_at_start.take().unwrap_or(0);
         if let Some(more @ 1..) = deleted.checked_sub(DELETIONS_SHOWN) {
@@ -255,15 +256,7 @@ impl LiveServer {
         self.commit_and_wait()?;
         self.boot_if_due();
         let version = self.wins_server().core().profile.version;
-        let mut files = StaticFiles::parse(&statics, settings.code_page, version);
-        for text in statics {
-            if !is_imported(&text, self.wins_server()) {
-                self.input(HostInput::Statics { text: &text });
-            }
-        }
-        self.commit_and_wait()?;
-        // Each call checks one slice of the records, and the last call returns `true`.
-        while !files.log_unlisted(self.wins_server(), &self.options) {}
+        self.compare_statics_at_start(StaticFiles::parse(&self.options, statics, version))?;
         self.log_start(settings);
         Ok(())
     }

@@ -46,7 +46,8 @@ pub struct LiveOptions {
     /// the server's partner.
     #[arg(long, value_name = "IP", display_order = 5)]
     pub take_over: Option<Ipv4Addr>,
-    /// Import static mappings from this LMHOSTS file. Can be repeated.
+    /// Take static mappings from this LMHOSTS file. Can be repeated. A mapping is removed at the
+    /// first reload or start at which no file lists it any more.
     #[arg(long = "static", value_name = "LMHOSTS", display_order = 7)]
     pub statics: Vec<PathBuf>,
     /// Back up the database to this file periodically and at shutdown. The two previous backups are

@@ -5,7 +5,8 @@ use clap::ValueEnum;
 use serde::{Deserialize, Serialize};
 use std::net::Ipv4Addr;
 use winstorm_netbios::wins::{
-    NameRecord, OperatorAction, Owner, PutRecord, RecordState, StaticMapping, StaticType, VersionId,
+    MemberSource, NameRecord, OperatorAction, Owner, PutRecord, RecordState, StaticMapping,
+    StaticType, VersionId,
 };
 use winstorm_wire::{NetbiosName, ScopeId};
 
@@ -94,7 +95,9 @@ impl Change {
         Some(match serde_json::from_slice(bytes).ok()? {
             Change::AddStatic { key, kind, exact, addresses } => {
                 let ((name, scope), kind) = (key.parts()?, kind.into());
-                OperatorAction::AddStatic(StaticMapping { name, scope, kind, exact, addresses })
+                let source = MemberSource::Administrator;
+                let mapping = StaticMapping { name, scope, kind, exact, addresses, source };
+                OperatorAction::AddStatic(mapping)
             }
             Change::AddDynamic { key, kind, addresses } => {
                 let (name, scope) = key.parts()?;

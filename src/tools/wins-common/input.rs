@@ -13,8 +13,8 @@ use winstorm_base::{Now, RngFactory, SimDuration};
 use winstorm_netbios::nameserver::{Effects, NameHost};
 use winstorm_netbios::nbt::{Identity, NbtClient, NbtConfig, NbtInput, NbtProfile, Role};
 use winstorm_netbios::wins::{
-    LoadedStore, OperatorAction, StaticMapping, StaticType, StreamEnd, StreamId, WinsConfig,
-    WinsInput, WinsServer,
+    LoadedStore, MemberSource, OperatorAction, StaticMapping, StaticType, StreamEnd, StreamId,
+    WinsConfig, WinsInput, WinsServer,
 };
 use winstorm_wire::name_service::NodeType;
 use winstorm_wire::{NameError, NetbiosName};
@@ -58,7 +58,7 @@ pub enum HostInput<'a> {
     StreamData { stream: StreamId, bytes: &'a [u8] },
     /// A stream has ended, or an outgoing one failed to connect.
     StreamClosed { stream: StreamId, reason: StreamEnd },
-    /// An administrator performs an action.
+    /// An administrator performs an action, or a mapping has left the `--static` files.
     Operator {
         /// The action, encoded by [`Change::encode`].
         change: &'a [u8],
@@ -83,7 +83,7 @@ pub enum HostInput<'a> {
         /// Whether the backup succeeded.
         ok: bool,
     },
-    /// Static mappings are imported.
+    /// Static mappings are imported. Only the recordings of release 0.3.0 and earlier have this input.
     Statics {
         /// The text of an LMHOSTS file.
         text: &'a [u8],
@@ -93,7 +93,7 @@ pub enum HostInput<'a> {
         /// The new [`Settings`] as JSON.
         json: &'a [u8],
     },
-    /// A reload has found a new or changed static mapping.
+    /// A `--static` file has a new or changed mapping.
     Mapping {
         /// The result of [`encode_mapping`].
         bytes: &'a [u8],
@@ -199,7 +199,7 @@ fn decode_mapping(bytes: &[u8]) -> Option<StaticMapping> {
     let addresses = rest.as_chunks::<4>().0.iter().map(|&octets| octets.into()).collect();
     let kind = *STATIC_TYPES.get(usize::from(kind))?;
     let mapping = StaticMapping::new(NetbiosName::from_bytes(name), kind, addresses);
-    Some(StaticMapping { exact: exact != 0, ..mapping })
+    Some(StaticMapping { exact: exact != 0, source: MemberSource::File, ..mapping })
 }
 
 #[cfg(test)]

@@ -704,6 +704,7 @@ fn action(payload: &[u8]) -> Option<OperatorAction> {
             scope,
             kind: kinds[usize::from(byte(2)) % kinds.len()],
             exact: byte(3) & 1 != 0,
+            source: Default::default(),
             addresses: payload
                 .iter()
                 .skip(4)

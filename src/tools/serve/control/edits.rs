@@ -201,7 +201,7 @@ fn mapping(wins: &WinsServer, new: &NewName) -> Result<StaticMapping, String> {
             "a unique <1C> name would lock out the domain controllers; use --type domain".into()
         );
     }
-    Ok(StaticMapping { name, scope, kind: new.kind.into(), exact, addresses })
+    Ok(StaticMapping { scope, exact, ..StaticMapping::new(name, new.kind.into(), addresses) })
 }
 
 /// Returns the records that `text` denotes. If there are none, the error suggests other suffixes.

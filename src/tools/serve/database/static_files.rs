@@ -1,111 +1,287 @@
 //! Compares the database with the `--static` files, a few records at a time.
 //!
-//! Mappings that are missing from the database are entered. Static records that are in no file are
-//! only logged, because an administrator may have added them with `winstorm-wins admin`.
+//! Mappings that are missing from the database are entered, and addresses that came from a file are
+//! removed once no file lists them. Those of `winstorm-wins admin add` stay. So do those of unknown
+//! origin, which are logged; if a file lists one, it is entered again, and so comes from that file.
 
-use crate::options::{LiveOptions, shell_word};
+use crate::log::BULK;
+use crate::options::{LiveOptions, ServeError, shell_word};
 use std::net::Ipv4Addr;
+use std::path::PathBuf;
 use std::vec::IntoIter;
 use winstorm_base::WallTime;
 use winstorm_netbios::wins::{
-    NameKind, NameRecord, RecordState, StaticMapping, VersionId, WinsServer, WinsVersion,
-    mappings_from_lmhosts, parse_lmhosts,
+    Core, LmhostsSkip, Member, MemberSource, NameKind, NameRecord, Origin, RecordState,
+    StaticMapping, VersionId, WinsServer, WinsVersion, mappings_from_lmhosts, parse_lmhosts,
 };
-use winstorm_wire::{CodePage, NetbiosName, ScopeId};
+use winstorm_wins_common::change::{Change, Key};
+use winstorm_wire::{NetbiosName, ScopeId};
 
 /// Maximum number of records examined in one step.
 const RECORDS_PER_STEP: usize = 1024;
-/// Maximum number of unlisted static records that are logged. Further records are only counted.
-const UNLISTED_SHOWN: usize = 20;
+/// Maximum number of removed records that are logged, and of unlisted ones. Further records are only
+/// counted.
+const RECORDS_SHOWN: usize = 20;
 
 /// A comparison in progress.
 #[derive(Debug)]
 pub(crate) struct StaticFiles {
     /// The mappings that have not been compared with the database yet, in file order.
     pub(crate) mappings: IntoIter<StaticMapping>,
-    /// Every name in the files with each of its addresses, sorted.
-    listed: Vec<(NetbiosName, Ipv4Addr)>,
-    /// The version at which the search for unlisted records continues.
-    next_version: VersionId,
+    /// Everything that the files list, sorted.
+    listed: Vec<Listing>,
+    /// The first line that could not be read, and its file.
+    skipped: Option<(PathBuf, LmhostsSkip)>,
+    /// The version at which the search for unlisted records continues, or `None` once it has ended.
+    next_version: Option<VersionId>,
+    removed: usize,
     unlisted: usize,
 }
 
+/// An address of a name.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug)]
+struct Listing {
+    name: NetbiosName,
+    kind: NameKind,
+    /// `None` if the record has no list. A new address then replaces the old one, without a removal.
+    address: Option<Ipv4Addr>,
+}
+
+impl Listing {
+    fn new(name: NetbiosName, kind: NameKind, address: Ipv4Addr) -> Listing {
+        Listing { name, kind, address: kind.has_member_list().then_some(address) }
+    }
+}
+
 impl StaticFiles {
-    /// Parses the contents of files that have already been validated.
-    pub(crate) fn parse(texts: &[Vec<u8>], page: CodePage, version: WinsVersion) -> StaticFiles {
-        let files = texts.iter().filter_map(|text| parse_lmhosts(text, page).ok());
-        let mappings = Vec::from_iter(files.flat_map(|(lines, _)| mappings_from_lmhosts(&lines)));
+    /// Parses `texts`, the validated contents of the files in `options`, as if they were one file.
+    pub(crate) fn parse(
+        options: &LiveOptions,
+        texts: &[Vec<u8>],
+        version: WinsVersion,
+    ) -> StaticFiles {
+        let mut entries = Vec::new();
+        let mut skipped = None;
+        for (path, text) in options.statics.iter().zip(texts) {
+            let (read, skips) =
+                parse_lmhosts(text, options.settings.code_page).expect("the file is validated");
+            entries.extend(read);
+            if let Some(skip) = skips.into_iter().next() {
+                skipped.get_or_insert((path.clone(), skip));
+            }
+        }
+        let mappings = mappings_from_lmhosts(&entries);
         let mut listed = Vec::new();
         for mapping in &mappings {
             for name in mapping.names(version) {
-                listed.extend(mapping.addresses.iter().map(|&address| (name, address)));
+                for &address in &mapping.addresses {
+                    listed.push(Listing::new(name, mapping.kind.kind(), address));
+                }
             }
         }
         listed.sort_unstable();
-        let mappings = mappings.into_iter();
-        StaticFiles { mappings, listed, next_version: VersionId::ZERO, unlisted: 0 }
+        StaticFiles {
+            mappings: mappings.into_iter(),
+            listed,
+            skipped,
+            next_version: Some(VersionId::ZERO),
+            removed: 0,
+            unlisted: 0,
+        }
     }
 
-    /// Examines the next few records of this server, and logs the static ones that the files do not
-    /// list. Returns `true` when all records have been examined.
-    pub(crate) fn log_unlisted(&mut self, server: &WinsServer, options: &LiveOptions) -> bool {
+    /// Checks that every line of the files was read.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first line that was skipped.
+    pub(crate) fn ensure_complete(&self) -> Result<(), ServeError> {
+        match &self.skipped {
+            Some((path, skip)) => Err(ServeError::Statics(path.clone(), skip.to_string())),
+            None => Ok(()),
+        }
+    }
+
+    /// Returns `true` when all mappings and all records have been examined.
+    pub(crate) fn is_finished(&self) -> bool {
+        self.next_version.is_none()
+    }
+
+    /// Returns the removals that must precede the entry of `mapping`. Otherwise, a record of another
+    /// type would make the entry fail, and unlisted addresses would take up room in a list.
+    pub(crate) fn removals_before(
+        &mut self,
+        mapping: &StaticMapping,
+        server: &WinsServer,
+        now: WallTime,
+    ) -> Vec<Change> {
         let core = server.core();
-        let mut records = core.names.of_owner(core.own, self.next_version..=VersionId(u64::MAX));
-        for record in records.by_ref().take(RECORDS_PER_STEP) {
-            let Some((problem, then)) = self.difference(&record) else { continue };
-            self.unlisted += 1;
-            if self.unlisted <= UNLISTED_SHOWN {
-                let name = record.name.to_string_in(server.code_page);
-                let command = tombstone_command(&name, options);
-                tracing::warn!("the static mapping {name} {problem}, run `{command}`{then}");
+        let mut changes = Vec::new();
+        for name in mapping.names(core.profile.version) {
+            if let Some(record) = core.names.get(&name, &mapping.scope) {
+                changes.extend(self.removal(&record, server, now));
             }
         }
-        if let Some(next) = records.next() {
-            // Always advance, even if many records have the same version.
-            self.next_version = next.version.max(VersionId(self.next_version.0.saturating_add(1)));
-            return self.next_version.0 == u64::MAX;
+        changes
+    }
+
+    /// Examines the next few records of this server, and returns the changes that remove what has
+    /// left the files. Call this once all mappings have been entered.
+    pub(crate) fn next_removals(
+        &mut self,
+        server: &WinsServer,
+        options: &LiveOptions,
+        now: WallTime,
+    ) -> Vec<Change> {
+        let Some(first) = self.next_version else { return Vec::new() };
+        let core = server.core();
+        let mut records = core.names.of_owner(core.own, first..=VersionId(u64::MAX));
+        let mut changes = Vec::new();
+        for record in records.by_ref().take(RECORDS_PER_STEP) {
+            match self.removal(&record, server, now) {
+                Some(change) => changes.push(change),
+                None => self.log_if_unlisted(&record, server, options),
+            }
         }
-        if let Some(more @ 1..) = self.unlisted.checked_sub(UNLISTED_SHOWN) {
+        // Always advance, even if many records have the same version.
+        let following = first.0.checked_add(1).map(VersionId);
+        self.next_version = records.next().zip(following).map(|(next, min)| next.version.max(min));
+        changes
+    }
+
+    /// Logs the totals of a finished comparison.
+    pub(crate) fn log_totals(&self) {
+        if self.removed > 0 {
+            tracing::info!(records = self.removed, "removed what has left the --static files");
+        }
+        if let Some(more @ 1..) = self.unlisted.checked_sub(RECORDS_SHOWN) {
             tracing::warn!(
                 "{more} more static mappings are not in any --static file; `winstorm-wins admin list \
                  --static` shows all static mappings"
             );
         }
-        true
     }
 
-    /// Describes what the files lack of a static `record`, and the step that follows its removal.
-    fn difference(&self, record: &NameRecord) -> Option<(String, &'static str)> {
-        // A file cannot specify a scope.
-        if !record.is_static() || record.state != RecordState::Active || !record.scope.is_none() {
+    /// Returns the change that removes from `record` the addresses that have left the files, if any.
+    fn removal(
+        &mut self,
+        record: &NameRecord,
+        server: &WinsServer,
+        now: WallTime,
+    ) -> Option<Change> {
+        // A line that cannot be read may be any of the mappings, with a typing error.
+        if self.skipped.is_some() || !is_own_mapping(record, server.core()) {
             return None;
         }
-        if self.listed.binary_search_by_key(&record.name, |&(name, _)| name).is_err() {
-            return Some(("is not in any --static file; to remove it".into(), ""));
+        let has_left =
+            |member: &Member| member.source == MemberSource::File && !self.lists(record, member);
+        if !record.members.iter().any(has_left) {
+            return None;
         }
-        let is_listed = |address| self.listed.binary_search(&(record.name, address)).is_ok();
-        let mut members =
-            record.members.as_slice().iter().filter(|member| member.stamp == WallTime::NEVER);
-        let address = members.find(|member| !is_listed(member.address))?.address;
-        let problem = format!("has {address}, which is not in any --static file; to remove it");
-        (record.kind != NameKind::Group).then_some((problem, " and reload"))
+        let mut rest = record.clone();
+        rest.members.retain(|member| !has_left(member));
+        self.removed += 1;
+        if self.removed <= RECORDS_SHOWN {
+            let gone = record.addresses().filter(|&address| !rest.has_address(address));
+            tracing::info!(
+                target: BULK,
+                name = %record.name.to_string_in(server.code_page),
+                addresses = Vec::from_iter(gone.map(|address| address.to_string())).join(" "),
+                "removing a static mapping that has left the --static files"
+            );
+        }
+        if !rest.members.iter().any(is_mapped) {
+            // Only a list that was dynamic can be so again. The members of a user-defined group
+            // register a normal group, which a dynamic list would refuse.
+            if !rest.members.iter().any(|member| member.source == MemberSource::Pinned) {
+                return Some(Change::Tombstone(Key::new(&record.name, &record.scope)));
+            }
+            make_dynamic(&mut rest, server.core(), now);
+        }
+        Some(Change::restore(&rest))
+    }
+
+    /// Logs `record` if it has a static address of unknown origin that the files do not list.
+    fn log_if_unlisted(&mut self, record: &NameRecord, server: &WinsServer, options: &LiveOptions) {
+        if !is_own_mapping(record, server.core()) {
+            return;
+        }
+        let is_unknown = |member: &&Member| {
+            is_mapped(member)
+                && member.source == MemberSource::Unmarked
+                && !self.lists(record, member)
+        };
+        let Some(member) = record.members.iter().find(is_unknown) else { return };
+        self.unlisted += 1;
+        if self.unlisted > RECORDS_SHOWN {
+            return;
+        }
+        let name = record.name.to_string_in(server.code_page);
+        let command = tombstone_command(&name, options);
+        if record.members.iter().any(|member| self.lists(record, member)) {
+            tracing::warn!(
+                "the static mapping {name} has {}, which is not in any --static file; to remove it, \
+                 run `{command}` and reload",
+                member.address
+            );
+        } else {
+            tracing::warn!(
+                "the static mapping {name} is not in any --static file; to remove it, run `{command}`"
+            );
+        }
+    }
+
+    fn lists(&self, record: &NameRecord, member: &Member) -> bool {
+        self.listed.binary_search(&Listing::new(record.name, record.kind, member.address)).is_ok()
     }
 }
 
-/// Returns `true` if the database already contains `mapping`.
+/// Returns `true` if the database already contains `mapping`, and knows where it comes from.
 pub(crate) fn is_stored(mapping: &StaticMapping, server: &WinsServer) -> bool {
     let core = server.core();
-    // If the list exceeds a record's capacity, only the newest addresses are stored.
-    let kept = || mapping.addresses.iter().rev().take(core.profile.members_max.max(1));
+    let is_marked =
+        |member: &Member| matches!(member.source, MemberSource::File | MemberSource::Administrator);
+    let has_addresses = |stored: &NameRecord| {
+        if stored.kind == NameKind::Group {
+            return stored.members.iter().all(is_marked);
+        }
+        // If the list exceeds a record's capacity, only the newest addresses are stored.
+        let mut kept = mapping.addresses.iter().rev().take(core.profile.members_max.max(1));
+        kept.all(|&address| stored.members.find(address).is_some_and(is_marked))
+    };
     mapping.names(core.profile.version).all(|name| {
         core.names.get(&name, &ScopeId::none()).is_some_and(|stored| {
-            stored.is_static()
-                && stored.owner == core.own
-                && stored.state == RecordState::Active
+            is_own_mapping(&stored, core)
                 && stored.kind == mapping.kind.kind()
-                && (stored.kind == NameKind::Group || kept().all(|&a| stored.has_address(a)))
+                && has_addresses(&stored)
         })
     })
+}
+
+/// Returns `true` if `record` is an active static record of this server that a file could list.
+fn is_own_mapping(record: &NameRecord, core: &Core) -> bool {
+    record.is_static()
+        && record.owner == core.own
+        && record.state == RecordState::Active
+        // A file cannot specify a scope.
+        && record.scope.is_none()
+}
+
+/// Returns `true` if `member` of a static record comes from a mapping rather than a registration.
+fn is_mapped(member: &Member) -> bool {
+    member.stamp == WallTime::NEVER && member.source != MemberSource::Pinned
+}
+
+/// Makes a list dynamic again, whose remaining members have all registered. A static `<1C>` list
+/// would keep them for ever, and take no new controller.
+fn make_dynamic(record: &mut NameRecord, core: &Core, now: WallTime) {
+    record.origin = Origin::Dynamic;
+    record.stamp = now + core.profile.renewal_interval;
+    for member in record.members.iter_mut() {
+        if member.source == MemberSource::Pinned {
+            *member = Member::new(member.address, member.owner, record.stamp);
+        }
+    }
 }
 
 /// Returns the shell command that removes the record `name` from this server and its partners.

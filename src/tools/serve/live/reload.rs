@@ -4,7 +4,8 @@
 //! read on a separate thread, and their mappings are entered a few at a time.
 
 use super::LiveServer;
-use crate::database::static_files::{StaticFiles, is_stored};
+use super::statics::skipped_line;
+use crate::database::static_files::StaticFiles;
 use crate::monitoring::systemd::Notifier;
 use crate::network::flood::RateLimiter;
 use crate::options::{DEFAULT_RATE, LiveOptions, OptionLoader};
@@ -16,8 +17,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread::{Builder, JoinHandle};
 use std::{fmt, io};
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_netbios::wins::VERSION_RESERVE;
-use winstorm_wins_common::input::{HostInput, encode_mapping};
+use winstorm_wins_common::input::HostInput;
 use winstorm_wins_common::settings::SettingError;
 
 /// The options that a reload can change. A change of any other option is refused.
@@ -48,8 +48,6 @@ const RELOADABLE: &[&str] = &[
 ];
 /// The maximum total size, in bytes, of static files that the event loop reads itself.
 const INLINE_BYTES_MAX: u64 = 128 << 10;
-/// Maximum number of static mappings handled in one iteration of the event loop.
-const MAPPINGS_PER_STEP: usize = 128;
 /// The interval at which a reload that is waiting for its thread or for the disk checks again.
 const POLL_INTERVAL: SimDuration = SimDuration::from_millis(10);
 
@@ -67,7 +65,7 @@ pub(super) struct Reloader {
     /// The thread that is reading large static files.
     reader: Option<JoinHandle<Result<Loaded, String>>>,
     /// The comparison of the database with the static files, while it is in progress.
-    statics: Option<StaticFiles>,
+    pub(super) statics: Option<StaticFiles>,
     /// Whether a reload failed because of the disk, and must be repeated when the disk recovers.
     is_postponed: bool,
     /// The reason why the most recent reload failed, if it did.
@@ -93,8 +91,7 @@ impl Reloader {
 
     /// Returns the outcome of the most recent reload, or `None` while it is in progress.
     pub(super) fn outcome(&self) -> Option<Result<(), String>> {
-        let has_mappings = self.statics.as_ref().is_some_and(|files| files.mappings.len() > 0);
-        if self.reader.is_some() || has_mappings {
+        if self.reader.is_some() || self.statics.is_some() {
             return None;
         }
         Some(self.error.clone().map_or(Ok(()), Err))
@@ -144,7 +141,7 @@ impl LiveServer {
         {
             let _ = self.reload();
         }
-        self.compare_statics();
+        self.continue_comparison();
         if self.next_report().is_some_and(|at| at <= self.effects.now.time) {
             self.report_status();
         }
@@ -154,10 +151,7 @@ impl LiveServer {
     pub(super) fn reload_deadline(&self) -> Option<SimTime> {
         let Reloader { reader, statics, .. } = &self.reloader;
         let now = self.effects.now.time;
-        if statics
-            .as_ref()
-            .is_some_and(|files| files.mappings.len() == 0 || self.has_spare_versions())
-        {
+        if statics.is_some() && self.has_spare_versions() {
             Some(now)
         } else if statics.is_some() || reader.is_some() {
             Some(now + POLL_INTERVAL)
@@ -184,7 +178,8 @@ impl LiveServer {
         let read = move || {
             let page = options.settings.code_page;
             let texts = read_statics(&options.statics, page).map_err(|error| error.to_string())?;
-            Ok(Loaded { options, statics: StaticFiles::parse(&texts, page, version) })
+            let statics = StaticFiles::parse(&options, &texts, version);
+            Ok(Loaded { options, statics })
         };
         if is_small {
             return read().map(Some);
@@ -227,41 +222,20 @@ impl LiveServer {
         if every != old.counters_every {
             self.next_counters = self.effects.now.time + every.unwrap_or(SimDuration::MAX);
         }
+        self.reloader.error = skipped_line(&statics).as_deref().map(partial_failure);
+        if let Some(why) = &self.reloader.error {
+            tracing::warn!("{why}");
+        }
         self.reloader.statics = Some(statics);
-        self.reloader.error = None;
-        self.compare_statics();
+        self.continue_comparison();
         let changed = Vec::from_iter(changed_options(&old, &self.options)).join(",");
         tracing::info!(changed = (!changed.is_empty()).then_some(changed), "reloaded");
     }
 
-    /// Performs one step of the comparison of the database with the static files.
-    fn compare_statics(&mut self) {
-        let Some(mut statics) = self.reloader.statics.take() else { return };
-        self.effects.static_refusal = None;
-        if self.has_spare_versions() {
-            for mapping in statics.mappings.by_ref().take(MAPPINGS_PER_STEP) {
-                if !is_stored(&mapping, self.wins_server()) {
-                    for part in mapping.split_to_fit() {
-                        self.input(HostInput::Mapping { bytes: &encode_mapping(&part) });
-                    }
-                }
-            }
+    fn continue_comparison(&mut self) {
+        if let Err(why) = self.compare_statics() {
+            self.reloader.error = Some(partial_failure(&why));
         }
-        if let Some(refusal) = self.effects.static_refusal {
-            let mut why = format!("the files were reloaded, but a mapping was refused: {refusal}");
-            self.effects.code_page.decode_escapes(&mut why);
-            self.reloader.error = Some(why);
-        }
-        if statics.mappings.len() > 0 || !statics.log_unlisted(self.wins_server(), &self.options) {
-            self.reloader.statics = Some(statics);
-        }
-    }
-
-    /// Returns `true` if mappings can be entered without using up the version IDs that clients
-    /// need. Otherwise, a commit must reserve more of them first.
-    fn has_spare_versions(&self) -> bool {
-        self.effects.suspended.is_none()
-            && self.wins_server().core().versions_available() > VERSION_RESERVE / 4
     }
 
     fn next_report(&self) -> Option<SimTime> {
@@ -278,6 +252,11 @@ impl LiveServer {
         notifier.report(&status.join("; "), self.reloader.reader.is_none(), self.effects.now.time);
         self.reloader.notifier = Some(notifier);
     }
+}
+
+/// Words the outcome of a reload that has taken effect, except for what `why` says.
+fn partial_failure(why: &str) -> String {
+    format!("the files were reloaded, but {why}")
 }
 
 /// Checks that only [`RELOADABLE`] options have changed. The error lists all other changes.

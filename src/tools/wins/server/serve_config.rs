@@ -124,10 +124,10 @@ impl Args for ServeArguments {
             "Read options from this TOML file, which SIGHUP reloads. Its keys are the names of the \
              options. Options on the command line override the file",
         );
-        let check = Arg::new("check_config")
-            .long("check-config")
-            .display_order(0)
-            .help("Check the options, the configuration file and the static mappings, then exit");
+        let check = Arg::new("check_config").long("check-config").display_order(0).help(
+            "Check the options, the configuration file and the static mappings, then exit. A line \
+             that would be skipped is an error",
+        );
         // The file may supply an option that another one requires, so `parse` checks that later.
         add_options(command)
             .mut_args(|arg| arg.requires(Resettable::Reset))

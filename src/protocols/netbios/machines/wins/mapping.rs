@@ -2,7 +2,7 @@
 //! and the reasons for refusing one.
 
 use super::profile::WinsVersion;
-use super::record::NameKind;
+use super::record::{MemberSource, NameKind};
 use std::net::Ipv4Addr;
 use thiserror::Error;
 use winstorm_wire::{NetbiosName, ScopeId, Suffix};
@@ -39,6 +39,8 @@ pub struct StaticMapping {
     pub exact: bool,
     /// The addresses, 1 to 25. A normal group needs none.
     pub addresses: Vec<Ipv4Addr>,
+    /// Where the mapping comes from, which a real server stores with each address.
+    pub source: MemberSource,
 }
 
 /// The reason why a static mapping was refused.
@@ -118,7 +120,8 @@ impl StaticMapping {
     /// Creates a mapping without a NetBIOS scope. `kind` determines the suffixes with which `name`
     /// is registered.
     pub fn new(name: NetbiosName, kind: StaticType, addresses: Vec<Ipv4Addr>) -> StaticMapping {
-        StaticMapping { name, scope: ScopeId::none(), kind, exact: false, addresses }
+        let source = MemberSource::Unmarked;
+        StaticMapping { name, scope: ScopeId::none(), kind, exact: false, addresses, source }
     }
 
     /// Returns the names that the mapping creates in `version`.

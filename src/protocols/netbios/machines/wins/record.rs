@@ -195,7 +195,7 @@ impl NameKind {
         matches!(self, NameKind::Group | NameKind::InternetGroup)
     }
     /// Returns `true` for internet groups and multihomed names, whose records list several members.
-    pub(crate) const fn has_member_list(self) -> bool {
+    pub const fn has_member_list(self) -> bool {
         matches!(self, NameKind::InternetGroup | NameKind::Multihomed)
     }
     /// Returns `true` for unique and multihomed names, which belong to a single host.

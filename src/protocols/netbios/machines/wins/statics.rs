@@ -9,7 +9,7 @@ use super::io::{EventSubject, Observation, WinsOutput};
 use super::lmhosts::{LmhostsEntry, parse_lmhosts};
 use super::mapping::{StaticError, StaticMapping};
 use super::members::Members;
-use super::record::{Member, NameKind, NameRecord, Origin, RecordState, VersionId};
+use super::record::{Member, MemberSource, NameKind, NameRecord, Origin, RecordState, VersionId};
 use super::requests::registration::{GROUP_ADDRESS, list_full, remove_expired_members};
 use super::security::policy::ChangeSource;
 use super::server::WinsServer;
@@ -108,6 +108,15 @@ impl Ctx<'_> {
         let own = self.core.own;
         let kind = mapping.kind.kind();
         let stored = self.core.names.get(&name, &mapping.scope);
+        // An address that an administrator has entered stays theirs when a file lists it too.
+        let mut entered = Members::none();
+        if let Some(stored) = &stored
+            && stored.is_static()
+            && stored.is_active()
+        {
+            entered = stored.members.clone();
+            entered.retain(|member| member.source == MemberSource::Administrator);
+        }
         let mut members = Members::none();
         if let Some(stored) = stored
             && kind.has_member_list()
@@ -120,6 +129,9 @@ impl Ctx<'_> {
             // The dynamic members of a user-defined group continue to age.
             if kind == NameKind::Multihomed || name.suffix() == Suffix::DOMAIN_CONTROLLERS {
                 for member in members.iter_mut() {
+                    if member.stamp != WallTime::NEVER && self.core.has_policy() {
+                        member.source = MemberSource::Pinned;
+                    }
                     member.stamp = WallTime::NEVER;
                 }
             }
@@ -133,7 +145,8 @@ impl Ctx<'_> {
                 self.log_about(list_full(kind), about);
                 members.evict_for_local(own, |_| false);
             }
-            members.push(Member::new(address, own, WallTime::NEVER));
+            let source = entered.find(address).map_or(mapping.source, |member| member.source);
+            members.push(Member { address, owner: own, stamp: WallTime::NEVER, source });
         }
         NameRecord {
             name,

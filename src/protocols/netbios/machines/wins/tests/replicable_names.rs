@@ -95,8 +95,11 @@ fn offer(record: &NameRecord, entrance: Entrance, policy: Option<Policy>) -> Vec
             bench.request(host(1), &encoded(|buf| compose::multihomed_registration(&claim, buf)));
         }
         Entrance::StaticMapping => {
-            let mapping =
-                StaticMapping { name, scope, kind: StaticType::Unique, exact: true, addresses };
+            let mapping = StaticMapping {
+                scope,
+                exact: true,
+                ..StaticMapping::new(name, StaticType::Unique, addresses)
+            };
             bench.give(WinsInput::Operator(OperatorAction::AddStatic(mapping)));
         }
         Entrance::DynamicRecord => {

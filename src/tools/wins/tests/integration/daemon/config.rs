@@ -103,7 +103,7 @@ fn a_reload_applies_everything_or_nothing_and_can_be_replayed() {
         write(&folder, "wins.toml", &format!("static = 'lmhosts'\nrecord = 'recording'\n{more}"))
     };
     write(&folder, "lmhosts", "192.0.2.6 OLDBOX\n192.0.2.8 KEPT\n");
-    let mut server = Server::start(address(124), &folder, &["--config", &configure("")]);
+    let server = Server::start(address(124), &folder, &["--config", &configure("")]);
     let client = Client::new(address(125), &server);
     server.signal("USR2");
     write(&folder, "lmhosts", "192.0.2.7 NEWBOX\n192.0.2.8 KEPT\n");
@@ -125,13 +125,10 @@ fn a_reload_applies_everything_or_nothing_and_can_be_replayed() {
     wait_for("the new partner's record", || client.query("REMOTE", 0x20).is_some());
     let ttl = 3600u32.to_be_bytes();
     assert!(client.first_answer("MINE", 0x20).windows(4).any(|bytes| bytes == ttl));
-    server.wait_for_log("winstorm-wins admin tombstone 'OLDBOX<20>' --store");
-    assert!(!server.log().iter().any(|line| line.contains("mapping KEPT")));
+    wait_for("the removal", || client.query("OLDBOX", 0x20).is_none());
+    assert!(client.query("KEPT", 0x20).is_some());
     assert_eq!(server.stop("TERM"), Some(0));
     output_of(0, &["admin", "replay", arg(&folder.path().join("recording"))]);
-
-    let mut server = Server::start(address(124), &folder, &[]);
-    server.wait_for_log("KEPT<20> is not in any --static file");
 }
 
 #[test]
@@ -145,7 +142,8 @@ fn large_static_files_are_reloaded_in_the_background() {
     let client = Client::new(address(129), &server);
     wait_for("the last mapping", || client.query("HOST-24999", 0x20).is_some());
     write(&folder, "lmhosts", "");
-    reload(&server, "74980 more static mappings");
+    reload(&server, "records=75000");
+    assert_eq!(client.query("HOST-24999", 0x20), None);
 }
 
 #[test]

@@ -12,6 +12,7 @@ mod health;
 mod members;
 mod pulls;
 mod samba;
+mod static_files;
 mod streams;
 
 use crate::support::loopback::address_in_block;

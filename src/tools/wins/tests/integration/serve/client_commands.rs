@@ -928,8 +928,9 @@ fn static_mappings_are_read_with_a_warning_for_every_skipped_line() {
         &[&format!("--static {path}: line 30: `10.0.1.300` is not a valid IP address")],
     );
     assert_contains(&output, &["line 31: `ŁÓDŹ`: code page 850 does not contain `Ł`"]);
+    assert_contains(&output, &["no mapping was removed"]);
     // The full list would be reported again if it had been re-imported with new versions.
-    assert_eq!(output.lines().count(), 2, "{output}");
+    assert_eq!(output.lines().count(), 3, "{output}");
 }
 
 /// A `winstorm-wins serve` process on private ports, which is stopped on drop.
