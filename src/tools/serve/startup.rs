@@ -11,7 +11,7 @@ use crate::database::backups::{
 use crate::database::disk::{Disk, RetryingFile};
 use crate::database::recordings::{begin_recording, check_recording_path};
 use crate::database::restore::{Restored, restore, sync_parent_dir, unused_path};
-use crate::database::static_files::is_stored;
+use crate::database::static_files::StaticFiles;
 use crate::database::store_file::{StoreFile, has_content, journal_path};
 use crate::monitoring::hook::Hook;
 use crate::network::listeners::NameSockets;
@@ -25,8 +25,8 @@ use std::sync::atomic::AtomicBool;
 use std::{fs, io};
 use winstorm_base::{NAMED_BYTES_MAX, read_bytes};
 use winstorm_netbios::wins::{
-    LmhostsWarning, StoreError, StoreOptions, WinsConfig, WinsServer, WinsStore, identify,
-    lmhosts_warnings, mappings_from_lmhosts, parse_lmhosts,
+    LmhostsWarning, StoreError, StoreOptions, WinsConfig, WinsStore, identify, lmhosts_warnings,
+    parse_lmhosts,
 };
 use winstorm_wins_common::record::{Recorder, file_digest};
 use winstorm_wire::CodePage;
@@ -66,12 +66,13 @@ impl SignalFlags {
 ///
 /// # Errors
 ///
-/// Returns the error that would prevent the server from starting.
+/// Returns the error that would prevent the server from starting, or a line that it would skip.
 pub fn check_options(options: &LiveOptions) -> Result<(), ServeError> {
-    options.clone().effective().config()?;
+    let config = options.clone().effective().config()?;
     find_user(options)?;
     options.record.as_deref().map_or(Ok(()), check_recording_path)?;
-    read_statics(&options.statics, options.settings.code_page)?;
+    let statics = read_statics(&options.statics, options.settings.code_page)?;
+    StaticFiles::parse(options, &statics, config.profile.version).ensure_complete()?;
     if let Some(program) = &options.on_change {
         Hook::start(program).map_err(|error| ServeError::Hook(program.clone(), error))?;
     }
@@ -329,13 +330,4 @@ pub(crate) fn read_statics(files: &[PathBuf], page: CodePage) -> Result<Vec<Vec<
         Ok(text)
     };
     files.iter().map(read).collect()
-}
-
-/// Returns `true` if the database already contains every static mapping in the LMHOSTS file `text`.
-///
-/// Such a file need not be imported again. Importing it would assign new versions to unchanged
-/// records at every restart.
-pub(crate) fn is_imported(text: &[u8], server: &WinsServer) -> bool {
-    let Ok((entries, _)) = parse_lmhosts(text, server.code_page) else { return false };
-    mappings_from_lmhosts(&entries).iter().all(|mapping| is_stored(mapping, server))
 }

@@ -21,8 +21,8 @@ use winstorm_wins_common::input::HostInput;
 
 /// The time without a completed file operation after which the disk is considered to hang.
 const HANG: SimDuration = SimDuration::from_secs(3);
-/// The time without a completed file operation after which burst responses stop. They acknowledge
-/// names that are not stored, so they must not begin merely because a hang has filled the queue.
+/// The time without a completed file operation after which `--burst-queue` limits the changes that
+/// wait for the disk.
 const BURST_HANG: SimDuration = SimDuration::from_millis(250);
 /// Maximum time that a stopping server waits for its backups. It covers the whole backup, because a
 /// service manager limits the whole stop, by default to 90 s in systemd.
@@ -61,6 +61,7 @@ impl LiveServer {
             self.recording_failed.iter().map(|why| format!("the recording has stopped: {why}"));
         let mut problems = Vec::from_iter(disk.chain(backup).chain(recording));
         problems.extend(self.effects.hook_problem());
+        problems.extend(self.ports.problems());
         let Some(wins) = self.host.wins() else { return problems };
         for status in wins.replication().partner_statuses() {
             // One failure is ordinary, as when the partner is being restarted.
