@@ -56,8 +56,3 @@ pub fn report_fatal(error: impl Display) -> Exit {
 pub fn output_failure(error: OutputError) -> Exit {
     if error.is_refusal() { usage_error!("{error}") } else { report_fatal(error) }
 }
-
-/// Returns a function that reports an error in writing `file`, and returns the exit code.
-pub fn cannot_write(file: &std::path::Path) -> impl Fn(std::io::Error) -> Exit {
-    move |error| report_fatal(format_args!("cannot write {}: {error}", file.display()))
-}

@@ -31,7 +31,7 @@ mod generate;
 mod print;
 
 pub use arguments::{program_name, report_parse_error};
-pub use exit::{Exit, cannot_write, output_failure, report_fatal, report_invalid_input};
+pub use exit::{Exit, output_failure, report_fatal, report_invalid_input};
 pub use files::{PathArgument, ensure_distinct};
 pub use generate::{
     CompletionsArguments, ManpagesArguments, completions, completions_help, manpages,

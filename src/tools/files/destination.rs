@@ -52,14 +52,10 @@ impl<'a> Destination<'a> {
         Destination { why_kept, ..self }
     }
 
-    /// Sets the permissions of a new file. A file that is replaced passes its own on.
+    /// Sets the permissions of a new file, from which the umask takes away. A file that is replaced passes its own on.
     #[must_use]
     pub fn with_permissions(self, permissions: Permissions) -> Destination<'a> {
         Destination { permissions: Some(permissions), ..self }
-    }
-
-    pub fn path(&self) -> &'a Path {
-        self.path
     }
 
     /// Checks that the file may be written, so that long work does not find out only at its end.
@@ -95,16 +91,17 @@ impl<'a> Destination<'a> {
         &self,
         write: impl FnOnce(&mut dyn Write) -> Result<T, E>,
     ) -> Result<Result<T, E>, OutputError> {
-        let permissions = match self.examine()? {
-            Found::Nothing => self.permissions.clone(),
+        let inherited = match self.examine()? {
+            Found::Nothing => None,
             Found::File(permissions) => Some(permissions),
             Found::Stream => {
                 let stream = File::options().append(true).open(self.path);
                 return Ok(write(&mut stream.map_err(failed("write", self.path))?));
             }
         };
-        let mut file = PendingFile::create(self.path, "winstorm")?;
-        if let Some(permissions) = permissions {
+        let at_most = inherited.as_ref().or(self.permissions.as_ref());
+        let mut file = PendingFile::create_with(self.path, "winstorm", at_most)?;
+        if let Some(permissions) = inherited {
             match file.set_permissions(permissions) {
                 // File systems such as FAT have no permissions.
                 Err(error) if !is_unsupported(&error) => return Err(file.error(error)),

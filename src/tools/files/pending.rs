@@ -32,13 +32,22 @@ impl PendingFile {
     ///
     /// Fails if the folder or the hidden file cannot be created.
     pub fn create(path: &Path, tag: &str) -> Result<PendingFile, OutputError> {
+        PendingFile::create_with(path, tag, None)
+    }
+
+    /// Like [`PendingFile::create`], for a file that never has more than the permissions `at_most`.
+    pub(crate) fn create_with(
+        path: &Path,
+        tag: &str,
+        at_most: Option<&Permissions>,
+    ) -> Result<PendingFile, OutputError> {
         let folder = folder_of(path);
         create_folder(folder)?;
         // The builder's own way of creating a file would make it private to the user.
         let created = Builder::new()
             .prefix(".")
             .suffix(&format!(".{tag}.part"))
-            .make_in(folder, |part| File::create_new(part));
+            .make_in(folder, |part| create_new(part, at_most));
         let (file, part) = created.map_err(failed("write", path))?.into_parts();
         let writer = BufWriter::new(Fingerprinting::new(file));
         Ok(PendingFile { path: path.to_path_buf(), writer, part })
@@ -100,6 +109,18 @@ impl CompleteFile {
         let renamed = self.part.persist_noclobber(&self.path);
         renamed.map_err(|error| failed("write", &self.path)(error.error))
     }
+}
+
+#[cfg(unix)]
+fn create_new(path: &Path, at_most: Option<&Permissions>) -> io::Result<File> {
+    use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
+    let mode = at_most.map_or(0o666, Permissions::mode);
+    File::options().write(true).create_new(true).mode(mode).open(path)
+}
+
+#[cfg(not(unix))]
+fn create_new(path: &Path, _: Option<&Permissions>) -> io::Result<File> {
+    File::create_new(path)
 }
 
 /// Creates a folder and its parents.

@@ -60,7 +60,8 @@ pub struct LiveOptions {
     /// TTL IP..
     #[arg(long, value_name = "PROGRAM", display_order = 14)]
     pub on_change: Option<PathBuf>,
-    /// Record every input to this file for `winstorm-wins admin replay`.
+    /// Record all traffic to this file, for `winstorm audit` and `winstorm-wins admin replay`. Earlier
+    /// recordings are kept as FILE.1, FILE.2 and so on.
     #[arg(long, value_name = "FILE", display_order = 14)]
     pub record: Option<PathBuf>,
     /// Maximum requests per second from one address, or 0 for no limit. Programs on this computer

@@ -7,12 +7,13 @@
 )]
 
 use crate::client::Answer;
-use std::fs::{self, File};
-use std::io::{self, Write};
+use std::fs;
+use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Mutex;
 use std::time::SystemTime;
 use winstorm_base::{SortedMap, hash_bytes};
+use winstorm_files::{Destination, Replace};
 use winstorm_language::document::with_unix_lines;
 use winstorm_scenario::read_text;
 
@@ -72,10 +73,7 @@ impl Folder {
         let path = self.path(name)?;
         let _guard = self.saving.lock();
         let saved = match revision {
-            None if path.exists() => {
-                Err(io::Error::other("the file exists; save under another name"))
-            }
-            None => create(&path, text, None).map(|()| revision_of(text)),
+            None => create(&path, text),
             Some(revision) => replace(&path, text, revision),
         };
         Ok(saved.map_err(|why| format!("{name} was not saved: {why}"))?)
@@ -110,35 +108,24 @@ fn revision_of(text: &str) -> String {
     format!("{:016x}", hash_bytes(text.as_bytes()))
 }
 
-/// Writes a file that does not exist yet, completely or not at all.
-fn create(path: &Path, text: &str, permissions: Option<fs::Permissions>) -> io::Result<()> {
-    let mut file = File::create_new(path)?;
-    permissions
-        .map_or(Ok(()), |permissions| file.set_permissions(permissions))
-        .and_then(|()| file.write_all(text.as_bytes()))
-        .and_then(|()| file.sync_all())
-        .inspect_err(|_| _ = fs::remove_file(path))
+/// Writes a file that does not exist yet, and returns its revision.
+fn create(path: &Path, text: &str) -> io::Result<String> {
+    let destination = Destination::new(path, Replace::Nothing)
+        .or_refuse("the file exists; save under another name");
+    destination.write(text.as_bytes()).map_err(|error| error.reason)?;
+    Ok(revision_of(text))
 }
 
+/// Replaces a file that still has `revision`, and returns its new revision.
 fn replace(path: &Path, text: &str, revision: &str) -> io::Result<String> {
-    let refuse = |why| io::Error::other(format!("the file {why}; save under another name"));
-    let unchanged = || {
-        let old = read_text(path).ok().filter(|old| revision_of(old) == revision);
-        old.ok_or_else(|| refuse("has changed since it was opened"))
-    };
-    let old = unchanged()?;
-    let found = fs::symlink_metadata(path)?;
-    if found.is_symlink() || found.permissions().readonly() {
-        return Err(refuse(if found.is_symlink() { "is a symbolic link" } else { "is read-only" }));
-    }
+    const CHANGED: &str = "the file has changed since it was opened; save under another name";
+    let old = read_text(path).ok().filter(|old| revision_of(old) == revision);
+    let old = old.ok_or_else(|| io::Error::other(CHANGED))?;
     let mark = if old.starts_with('\u{feff}') { "\u{feff}" } else { "" };
     let text =
         mark.to_string() + &text.replace('\n', if old.contains("\r\n") { "\r\n" } else { "\n" });
-    let part = path.with_file_name(format!(".winstorm-{}.part", std::process::id()));
-    create(&part, &text, Some(found.permissions()))?;
-    // Flushing can take long enough for another program to change the file.
-    unchanged()
-        .and_then(|_| fs::rename(&part, path))
-        .inspect_err(|_| _ = fs::remove_file(&part))?;
+    let is_unchanged = |found: &[u8]| found == old.as_bytes();
+    let destination = Destination::new(path, Replace::If(&is_unchanged)).or_refuse(CHANGED);
+    destination.write(text.as_bytes()).map_err(|error| error.reason)?;
     Ok(revision_of(&text))
 }

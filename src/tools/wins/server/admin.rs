@@ -3,15 +3,16 @@
 use crate::client::request::ReplyFormat;
 use clap::{Args, Subcommand};
 use serde_json::{Value, json};
-use std::fs::{self, File};
+use std::fs::{File, Permissions};
 use std::io::{self, BufReader, BufWriter, Write};
-use std::os::unix::fs::OpenOptionsExt;
+use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 use winstorm_base::text::Column::{Left, Right};
 use winstorm_base::text::table_row;
 use winstorm_base::{SimDuration, WallTime};
-use winstorm_console::{Exit, cannot_write, print, print_json, print_json_text, report_fatal};
+use winstorm_console::{Exit, output_failure, print, print_json, print_json_text, report_fatal};
+use winstorm_files::{Destination, Replace};
 use winstorm_serve::control::{
     ControlClient, ControlError, Export, ExportLine, RecordLine, Request, default_socket_path,
 };
@@ -182,18 +183,13 @@ fn export(mut client: ControlClient, out: impl Write) -> Result<Value, Exit> {
     Ok(result)
 }
 
-/// Writes an export to a new file, which is removed again if the export fails.
+/// Writes an export to a new file, which appears only when the export is complete.
 fn export_to_file(client: ControlClient, path: &Path) -> Result<Value, Exit> {
-    let file = File::options().write(true).create_new(true).mode(0o640).open(path);
-    let file = file.map_err(|error| match error.kind() {
-        io::ErrorKind::AlreadyExists => {
-            usage_error!("{} already exists, so it will not be overwritten", path.display())
-        }
-        _ => cannot_write(path)(error),
-    })?;
-    let mut result = export(client, &file)
-        .and_then(|result| file.sync_all().map(|()| result).map_err(cannot_write(path)))
-        .inspect_err(|_| drop(fs::remove_file(path)))?;
+    let destination = Destination::new(path, Replace::Nothing)
+        .or_refuse("it already exists, so it will not be overwritten")
+        .with_permissions(Permissions::from_mode(0o640));
+    let mut result =
+        destination.write_with(|file| export(client, file)).map_err(output_failure)??;
     result["message"] =
         format!("exported {} records to {}", result["records"], path.display()).into();
     Ok(result)

@@ -2,11 +2,10 @@
 
 use crate::files::ensure_new_database;
 use clap::Args;
-use std::fs::File;
-use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 use winstorm_base::Build;
-use winstorm_console::{Exit, PathArgument, ensure_distinct, print, report_fatal};
+use winstorm_console::{Exit, PathArgument, ensure_distinct, output_failure, print};
+use winstorm_files::{Destination, Replace};
 use winstorm_wins_common::build;
 use winstorm_wins_common::record::{Recording, RecordingError};
 use winstorm_wins_common::replay::{ReplayReport, ReplayVerdict, replay};
@@ -39,11 +38,13 @@ pub(crate) fn main(arguments: &ReplayArguments) -> Result<Exit, Exit> {
     }
     let replayed = replayed.map_err(parse_error)?;
     // Print the result even if the database cannot be saved.
-    let kept =
-        arguments.store.as_deref().map_or(Ok(()), |path| save_database(path, &replayed.store));
+    let kept = arguments
+        .store
+        .as_deref()
+        .map_or(Ok(()), |path| Destination::new(path, Replace::Nothing).write(&replayed.store));
     let (text, exit) = describe_replay(&replayed, made_by == build());
     print(&text)?;
-    kept.map_err(report_fatal)?;
+    kept.map_err(output_failure)?;
     Ok(exit)
 }
 
@@ -69,17 +70,6 @@ fn check_other_build(
         path.display(),
         build()
     ))
-}
-
-/// Writes the database to a new file, and removes the file if writing fails.
-fn save_database(path: &Path, bytes: &[u8]) -> Result<(), String> {
-    let why = |error: io::Error| format!("{}: {error}", path.display());
-    let mut file = File::create_new(path).map_err(why)?;
-    file.write_all(bytes).map_err(|error| {
-        // Remove the partial file so that a retry can use the same name.
-        let _ = std::fs::remove_file(path);
-        why(error)
-    })
 }
 
 /// Returns the text and the exit code for a replay.
