@@ -9,7 +9,6 @@ use crate::support::assert_contains;
 use crate::support::campaign::scenario_numbers;
 use crate::support::files::{arg, files_in, read_file, temp_dir, temp_file};
 use crate::support::program::{Finished, output_of, paste};
-use serde_json::Value;
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};
