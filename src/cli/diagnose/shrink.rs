@@ -12,7 +12,7 @@ use std::sync::{Mutex, PoisonError};
 use winstorm_base::SimDuration;
 use winstorm_explore::{ShrinkError, ShrinkOptions, ShrunkScenario, TriedChange, shrink};
 use winstorm_files::{
-    Destination, OutputError, Replace, SEAL, create_folder, failed, folder_of, is_unedited, seal,
+    Destination, OutputError, Replace, SEAL, create_folder, failed, folder_of, seal,
 };
 use winstorm_results::command::{command_line, path_argument};
 use winstorm_scenario::{Plan, Plugins, parse_interval};
@@ -43,7 +43,8 @@ pub(crate) struct ShrinkArguments {
 
 impl ShrinkArguments {
     fn destination<'a>(&self, file: &'a Path) -> Destination<'a> {
-        let replace = if self.force { Replace::Anything } else { Replace::If(&is_unedited) };
+        let replace =
+            if self.force { Replace::Anything } else { Replace::Unedited { earlier: None } };
         Destination::new(file, replace).or_refuse(
             "`shrink` did not write it, or it has been edited; choose another name, or use --force",
         )

@@ -50,6 +50,7 @@ pub(crate) fn read(
     let mut digest = TrafficDigest::default();
     let mut recorded = CodePage::DEFAULT;
     let files = expand_folders(paths, &mut digest)?;
+    note_earlier_recordings(&files);
     let files = without_copies_of_recordings(files, &mut digest);
     let files = in_time_order(files, &mut digest);
     for path in &files {
@@ -131,6 +132,19 @@ fn list_captures(
         }
     }
     Ok(())
+}
+
+/// Says so if a restarted server has kept a recording beside one of `files`, and that one is left out.
+fn note_earlier_recordings(files: &[PathBuf]) {
+    for file in files {
+        let earlier = file.with_added_extension("1");
+        if !files.contains(&earlier) && recording_start(&earlier).is_some() {
+            let (file, earlier) = (file.display(), earlier.display());
+            noteln!(
+                "note: {file} begins at the server's last start; add {earlier} and any later numbers"
+            );
+        }
+    }
 }
 
 /// Of the recordings that start at the same instant, keeps only the longest. The others are copies of

@@ -6,9 +6,7 @@ use super::exit::{Exit, output_failure};
 use std::fs;
 use std::path::{Path, PathBuf};
 use winstorm_explore::build;
-use winstorm_results::saved::{
-    Folder, KEPT_FOLDER, OutputFolder, Purpose, Source, is_results_folder,
-};
+use winstorm_results::saved::{Folder, OutputFolder, Purpose, Source, is_results_folder};
 use winstorm_scenario::Plan;
 
 /// Returns the folder for results of `plan`: the one that `--out` has `named`, or else `default`.
@@ -54,9 +52,9 @@ pub(crate) fn open_output(
 pub(crate) fn note_kept_files(folder: &Folder) {
     if folder.keeps_old_files() {
         noteln!(
-            "note: an earlier release wrote {}, and its edits cannot be detected; its files are kept in {}",
+            "note: an earlier release wrote {}, and its edits cannot be detected; new results move its files into {}",
             folder.path().display(),
-            folder.path().join(KEPT_FOLDER).display()
+            folder.path().join(winstorm_files::KEPT).display()
         );
     }
 }

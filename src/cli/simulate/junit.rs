@@ -5,7 +5,7 @@ use crate::cli::shared::exit::{Exit, output_failure};
 use quick_junit::{NonSuccessKind, Report, TestCase, TestCaseStatus, TestSuite};
 use std::path::{Path, PathBuf, absolute};
 use std::time::Duration;
-use winstorm_files::{Destination, Replace, SEAL, has_seal, is_unedited, seal};
+use winstorm_files::{Destination, Replace, SEAL, seal};
 use winstorm_report::{Style, SuiteCase, SummaryExtras};
 use winstorm_scenario::metrics::Verdict;
 
@@ -34,13 +34,7 @@ pub(crate) fn write(file: &Path, cases: &[SuiteCase]) -> Result<(), Exit> {
 
 fn destination(file: &Path) -> Destination<'_> {
     // `run --junit *.toml` would otherwise overwrite the first scenario.
-    Destination::new(file, Replace::If(&is_earlier_report))
-}
-
-fn is_earlier_report(old: &[u8]) -> bool {
-    // A workspace of a CI server may still have the report of a release without seals.
-    let is_ours = || String::from_utf8_lossy(old).contains(r#"<testsuites name="winstorm""#);
-    is_unedited(old) || !has_seal(old) && is_ours()
+    Destination::new(file, Replace::Unedited { earlier: Some(r#"<testsuites name="winstorm""#) })
 }
 
 fn test_suite(case: &SuiteCase) -> TestSuite {

@@ -7,7 +7,7 @@ use clap::Args;
 use serde_json::Value;
 use std::fs;
 use std::path::{Path, PathBuf};
-use winstorm_files::{Destination, Replace, SEAL, has_seal, is_unedited, seal};
+use winstorm_files::{Destination, Replace, SEAL, seal};
 use winstorm_language::document;
 use winstorm_language::tables::ScenarioKeys;
 use winstorm_results::command::{command_line, path_argument};
@@ -320,9 +320,8 @@ fn remove_all(files: &[(PathBuf, Vec<u8>)]) {
 fn write_schema(plugins: &Plugins, file: &Path) -> Result<bool, Exit> {
     let text =
         schema(plugins.vocabulary()).replacen('{', &format!("{{\n  \"$comment\": \"{SEAL}\","), 1);
-    // `check_destination` has found that any old file is a schema. Those of earlier releases have no seal.
-    let is_ours = |old: &[u8]| is_unedited(old) || !has_seal(old);
-    match Destination::new(file, Replace::If(&is_ours)).write(seal(&text).as_bytes()) {
+    let replace = Replace::Unedited { earlier: Some(SCHEMA_TITLE) };
+    match Destination::new(file, replace).write(seal(&text).as_bytes()) {
         Ok(()) => Ok(true),
         Err(error) if error.is_refusal() => Ok(false),
         Err(error) => Err(output_failure(error)),

@@ -447,6 +447,13 @@ impl PlannedSweep<'_> {
         if has_ended_early && self.arguments.is_budget_spent((self.elapsed)()) {
             noteln!("the time budget ran out after seed {}", swept.seeds.end());
         }
+        if swept.missing() > 0 && self.arguments.budget.is_some() && self.arguments.seeds.is_none()
+        {
+            noteln!(
+                "note: until the budget is spent, all seeds up to {} count as planned",
+                swept.seeds.end()
+            );
+        }
         print_identical_settings(swept);
 
         let mut resume_commands = Vec::new();

@@ -6,7 +6,7 @@ use crate::print;
 use clap::{Args, Command};
 use clap_complete::Shell;
 use std::path::PathBuf;
-use winstorm_files::{Destination, Replace, SEAL, has_seal, is_unedited, seal};
+use winstorm_files::{Destination, Replace, SEAL, seal};
 
 #[derive(Args, Debug)]
 pub struct CompletionsArguments {
@@ -67,20 +67,14 @@ pub fn manpages(
     let mut pages = Vec::new();
     render_pages(&command, &mut pages);
 
-    // The pages of releases without seals begin as these do.
     let heading = format!("\n.TH {}", command.get_name());
-    let is_ours = |old: &[u8]| {
-        is_unedited(old) || !has_seal(old) && String::from_utf8_lossy(old).contains(&heading)
-    };
+    let replace = Replace::Unedited { earlier: Some(&heading) };
     // Check all pages first, so that the folder never has those of two releases.
     for (name, _) in &pages {
-        Destination::new(&folder.join(name), Replace::If(&is_ours))
-            .check()
-            .map_err(output_failure)?;
+        Destination::new(&folder.join(name), replace).check().map_err(output_failure)?;
     }
     for (name, text) in &pages {
-        let written =
-            Destination::new(&folder.join(name), Replace::If(&is_ours)).write(text.as_bytes());
+        let written = Destination::new(&folder.join(name), replace).write(text.as_bytes());
         written.map_err(output_failure)?;
     }
     print(&format!("Wrote the manual pages to {}.\n", folder.display())).map(|()| Exit::Success)

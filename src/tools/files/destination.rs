@@ -2,9 +2,14 @@
 
 use crate::error::{OutputError, failed};
 use crate::pending::PendingFile;
-use std::fs::{self, File, Metadata, Permissions};
+use crate::seal::{is_unedited, is_unsealed_with};
+use std::fs::{self, File, Permissions};
 use std::io::{self, ErrorKind, Write};
 use std::path::Path;
+
+/// The extension of a file, or the name of a subfolder, that keeps what an earlier release wrote. Such
+/// results may have been edited, and refusing them all would stop every script that reuses their place.
+pub const KEPT: &str = "before-0.4.0";
 
 /// The length above which a file is not read to see whether it is an earlier result.
 const EXAMINED_BYTES_MAX: u64 = 1 << 30;
@@ -14,7 +19,11 @@ const EXAMINED_BYTES_MAX: u64 = 1 << 30;
 pub enum Replace<'a> {
     /// Nothing: the file must be new.
     Nothing,
-    /// A file for whose contents the function returns `true`, such as [`is_unedited`](crate::is_unedited).
+    /// A file whose [seal](crate::seal) shows that nobody has edited it. Releases before 0.4.0 wrote no
+    /// seal, so their file may have been edited: it is known by the text `earlier`, and is copied to
+    /// `NAME.before-0.4.0` first.
+    Unedited { earlier: Option<&'a str> },
+    /// A file for whose contents the function returns `true`.
     If(&'a dyn Fn(&[u8]) -> bool),
     /// Any file, because the user has said so.
     Anything,
@@ -33,6 +42,8 @@ pub struct Destination<'a> {
 enum Found {
     Nothing,
     File(Permissions),
+    /// A file of an earlier release, with its contents.
+    Unverifiable(Permissions, Vec<u8>),
     /// A terminal, a pipe or a standard stream, in which nothing can be lost.
     Stream,
 }
@@ -52,7 +63,8 @@ impl<'a> Destination<'a> {
         Destination { why_kept, ..self }
     }
 
-    /// Sets the permissions of a new file, from which the umask takes away. A file that is replaced passes its own on.
+    /// Sets the permissions of a new file, from which the umask takes away. A file that is replaced passes
+    /// its own on.
     #[must_use]
     pub fn with_permissions(self, permissions: Permissions) -> Destination<'a> {
         Destination { permissions: Some(permissions), ..self }
@@ -93,7 +105,7 @@ impl<'a> Destination<'a> {
     ) -> Result<Result<T, E>, OutputError> {
         let inherited = match self.examine()? {
             Found::Nothing => None,
-            Found::File(permissions) => Some(permissions),
+            Found::File(permissions) | Found::Unverifiable(permissions, _) => Some(permissions),
             Found::Stream => {
                 let stream = File::options().append(true).open(self.path);
                 return Ok(write(&mut stream.map_err(failed("write", self.path))?));
@@ -114,6 +126,13 @@ impl<'a> Destination<'a> {
             // Writing can take long enough for another program to create or change the file.
             match self.examine()? {
                 Found::File(_) => file.replace()?,
+                Found::Unverifiable(permissions, old) => {
+                    let copy = self.path.with_added_extension(KEPT);
+                    Destination::new(&copy, Replace::Nothing)
+                        .with_permissions(permissions)
+                        .write(&old)?;
+                    file.replace()?;
+                }
                 Found::Nothing | Found::Stream => file.create()?,
             }
         }
@@ -140,23 +159,28 @@ impl<'a> Destination<'a> {
         if !found.is_file() {
             return refuse("it is a folder or a device; specify a file");
         }
-        if !self.allows(&found).map_err(failed("read", self.path))? {
-            return refuse(self.why_kept);
-        }
+        let read = || {
+            let is_small = found.len() <= EXAMINED_BYTES_MAX;
+            is_small.then(|| fs::read(self.path)).transpose().map_err(failed("read", self.path))
+        };
+        let replaceable = match self.replace {
+            Replace::Anything => Found::File(found.permissions()),
+            Replace::If(allows) if read()?.is_some_and(|old| allows(&old)) => {
+                Found::File(found.permissions())
+            }
+            Replace::Unedited { earlier } => match read()? {
+                Some(old) if is_unedited(&old) => Found::File(found.permissions()),
+                Some(old) if earlier.is_some_and(|mark| is_unsealed_with(&old, mark)) => {
+                    Found::Unverifiable(found.permissions(), old)
+                }
+                _ => return refuse(self.why_kept),
+            },
+            Replace::Nothing | Replace::If(_) => return refuse(self.why_kept),
+        };
         if found.permissions().readonly() {
             return refuse("it is read-only; choose another name");
         }
-        Ok(Found::File(found.permissions()))
-    }
-
-    fn allows(&self, file: &Metadata) -> io::Result<bool> {
-        Ok(match self.replace {
-            Replace::Nothing => false,
-            Replace::If(allows) => {
-                file.len() <= EXAMINED_BYTES_MAX && allows(&fs::read(self.path)?)
-            }
-            Replace::Anything => true,
-        })
+        Ok(replaceable)
     }
 }
 

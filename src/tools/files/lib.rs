@@ -10,11 +10,11 @@
 //! # Example
 //!
 //! ```
-//! use winstorm_files::{Destination, Replace, SEAL, is_unedited, seal};
+//! use winstorm_files::{Destination, Replace, SEAL, seal};
 //!
 //! # let folder = tempfile::tempdir()?;
 //! # let path = folder.path().join("small.toml");
-//! let file = Destination::new(&path, Replace::If(&is_unedited));
+//! let file = Destination::new(&path, Replace::Unedited { earlier: None });
 //! file.write(seal(&format!("seed = 1\n# {SEAL}\n")).as_bytes())?;
 //! file.write(seal(&format!("seed = 2\n# {SEAL}\n")).as_bytes())?;
 //!
@@ -31,8 +31,8 @@ mod fingerprint;
 mod pending;
 mod seal;
 
-pub use destination::{Destination, Replace};
+pub use destination::{Destination, KEPT, Replace};
 pub use error::{OutputError, failed};
 pub use fingerprint::Fingerprint;
 pub use pending::{CompleteFile, PendingFile, create_folder, folder_of};
-pub use seal::{SEAL, has_seal, is_unedited, seal};
+pub use seal::{SEAL, seal};

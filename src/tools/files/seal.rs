@@ -17,14 +17,15 @@ pub fn seal(text: &str) -> String {
 
 /// Returns whether `bytes` are an unedited result of [`seal`], or empty, so that replacing them loses
 /// nobody's work.
-pub fn is_unedited(bytes: &[u8]) -> bool {
+pub(crate) fn is_unedited(bytes: &[u8]) -> bool {
     let parts = str::from_utf8(bytes).ok().and_then(split);
     bytes.is_empty() || parts.is_some_and(|(before, sum, after)| sum == checksum(before, after))
 }
 
-/// Returns whether `bytes` have a seal, which may be broken. Releases before 0.4.0 wrote none.
-pub fn has_seal(bytes: &[u8]) -> bool {
-    split(&String::from_utf8_lossy(bytes)).is_some()
+/// Returns whether `bytes` contain `mark`, and no seal, not even a broken one.
+pub(crate) fn is_unsealed_with(bytes: &[u8], mark: &str) -> bool {
+    let text = String::from_utf8_lossy(bytes);
+    text.contains(mark) && split(&text).is_none()
 }
 
 /// Splits `text` before and after the digits of its last seal.

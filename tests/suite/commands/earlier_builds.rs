@@ -122,11 +122,16 @@ fn stored_sweeps_are_shown_and_merged_with_all_their_results() {
             {
                 assert_keeps(&old[key], &new[key], key);
             }
-            for (metric, old) in old["metrics"].as_object().unwrap() {
-                // Which direction is better is no result, and unknown for a metric that was removed.
-                let mut old = old.clone();
-                old.as_object_mut().unwrap().remove("better");
-                assert_keeps(&old, &new["metrics"][metric], metric);
+            let [old, new] = [stored, "again"].map(|name| here.read(&format!("{name}/rows.jsonl")));
+            assert_eq!(old.lines().count(), new.lines().count());
+            for (old, new) in old.lines().zip(new.lines()) {
+                let [mut old, new] =
+                    [old, new].map(|line| serde_json::from_str::<Value>(line).unwrap());
+                // These have another form now. The summary has shown them.
+                for key in ["failures", "signatures", "causes"] {
+                    old.as_object_mut().unwrap().remove(key);
+                }
+                assert_keeps(&old, &new, "row");
             }
         }
 
@@ -213,6 +218,7 @@ fn unfinished_work_of_another_build_is_left_alone_and_the_advice_works() {
             let before = here.read(&format!("{folder}/unfinished-1.jsonl"));
             let refusal = here.shell(2, &format!("winstorm {command} --out {folder}")).stderr;
             assert_contains(&refusal, &["that winstorm 0.3.0 started"]);
+            assert!(!refusal.contains("before-0.4.0"), "{refusal}");
             here.shell(code, command_after(&refusal, "start anew with"));
             assert_eq!(here.read(&format!("{folder}/unfinished-1.jsonl")), before);
         }
@@ -230,10 +236,13 @@ fn unfinished_work_of_another_build_is_left_alone_and_the_advice_works() {
 fn the_files_of_an_earlier_release_are_kept_when_their_folder_is_reused() {
     let here = stored_by("0.3.0");
     here.edit("retire/checklist.md", "WINS", "WINS (ask Kim)");
+    here.edit("junit.xml", "<testsuite ", "<!-- ask Kim --><testsuite ");
+    let report = here.read("junit.xml");
     let before = contents(&here.path("retire"));
     for _ in 0..2 {
         here.shell(0, "winstorm run calm.toml --out retire --junit junit.xml");
         assert_same_files(&before, &contents(&here.path("retire/before-0.4.0")));
+        assert_eq!(here.read("junit.xml.before-0.4.0"), report);
     }
 }
 

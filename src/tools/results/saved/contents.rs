@@ -6,9 +6,9 @@ use super::format::Format;
 use super::journal::is_journal;
 use super::lock::writer_of;
 use super::manifest::Manifest;
-use super::output::{KEPT_FOLDER, path_in};
+use super::output::path_in;
 use std::path::{Path, PathBuf};
-use winstorm_files::{Fingerprint, OutputError, failed};
+use winstorm_files::{Fingerprint, KEPT, OutputError, failed};
 
 /// The entries of a folder. Names are relative to the folder, with `/` as the separator.
 #[derive(Default, Debug)]
@@ -40,19 +40,20 @@ impl Contents {
         !self.old.is_empty() && self.manifest.as_ref().is_some_and(|list| list.source.is_none())
     }
 
-    /// Returns the first file that differs from the one that winstorm wrote.
-    pub(super) fn first_edited(&self, dir: &Path) -> Result<Option<&str>, OutputError> {
+    /// Returns the files that differ from those that winstorm wrote.
+    pub(super) fn edited(&self, dir: &Path) -> Result<Vec<&str>, OutputError> {
+        let mut edited = Vec::new();
         let Some(manifest) = self.manifest.as_ref().filter(|_| !self.is_unverifiable()) else {
-            return Ok(None);
+            return Ok(edited);
         };
         for name in &self.old {
             let path = path_in(dir, name);
             let found = Fingerprint::of_file(&path).map_err(failed("read", &path))?;
             if manifest.fingerprints(name).all(|written| *written != found) {
-                return Ok(Some(name));
+                edited.push(name.as_str());
             }
         }
-        Ok(None)
+        Ok(edited)
     }
 
     /// Classifies the entries of the subfolder `inside`, which is empty or ends in `/`.
@@ -97,7 +98,7 @@ impl Contents {
             // A process that was killed before it wrote a manifest may have left temporary
             // files here. An unreadable folder, such as `lost+found`, is harmless.
             let _ = self.scan(dir, &inside);
-        } else if relative != KEPT_FOLDER {
+        } else if relative != KEPT {
             self.foreign.push(relative);
         }
         Ok(())

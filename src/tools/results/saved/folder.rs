@@ -24,6 +24,7 @@ use super::source::Source;
 use super::work::{Work, how_to_go_on};
 use std::path::{MAIN_SEPARATOR_STR, Path, PathBuf};
 use winstorm_base::Build;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_files::{CompleteFile, OutputError, PendingFile, create_folder, failed};
 
 /// The folder for the results of a command, before it is opened.
@@ -96,7 +97,8 @@ impl OutputFolder {
             return Err(folder.refused_as_foreign(name));
         }
         folder.ensure_replaceable(&found)?;
-        folder.keeps_old_files = found.is_unverifiable();
+        // Unfinished work of the same release is going to be refused.
+        folder.keeps_old_files = found.is_unverifiable() && found.journals.is_empty();
         for (owner, path) in &found.temporary {
             let is_part = path.extension().is_some_and(|end| end == "part");
             let is_own = *owner == folder.lock.number;
@@ -133,8 +135,8 @@ impl Folder {
         &self.target.path
     }
 
-    /// Returns whether [`Folder::replace`] is going to move the old files into
-    /// [`KEPT_FOLDER`](super::KEPT_FOLDER).
+    /// Returns whether [`Folder::replace`] is going to move the old files into the subfolder
+    /// [`KEPT`](winstorm_files::KEPT).
     pub fn keeps_old_files(&self) -> bool {
         self.keeps_old_files
     }
@@ -283,28 +285,27 @@ impl Folder {
                        again (the earlier results are unchanged)";
             return Err(OutputError::refusal("replace", &path, why));
         }
-        if let Some(name) = found.first_edited(dir)? {
-            let name = name.replace('/', MAIN_SEPARATOR_STR);
-            return Err(self.refused(&format!(
-                "`{name}` has been edited and would be replaced; move or delete that file, or choose \
-                 another folder"
-            )));
-        }
-        Ok(())
+        let edited = found.edited(dir)?;
+        let names = abbreviate_list(edited.iter().map(|name| quoted(name)));
+        let why = match edited.len() {
+            0 => return Ok(()),
+            1 => "has been edited and would be replaced; move or delete that file",
+            _ => "have been edited and would be replaced; move or delete those files",
+        };
+        Err(self.refused(&format!("{names} {why}, or choose another folder")))
     }
 
     fn refused_as_foreign(&self, name: &str) -> OutputError {
-        // Emptying a folder with saved progress would lose its runs.
-        let dir = self.path();
-        let has_progress = Journal::is_in(dir) || Format::SearchJobs.belongs_in(dir);
-        let advice = if has_progress {
-            "move the file elsewhere"
-        } else {
-            "choose another folder, or empty this folder"
-        };
-        let name = name.replace('/', MAIN_SEPARATOR_STR);
-        self.refused(&format!("it contains `{name}`, which winstorm did not write; {advice}"))
+        self.refused(&format!(
+            "it contains {}, which winstorm did not write; move the file elsewhere, or choose another folder",
+            quoted(name)
+        ))
     }
+}
+
+/// Formats the `name` of a file in a folder for a message.
+fn quoted(name: &str) -> String {
+    format!("`{}`", name.replace('/', MAIN_SEPARATOR_STR))
 }
 
 /// Returns the scenario whose unfinished work or results `dir` has, if the folder says so.

@@ -21,7 +21,6 @@ pub use folder::{Folder, OutputFolder, Purpose};
 pub use format::{Format, ReadError};
 pub use journal::Journal;
 pub use manifest::{Manifest, is_results_folder};
-pub use output::KEPT_FOLDER;
 pub use rows::{RowWriter, all_rows, is_journal_of, read_sweep, read_unfinished, resume_rows};
 pub use search::{BaselineFailure, ResumedSearch, SavedSearch, SavedSearchError, SearchHeader};
 pub use source::{Source, new_folder_beside};

@@ -15,11 +15,7 @@ use std::fs;
 use std::io::{ErrorKind, Write};
 use std::path::{Path, PathBuf};
 use winstorm_base::Build;
-use winstorm_files::{CompleteFile, OutputError, PendingFile, create_folder, failed};
-
-/// The subfolder into which the files of a release without fingerprints are moved. Any of them may have
-/// been edited, and refusing all such folders would stop every script that reuses one.
-pub const KEPT_FOLDER: &str = "before-0.4.0";
+use winstorm_files::{CompleteFile, KEPT, OutputError, PendingFile, create_folder, failed};
 
 /// One atomic change of a folder.
 #[derive(Debug)]
@@ -28,7 +24,7 @@ pub(super) enum Step {
     Install(CompleteFile),
     /// Removes the old file with this name.
     Remove(String),
-    /// Moves the old file with this name into [`KEPT_FOLDER`].
+    /// Moves the old file with this name into the subfolder [`KEPT`].
     Keep(String),
 }
 
@@ -108,7 +104,7 @@ impl Step {
             }
             Step::Keep(name) => {
                 let path = path_in(dir, &name);
-                let kept = path_in(&dir.join(KEPT_FOLDER), &name);
+                let kept = path_in(&dir.join(KEPT), &name);
                 if kept.symlink_metadata().is_ok() {
                     let why = "it keeps earlier results; move them, or choose another folder";
                     return Err(OutputError::refusal("replace", &kept, why));

@@ -226,7 +226,8 @@ impl StaticFiles {
             );
         } else {
             tracing::warn!(
-                "the static mapping {name} is not in any --static file; to remove it, run `{command}`"
+                "the static mapping {name} is not in any --static file; to remove it, run `{command}`; \
+                 to keep it without this warning, enter it again with `admin add`"
             );
         }
     }

@@ -125,7 +125,7 @@ pub enum LmhostsErrorKind {
     #[error("#MH cannot be combined with #DOM: or #SG:")]
     MultihomedGroup,
     /// The file uses `#INCLUDE`, which an import does not follow.
-    #[error("an import does not follow #INCLUDE; import that file separately")]
+    #[error("a WINS server does not follow #INCLUDE; give it that file separately")]
     Include,
     /// The file has too many lines, so none of it is imported.
     #[error("the file has more than {LMHOSTS_LINES_MAX} lines")]

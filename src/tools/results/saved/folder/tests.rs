@@ -1,8 +1,8 @@
 //! Tests of what an output folder accepts, and of what it holds after each step of a replacement.
 
 use super::*;
-use crate::saved::KEPT_FOLDER;
 use std::fs;
+use winstorm_files::KEPT;
 
 fn source(name: &str) -> Source {
     Source::of([Path::new(name)])
@@ -154,8 +154,8 @@ fn a_kill_after_any_step_loses_no_file_and_blocks_no_later_command() {
         }
         write(out, &["c"]).unwrap();
         if is_first_version {
-            assert_eq!(names(out), [KEPT_FOLDER, "c", "files.txt"], "after {done} steps");
-            assert_eq!(fs::read(out.join(KEPT_FOLDER).join("charts/gone")).unwrap(), b"old");
+            assert_eq!(names(out), [KEPT, "c", "files.txt"], "after {done} steps");
+            assert_eq!(fs::read(out.join(KEPT).join("charts/gone")).unwrap(), b"old");
         } else {
             assert_eq!(names(out), ["c", "files.txt"], "after {done} steps");
         }

@@ -326,9 +326,9 @@ fn a_recording_replays_to_the_same_answers_and_the_same_database() {
     assert_contains(&output, &["the responses and the database match"]);
     assert_eq!(fs::read(&again).expect("replayed"), fs::read(folder.store()).expect("recorded"));
     // The verdict is printed even if the database cannot be saved.
-    let nowhere = folder.path().join("nowhere").join("again.db").display().to_string();
-    let output = output_of(4, &["admin", "replay", &shown, "--store", &nowhere]);
-    assert!(output.contains("the responses and") && output.contains(&nowhere), "{output}");
+    let nowhere = "/proc/again.db";
+    let output = output_of(4, &["admin", "replay", &shown, "--store", nowhere]);
+    assert!(output.contains("the responses and") && output.contains(nowhere), "{output}");
     injected_changes_are_detected(&folder, &fs::read(&recording).expect("the recording"));
 }
 
