@@ -72,7 +72,9 @@ pub fn check_options(options: &LiveOptions) -> Result<(), ServeError> {
     find_user(options)?;
     options.record.as_deref().map_or(Ok(()), check_recording_path)?;
     let statics = read_statics(&options.statics, options.settings.code_page)?;
-    StaticFiles::parse(options, &statics, config.profile.version).ensure_complete()?;
+    let statics = StaticFiles::parse(options, &statics, config.profile.version);
+    statics.ensure_complete()?;
+    statics.ensure_consistent(options.settings.code_page)?;
     if let Some(program) = &options.on_change {
         Hook::start(program).map_err(|error| ServeError::Hook(program.clone(), error))?;
     }

@@ -12,10 +12,10 @@ use std::vec::IntoIter;
 use winstorm_base::WallTime;
 use winstorm_netbios::wins::{
     Core, LmhostsSkip, Member, MemberSource, NameKind, NameRecord, Origin, RecordState,
-    StaticMapping, VersionId, WinsServer, WinsVersion, mappings_from_lmhosts, parse_lmhosts,
+    StaticMapping, WinsServer, WinsVersion, mappings_from_lmhosts, parse_lmhosts,
 };
 use winstorm_wins_common::change::{Change, Key};
-use winstorm_wire::{NetbiosName, ScopeId};
+use winstorm_wire::{CodePage, NetbiosName, ScopeId};
 
 /// Maximum number of records examined in one step.
 const RECORDS_PER_STEP: usize = 1024;
@@ -32,8 +32,8 @@ pub(crate) struct StaticFiles {
     listed: Vec<Listing>,
     /// The first line that could not be read, and its file.
     skipped: Option<(PathBuf, LmhostsSkip)>,
-    /// The version at which the search for unlisted records continues, or `None` once it has ended.
-    next_version: Option<VersionId>,
+    /// The slot at which the search for unlisted records continues, or `None` once it has ended.
+    next_slot: Option<usize>,
     removed: usize,
     unlisted: usize,
 }
@@ -84,7 +84,7 @@ impl StaticFiles {
             mappings: mappings.into_iter(),
             listed,
             skipped,
-            next_version: Some(VersionId::ZERO),
+            next_slot: Some(0),
             removed: 0,
             unlisted: 0,
         }
@@ -102,9 +102,26 @@ impl StaticFiles {
         }
     }
 
+    /// Checks that the server will refuse no mapping because of another in the files.
+    ///
+    /// # Errors
+    ///
+    /// Returns the first name that the files give two types.
+    pub(crate) fn ensure_consistent(&self, page: CodePage) -> Result<(), ServeError> {
+        for [one, next] in self.listed.array_windows() {
+            if one.name == next.name && one.kind != next.kind {
+                let name = one.name.to_string_in(page);
+                let why =
+                    format!("--static: the files give {name} two types, so one would be refused");
+                return Err(ServeError::Settings(vec![why]));
+            }
+        }
+        Ok(())
+    }
+
     /// Returns `true` when all mappings and all records have been examined.
     pub(crate) fn is_finished(&self) -> bool {
-        self.next_version.is_none()
+        self.next_slot.is_none()
     }
 
     /// Returns the removals that must precede the entry of `mapping`. Otherwise, a record of another
@@ -125,7 +142,7 @@ impl StaticFiles {
         changes
     }
 
-    /// Examines the next few records of this server, and returns the changes that remove what has
+    /// Examines the next few records, and returns the changes that remove what has
     /// left the files. Call this once all mappings have been entered.
     pub(crate) fn next_removals(
         &mut self,
@@ -133,19 +150,17 @@ impl StaticFiles {
         options: &LiveOptions,
         now: WallTime,
     ) -> Vec<Change> {
-        let Some(first) = self.next_version else { return Vec::new() };
-        let core = server.core();
-        let mut records = core.names.of_owner(core.own, first..=VersionId(u64::MAX));
+        let Some(first) = self.next_slot else { return Vec::new() };
+        let names = &server.core().names;
+        let end = names.slot_count().min(first + RECORDS_PER_STEP);
         let mut changes = Vec::new();
-        for record in records.by_ref().take(RECORDS_PER_STEP) {
+        for record in (first..end).filter_map(|slot| names.in_slot(slot)) {
             match self.removal(&record, server, now) {
                 Some(change) => changes.push(change),
                 None => self.log_if_unlisted(&record, server, options),
             }
         }
-        // Always advance, even if many records have the same version.
-        let following = first.0.checked_add(1).map(VersionId);
-        self.next_version = records.next().zip(following).map(|(next, min)| next.version.max(min));
+        self.next_slot = (end < names.slot_count()).then_some(end);
         changes
     }
 
@@ -170,15 +185,17 @@ impl StaticFiles {
         now: WallTime,
     ) -> Option<Change> {
         // A line that cannot be read may be any of the mappings, with a typing error.
-        if self.skipped.is_some() || !is_own_mapping(record, server.core()) {
+        if self.skipped.is_some() || record.state != RecordState::Active {
             return None;
         }
+        // Replicas have no sources, so such a member is from this server's files, even if the record has
+        // become dynamic (`--migrate-on`) or belongs to the server's former address (`--adopt`).
         let has_left =
             |member: &Member| member.source == MemberSource::File && !self.lists(record, member);
         if !record.members.iter().any(has_left) {
             return None;
         }
-        let mut rest = record.clone();
+        let mut rest = NameRecord { owner: server.core().own, ..record.clone() };
         rest.members.retain(|member| !has_left(member));
         self.removed += 1;
         if self.removed <= RECORDS_SHOWN {
@@ -190,7 +207,8 @@ impl StaticFiles {
                 "removing a static mapping that has left the --static files"
             );
         }
-        if !rest.members.iter().any(is_mapped) {
+        let is_unmapped = record.is_static() && !rest.members.iter().any(is_mapped);
+        if is_unmapped || rest.members.is_empty() {
             // Only a list that was dynamic can be so again. The members of a user-defined group
             // register a normal group, which a dynamic list would refuse.
             if !rest.members.iter().any(|member| member.source == MemberSource::Pinned) {

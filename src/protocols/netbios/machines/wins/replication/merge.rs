@@ -2,7 +2,7 @@
 //! 7).
 
 use crate::machines::wins::members::{MEMBERS_MAX, Members};
-use crate::machines::wins::record::{Member, NameRecord, Owner};
+use crate::machines::wins::record::{Member, MemberSource, NameRecord, Owner};
 
 /// The result of merging two special groups.
 #[derive(Clone, PartialEq, Eq, Debug)]
@@ -74,6 +74,13 @@ pub(super) fn merge(
         }
     }
     for new in theirs.iter().filter(|new| !stored.has_address(new.address)) {
+        // On a real server, a member that a third party has registered keeps no other server's out.
+        if members.len() == MEMBERS_MAX
+            && new.owner != own
+            && let Some(weakest) = members.iter().find(|old| old.source == MemberSource::ThirdParty)
+        {
+            members.remove(weakest.address);
+        }
         if members.len() < MEMBERS_MAX {
             added = true;
             members.push(*new);

@@ -43,8 +43,8 @@ impl Replication {
         }
     }
 
-    /// Examines a request for the versions of `owner` from `first` on, and returns whether it is
-    /// certain that it comes from Samba.
+    /// Examines a request for the versions of `owner` from `first` on, and returns whether it
+    /// comes from Samba.
     pub(super) fn is_request_of_samba(
         &mut self,
         stream: StreamId,
@@ -52,7 +52,10 @@ impl Replication {
         first: VersionId,
         ctx: &mut Ctx<'_>,
     ) -> bool {
-        let Some(index) = self.possible_samba(stream, ctx) else { return false };
+        let Some(index) = self.possible_samba(stream, ctx) else {
+            // Nothing is remembered of a server that is no partner, so its handle must suffice.
+            return ctx.core.has_policy() && self.has_handle_of_samba(stream);
+        };
         if self.states[index].samba == (SambaSigns::Offered { owner, first }) {
             self.recognize_samba(index, ctx);
         }
@@ -83,8 +86,11 @@ impl Replication {
     /// Returns the index of the partner on `stream`, if the association has a handle of Samba's.
     fn possible_samba(&self, stream: StreamId, ctx: &Ctx<'_>) -> Option<usize> {
         let index = self.watched_partner(stream, ctx)?;
-        let handle = self.associations[&stream].peer_handle;
-        matches!(handle, REQUEST_HANDLE | RESPONSE_HANDLE).then_some(index)
+        self.has_handle_of_samba(stream).then_some(index)
+    }
+
+    fn has_handle_of_samba(&self, stream: StreamId) -> bool {
+        matches!(self.associations[&stream].peer_handle, REQUEST_HANDLE | RESPONSE_HANDLE)
     }
 
     /// Returns the index of the partner on `stream`. A simulated server watches no partner, because

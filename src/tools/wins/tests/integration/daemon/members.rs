@@ -100,3 +100,17 @@ fn a_list_without_room_refuses_what_it_cannot_store() {
     admin(0, &folder, &format!("add FARM {members} --type internet-group"));
     register(1, &server, "FARM#20", controller(26), controller(26));
 }
+
+#[test]
+fn a_list_that_is_full_of_other_addresses_still_takes_a_pulled_controller() {
+    let folders = [Folder::new(), Folder::new()];
+    let server = Server::start(address(25), &folders[0], &["--partner", &address(26).to_string()]);
+    flood(&server, 2);
+    let partner = Server::start(address(26), &folders[1], &["--partner", &address(25).to_string()]);
+    register(0, &partner, "CORP#1C", controller(2), controller(2));
+    let client = Client::new(address(27), &server);
+    wait_for("the controller", || {
+        admin(0, &folders[0], "pull");
+        client.query("CORP", 0x1C).is_some_and(|list| list.contains(&controller(2)))
+    });
+}

@@ -139,3 +139,11 @@ fn the_status_names_a_partner_of_only_dynamic() {
     assert_eq!(pull(&server, partner, WINDOWS, server.address, 1), ["AFTER<20>"]);
     assert_eq!(withheld(&folder)[0]["reason"], "only-dynamic");
 }
+
+#[test]
+fn samba_gets_no_static_mapping_as_a_stranger_either() {
+    let (folder, stranger) = (Folder::new(), address(44));
+    let server = start(42, address(43), &folder, &["--profile", "w2k", "--any-partner"]);
+    assert_eq!(pull(&server, stranger, SAMBA, server.address, 1), ["AFTER<20>"]);
+    assert_eq!(pull(&server, stranger, WINDOWS, server.address, 1), ALL);
+}

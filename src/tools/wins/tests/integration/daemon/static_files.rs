@@ -187,4 +187,28 @@ fn check_config_fails_on_a_line_that_would_be_skipped() {
         assert_contains(&output, &["error: --static", "line 1"]);
         assert!(!output.contains("The configuration is valid"), "{output}");
     }
+    assert_contains(
+        &check(2, "192.0.2.1 ONE\n192.0.2.4 OTHER #SG:ONE\n"),
+        &["ONE<20>", "two types"],
+    );
+}
+
+#[test]
+fn a_mapping_goes_with_its_line_when_the_server_changes_its_address() {
+    let folder = Folder::new();
+    start(61, &folder, "192.0.2.1 GONE\n192.0.2.2 KEPT\n").stop("TERM");
+    let options = ["--static", &write(&folder, "192.0.2.2 KEPT\n"), "--adopt"];
+    let server = Server::start(address(62), &folder, &options);
+    assert_eq!(["GONE", "KEPT"].map(|name| hosts(&server, name, 0x20)), [vec![], vec![2]]);
+}
+
+#[test]
+fn an_address_goes_with_its_line_from_a_list_that_has_become_dynamic() {
+    let folder = Folder::new();
+    let options = ["--static", &write(&folder, "192.0.2.3 DC1 #DOM:CORP\n"), "--migrate-on"];
+    let server = Server::start(address(63), &folder, &options);
+    register(0, &server, "CORP#1C", address(64), address(64));
+    assert_eq!(hosts(&server, "CORP", 0x1C), [3, 64]);
+    reload(&folder, "");
+    assert_eq!(hosts(&server, "CORP", 0x1C), [64]);
 }
