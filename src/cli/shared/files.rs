@@ -75,6 +75,11 @@ pub(crate) fn ensure_output_apart_from(out: &Path, scenario: &[PathBuf]) -> Resu
     ))
 }
 
+/// Returns whether `path` is an output folder, even if it has lost its manifest.
+pub(crate) fn is_output_folder(path: &Path) -> bool {
+    is_results_folder(path) || super::stored::StoredInputs::is_in(path)
+}
+
 /// Returns the files and the output folders in and below `folder`, in sorted order. Hidden entries are left
 /// out, and neither output folders nor symbolic links are entered.
 pub(crate) fn entries_below(folder: &Path) -> Result<Vec<PathBuf>, Exit> {
@@ -86,7 +91,7 @@ pub(crate) fn entries_below(folder: &Path) -> Result<Vec<PathBuf>, Exit> {
         if entry.file_name().as_encoded_bytes().starts_with(b".") {
             continue;
         }
-        if path.is_dir() && !path.is_symlink() && !is_results_folder(&path) {
+        if path.is_dir() && !path.is_symlink() && !is_output_folder(&path) {
             found.extend(entries_below(&path)?);
         } else {
             found.push(path);

@@ -12,6 +12,8 @@ use winstorm_scenario::{Plan, Plugins, is_replaced};
 
 /// The subfolder with the copies of the scenario and of the files that it refers to.
 const INPUTS: &str = "inputs";
+/// The number of bytes by which the end of a file is recognized.
+const ENDING_LEN: usize = 32;
 
 /// The files of an output folder, as (relative name, contents).
 pub(crate) type Files = Vec<(String, Vec<u8>)>;
@@ -61,6 +63,17 @@ struct StoredFile {
     name: String,
     /// Shows whether the file has been edited.
     checksum: String,
+    /// `None` before 0.4.0.
+    #[serde(default)]
+    ending: Option<Ending>,
+}
+
+/// How a file ended, which tells one that is cut short from one that is edited.
+#[derive(Serialize, Deserialize, PartialEq, Debug)]
+struct Ending {
+    len: usize,
+    /// The checksum of the last [`ENDING_LEN`] bytes.
+    checksum: String,
 }
 
 /// A run whose digest is known.
@@ -103,7 +116,7 @@ impl ScenarioInput {
                 || others.iter().any(|old| is_replaced(old, std::slice::from_ref(new)))
         });
         let file = path.join(INPUTS).join(&inputs.scenario);
-        let is_intact = inputs.check(plugins, path);
+        let is_intact = inputs.check(plugins, path)?;
         let origin = Origin {
             run: inputs.run,
             varied: inputs.varied,
@@ -126,6 +139,29 @@ impl StoredRun {
             denies_warnings: result.denies_warnings,
             digest: format!("{:016x}", result.digest),
         }
+    }
+}
+
+impl StoredFile {
+    fn new(name: &str, bytes: &[u8]) -> StoredFile {
+        StoredFile { name: name.into(), checksum: checksum(bytes), ending: Some(Ending::of(bytes)) }
+    }
+
+    /// Returns whether `changed`, which the file holds now, lacks the end of the original.
+    fn is_cut_short(&self, changed: &[u8]) -> bool {
+        let found = Ending::of(changed);
+        match &self.ending {
+            Some(ending) => found.len < ending.len && found.checksum != ending.checksum,
+            // Editors keep the end of the last line.
+            None => self.name.ends_with(".toml") && !changed.ends_with(b"\n"),
+        }
+    }
+}
+
+impl Ending {
+    fn of(bytes: &[u8]) -> Ending {
+        let last = &bytes[bytes.len().saturating_sub(ENDING_LEN)..];
+        Ending { len: bytes.len(), checksum: checksum(last) }
     }
 }
 
@@ -152,10 +188,7 @@ pub(crate) fn input_files(
         overrides: overrides.to_vec(),
         varied: varied.to_vec(),
         run,
-        files: inputs
-            .iter()
-            .map(|(name, bytes)| StoredFile { name: name.clone(), checksum: checksum(bytes) })
-            .collect(),
+        files: inputs.iter().map(|(name, bytes)| StoredFile::new(name, bytes)).collect(),
     };
     InputCopies { files: record.with_files(inputs), originals: plan.files.clone() }
 }
@@ -203,8 +236,8 @@ impl StoredInputs {
     }
 
     /// Warns of everything that may keep the runs in `folder` from repeating, and returns `true` if there
-    /// is nothing.
-    fn check(&self, plugins: &Plugins, folder: &Path) -> bool {
+    /// is nothing. Fails if a file is cut short, because the rest of a scenario might well pass.
+    fn check(&self, plugins: &Plugins, folder: &Path) -> Result<bool, Exit> {
         let own = winstorm_explore::build(plugins);
         let mut is_intact = self.build == own;
         if !is_intact {
@@ -214,24 +247,26 @@ impl StoredInputs {
                 self.build
             );
         }
-        for file in self.changed_files(folder) {
-            let change = if file.exists() { "edited" } else { "removed" };
+        for stored in &self.files {
+            let file = folder.join(INPUTS).join(&stored.name);
+            let change = match fs::read(&file) {
+                Ok(bytes) if checksum(&bytes) == stored.checksum => continue,
+                Ok(bytes) if stored.is_cut_short(&bytes) => {
+                    return Err(usage_error!(
+                        "{} is cut short; if you have shortened it on purpose, give {} instead of the \
+                         folder, with the options in {}",
+                        file.display(),
+                        folder.join(INPUTS).join(&self.scenario).display(),
+                        folder.join(Format::Inputs.file_name()).display()
+                    ));
+                }
+                Ok(_) => "edited",
+                Err(_) => "removed",
+            };
             noteln!("warning: {} has been {change} since the results were written", file.display());
             is_intact = false;
         }
-        is_intact
-    }
-
-    /// Returns the stored files in `folder` that have been edited or removed.
-    fn changed_files(&self, folder: &Path) -> Vec<PathBuf> {
-        let mut changed = Vec::new();
-        for StoredFile { name, checksum: expected } in &self.files {
-            let file = folder.join(INPUTS).join(name);
-            if !fs::read(&file).is_ok_and(|bytes| checksum(&bytes) == *expected) {
-                changed.push(file);
-            }
-        }
-        changed
+        Ok(is_intact)
     }
 
     /// Returns the stored inputs of `folder`, if it has any, as the files of another output folder.
@@ -277,8 +312,7 @@ pub(crate) fn read_rows(plugins: &Plugins, folder: &Path) -> Result<Sweep, ReadE
     let sweep = read_sweep(plugins.catalogue(), &Format::Rows.read_text(folder)?)?;
     // A manifest from before 0.4.0 has no lengths, so only the summary shows that lines are missing.
     if sweep.missing() > 0
-        && let Ok(summary) = read_bytes(&folder.join("summary.json"), NAMED_BYTES_MAX)
-        && let Ok(RunCount { runs }) = serde_json::from_slice(&summary)
+        && let Some(runs) = Extent::of(folder).runs
         && runs > sweep.rows.len()
     {
         let why = format!("the file is cut short: it has {} of {runs} runs", sweep.rows.len());
@@ -287,10 +321,26 @@ pub(crate) fn read_rows(plugins: &Plugins, folder: &Path) -> Result<Sweep, ReadE
     Ok(sweep)
 }
 
-/// The part of a sweep's summary that [`read_rows`] needs.
-#[derive(Deserialize)]
-struct RunCount {
-    runs: usize,
+/// Returns whether `folder` holds a single run that a signal has stopped.
+pub(crate) fn is_interrupted_run(folder: &Path) -> bool {
+    Extent::of(folder).missing_ns.is_some()
+}
+
+/// What the summary of a folder says of how far its command got. The rows do not say that.
+#[derive(Deserialize, Default)]
+struct Extent {
+    /// The number of runs of a sweep.
+    runs: Option<usize>,
+    /// The simulated time that an interrupted run lacks.
+    missing_ns: Option<u64>,
+}
+
+impl Extent {
+    /// The rows can be passed on without their summary, of which nothing is then known.
+    fn of(folder: &Path) -> Extent {
+        let summary = read_bytes(&folder.join("summary.json"), NAMED_BYTES_MAX).unwrap_or_default();
+        serde_json::from_slice(&summary).unwrap_or_default()
+    }
 }
 
 /// Returns a function that reports why the results in `folder` cannot be read.

@@ -20,10 +20,12 @@ use crate::cli::shared::exit::{
     Exit, not_deterministic, output_failure, print_json, print_styled, report_fatal, style,
     sweep_exit_code, verdict_exit_code,
 };
-use crate::cli::shared::files::{PathArgument, ensure_distinct, note_other_default, open_output};
+use crate::cli::shared::files::{
+    PathArgument, ensure_distinct, is_output_folder, note_other_default, open_output,
+};
 use crate::cli::shared::output::{ReportFormat, ReportOptions, SummaryFormat};
 use crate::cli::shared::stored::{
-    InputCopies, StoredInputs, note_other_builds, read_rows, unreadable,
+    InputCopies, StoredInputs, is_interrupted_run, note_other_builds, read_rows, unreadable,
 };
 use clap::Args;
 use std::path::{Path, PathBuf};
@@ -35,7 +37,7 @@ use winstorm_report::{Comparison, SummaryExtras};
 use winstorm_results::command::{command_line, path_argument, sweep_command};
 use winstorm_results::saved::{
     Folder, Format, Journal, OutputFolder, Purpose, ReadError, SavedSearch, Source,
-    is_results_folder, new_folder_beside, read_unfinished,
+    new_folder_beside, read_unfinished,
 };
 use winstorm_results::statistics::{Threshold, are_parts, compare_sweeps, is_measured};
 use winstorm_scenario::Plugins;
@@ -238,7 +240,7 @@ fn read_side<'a>(plugins: &Plugins, folder: &'a Path) -> Result<Side<'a>, Exit> 
 
 /// Returns the runs in the subfolders of `folder`, or none if `folder` itself holds results.
 fn inner_runs(folder: &Path) -> Result<Vec<ListedRun>, Exit> {
-    let has_results = is_results_folder(folder) || Journal::is_in(folder);
+    let has_results = is_output_folder(folder) || Journal::is_in(folder);
     if folder.is_dir() && !has_results { runs_in(folder) } else { Ok(Vec::new()) }
 }
 
@@ -301,14 +303,21 @@ fn compare_with_baseline(
     Ok(verdict_exit_code(comparison.verdict()))
 }
 
-/// Adds the scenarios of `new` that did not run, and are therefore not among its results.
+/// Adds the scenarios that did not run, and are therefore not among the results.
 fn add_errors(comparison: &mut Comparison, base: &Side<'_>, new: &Side<'_>) -> Result<(), Exit> {
     let base_runs = inner_runs(base.folder)?;
-    for run in inner_runs(new.folder)? {
+    let new_runs = inner_runs(new.folder)?;
+    for run in new_runs.iter().filter(|run| !run.is_unfinished()) {
         if let Some(error) = &run.error {
-            let is_known =
-                base_runs.iter().any(|old| old.subfolder == run.subfolder && old.error.is_some());
-            comparison.add_error(&run.subfolder, error, is_known);
+            let has_failed_too = |old: &ListedRun| {
+                old.subfolder == run.subfolder && old.error.is_some() && !old.is_unfinished()
+            };
+            comparison.add_error(&run.subfolder, error, base_runs.iter().any(has_failed_too));
+        }
+    }
+    for (side, runs) in [(base, base_runs), (new, new_runs)] {
+        for run in runs.iter().filter(|run| run.is_unfinished()) {
+            comparison.add_unfinished(&run.subfolder, &side.folder.display().to_string());
         }
     }
     Ok(())
@@ -434,6 +443,10 @@ fn read_results(plugins: &Plugins, folder: &Path) -> Result<Sweep, Exit> {
         }
     })?;
     sweep.dedup_runs().map_err(merge_failure)?;
+    if is_interrupted_run(folder) {
+        noteln!("note: the run in {name} was interrupted, so it counts as missing");
+        sweep.rows.clear();
+    }
     Ok(sweep)
 }
 

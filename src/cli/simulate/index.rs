@@ -3,12 +3,12 @@
 
 use super::suite::{Entry, describe};
 use crate::cli::shared::exit::{Exit, output_failure};
-use crate::cli::shared::files::entries_below;
+use crate::cli::shared::files::{entries_below, is_output_folder};
 use crate::cli::shared::stored::unreadable;
 use serde::{Deserialize, Serialize};
 use std::path::{Path, PathBuf};
 use winstorm_files::{Destination, Replace};
-use winstorm_results::saved::{Format, Source, is_results_folder};
+use winstorm_results::saved::{Format, Source};
 
 /// The index of a command that is running.
 pub(super) struct Index {
@@ -34,11 +34,18 @@ pub(super) struct ListedRun {
     pub error: Option<String>,
 }
 
+impl ListedRun {
+    /// Returns whether the command was interrupted before it had a result for the scenario.
+    pub(super) fn is_unfinished(&self) -> bool {
+        self.error.as_deref() == Some(describe(Exit::Interrupted))
+    }
+}
+
 impl Index {
     /// Lists `entries` as unfinished in `folder`. If the process is killed, `compare` must not take the
     /// results of an earlier command for new ones.
     pub(super) fn begin(folder: &Path, source: Source, entries: &[Entry]) -> Result<Index, Exit> {
-        if is_results_folder(folder) {
+        if is_output_folder(folder) {
             return Err(usage_error!(
                 "--out {} holds the results of a single scenario; choose another folder",
                 folder.display()
@@ -46,8 +53,7 @@ impl Index {
         }
         let unfinished = describe(Exit::Interrupted);
         let follows_interruption = read(folder)?.is_some_and(|old| {
-            old.source == Some(source)
-                && old.runs.iter().any(|run| run.error.as_deref() == Some(unfinished))
+            old.source == Some(source) && old.runs.iter().any(ListedRun::is_unfinished)
         });
         let mut runs = Vec::new();
         for entry in entries {
@@ -93,7 +99,7 @@ pub(super) fn runs_in(folder: &Path) -> Result<Vec<ListedRun>, Exit> {
         return Ok(listing.runs);
     }
     let mut runs = Vec::new();
-    for inner in entries_below(folder)?.iter().filter(|entry| is_results_folder(entry)) {
+    for inner in entries_below(folder)?.iter().filter(|entry| is_output_folder(entry)) {
         let subfolder = inner.strip_prefix(folder).unwrap_or(inner).display().to_string();
         runs.push(ListedRun { subfolder, error: None });
     }

@@ -9,15 +9,14 @@ use super::index::Index;
 use super::junit;
 use super::run::{Job, RunArguments, execute};
 use crate::cli::shared::exit::{Exit, print_json, print_styled, style, verdict_exit_code};
-use crate::cli::shared::files::entries_below;
+use crate::cli::shared::files::{entries_below, is_output_folder};
 use crate::cli::shared::output::ReportFormat;
 use crate::cli::shared::run_selection::RunSelection;
 use crate::cli::shared::signals::Signals;
-use crate::cli::shared::stored::StoredInputs;
 use std::path::{Path, PathBuf};
 use winstorm_explore::catch_panic;
 use winstorm_report::{SuiteCase, SummaryExtras, suite_text};
-use winstorm_results::saved::{Format, Source, is_results_folder};
+use winstorm_results::saved::{Format, Source};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{Diagnostics, Plugins, load_file};
 
@@ -153,7 +152,7 @@ pub(super) fn describe_first_error(diagnostics: &Diagnostics) -> Option<String> 
 }
 
 pub(super) fn is_scenario_folder(path: &Path) -> bool {
-    path.is_dir() && !is_results_folder(path) && !StoredInputs::is_in(path)
+    path.is_dir() && !is_output_folder(path)
 }
 
 /// Returns the scenarios in `given` if that is a folder of scenarios, and otherwise `given` itself.

@@ -136,7 +136,8 @@ fn stored_sweeps_are_shown_and_merged_with_all_their_results() {
         }
 
         let journal = here.read("sweep-killed/unfinished-1.jsonl");
-        let part = here.shell(1, "winstorm compare sweep-killed --format json").json();
+        let code = if journal.contains(r#""verdict":"fail""#) { 1 } else { 5 };
+        let part = here.shell(code, "winstorm compare sweep-killed --format json").json();
         assert_eq!(part["runs"], journal.lines().count() - 1);
     }
 }
@@ -310,4 +311,31 @@ fn a_file_that_is_missing_cut_short_or_of_a_later_format_is_an_error() {
         assert_contains(&here.shell(2, &format!("winstorm {command}")).stderr, &["format 99"]);
     }
     assert_same_files(&before, &contents(&here.path("new-run")));
+}
+
+#[test]
+fn a_folder_without_its_manifest_is_no_folder_of_scenarios() {
+    let here = stored_by("0.3.0");
+    here.shell(0, "rm suite/*/files.txt");
+    assert_contains(&here.shell(2, "winstorm run suite").stderr, &["name its subfolder"]);
+    here.shell(1, "winstorm run suite/office");
+}
+
+#[test]
+fn a_stored_scenario_that_is_cut_short_is_an_error_and_an_edited_one_is_not() {
+    let here = stored_by("0.3.0");
+    here.shell(1, "winstorm run office.toml --seed 2 --out new");
+    let whole = here.read("office.toml");
+    let expectations = whole.find("[[expect]]").unwrap();
+    // Only this release has recorded how the file ended.
+    for (folder, len) in [("sweep", 0), ("sweep", expectations - 2), ("new", expectations)] {
+        let file = format!("{folder}/inputs/office.toml");
+        here.write(&file, &whole[..len]);
+        assert_contains(&here.shell(2, &format!("winstorm run {folder}")).stderr, &["cut short"]);
+        here.write(&file, &whole.replace("One of three servers", "A server"));
+        assert_contains(
+            &here.shell(1, &format!("winstorm run {folder}")).stderr,
+            &["has been edited"],
+        );
+    }
 }

@@ -94,7 +94,28 @@ fn the_pass_of_an_earlier_command_does_not_stand_for_a_killed_one() {
     let kill = "until [ -e new/calm/.writer.1.lock ] || ! kill -0 $!; do sleep 0.01; done; \
                  kill -KILL $!; wait $!";
     here.shell(137, &format!("{run} new --set duration=900d & {kill}"));
-    assert_contains(&here.shell(1, "winstorm compare base new").stdout, &["not finished"]);
+    for sides in ["base new", "new base", "new new"] {
+        let printed = here.shell(5, &format!("winstorm compare {sides}"));
+        assert_contains(&printed.stdout, &["not finished"]);
+    }
+}
+
+#[test]
+fn an_interrupted_run_passes_no_comparison() {
+    let here = scenarios();
+    here.shell(0, "winstorm run calm.toml --out whole");
+    let stop =
+        "until ls cut/.*.part || ! kill -0 $!; do sleep 0.01; done; sleep 0.1; kill $!; wait $!";
+    here.shell(
+        143,
+        &format!("winstorm run calm.toml --set duration=900d --pcap --out cut & {stop}"),
+    );
+    for sides in ["whole cut", "cut whole", "cut cut --fail-if 'lookup.success<-1%'"] {
+        assert_contains(
+            &here.shell(5, &format!("winstorm compare {sides}")).stderr,
+            &["interrupted"],
+        );
+    }
 }
 
 #[test]

@@ -166,6 +166,12 @@ impl Comparison {
         self.insert(0, Verdict::Fail, name, format!("did not run: {error}"));
     }
 
+    /// Records that an interruption has left the scenario `name` without results in `folder`.
+    pub fn add_unfinished(&mut self, name: &str, folder: &str) {
+        let text = format!("not finished in {folder}, because the command was interrupted");
+        self.note(Verdict::Inconclusive, name, text);
+    }
+
     /// Renders the output folder: this comparison, and the charts and tables of `both` sides.
     /// The long-format tables are left to [`write_long_tables`](crate::write_long_tables).
     pub fn files(
