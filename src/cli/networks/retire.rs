@@ -8,6 +8,7 @@ use crate::cli::shared::files::{open_output, output_folder};
 use crate::cli::shared::memory::ensure_fits;
 use crate::cli::shared::output::SummaryFormat;
 use crate::cli::shared::signals::Signals;
+use crate::cli::shared::stored::keep_modes;
 use crate::cli::shared::trials::{JobsOption, with_runner};
 use clap::Args;
 use std::path::{Path, PathBuf};
@@ -113,6 +114,7 @@ pub(crate) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
     let fix = fix.map_err(report_fatal)?;
 
     let written = folder.replace(&output_files(plugins, file, &fix)?, Vec::new());
+    let written = written.inspect(|written| keep_modes(&plan.files, written));
     match arguments.format {
         SummaryFormat::Json => {
             let summary: serde_json::Value =

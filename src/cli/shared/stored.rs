@@ -6,6 +6,7 @@ use std::fs;
 use std::path::{Component, Path, PathBuf};
 use winstorm_base::{Build, NAMED_BYTES_MAX, file_mode, hash_bytes, read_bytes};
 use winstorm_explore::studies::results::sweep::Sweep;
+use winstorm_registry::without_skipped_sections;
 use winstorm_results::saved::{Format, Manifest, ReadError, is_results_folder, read_sweep};
 use winstorm_scenario::metrics::RunResult;
 use winstorm_scenario::{Plan, Plugins, is_replaced};
@@ -199,7 +200,9 @@ pub(crate) fn keep_modes(originals: &[PathBuf], written: &[PathBuf]) {
     for original in originals {
         let Some(mode) = file_mode(original) else { continue };
         for copy in written.iter().filter(|copy| copy.file_name() == original.file_name()) {
-            if fs::read(copy).ok() == fs::read(original).ok() {
+            if let (Ok(copied), Ok(whole)) = (fs::read(copy), fs::read(original))
+                && (copied == whole || without_skipped_sections(&whole) == Some(copied))
+            {
                 set_mode(copy, mode);
             }
         }
@@ -336,7 +339,7 @@ struct Extent {
 }
 
 impl Extent {
-    /// The rows can be passed on without their summary, of which nothing is then known.
+    /// Reads the summary in `folder`. Nothing is known of rows that were passed on without it.
     fn of(folder: &Path) -> Extent {
         let summary = read_bytes(&folder.join("summary.json"), NAMED_BYTES_MAX).unwrap_or_default();
         serde_json::from_slice(&summary).unwrap_or_default()

@@ -366,7 +366,6 @@ impl SearchWorker<'_> {
             scenarios.push(ScenarioFile { name: file.name, text });
         }
         files.extend(with_inputs(scenarios, home, self.search.files(), Some(self.plan))?);
-        // The jobs come last, because they tell that the other files have been written.
         files.extend(saved.file(report));
         let written = self.folder.replace(&files, Vec::new())?;
         keep_modes(self.search.files(), &written);

@@ -5,6 +5,7 @@ use crate::support::files::{assert_same_files, contents};
 use crate::support::workspace::Workspace;
 use serde_json::Value;
 use std::fs::{self, File};
+use winstorm_scenario::{Plugin, Plugins};
 
 const BUILDS: [&str; 2] = ["6aa96548", "0.3.0"];
 const REMARK: &str = "winstorm 0.3.0, and this is ";
@@ -338,4 +339,13 @@ fn a_stored_scenario_that_is_cut_short_is_an_error_and_an_edited_one_is_not() {
             &["has been edited"],
         );
     }
+}
+
+#[test]
+fn the_sources_of_a_plugin_are_part_of_the_build() {
+    static BEFORE: Plugin = Plugin { sources: 1, ..Plugin::named("own") };
+    static AFTER: Plugin = Plugin { sources: 2, ..Plugin::named("own") };
+    let build = |plugin| winstorm_explore::build(&Plugins::new(&[plugin]).unwrap());
+    assert_eq!(build(&BEFORE), build(&BEFORE));
+    assert_ne!(build(&BEFORE), build(&AFTER));
 }

@@ -135,10 +135,10 @@ fn new_writes_the_schema_beside_the_scenario_and_suggests_working_commands() {
     let printed = run_in(folder.path(), 0, &["new", "--out", "lab/office.toml"]).stdout;
     let scenario = read_file(folder.path().join("lab/office.toml"));
     let schema = scenario.lines().next().unwrap().strip_prefix("#:schema ").unwrap();
-    assert_eq!(
-        read_file(folder.path().join("lab").join(schema)),
-        expect_code(0, &["schema"]).stdout
-    );
+    let written = read_file(folder.path().join("lab").join(schema));
+    let mut lines = Vec::from_iter(written.lines());
+    assert_contains(lines.remove(1), &["\"$comment\"", "checksum"]);
+    assert!(lines.into_iter().eq(expect_code(0, &["schema"]).stdout.lines()));
     assert_eq!(run_suggestions(folder.path(), &printed), 4);
 }
 

@@ -158,6 +158,7 @@ fn no_copy_of_a_registry_file_has_the_keys_that_are_ignored() {
     let export = "Windows Registry Editor Version 5.00\n\n[HKEY_CURRENT_USER\\Software\\SecretKey]\n\
                   \"Token\"=\"SecretValue\"\n\n[HKEY_LOCAL_MACHINE\\Software\\Stock]\n\"Limit\"=dword:1\n";
     here.write("whole.reg", export);
+    here.shell(0, "chmod 600 whole.reg");
     here.edit("office.toml", "[host.pc]\n", "[host.pc]\nregistry = 'whole.reg'\n");
     here.shell(0, "winstorm new retire");
     here.write(
@@ -176,7 +177,7 @@ fn no_copy_of_a_registry_file_has_the_keys_that_are_ignored() {
     ] {
         here.shell(0, &format!("winstorm {command}; [ $? != 2 ]"));
     }
-    assert_eq!(here.shell(0, "find out -name whole.reg").stdout.lines().count(), 5);
+    assert_eq!(here.shell(0, "find out -name whole.reg -perm 600").stdout.lines().count(), 5);
     assert_eq!(here.shell(0, "grep -rl Secret out || true").stdout, "");
     let repeated = here.shell(1, "winstorm run out/run").text();
     assert_contains(&repeated, &["reproduced", "keys below HKEY_CURRENT_USER are ignored"]);

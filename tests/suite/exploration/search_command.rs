@@ -9,6 +9,7 @@ use std::fs;
 use std::path::PathBuf;
 use std::process::{Child, Command};
 use winstorm_explore::studies::results::search::{SearchOutline, SearchResults};
+use winstorm_files::Fingerprint;
 use winstorm_report::search_json;
 use winstorm_results::statistics::SearchReport;
 use winstorm_scenario::metrics::Verdict;
@@ -225,7 +226,11 @@ fn the_first_finding_does_not_depend_on_threads_and_the_search_resumes_after_it(
     // Saved jobs that follow the first finding are ignored too.
     here.run(0, &format!("{search} --shard 1/1 --out later"));
     let jobs = read_file(here.dir.join("later/search-jobs.jsonl"));
+    let fingerprint = || Fingerprint::of_file(&here.dir.join("later/search-jobs.jsonl")).unwrap();
+    let listed = fingerprint().to_string();
     here.write("later/search-jobs.jsonl", &jobs.replacen("\"shard\":[1,1]", "\"shard\":null", 1));
+    let manifest = read_file(here.dir.join("later/files.txt"));
+    here.write("later/files.txt", &manifest.replace(&listed, &fingerprint().to_string()));
     let later = here.run(1, &format!("{search} --until-failure --out later"));
     assert_contains(&later.stderr, &["resuming after"]);
     let report = |folder: &str| read_file(here.dir.join(folder).join("search-state.json"));

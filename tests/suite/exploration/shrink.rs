@@ -113,7 +113,8 @@ fn the_result_is_small_round_and_deterministic_with_any_thread_count() {
             "trivial failure",
         ],
     );
-    assert!(fixture.run_command(0, "--seed 3 --budget 1h --jobs 3").ends_with(&text));
+    let (printed, _checksum) = text.rsplit_once("# winstorm may replace").unwrap();
+    assert!(fixture.run_command(0, "--seed 3 --budget 1h --jobs 3").ends_with(printed));
     fixture.write("big.toml", &text);
     assert!(fixture.run_command(1, "--budget 1h").contains("cannot be shrunk any further"));
 }

@@ -10,8 +10,6 @@
 //! Each file has its [`Fingerprint`]. While a command exchanges the files, the manifest has the line
 //! `replacing`, and lists both the old and the new ones. Version 1 had only the first line and the names.
 
-#![expect(clippy::disallowed_methods, reason = "reads output folders")]
-
 use super::format::{Format, ReadError};
 use super::source::Source;
 use std::fmt::Write;

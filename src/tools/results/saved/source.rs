@@ -1,7 +1,5 @@
 //! The identity of the scenario whose results a folder holds.
 
-#![expect(clippy::disallowed_methods, reason = "resolves the path of a scenario")]
-
 use serde::{Deserialize, Serialize};
 use std::fmt;
 use std::path::{Path, PathBuf};
