@@ -114,7 +114,7 @@ pub(crate) fn main(plugins: &Plugins, arguments: &RetireArguments) -> Result<Exi
     let fix = fix.map_err(report_fatal)?;
 
     let written = folder.replace(&output_files(plugins, file, &fix)?, Vec::new());
-    let written = written.inspect(|written| keep_modes(&plan.files, written));
+    let written = written.inspect(|written| keep_modes(&base.files, written));
     match arguments.format {
         SummaryFormat::Json => {
             let summary: serde_json::Value =
