@@ -132,6 +132,17 @@ impl SurviveArguments {
         }
         words
     }
+
+    /// Returns the options that determine the exit code. A command that resumed without them would
+    /// succeed whatever the table says.
+    fn gate_words(&self) -> Vec<String> {
+        let limit = self.fail_if.map(|limit| match limit.outage_max {
+            Some(time) => format!("--fail-if=outage>{}", time.to_exact_string()),
+            None => "--fail-if=not-survived".into(),
+        });
+        let accepted = self.accept.iter().map(|title| format!("--accept={title}"));
+        limit.into_iter().chain(accepted).collect()
+    }
 }
 
 pub(crate) fn main(plugins: &Plugins, mut arguments: SurviveArguments) -> Result<Exit, Exit> {
@@ -151,7 +162,8 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SurviveArguments) -> Result
     let header = SurvivalHeader { survival_digest: options.digest(&loaded.plan) };
     let signals = Signals::listen();
     let folder = open_output(&out, Purpose::Resumable, &loaded.plan.files)?;
-    let words = [vec![path_argument(&run.file)], arguments.words()].concat();
+    let words =
+        [vec![path_argument(&run.file)], arguments.words(), arguments.gate_words()].concat();
     let work = Work::new(WorkKind::Survive, words, &loaded.plan.files, &folder);
     let (journal, finished) = header.resume(&folder, &work).map_err(output_failure)?;
     if !finished.is_empty() {

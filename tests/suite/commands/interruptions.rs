@@ -148,3 +148,19 @@ fn after_an_edit_the_advice_names_the_file_and_works() {
         );
     }
 }
+
+#[test]
+fn the_command_that_finishes_a_survival_table_keeps_its_gate() {
+    for limit in ["not-survived", "outage>90s"] {
+        let here = scenarios();
+        let gate = format!("--fail-if '{limit}' --accept 'no such risk'");
+        let survive = format!("winstorm survive office.toml --weigh none {gate} --out");
+        here.shell(1, &format!("{survive} whole"));
+        // The journal has room for its first line, but the report has not.
+        here.shell(4, &format!("trap '' XFSZ; ulimit -f 2; {survive} out"));
+        let refused = here.shell(2, "winstorm run office.toml --out out").stderr;
+        let finished = here.shell(1, command_after(&refused, "finish it with"));
+        assert_contains(&finished.stderr, &["no such risk"]);
+        assert_eq!(here.read("out/survival.json"), here.read("whole/survival.json"));
+    }
+}
