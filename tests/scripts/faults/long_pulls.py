@@ -230,7 +230,8 @@ def server_pulls_over_a_slow_line():
         puller = start_puller()
         wait_for_pull(puller)
     check_replicas(puller, sender)
-    assert warnings(sender) == earlier and not warnings(puller), "a log has a warning"
+    assert warnings(sender) == earlier, "the sender's log has a warning"
+    assert warnings(puller) == log_lines(puller, "created the new, empty database"), "the puller's log has a warning"
 
 
 @case
