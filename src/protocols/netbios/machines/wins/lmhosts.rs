@@ -163,7 +163,7 @@ mod tests {
         assert!(error("10.0.0.1 A #MH #DOM:B").contains("#MH cannot be combined"));
         assert!(
             error("10.0.0.1 A\n#INCLUDE \\\\S\\lmhosts")
-                .starts_with("line 2: an import does not follow #INCLUDE")
+                .starts_with("line 2: a WINS server does not follow #INCLUDE")
         );
     }
 
