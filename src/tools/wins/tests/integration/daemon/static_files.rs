@@ -189,7 +189,7 @@ fn check_config_fails_on_a_line_that_would_be_skipped() {
     }
     assert_contains(
         &check(2, "192.0.2.1 ONE\n192.0.2.4 OTHER #SG:ONE\n"),
-        &["ONE<20>", "two types"],
+        &["ONE<00>", "two types"],
     );
 }
 
