@@ -7,6 +7,15 @@ use winstorm_base::{SimDuration, SimTime};
 /// The start and end of a period. The end is `None` if the period lasted until the end of the run.
 pub type Period = (SimTime, Option<SimTime>);
 
+/// The way in which a wait ended.
+#[derive(Copy, Clone, PartialEq, Eq, Debug)]
+pub enum WaitEnd {
+    /// What was awaited has come.
+    Fulfilled,
+    /// Something else has ended the wait. See [`Distribution::record_cut_short`].
+    CutShort,
+}
+
 /// The number of quantiles that represent a distribution in a chart.
 const CHART_QUANTILES: u64 = 400;
 /// The number of values that are kept in a list. A histogram has 8 to 100 KB, and each query reads
@@ -27,8 +36,8 @@ pub const BIN_MAX: u16 = bin_of(u64::MAX / 1000);
 
 /// A distribution of durations, kept in microseconds and shown in seconds.
 ///
-/// An interval that has not ended when the run does must be recorded too, with its length so far:
-/// see [`Distribution::record_open`] and [`Distribution::record_pending`].
+/// A wait that was cut short must be recorded too, with its length so far: see
+/// [`Distribution::record_cut_short`].
 #[derive(Clone, Debug)]
 pub struct Distribution {
     values: Values,
@@ -38,8 +47,8 @@ pub struct Distribution {
     max: u64,
     sum: u128,
     sum_of_squares: u128,
-    /// Whether an unfinished interval makes the statistics lower bounds.
-    is_lower_bound: bool,
+    /// The longest interval that ran to its end, in microseconds.
+    longest_finished: Option<u64>,
 }
 
 /// Recorded values, rounded up to [`SIGNIFICANT_BITS`]. Both forms give the same results.
@@ -118,7 +127,7 @@ impl Default for Distribution {
             max: 0,
             sum: 0,
             sum_of_squares: 0,
-            is_lower_bound: false,
+            longest_finished: None,
         }
     }
 }
@@ -134,8 +143,30 @@ impl FromIterator<SimDuration> for Distribution {
 }
 
 impl Distribution {
-    /// Records a duration, truncated to whole microseconds.
+    /// Records the length of an interval that ran to its end, truncated to whole microseconds.
     pub fn record_duration(&mut self, duration: SimDuration) {
+        self.longest_finished = self.longest_finished.max(Some(duration.0 / 1000));
+        self.record_value(duration);
+    }
+
+    /// Records the length of a wait that ended without what was awaited: through the end of the run, a
+    /// shutdown, a release or an expiry.
+    ///
+    /// What never came is no success, so the wait counts with its length. It makes the statistics
+    /// lower bounds if it is longer than every wait that was fulfilled, whichever is recorded first.
+    pub fn record_cut_short(&mut self, so_far: SimDuration) {
+        self.record_value(so_far);
+    }
+
+    /// Records the length of a wait that ended in the way `end`.
+    pub fn record_wait(&mut self, length: SimDuration, end: WaitEnd) {
+        match end {
+            WaitEnd::Fulfilled => self.record_duration(length),
+            WaitEnd::CutShort => self.record_cut_short(length),
+        }
+    }
+
+    fn record_value(&mut self, duration: SimDuration) {
         let value = duration.0 / 1000;
         self.min = self.min.min(value);
         self.max = self.max.max(value);
@@ -152,28 +183,11 @@ impl Distribution {
         }
     }
 
-    /// Records the length so far of an outage that has not ended, which makes the metric a lower
-    /// bound.
-    pub fn record_open(&mut self, so_far: SimDuration) {
-        self.record_duration(so_far);
-        self.is_lower_bound = true;
-    }
-
-    /// Records the length so far of routine work that has not finished, such as a registration.
-    /// Call this after all finished intervals have been recorded.
-    ///
-    /// Some routine work is in progress at the end of most runs. It makes the metric a lower bound
-    /// only if it has already taken longer than all work that finished.
-    pub fn record_pending(&mut self, so_far: SimDuration) {
-        self.is_lower_bound |= self.values.len() == 0 || so_far.0 / 1000 > self.max;
-        self.record_duration(so_far);
-    }
-
-    /// Records the length of `period`. A period without an end is an outage that is open at `end`.
+    /// Records the length of `period`. A period without an end is cut short at `end`.
     pub fn record_period(&mut self, (from, until): Period, end: SimTime) {
         match until {
             Some(until) => self.record_duration(until.since(from)),
-            None => self.record_open(end.since(from)),
+            None => self.record_cut_short(end.since(from)),
         }
     }
 
@@ -187,7 +201,7 @@ impl Distribution {
     }
 
     pub(super) fn is_lower_bound(&self) -> bool {
-        self.is_lower_bound
+        self.values.len() > 0 && self.longest_finished < Some(self.max)
     }
 
     /// Converts microseconds to seconds, clamped to the recorded range. The distribution must not
@@ -295,14 +309,22 @@ mod tests {
     }
 
     #[test]
-    fn pending_work_is_a_lower_bound_only_if_it_is_the_longest() {
-        let flag = |record: fn(&mut Distribution, SimDuration), secs| {
-            let mut all = Distribution::from_iter([SimDuration::from_secs(10)]);
-            record(&mut all, SimDuration::from_secs(secs));
-            all.is_lower_bound
+    fn a_wait_that_was_cut_short_is_a_lower_bound_only_if_it_is_the_longest() {
+        let is_lower_bound = |waits: &[(u64, WaitEnd)]| {
+            let mut all = Distribution::default();
+            for &(secs, end) in waits {
+                all.record_wait(SimDuration::from_secs(secs), end);
+            }
+            all.is_lower_bound()
         };
-        assert!(!flag(Distribution::record_pending, 5) && flag(Distribution::record_pending, 11));
-        assert!(flag(Distribution::record_open, 5));
+        let fulfilled = (10, WaitEnd::Fulfilled);
+        for (secs, expected) in [(5, false), (10, false), (11, true)] {
+            let cut_short = (secs, WaitEnd::CutShort);
+            assert_eq!(is_lower_bound(&[fulfilled, cut_short]), expected);
+            assert_eq!(is_lower_bound(&[cut_short, fulfilled]), expected);
+        }
+        assert!(is_lower_bound(&[(0, WaitEnd::CutShort)]));
+        assert!(!is_lower_bound(&[]));
     }
 
     fn of(microseconds: &[u64]) -> Dispersion {

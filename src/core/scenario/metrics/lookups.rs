@@ -239,7 +239,7 @@ impl LookupCounts {
         let is_overdue = lookup.duration() > NOTICEABLE.max(self.longest_success);
         if is_overdue {
             self.overdue += 1;
-            self.time.record_pending(lookup.duration());
+            self.time.record_cut_short(lookup.duration());
         }
         is_overdue
     }

@@ -178,7 +178,7 @@ impl Propagation {
         }
         for delays in &mut self.replaced {
             for so_far in delays.cut_short.drain(..) {
-                delays.times.record_pending(so_far);
+                delays.times.record_cut_short(so_far);
             }
         }
         self.replaced

@@ -70,7 +70,7 @@ impl Membership {
     pub(crate) fn detection_times(&self, end: SimTime) -> Distribution {
         let mut times = self.detection_times.clone();
         if let Some(failure) = self.undetected.filter(|failure| self.is_missed(failure.node)) {
-            times.record_open(end.since(failure.at));
+            times.record_cut_short(end.since(failure.at));
         }
         times
     }

@@ -127,7 +127,7 @@ fn add_metrics(
     let mut lengths = Distribution::default();
     for outage in kind.counted() {
         if outage.is_open {
-            lengths.record_open(outage.length());
+            lengths.record_cut_short(outage.length());
         } else {
             lengths.record_duration(outage.length());
         }

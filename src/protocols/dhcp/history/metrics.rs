@@ -49,9 +49,9 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
     let mut wait_times = clients.wait_times.clone();
     for wait in clients.waiting.values() {
         if wait.is_outage() {
-            wait_times.record_open(wait.length(end));
+            wait_times.record_cut_short(wait.length(end));
         } else {
-            wait_times.record_pending(wait.length(end));
+            wait_times.record_cut_short(wait.length(end));
         }
     }
     let out = out.under(Heading::NAMES);

@@ -238,7 +238,7 @@ fn overload(history: &ReplicaHistory, node: NodeId) -> Option<String> {
 }
 
 fn record(values: &mut Distribution, length: SimDuration, is_lower_bound: bool) {
-    if is_lower_bound { values.record_open(length) } else { values.record_duration(length) }
+    if is_lower_bound { values.record_cut_short(length) } else { values.record_duration(length) }
 }
 
 /// Joins `samples` by straight lines. Those consist of small steps, because charts have no diagonals.

@@ -87,14 +87,14 @@ impl Waits {
     /// the metric a lower bound.
     pub(super) fn fail(&mut self, host: HostId, now: SimTime) {
         if let Some(since) = self.take(host) {
-            self.lengths.record_open(now.since(since));
+            self.lengths.record_cut_short(now.since(since));
         }
     }
 
     /// Records the wait of `host` as unfinished at the `end` of the run.
     pub(super) fn cut_short(&mut self, host: HostId, end: SimTime) {
         if let Some(since) = self.take(host) {
-            self.lengths.record_pending(end.since(since));
+            self.lengths.record_cut_short(end.since(since));
         }
     }
 

@@ -88,8 +88,11 @@ impl ReplicationLag {
         lag: SimDuration,
         is_stalled: bool,
     ) {
-        let record =
-            if is_stalled { Distribution::record_open } else { Distribution::record_pending };
+        let record = if is_stalled {
+            Distribution::record_cut_short
+        } else {
+            Distribution::record_cut_short
+        };
         record(self.lag_between(owner, server), lag);
         record(&mut self.all, lag);
     }

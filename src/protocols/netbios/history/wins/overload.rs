@@ -132,7 +132,7 @@ pub(super) fn report(servers: &[ServerHistory], plan: &Plan, end: SimTime, out: 
         match period {
             // Another wave might have followed.
             (from, Some(until)) if end < until + OVERLOAD_PAUSE_MAX => {
-                lengths.record_open(until.since(from));
+                lengths.record_cut_short(until.since(from));
                 may_return = true;
             }
             _ => lengths.record_period(period, end),
