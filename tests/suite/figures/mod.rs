@@ -13,6 +13,7 @@ mod invariants;
 mod lookup_rules;
 mod metric_rules;
 mod metrics;
+mod replication_cases;
 mod storms;
 mod topologies;
 mod unfinished_intervals;

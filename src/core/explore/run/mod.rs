@@ -333,6 +333,8 @@ fn evaluate(
         mut zeros,
         headlines,
         recoveries,
+        disputes,
+        unfulfilled,
         list_updates,
         mut metric_caveats,
         assumptions,
@@ -423,6 +425,8 @@ fn evaluate(
         measured: Measurements {
             harm,
             recoveries,
+            disputes,
+            unfulfilled,
             longest_failover,
             proposed_headlines: headlines,
             services,

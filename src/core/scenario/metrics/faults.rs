@@ -18,12 +18,12 @@ metrics! {
          `failover.time`.";
     CONVERGENCE_TIME = latest "fault.LABEL.convergence_time", "Convergence time",
         "s", Less, disturbs_replication, Cost,
-        "The time from the last end of the fault until every WINS server ran and had each change that \
-         was made before that end, or a later version of it. A name that two servers claim counts \
-         until they agree on it. A change stops counting when it is released, destroyed or loses a \
-         conflict. Later changes count in `replication.lag`. Every fault that stops a server or lies \
-         between two has this figure; after a harmless one, it is the ordinary lag. For a fault that \
-         holds up replication until the run ends, the time for which it has done so.";
+        "The time from the last end of the fault until all WINS servers ran, and each held for every \
+         name an answer that was right at that end or later. Names that were disputed when the fault \
+         began are ignored, and later changes count in `replication.lag`. It is a lower bound if a \
+         release, a later change or the end of the run cut the longest wait short. Every fault that \
+         stops a server or lies between two has this figure. For a fault that never ends, the time \
+         for which it has held up replication.";
     PACKETS_SENT = "fault.LABEL.packets_sent", "Packets sent", "packets", Neither, always,
         "The number of packets that subnets and links carried while the fault lasted.";
     UNFIRED = "trigger.unfired", "Faults and steps whose trigger never fired", "1", Less, has_triggers, Cost,

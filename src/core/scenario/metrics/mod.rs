@@ -54,7 +54,7 @@ pub use picture::{
     OfferedAction, Tally, TimeLane, Topology, TrackedValue, ValueLoss,
 };
 pub use readings::{Caption, FailedAttempt, Failover, Heading, Rank, Readings, ValueAxis};
-pub use recovery::{Disturbance, Recovery};
+pub use recovery::{Dispute, Disturbance, Recovery};
 pub use result::{ChartData, Doubts, Measurements, ProgramIdentity, RunResult, Timeline, Work};
 pub use state::{
     NameChange, NameChangeKind, NameEntries, NameEntry, PlaceUpdate, StateTable, StateTableHeader,

@@ -122,6 +122,10 @@ pub struct Readings {
     pub headlines: Vec<super::Headline>,
     /// See [`super::Measurements::recoveries`].
     pub recoveries: Vec<super::Recovery>,
+    /// See [`super::Measurements::disputes`].
+    pub disputes: Vec<super::Dispute>,
+    /// See [`super::Measurements::unfulfilled`].
+    pub unfulfilled: SortedMap<String, String>,
     /// See [`super::ChartData::list_updates`].
     pub list_updates: Vec<super::ListUpdate>,
     /// See [`super::Doubts::metric_caveats`].

@@ -1,10 +1,12 @@
 //! How long replicated data took to reach all its copies after a fault.
 
 use super::definition::MetricDefinition;
-use super::distribution::Period;
+use super::distribution::{Period, WaitEnd};
 use super::values::{Metric, StepSeries, slug};
+use crate::plan::fault::FaultSchedule;
 use crate::plan::scenario_plan::Plan;
 use crate::runtime::occurrence::Occurrence;
+use serde::Serialize;
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 
@@ -24,6 +26,25 @@ pub struct Disturbance<'a> {
     pub is_imposed: bool,
     /// The last end of the fault, or `None` if the fault is still active when the run ends.
     pub end: Option<SimTime>,
+    /// Whether the fault occurs once, and would end in a longer run. Its recovery would count from there, so
+    /// no time in this run is a lower bound for it.
+    pub ends_later: bool,
+}
+
+/// A period in which servers kept a wrong answer for a name, although they had been sent the right one or
+/// because a filter withheld that.
+#[derive(Clone, PartialEq, Eq, Debug, Serialize)]
+pub struct Dispute {
+    /// The name, such as `CORP<1C>`.
+    pub name: String,
+    /// The servers that did not take the right answer.
+    pub servers: Vec<String>,
+    /// The start of the dispute.
+    #[serde(rename = "from_ns")]
+    pub from: SimTime,
+    /// The end, or `None` if the dispute lasted to the end of the run.
+    #[serde(rename = "until_ns")]
+    pub until: Option<SimTime>,
 }
 
 /// The time after a fault until every copy of some replicated data had caught up.
@@ -39,6 +60,8 @@ pub struct Recovery {
     pub period: Period,
     /// The earliest time since which something that counts had been missing.
     pub missing_since: SimTime,
+    /// What had not come when the period was cut short, as a clause.
+    pub unfulfilled: Option<String>,
     /// Whether most of the period passed while a stopped server booted.
     pub is_mostly_boot: bool,
     /// The title of the chart of `backlogs`.
@@ -60,8 +83,12 @@ impl<'a> Disturbance<'a> {
                 all.len() - 1
             });
             let until = occurrence.repaired_at.or(occurrence.until);
-            let until = Some(fault.end_of(occurrence.from, until)).filter(|&until| until <= end);
+            let planned = fault.end_of(occurrence.from, until);
+            // Nothing can be seen of the recovery from a fault that ends with the run.
+            let until = (planned < end).then_some(planned);
             let own = &mut all[place];
+            let repeats = matches!(fault.schedule, FaultSchedule::Every { .. });
+            own.ends_later = !repeats && (end..SimTime::MAX).contains(&planned);
             own.end = own.end.zip(until).map(|(earlier, until)| earlier.max(until));
             own.occurrences.push(occurrence);
         }
@@ -76,8 +103,14 @@ impl<'a> Disturbance<'a> {
     }
 
     fn new(name: &str, end: SimTime) -> Disturbance<'a> {
-        let (label, occurrences) = (slug(name), Vec::new());
-        Disturbance { name: name.into(), label, occurrences, is_imposed: false, end: Some(end) }
+        Disturbance {
+            name: name.into(),
+            label: slug(name),
+            occurrences: Vec::new(),
+            is_imposed: false,
+            end: Some(end),
+            ends_later: false,
+        }
     }
 
     /// Returns the start of the first occurrence, or else the imposed end.
@@ -95,25 +128,35 @@ impl<'a> Disturbance<'a> {
     }
 }
 
+impl Dispute {
+    /// Returns the length of the dispute in a run that ended at `end`.
+    pub fn length(&self, end: SimTime) -> SimDuration {
+        self.until.unwrap_or(end).since(self.from)
+    }
+}
+
 impl Recovery {
     /// Creates the recovery from `fault`, without backlogs, in a run that ended at `end`. `booted` is
     /// the time at which the last stopped server had booted, and precedes `period` if there was none.
     pub fn new(
         definition: &MetricDefinition,
         fault: &Disturbance<'_>,
-        period: Period,
+        wait: Range<SimTime>,
+        how: WaitEnd,
         booted: SimTime,
         end: SimTime,
     ) -> Recovery {
-        let (from, until) = period;
-        let length = until.unwrap_or(end).since(from);
+        let from = wait.start;
+        let length = wait.end.since(from);
+        let is_fulfilled = how == WaitEnd::Fulfilled;
         Recovery {
             fault: fault.name.clone(),
             fault_end: fault.end,
-            metric: definition.time(&[&fault.label], length, until.is_none()),
-            period,
+            metric: definition.time(&[&fault.label], length, !is_fulfilled),
+            period: (from, (is_fulfilled || wait.end < end).then_some(wait.end)),
             missing_since: from,
-            is_mostly_boot: until.is_some() && booted.since(from) * 2 > length,
+            unfulfilled: None,
+            is_mostly_boot: is_fulfilled && booted.since(from) * 2 > length,
             backlog_title: "",
             backlogs: Vec::new(),
         }

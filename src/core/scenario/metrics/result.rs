@@ -158,6 +158,10 @@ pub struct Measurements {
     pub harm: Vec<super::HarmLog>,
     /// The recoveries of replicated data from the faults.
     pub recoveries: Vec<super::Recovery>,
+    /// The periods in which servers disputed a name, the longest first.
+    pub disputes: Vec<super::Dispute>,
+    /// What never came, as a clause, by the name of the metric that is therefore a lower bound.
+    pub unfulfilled: SortedMap<String, String>,
     /// The failover behind the worst value of `failover.time`.
     pub longest_failover: Option<Period>,
     /// The metrics that the histories have proposed for [`Account::headlines`].

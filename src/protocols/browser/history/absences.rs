@@ -7,6 +7,7 @@ use super::propagation::IndexSet;
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::View;
+use winstorm_scenario::metrics::distribution::WaitEnd;
 use winstorm_scenario::metrics::{Disturbance, Recovery};
 use winstorm_sim::HostId;
 
@@ -100,9 +101,10 @@ impl Absences {
         let slowest = late.max_by_key(|absence| absence.period.end);
         let until = slowest.map_or(last_end, |absence| absence.period.end);
         let from = fault.end.or(missing_since.map(|since| since.max(last_start)))?;
-        let period = (from, (until < SimTime::MAX).then_some(until));
+        let how = if until < SimTime::MAX { WaitEnd::Fulfilled } else { WaitEnd::CutShort };
 
-        let mut recovery = Recovery::new(&LIST_RECOVERY_TIME, fault, period, booted, end);
+        let mut recovery =
+            Recovery::new(&LIST_RECOVERY_TIME, fault, from..until.min(end), how, booted, end);
         recovery.missing_since = missing_since.unwrap_or(from).max(fault.start());
         recovery.backlog_title = match fault.end {
             Some(_) => "Running servers that a browse list lacks",

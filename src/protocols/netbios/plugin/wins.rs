@@ -2,7 +2,7 @@
 
 use crate::explain::wins::{packets, resilience, state, trace};
 use crate::history::wins::{
-    catalogue, conditions, convergence, invariants, lag, metrics, overload, recorder,
+    catalogue, conditions, convergence, invariants, metrics, overload, propagation, recorder,
 };
 use crate::host::wins_events;
 use crate::keys::wins::{plan, probes, steps};
@@ -31,7 +31,8 @@ const WINS: Plugin = Plugin {
     instrumentation: Instrumentation {
         history: recorder::history,
         metrics: &[
-            (Heading::NAMES, lag::METRICS),
+            (Heading::NAMES, propagation::lag::METRICS),
+            (Heading::NAMES, propagation::disputes::METRICS),
             (Heading::NAMES, convergence::METRICS),
             (Heading::SERVERS, catalogue::METRICS),
             (Heading::SERVERS, overload::METRICS),

@@ -3,8 +3,8 @@
 //!
 //! Keys have a fixed order, and metrics are in the order of the run. The digest is sixteen hex
 //! digits, because a 64-bit integer does not survive parsers that read numbers as floats. A value
-//! that was never measured is `null`. `faults`, `incidents`, `timeline`, `notes`, `warnings`, `why` and
-//! `swarm` are omitted if empty.
+//! that was never measured is `null`. `unfulfilled`, `disputes`, `faults`, `incidents`, `timeline`, `notes`,
+//! `warnings`, `why` and `swarm` are omitted if empty.
 
 use crate::sections::diagnosis::reason_json;
 use crate::sections::impact::{self, ImpactLine, ImpactSummary};
@@ -15,8 +15,8 @@ use serde_json::Value;
 use winstorm_results::json::{OrderedObject, compact, indented};
 use winstorm_scenario::metrics::account::Incident;
 use winstorm_scenario::metrics::{
-    Caveat, ClientDowntime, ExpectationResult, FaultSpan, Findings, Metric, Note, PacketsHit,
-    ProgramIdentity, RunResult, SwarmResult,
+    Caveat, ClientDowntime, Dispute, ExpectationResult, FaultSpan, Findings, Metric, Note,
+    PacketsHit, ProgramIdentity, RunResult, SwarmResult,
 };
 
 #[derive(Serialize)]
@@ -43,6 +43,11 @@ struct RunSummary<'a> {
     metrics: OrderedObject<&'a Metric>,
     #[serde(skip_serializing_if = "Option::is_none")]
     metric_caveats: Option<OrderedObject<String>>,
+    /// What never came, by the name of the metric that is therefore a lower bound.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    unfulfilled: Option<OrderedObject<String>>,
+    #[serde(skip_serializing_if = "<[Dispute]>::is_empty")]
+    disputes: &'a [Dispute],
     /// The longest outage of each client of a cluster group, by the name of the group's downtime metric.
     #[serde(skip_serializing_if = "Option::is_none")]
     downtime_by_client: Option<OrderedObject<&'a [ClientDowntime]>>,
@@ -138,6 +143,9 @@ fn summary(result: &RunResult, wall_s: Option<f64>) -> RunSummary<'_> {
         metrics: OrderedObject(result.metrics.iter().map(|m| (m.name.clone(), m)).collect()),
         metric_caveats: (!result.doubts.metric_caveats.is_empty())
             .then(|| OrderedObject(result.doubts.metric_caveats.clone().into_iter().collect())),
+        unfulfilled: (!result.measured.unfulfilled.is_empty())
+            .then(|| OrderedObject(result.measured.unfulfilled.clone().into_iter().collect())),
+        disputes: &result.measured.disputes,
         downtime_by_client: downtime_by_client(result),
         faults: result.faults.iter().map(fault).collect(),
         incidents: &result.account.incidents,

@@ -104,15 +104,20 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
     let who = super::clients::who_was_out(result, &metric.name);
     let spread =
         |noun| format!("(longest of {}; median {})", pluralize(metric.n, noun), median(metric));
+    let unfulfilled = result.measured.unfulfilled.get(&metric.name);
     let (value, remark) = match headline.subject {
         Subject::Availability if who.is_some() && metric.n > 1 => {
             (longest, who.map(|who| format!("{who} {}", spread("outage"))))
         }
         Subject::Availability if who.is_some() => (longest, who),
         Subject::Storm => (longest, None),
-        Subject::Lag => (longest, Some(spread("replicated record"))),
+        Subject::Lag if let Some(what) = unfulfilled => (longest, Some(format!("({what})"))),
+        Subject::Lag => (longest, Some(spread("wait"))),
         Subject::Overload => overload(result, headline, metric),
         Subject::Browsing => (longest, slowest_list(result, metric)),
+        Subject::Convergence if let Some(what) = unfulfilled => {
+            (longest, Some(format!("({what})")))
+        }
         Subject::Convergence if metric.is_lower_bound => {
             ("not reached".into(), Some(format!("by the end of the run ({longest})")))
         }

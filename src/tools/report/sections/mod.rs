@@ -6,6 +6,7 @@ pub(crate) mod caveats;
 pub(crate) mod certainty;
 pub(crate) mod clients;
 pub(crate) mod diagnosis;
+pub(crate) mod disputes;
 pub(crate) mod headline;
 pub(crate) mod impact;
 pub(crate) mod rows;

@@ -10,7 +10,7 @@ use super::blame::FaultFigure;
 use super::selection::{self, ShownFaults, ShownMetrics, is_headline};
 use super::timeline::{self, fault_figures};
 use super::wording::{brief, count_verdicts, fault_time, mark, maximum, time};
-use super::{blame, causes, caveats, clients, headline, impact, waits};
+use super::{blame, causes, caveats, clients, disputes, headline, impact, waits};
 use crate::document::{Column, Document, Figure, Row, Text, TextKind, row};
 use crate::format::{clock, duration, grouped, metric_label_in, pluralize, title_of, value};
 use crate::limits::{Limits, fit, lines_shown};
@@ -131,6 +131,7 @@ pub(crate) fn document(
     for warning in &result.warnings {
         out.paragraph(warning);
     }
+    disputes::section(&mut out, result, limits);
 
     // Faults come before metrics, because the metrics leave out what is shown with a fault.
     storms(&mut out, result, limits);

@@ -117,11 +117,15 @@ impl EndedRun<'_> {
         for (name, end) in imposed_ends {
             Disturbance::impose(&mut disturbances, name, *end);
         }
+        disturbances.retain(|disturbance| !disturbance.ends_later);
         let mut recoveries: SortedMap<String, Vec<Metric>> = SortedMap::new();
         for plugin in plan.plugins.iter().filter(|_| !disturbances.is_empty()) {
             let after_faults = plugin.instrumentation.after_faults;
             for recovery in after_faults(&disturbances, self.end, self.draws_charts, &self.view) {
                 recoveries.entry(recovery.fault.clone()).or_default().push(recovery.metric.clone());
+                if let Some(text) = &recovery.unfulfilled {
+                    out.unfulfilled.insert(recovery.metric.name.clone(), text.clone());
+                }
                 out.recoveries.push(recovery);
             }
         }

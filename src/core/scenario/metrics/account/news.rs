@@ -147,9 +147,12 @@ impl<'a> Ranking<'a> {
         let is_undisturbed = self.worst_fault().is_none()
             && !self.incidents.iter().any(Incident::is_charged)
             && headlines.iter().all(|other| other.subject != Subject::Failover || is_zero(other));
-        headlines.retain(|headline| headline.subject != Subject::Lag || is_undisturbed);
+        // A change that never arrived is news in any case.
+        let is_unfulfilled = |own: &Headline| result.measured.unfulfilled.contains_key(&own.metric);
+        headlines
+            .retain(|own| own.subject != Subject::Lag || is_undisturbed || is_unfulfilled(own));
         let has_overload = headlines.iter().any(|headline| headline.subject == Subject::Overload);
-        let has_lag = headlines.iter().any(|headline| headline.subject == Subject::Lag);
+        let has_lag = is_undisturbed && headlines.iter().any(|own| own.subject == Subject::Lag);
         if has_lag && !has_overload && result.timeline.storms.is_empty() {
             // Neither are hosts that start on an ordinary day.
             headlines.retain(|headline| headline.subject != Subject::Storm);
@@ -157,7 +160,7 @@ impl<'a> Ranking<'a> {
         winstorm_base::sort_by_key(&mut headlines, |headline| {
             let leads = match headline.subject {
                 Subject::Availability => true,
-                Subject::Lag => !has_overload,
+                Subject::Lag => has_lag && !has_overload,
                 Subject::Storm => is_about_storm && !overload_leads,
                 Subject::Overload => is_about_storm,
                 Subject::Convergence => is_about_replication && !(is_about_storm && overload_leads),

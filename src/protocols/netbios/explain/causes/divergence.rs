@@ -8,6 +8,7 @@ use super::conditions::Difference;
 use super::critical_path::MainWait;
 use super::replication::BarredReplica;
 use crate::history::phases::Phases;
+use crate::history::wins::convergence_time::ConvergenceGauge;
 use crate::history::wins::details::{Availability, PullState, UnansweredChallenge, Wait};
 use crate::keys::servers::WinsPlanExt;
 use crate::machines::wins::{NameRecord, WinsProfile};
@@ -60,13 +61,18 @@ impl Case<'_, '_> {
     pub(super) fn slow_convergence(&mut self, label: &str) -> bool {
         let Some(history) = self.wins_history else { return false };
         let Some(fault) = self.inquiry.fault_labeled(label) else { return false };
-        let gauge = history.convergence.gauge(&history.servers, self.inquiry.view, self.at);
+        let gauge = ConvergenceGauge::new(
+            &history.convergence,
+            &history.servers,
+            self.inquiry.view,
+            self.at,
+        );
         let Some(Recovery { period, .. }) = gauge.and_then(|gauge| gauge.after(&fault, false))
         else {
             return false;
         };
         let (_, until) = period;
-        let is_disputed = history.convergence.has_dispute_until(until);
+        let is_disputed = history.convergence.propagation.has_dispute_until(until);
         let goal = if is_disputed { Goal::Agreement } else { Goal::Delivery };
         self.divergence("the convergence time", &[period], goal)
     }
@@ -134,7 +140,8 @@ impl Case<'_, '_> {
     /// Reports the route of the record that took longest to arrive, or why one that is older has not.
     pub(super) fn longest_lag(&mut self) -> bool {
         let Some(history) = self.wins_history else { return false };
-        let period = (history.lag.longest.start, Some(history.lag.longest.end));
+        let Some(wait) = history.convergence.propagation.longest_lag() else { return false };
+        let period = (wait.period.start, Some(wait.period.end));
         let longest = self.length_of(period);
         let is_pending = |hop: &Wait| self.at.since(hop.since) > longest;
         if self.pending_hops().iter().any(is_pending) {

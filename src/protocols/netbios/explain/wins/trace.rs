@@ -282,7 +282,12 @@ impl TracedServer {
             | Observation::MembersChanged { .. }
             | Observation::Overwritten { .. }
             | Observation::ReplicaApplied { .. }
+            | Observation::Registered { .. }
             | Observation::Conflict { .. }
+            | Observation::ReplicaDeclined { .. }
+            | Observation::MemberDeclined { .. }
+            | Observation::RecordWithheld { .. }
+            | Observation::OwnerPassedOver { .. }
             | Observation::PullBegan { .. }
             | Observation::PullCompleted { .. }
             | Observation::CaughtUp { .. }

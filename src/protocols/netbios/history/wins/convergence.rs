@@ -1,22 +1,18 @@
-//! Convergence: when the WINS servers agreed, and how long the changes from before the end of a fault
-//! took to reach all of them.
+//! The state of the WINS servers as a whole: when each ran, when they agreed, and how their answers spread.
 
-use super::agreement::{AgreementChange, Agreements, LASTING};
-use super::changes::{Answer, Changes};
+use super::agreement::{AgreementChange, Agreements};
 use super::databases::Databases;
+use super::propagation::{Database, Propagation, Stop};
 use super::recorder::ServerHistory;
-use crate::keys::nbt::possible_holders::NameHoldersExt;
+use crate::host::operations::NetbiosHostExt;
 use crate::keys::servers::WinsPlanExt;
-use crate::machines::wins::{Observation, Owner, RecordState};
-use crate::machines::wire::replication;
-use std::cmp::Reverse;
+use crate::machines::wins::Observation;
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
+use winstorm_scenario::Recording;
+use winstorm_scenario::metrics::Metric;
 use winstorm_scenario::metrics::definition::metrics;
 use winstorm_scenario::metrics::distribution::Period;
-use winstorm_scenario::metrics::faults::CONVERGENCE_TIME;
-use winstorm_scenario::metrics::{Disturbance, Metric, Recovery};
-use winstorm_scenario::{Occurrence, Plan, Recording, View};
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
 
@@ -43,22 +39,13 @@ pub(crate) struct Convergence {
     grain: SimDuration,
     /// The periods in which each server did not run, in order. The first ends with the server's first
     /// start, and one that is still open at [`SimTime::MAX`].
-    downtimes: Vec<Vec<Range<SimTime>>>,
+    pub(super) downtimes: Vec<Vec<Range<SimTime>>>,
+    /// The host on which each server has last started. A node that resumes after a pause may still have an
+    /// older instance, whose writes count for nothing.
+    instances: Vec<Option<HostId>>,
     /// Empty unless the server [has partners](Convergence::has_partners).
-    pub(super) changes: Changes,
-    last_failed_pull: Option<SimTime>,
-}
-
-/// Measures convergence times in a run that has ended.
-pub(crate) struct ConvergenceGauge<'a> {
-    convergence: &'a Convergence,
-    servers: &'a [ServerHistory],
-    view: View<'a>,
-    end: SimTime,
-    /// The time since which each server lacks a change at the end, if it lacks any.
-    lacking_since: Vec<Option<SimTime>>,
-    /// See [`Convergence::contests`].
-    contests: Vec<Range<SimTime>>,
+    pub(crate) propagation: Propagation,
+    pub(super) last_failed_pull: Option<SimTime>,
 }
 
 impl Convergence {
@@ -71,7 +58,8 @@ impl Convergence {
             charts: vec![Vec::new(); count],
             grain,
             downtimes: vec![Vec::from_iter([SimTime::ZERO..SimTime::MAX]); count],
-            changes: Changes::new(count),
+            instances: vec![None; count],
+            propagation: Propagation::new(count),
             last_failed_pull: None,
         }
     }
@@ -98,98 +86,58 @@ impl Convergence {
         }
     }
 
-    /// Records that `server` has loaded its database, after [`Convergence::set_host`].
-    pub(super) fn on_start(&mut self, server: usize, run: &mut Recording<'_>) {
+    /// Records that `server` has loaded its database on `host`, after [`Convergence::set_host`].
+    pub(super) fn on_start(&mut self, server: usize, host: HostId, run: &Recording<'_>) {
+        self.instances[server] = Some(host);
+        self.propagation.keep_each_lack(run.draws_charts);
+        let Some(database) = self.database(server, host, run) else { return };
         let latest = self.downtimes[server].last().filter(|down| down.end == run.now);
-        self.read_database(server, latest.map_or(run.now, |down| down.start), run);
+        let at = latest.map_or(run.now, |down| down.start);
+        let disk_lost = run.hosts.latest_disk_loss(host).filter(|&lost| lost >= at);
+        self.propagation.on_start(database, Stop { at, disk_lost });
     }
 
-    /// Follows an observation of `server`, whose address is `own`. For a stored replica, returns since
-    /// when the server has waited for it, if its version was assigned in this run.
+    /// Follows an observation of `server`, which runs on `host`.
     #[inline]
     pub(super) fn on_observation(
         &mut self,
-        (server, own): (usize, Owner),
+        (server, host): (usize, HostId),
         seen: &Observation,
-        run: &mut Recording<'_>,
-    ) -> Option<SimTime> {
-        self.changes.keeps_each_lack = run.draws_charts;
-        match *seen {
-            Observation::VersionAssigned { name, owner, version } => {
-                let is_disputed =
-                    self.changes.on_assignment(server, name, (owner, version), run.now);
-                if is_disputed {
-                    self.dispute(name, run);
-                }
-            }
-            Observation::ReplicaApplied { name, owner, version } => {
-                let (since, is_older) =
-                    self.changes.on_replica(server, name, (owner, version), run.now);
-                if is_older {
-                    self.dispute(name, run);
-                }
-                return since.map(|since| since.max(self.first_start(server)));
-            }
-            Observation::Conflict { name, kept: true, .. } => self.dispute(name, run),
-            Observation::State { name, after, .. } if after != Some(RecordState::Active) => {
-                self.changes.on_deactivation((server, own), name, after, run.now);
-            }
-            Observation::Releasing { name, .. } => self.changes.on_release(name, run.now),
-            // A server does not report the records of its own that it recovers from a partner.
-            Observation::Pulled { owner, records: 1.., .. } if owner == own => {
-                self.read_database(server, run.now, run);
-            }
-            Observation::PullFailed { .. } => self.last_failed_pull = Some(run.now),
-            _ => {}
+        servers: &[ServerHistory],
+        run: &Recording<'_>,
+    ) {
+        if let Observation::PullFailed { .. } = seen {
+            self.last_failed_pull = Some(run.now);
+        } else if Propagation::follows(seen)
+            && let Some(database) = self.database(server, host, run)
+        {
+            let server_at = |address| servers.iter().position(|other| other.address == address);
+            self.propagation.on_observation(database, seen, server_at);
         }
-        None
     }
 
-    /// Records that the answer of `server` for `name` may have changed.
+    /// Records that the answer of `server`, which runs on `host`, may have changed for `name`.
     #[inline]
-    pub(super) fn on_record(&mut self, server: usize, name: NetbiosName, run: &mut Recording<'_>) {
-        let answer = || self.databases.answer(server, name, run.world);
-        let answer = || answer().map_or(Answer::Unknown, Answer::Hash);
-        if self.changes.on_answer(server, name, answer, run.now) {
-            run.set_deadline(run.now + LASTING);
+    pub(super) fn on_record(
+        &mut self,
+        (server, host): (usize, HostId),
+        name: NetbiosName,
+        run: &Recording<'_>,
+    ) {
+        if let Some(database) = self.database(server, host, run) {
+            self.propagation.on_record(database, name);
         }
     }
 
-    /// Returns a gauge for a run that ended at `end`, or `None` if there is a single server.
-    pub(crate) fn gauge<'a>(
-        &'a self,
-        servers: &'a [ServerHistory],
-        view: View<'a>,
-        end: SimTime,
-    ) -> Option<ConvergenceGauge<'a>> {
-        self.has_partners().then(|| {
-            let oldest = (0..servers.len()).map(|server| self.changes.first_open_lack(server));
-            ConvergenceGauge {
-                convergence: self,
-                servers,
-                view,
-                end,
-                lacking_since: oldest.collect(),
-                contests: self.contests(view.plan),
-            }
-        })
-    }
-
-    /// Returns the periods of the disputes about names that have several claimants.
-    ///
-    /// A single host that moves between servers makes a series of changes, of which the latest is right.
-    /// The servers need not agree on its name as long as it keeps moving. The record of a multihomed host is
-    /// merged, though, so a later version may still have an old address.
-    fn contests(&self, plan: &Plan) -> Vec<Range<SimTime>> {
-        let holders = plan.holders(&self.changes.disputes().map(|(name, _)| name).collect());
-        let contested =
-            self.changes.disputes().filter(|(name, _)| !holders[name].is_one_adapter(plan));
-        contested.map(|(_, period)| period).collect()
-    }
-
-    /// Returns `true` if a dispute about a name ended at `at`, or is still open if that is `None`.
-    pub(crate) fn has_dispute_until(&self, at: Option<SimTime>) -> bool {
-        self.changes.disputes().any(|(_, dispute)| dispute.end == at.unwrap_or(SimTime::MAX))
+    /// Records the waits that the end of the run cuts short.
+    pub(super) fn end(&mut self, servers: &[ServerHistory], run: &Recording<'_>) {
+        let disk_lost = |server: usize| {
+            let down = self.downtimes[server].last().filter(|down| down.end == SimTime::MAX)?;
+            // The database of a cluster's server is on a shared disk.
+            let [host] = run.plan.server_hosts(&servers[server].id)[..] else { return None };
+            run.hosts.latest_disk_loss(host).filter(|&lost| lost >= down.start)
+        };
+        self.propagation.end(run.now, disk_lost);
     }
 
     /// Records a change that has been made to the entry of `server` in
@@ -252,29 +200,20 @@ impl Convergence {
         self.downtimes[server][0].end
     }
 
-    /// Compares the database of `server`, which may have lost records at `stopped`, with the changes.
-    fn read_database(&mut self, server: usize, stopped: SimTime, run: &mut Recording<'_>) {
-        let Some(wins) = self.databases.running(server, run.world) else { return };
-        if !self.has_partners() {
-            return;
+    /// Returns the database that `server` has on `host`, if there is another server to compare it with.
+    #[inline]
+    fn database<'a>(
+        &self,
+        server: usize,
+        host: HostId,
+        run: &Recording<'a>,
+    ) -> Option<Database<'a>> {
+        if !self.has_partners() || self.instances[server] != Some(host) {
+            return None;
         }
-        for name in self.changes.read_database(server, &wins.core().names, stopped, run.now) {
-            self.dispute(name, run);
-        }
-        for name in self.changes.disputed_names() {
-            self.on_record(server, name, run);
-        }
-    }
-
-    fn dispute(&mut self, name: NetbiosName, run: &mut Recording<'_>) {
-        let answer_of = |server: usize| match self.databases.answer(server, name, run.world) {
-            Some(hash) => Answer::Hash(hash),
-            None if self.downtimes[server][0].end == SimTime::MAX => Answer::Absent,
-            None => Answer::Unknown,
-        };
-        if self.changes.dispute(name, answer_of, run.now) {
-            run.set_deadline(run.now + LASTING);
-        }
+        // The server may have stopped since, and its database is then read when it starts.
+        let core = run.world.host(host).wins()?.core();
+        Some(Database { server, core, now: run.now })
     }
 
     fn draw(&mut self, server: usize, names: Option<u64>, now: SimTime) {
@@ -290,109 +229,4 @@ impl Convergence {
             _ => points.push((at, value)),
         }
     }
-}
-
-impl ConvergenceGauge<'_> {
-    /// Returns the convergence after `fault`, or `None` if the fault has neither stopped a server nor lain
-    /// between two. A fault without an end must also be holding up replication.
-    pub(crate) fn after(&self, fault: &Disturbance<'_>, draws_charts: bool) -> Option<Recovery> {
-        let has_stopped =
-            |server| fault.occurrences.iter().any(|own| self.has_stopped(own, server));
-        let stopped = SortedSet::from_iter((0..self.servers.len()).filter(|&own| has_stopped(own)));
-        let lies_between = |own: &&Occurrence| {
-            own.lay_between_servers && !own.spares_port(replication::PORT, self.view.world)
-        };
-        if !fault.is_imposed && stopped.is_empty() && !fault.occurrences.iter().any(lies_between) {
-            return None;
-        }
-        let last_end = fault.end.unwrap_or(self.end);
-        // A server that is installed later has to catch up in any case.
-        let counts = |server: &usize| {
-            self.convergence.first_start(*server) <= last_end || stopped.contains(server)
-        };
-        let servers = Vec::from_iter((0..self.servers.len()).filter(counts));
-
-        let mut booted = SimTime::ZERO;
-        let mut waits = Vec::from_iter(self.contests_at(last_end));
-        let mut caught_up = Vec::new();
-        for &server in &servers {
-            let down = self.downtime_at(server, last_end);
-            if let Some(down) = &down {
-                // Another fault may have kept the server off for longer.
-                let host = self.view.plan.server_hosts(&self.servers[server].id)[0];
-                let boot_max = self.view.plan.group_of(host).boot_takes.high;
-                booted = booted.max(down.end.min(last_end + boot_max));
-            }
-            let open = self.lacking_since[server].filter(|&since| since <= last_end);
-            let past = self.convergence.changes.past_lacks(server, last_end);
-            let lacks = past.filter(|lack| lack.start <= last_end);
-            let wait = lacks.chain(down).chain(open.map(|since| since..SimTime::MAX)).reduce(cover);
-            caught_up.push((server, wait.as_ref().map(|wait| wait.end)));
-            waits.extend(wait);
-        }
-        let wait = waits.into_iter().reduce(cover);
-        let period = match (fault.end, &wait) {
-            (Some(end), None) => (end, Some(end)),
-            (Some(end), Some(wait)) => (end, (wait.end < SimTime::MAX).then_some(wait.end)),
-            (None, wait) => {
-                let since = wait.as_ref()?.start.max(fault.start());
-                let is_down = |&server: &usize| self.downtime_at(server, self.end).is_some();
-                // Pulls that have failed in one occurrence may be suspended throughout the next.
-                let has_failed =
-                    self.convergence.last_failed_pull >= Some(since.min(fault.last().from));
-                if !has_failed && !stopped.iter().any(is_down) {
-                    return None;
-                }
-                (since, None)
-            }
-        };
-
-        let mut recovery = Recovery::new(&CONVERGENCE_TIME, fault, period, booted, self.end);
-        recovery.missing_since = wait.map_or(last_end, |wait| wait.start);
-        recovery.backlog_title = match fault.end {
-            Some(_) => "Earlier changes that each server lacks",
-            None => "Changes that each server lacks",
-        };
-        if draws_charts {
-            winstorm_base::sort_by_key(&mut caught_up, |&(_, at)| Reverse(at));
-            for (server, _) in caught_up {
-                let changes = &self.convergence.changes;
-                let open = changes.open_lacks(server).map(|since| since..SimTime::MAX);
-                let lacks = changes.past_lacks(server, SimTime::ZERO).chain(open);
-                let lacks = lacks.filter(|lack| lack.start <= last_end);
-                recovery.add_backlog(&self.servers[server].name, lacks, fault, self.end);
-            }
-            recovery.add_backlog("disputed", self.contests_at(last_end), fault, self.end);
-        }
-        Some(recovery)
-    }
-
-    /// Returns the contests that were open at `at`.
-    fn contests_at(&self, at: SimTime) -> impl Iterator<Item = Range<SimTime>> {
-        self.contests.iter().filter(move |contest| contest.contains(&at)).cloned()
-    }
-
-    /// Returns the first period in which `server` did not run, among those that end after `at`.
-    fn next_downtime(&self, server: usize, at: SimTime) -> Option<&Range<SimTime>> {
-        let all = &self.convergence.downtimes[server];
-        all.get(all.partition_point(|down| down.end <= at))
-    }
-
-    fn downtime_at(&self, server: usize, at: SimTime) -> Option<Range<SimTime>> {
-        self.next_downtime(server, at).filter(|down| down.start <= at).cloned()
-    }
-
-    /// Returns whether `fault` has hit a host or a shared disk of `server`, and the server was down then.
-    fn has_stopped(&self, fault: &Occurrence, server: usize) -> bool {
-        let hosts = self.view.plan.server_hosts(&self.servers[server].id);
-        let hits_storage = self.servers[server].is_clustered && fault.hosts.is_empty();
-        let until = self.view.plan.faults[fault.fault.index()].end_of(fault.from, fault.until);
-        (hits_storage || hosts.iter().any(|host| fault.hosts.contains(host)))
-            && self.next_downtime(server, fault.from).is_some_and(|down| down.start <= until)
-    }
-}
-
-/// Returns the shortest period that includes `a` and `b`.
-fn cover(a: Range<SimTime>, b: Range<SimTime>) -> Range<SimTime> {
-    a.start.min(b.start)..a.end.max(b.end)
 }

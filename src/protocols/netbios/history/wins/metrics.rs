@@ -1,6 +1,7 @@
 //! Takes the metrics, charts and warnings of WINS servers from the history.
 
 use super::catalogue::{BURST_ANSWERED, NO_VERSION, QUEUE_DROPPED};
+use super::convergence_time::ConvergenceGauge;
 use super::overload;
 use super::recorder::{ServerHistory, WinsHistory};
 use winstorm_base::figures::{abbreviate_list, pluralize};
@@ -11,7 +12,7 @@ use winstorm_scenario::{View, amounts};
 
 pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
     let Some(history) = view.history::<WinsHistory>() else { return };
-    history.lag.metrics(&history.servers, out);
+    history.convergence.propagation.report(&history.servers, view.plan.code_page, end, out);
     out.under(Heading::NAMES).extend(history.convergence.divergence_time(end));
     if let Some(differences) = &history.differences {
         differences.report(out);
@@ -33,7 +34,8 @@ pub(crate) fn after_faults(
     view: &View<'_>,
 ) -> Vec<Recovery> {
     let Some(history) = view.history::<WinsHistory>() else { return Vec::new() };
-    let Some(gauge) = history.convergence.gauge(&history.servers, *view, end) else {
+    let Some(gauge) = ConvergenceGauge::new(&history.convergence, &history.servers, *view, end)
+    else {
         return Vec::new();
     };
     faults.iter().filter_map(|fault| gauge.after(fault, draws_charts)).collect()

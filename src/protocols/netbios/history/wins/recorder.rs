@@ -2,7 +2,7 @@
 //! replicated.
 //!
 //! [`WinsHistory`] keeps the counters itself, and routes each event to the parts that derive more
-//! from it: convergence, lag, rule effects, the timeline and the charts.
+//! from it: convergence, rule effects, the timeline and the charts.
 //!
 //! - Events come from hosts, but the parts count servers, and the nodes of a cluster share one
 //!   server. `index` always means a position in `servers`, as returned by `index_of`.
@@ -17,8 +17,6 @@ use super::convergence::Convergence;
 use super::details::{Availability, WinsDetails};
 use super::differences::{Change, Differences};
 use super::failed_pulls::PullFailures;
-use super::lag;
-use super::lag::ReplicationLag;
 use super::overload::{Overloads, PublishedQueue, patience};
 use super::queue::QueueHistory;
 use super::rule_effects::RuleEffects;
@@ -28,7 +26,7 @@ use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::{DatabaseFingerprint, WinsProtocolEvent};
 use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::current::{current_host, queue_length};
-use crate::machines::wins::{NameKind, Observation, Owner, PullKind, RequestKind, VersionId};
+use crate::machines::wins::{NameKind, Observation, Owner, PullKind, RequestKind};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
@@ -62,7 +60,6 @@ pub(crate) struct WinsHistory {
     pub(crate) convergence: Convergence,
     /// `None` unless the run draws charts and has several servers.
     pub(super) differences: Option<Box<Differences>>,
-    pub(crate) lag: ReplicationLag,
     pub(super) rule_effects: RuleEffects,
     pub(super) pull_failures: PullFailures,
     timeline: ReplicationTimeline,
@@ -101,9 +98,6 @@ pub(crate) struct ServerHistory {
     pub(super) patience: SimDuration,
     /// `None` if the server has the published speed.
     pub(super) published_queue: Option<PublishedQueue>,
-    /// The highest version that the server has of each owner. It is recorded during the run,
-    /// because the database of a stopped server cannot be inspected.
-    pub(crate) known: SortedMap<Owner, VersionId>,
     /// The start of the latest pull from each partner.
     pub(super) pull_starts: SortedMap<Ipv4Addr, SimTime>,
     pub(super) waited_for_versions: bool,
@@ -131,7 +125,6 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
             overloads: Overloads::default(),
             patience,
             published_queue: PublishedQueue::of(id, plan),
-            known: SortedMap::new(),
             pull_starts: SortedMap::new(),
             waited_for_versions: false,
             reached_challenges_max: false,
@@ -146,7 +139,6 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
         convergence: Convergence::new(servers.len(), grain),
         differences: None,
         burst_answers: StepSeries::default(),
-        lag: ReplicationLag::default(),
         rule_effects: RuleEffects::default(),
         servers,
         hosts,
@@ -197,10 +189,6 @@ impl History for WinsHistory {
         }
     }
 
-    fn on_deadline(&mut self, run: &mut Recording<'_>) {
-        self.convergence.changes.retire_disputes(run.now);
-    }
-
     fn end(&mut self, run: &mut Recording<'_>) {
         for server in &mut self.servers {
             let hosts = run.plan.server_hosts(&server.id).iter();
@@ -208,7 +196,7 @@ impl History for WinsHistory {
             let longest = hardware.map(|hardware| hardware.cpu().peak_lengths[NAME_CHANGES]).max();
             server.counts.add(&QUEUE_PEAK, longest.unwrap_or(0) as u64);
         }
-        lag::record_missing_replicas(&mut self.lag, &self.servers, &self.convergence, run);
+        self.convergence.end(&self.servers, run);
         if self.convergence.all_agree() {
             self.timeline.on_lasting_agreement_end(|address| name_at(&self.servers, address), run);
         }
@@ -279,12 +267,8 @@ impl WinsHistory {
         match event {
             WinsProtocolEvent::Up => {
                 self.servers[index].started = run.now;
-                // The server may already have stopped again.
-                if let Some(wins) = world.host(host).wins() {
-                    self.servers[index].known = wins.core().names.owners().collect();
-                }
                 self.find_running_instance(index, host, run);
-                self.convergence.on_start(index, run);
+                self.convergence.on_start(index, host, run);
             }
             WinsProtocolEvent::Down => {
                 self.find_running_instance(index, host, run);
@@ -301,7 +285,7 @@ impl WinsHistory {
                 self.note_change(index, Change::Name(*name), run);
                 let core = || Some(world.host(host).wins()?.core());
                 self.rule_effects.on_record(index, name, core);
-                self.convergence.on_record(index, *name, run);
+                self.convergence.on_record((index, host), *name, run);
                 if self.convergence.databases.on_record(index, name, world) {
                     self.on_database_change(index, host, run);
                 }
@@ -331,12 +315,7 @@ impl WinsHistory {
             if self.convergence.databases.on_observation(index, seen, run.world) {
                 self.on_database_change(index, host, run);
             }
-            let own = Owner(self.servers[index].address);
-            if let Some(since) = self.convergence.on_observation((index, own), seen, run)
-                && let Observation::ReplicaApplied { owner, .. } = *seen
-            {
-                self.lag.replica_applied(index, owner.0, since..run.now);
-            }
+            self.convergence.on_observation((index, host), seen, &self.servers, run);
         }
         let server = &mut self.servers[index];
         let totals = &mut self.counts;
@@ -390,7 +369,6 @@ impl WinsHistory {
                 self.on_pull(index, host, seen, run);
             }
             Observation::PullBlocked { .. } => self.on_pull(index, host, seen, run),
-            Observation::CaughtUp { owner, version, .. } => _ = server.known.insert(owner, version),
             Observation::VersionAssigned { .. } => server.counts.add(&VERSIONS, 1),
             _ => {}
         }

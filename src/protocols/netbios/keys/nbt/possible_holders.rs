@@ -48,12 +48,6 @@ impl Holders {
         self.hosts.is_empty() && self.addresses.is_empty()
     }
 
-    /// Returns whether the name is a unique one that only a single host with a single adapter can have.
-    pub(crate) fn is_one_adapter(&self, plan: &Plan) -> bool {
-        let [host] = self.hosts[..] else { return false };
-        plan.hosts[host.index()].interfaces.is_empty() && self.addresses.is_empty() && !self.group
-    }
-
     /// Returns `true` if a lookup of `name` is expected to succeed only while a host that holds the
     /// name is running. This applies to group names and domain names.
     pub(crate) fn requires_live_holder(&self, name: &NetbiosName) -> bool {

@@ -384,6 +384,9 @@ pub enum Observation {
         /// Whether the holder still holds the name.
         held: bool,
     },
+    /// A client has registered an address. A refresh counts only if the address was not registered with
+    /// this server.
+    Registered { name: NetbiosName, address: Ipv4Addr },
     /// A release request is about to deactivate a record, or to remove an address from it.
     Releasing {
         name: NetbiosName,
@@ -477,6 +480,30 @@ pub enum Observation {
         /// Whether the stored record was kept.
         kept: bool,
     },
+    /// A replica was not stored as it was sent, because of the stored record.
+    ReplicaDeclined {
+        name: NetbiosName,
+        /// The replica's owner.
+        owner: Owner,
+        version: VersionId,
+    },
+    /// A member of a replicated list did not get into the stored record.
+    MemberDeclined {
+        name: NetbiosName,
+        address: Ipv4Addr,
+        /// The server with which the member has registered.
+        registrar: Owner,
+    },
+    /// A filter has kept a record out of a response, or has discarded it on arrival.
+    RecordWithheld {
+        name: NetbiosName,
+        owner: Owner,
+        version: VersionId,
+        /// The server that does not get the record, which may be this one.
+        from: Ipv4Addr,
+    },
+    /// A pull has left out the records of an unwanted `owner`, which a partner has up to `version`.
+    OwnerPassedOver { owner: Owner, version: VersionId },
     /// This server has learned that `owner` has assigned versions up to `version`, and has finished
     /// processing the records that it received for those versions.
     CaughtUp {

@@ -338,10 +338,12 @@ pub(super) fn apply_challenge_outcome(
             keep(&incoming, ctx)
         }
         ChallengeVerdict::Join => {
-            let mut joined = incoming;
+            let mut joined = incoming.clone();
             joined.kind = NameKind::Multihomed;
             joined.members.join(&stored.members);
-            store(Some(&stored), joined, ctx)
+            let outcome = store(Some(&stored), joined, ctx);
+            report_declined(&incoming, ctx);
+            outcome
         }
     }
 }
@@ -387,7 +389,23 @@ fn keep(incoming: &NameRecord, ctx: &mut Ctx<'_>) -> ApplyOutcome {
     let name = incoming.name;
     let owner = incoming.owner;
     ctx.observe(Observation::Conflict { name, incoming: owner, kept: true });
+    report_declined(incoming, ctx);
     ApplyOutcome::Unchanged
+}
+
+/// Reports that the stored record differs from `incoming`, and which of its members that lacks.
+fn report_declined(incoming: &NameRecord, ctx: &mut Ctx<'_>) {
+    let NameRecord { name, owner, version, .. } = *incoming;
+    ctx.observe(Observation::ReplicaDeclined { name, owner, version });
+    if incoming.kind != NameKind::InternetGroup || !incoming.is_active() {
+        return;
+    }
+    let stored = ctx.core.names.get(&name, &incoming.scope).map(Cow::into_owned);
+    for &Member { address, owner: registrar, .. } in incoming.members.iter() {
+        if !stored.as_ref().is_some_and(|stored| stored.has_address(address)) {
+            ctx.observe(Observation::MemberDeclined { name, address, registrar });
+        }
+    }
 }
 
 /// Discards an invalid replica. A replica that names this server as its owner is ignored silently.
@@ -513,6 +531,7 @@ fn merge_groups(
     if merged_owner == MergedOwner::Incoming {
         ctx.observe(Observation::ReplicaApplied { name, owner, version });
     }
+    report_declined(&incoming, ctx);
     ApplyOutcome::Stored
 }
 

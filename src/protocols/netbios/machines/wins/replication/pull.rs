@@ -170,7 +170,11 @@ impl Replication {
                 continue;
             }
             let known = ctx.core.pulled_up_to(owner);
-            if version <= known || !owner_wanted(&ctx.core.profile, owner) {
+            if version <= known {
+                continue;
+            }
+            if !owner_wanted(&ctx.core.profile, owner) {
+                ctx.observe(Observation::OwnerPassedOver { owner, version });
                 continue;
             }
             if !ctx.core.has_room_for(owner, new_owners) {
@@ -312,7 +316,15 @@ impl Replication {
             if let Some(soon) = records.get(index + PREFETCH_DISTANCE) {
                 ctx.core.names.prefetch(&soon.name, &soon.scope);
             }
-            let Some(record) = admit_replica(wire, fetch.owner, scope, ctx) else { continue };
+            let Some(record) = admit_replica(wire, fetch.owner, scope, ctx) else {
+                ctx.observe(Observation::RecordWithheld {
+                    name: wire.name,
+                    owner: fetch.owner,
+                    version: VersionId(wire.version),
+                    from: ctx.core.own.address(),
+                });
+                continue;
+            };
             if let Some(owner) = blocking_static(ctx.core, &record) {
                 ctx.observe(Observation::PullBlocked { partner: from, name: record.name, owner });
                 self.give_up_on(from, PullError::StaticRecord, ctx);

@@ -83,14 +83,19 @@ impl Replication {
         let visible = |record: &&NameRecord| {
             record.state != RecordState::Released
                 && (sends_empty_groups || !record.is_empty_group())
-                && in_scope(scope, record)
         };
         let own = ctx.core.own;
         let records = ctx.core.names.of_owner_unstamped(owner, range).filter(visible);
         let mut has_statics = false;
+        let mut withheld = Vec::new();
         let records = records.filter(|record| {
-            has_statics |= record.is_static();
-            statics || !record.is_static()
+            let is_in_scope = in_scope(scope, record);
+            has_statics |= is_in_scope && record.is_static();
+            let is_sent = is_in_scope && (statics || !record.is_static());
+            if !is_sent {
+                withheld.push((record.name, record.version));
+            }
+            is_sent
         });
         let records = records.map(|record| to_wire(record, own));
         let (handle, len_max) = (self.associations[&stream].peer_handle, ctx.message_len_max());
@@ -101,6 +106,9 @@ impl Replication {
             ctx.observe(Observation::ResponseTooLong { peer, owner });
             return self.abort(stream, PullError::Abandoned, ctx);
         };
+        for (name, version) in withheld {
+            ctx.observe(Observation::RecordWithheld { name, owner, version, from: peer });
+        }
         if has_statics && statics {
             self.note_statics_sent(stream, owner, first, ctx);
         } else if has_statics && partner.is_none() {

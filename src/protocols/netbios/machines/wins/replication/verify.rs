@@ -13,7 +13,7 @@ use super::job::{Fetch, next_due};
 use super::{Job, JobKind, Replication};
 use crate::machines::wins::core::Ctx;
 use crate::machines::wins::events::WinsEvent;
-use crate::machines::wins::io::EventSubject;
+use crate::machines::wins::io::{EventSubject, Observation};
 use crate::machines::wins::record::{NameRecord, Owner, VersionId};
 use std::borrow::Cow;
 use std::collections::VecDeque;
@@ -203,7 +203,11 @@ pub(super) fn compare(
                 ctx.core.put(kept, ctx.out);
             }
             // The owner holds another version, which replaces the replica.
-            Some(&found) => ctx.core.put(found.clone(), ctx.out),
+            Some(&found) => {
+                ctx.core.put(found.clone(), ctx.out);
+                let NameRecord { name, version, .. } = *found;
+                ctx.observe(Observation::ReplicaApplied { name, owner, version });
+            }
             // The owner no longer holds the name: delete it, and store any other record with that
             // version.
             None => {

@@ -238,6 +238,14 @@ impl Ctx<'_> {
         let changed_address = stored.as_ref().is_some_and(|stored| {
             stored.owner == self.core.own && !stored.has_address(request.address)
         });
+        let is_known_here = stored.as_ref().is_some_and(|stored| {
+            stored.members.find(request.address).is_some_and(|member| member.owner == self.core.own)
+        });
+        let is_renewal =
+            decision == Decision::Restamp || decision == Decision::TakeOver && is_known_here;
+        if request.request_kind != RequestKind::Refresh || !is_renewal {
+            self.observe(Observation::Registered { name: request.name, address: request.address });
+        }
         let mut record = match (decision, stored) {
             (Decision::Insert, _) | (_, None) => self.new_record(request),
             (Decision::Restamp | Decision::TakeOver, Some(stored)) => self.renewed(stored, request),
@@ -449,6 +457,7 @@ impl Ctx<'_> {
         record.version = version;
         record.stamp = stamp;
         self.core.changes.address_changes += 1;
+        self.observe(Observation::Registered { name: request.name, address: request.address });
         self.core.put(record, self.out);
         self.answer(request, Rcode::Ok);
     }

@@ -1,0 +1,454 @@
+//! The registrations of each entry, and which of them each server holds.
+//!
+//! An entry's *right answer* is its newest registration that a server still holds. It is "none" once the
+//! owner has tombstoned or deleted that registration, and any answer is right while it is released.
+
+use super::entries::{Answer, EntryId, EntryKind, Stored};
+use crate::machines::wins::{Owner, RecordState, VersionId};
+use winstorm_scenario::metrics::distribution::WaitEnd;
+
+/// The number of a registration, counted from 1.
+#[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
+pub(super) struct RegistrationId(u32);
+
+/// The registrations of a run.
+#[derive(Clone)]
+pub(super) struct Registrations {
+    all: Vec<Registration>,
+    /// The newest registration of each entry, from which [`Registration::older`] leads to the others.
+    newest: Vec<RegistrationId>,
+    /// What each server holds of each entry. A server holds nothing of the entries beyond the end.
+    holdings: Vec<Vec<Holding>>,
+}
+
+/// An answer that was registered with a server, or the *removal* of the next older one.
+#[derive(Copy, Clone)]
+pub(super) struct Registration {
+    /// [`Answer::NONE`] for a removal.
+    pub(super) answer: Answer,
+    pub(super) owner: Owner,
+    /// The owner's first version with this answer. A mere renumbering is no registration.
+    pub(super) version: VersionId,
+    older: RegistrationId,
+    /// The number of servers that hold it.
+    holders: u16,
+    is_released: bool,
+    /// Whether a server has ever refused it, which spares most entries a search among the disputes.
+    pub(super) was_refused: bool,
+}
+
+/// The right answer of an entry.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) struct Right {
+    pub(super) answer: Answer,
+    /// `None` if the entry has never been registered, or all its registrations are lost.
+    pub(super) registration: Option<RegistrationId>,
+}
+
+/// A record that a server has written or loaded.
+#[derive(Copy, Clone)]
+pub(super) struct Write {
+    pub(super) server: usize,
+    /// The server's address.
+    pub(super) own: Owner,
+    /// `None` if the server has no such record.
+    pub(super) stored: Option<Stored>,
+    pub(super) cause: Cause,
+    /// Whether the server has just given the record a version.
+    pub(super) is_new_version: bool,
+}
+
+/// The reason why a server's record may have changed.
+#[derive(Copy, Clone, PartialEq, Eq)]
+pub(super) enum Cause {
+    /// The server has started, and lacks whatever it has lost.
+    Start,
+    /// The holder has registered the entry.
+    Registration,
+    /// The holder has released the entry.
+    Release,
+    /// Replication, maintenance or an administrator.
+    Other,
+}
+
+/// The effect of a [`Write`] on its server.
+#[derive(Copy, Clone)]
+pub(super) struct Effect {
+    /// The server's answer before the write.
+    pub(super) before: Answer,
+    /// The registration that the server held before, if it now holds another or none.
+    pub(super) given_up: Option<RegistrationId>,
+    /// The way in which the write ends a wait of the server.
+    pub(super) end: WaitEnd,
+}
+
+/// A registration that a server holds, or none. One word, because a run has one for each server and entry.
+#[derive(Copy, Clone, PartialEq, Eq, Default)]
+struct Holding(u32);
+
+impl RegistrationId {
+    const NONE: RegistrationId = RegistrationId(0);
+
+    fn get(self) -> Option<RegistrationId> {
+        (self != RegistrationId::NONE).then_some(self)
+    }
+}
+
+impl Holding {
+    const NOTHING: Holding = Holding(0);
+    /// Marks a released record, for which the server gives a negative answer.
+    const SILENT: u32 = 1 << 31;
+
+    fn answering(registration: RegistrationId) -> Holding {
+        Holding(registration.0)
+    }
+
+    fn silent(registration: RegistrationId) -> Holding {
+        Holding(registration.0 | Holding::SILENT)
+    }
+
+    fn is_silent(self) -> bool {
+        self.0 & Holding::SILENT != 0
+    }
+
+    fn registration(self) -> Option<RegistrationId> {
+        RegistrationId(self.0 & !Holding::SILENT).get()
+    }
+}
+
+impl std::ops::Index<RegistrationId> for Registrations {
+    type Output = Registration;
+
+    #[inline]
+    fn index(&self, id: RegistrationId) -> &Registration {
+        &self.all[id.0 as usize - 1]
+    }
+}
+
+impl std::ops::IndexMut<RegistrationId> for Registrations {
+    #[inline]
+    fn index_mut(&mut self, id: RegistrationId) -> &mut Registration {
+        &mut self.all[id.0 as usize - 1]
+    }
+}
+
+impl Registration {
+    /// Returns the number of servers that hold the registration.
+    pub(super) fn holders(&self) -> usize {
+        self.holders.into()
+    }
+}
+
+impl Registrations {
+    pub(super) fn new(server_count: usize) -> Registrations {
+        Registrations {
+            all: Vec::new(),
+            newest: Vec::new(),
+            holdings: vec![Vec::new(); server_count],
+        }
+    }
+
+    /// Returns the right answer of `entry`.
+    #[inline]
+    pub(super) fn right(&self, entry: EntryId) -> Right {
+        for (id, registration) in self.of(entry) {
+            if registration.is_released {
+                return Right { answer: Answer::ANY, registration: Some(id) };
+            }
+            if registration.holders > 0 || registration.answer == Answer::NONE {
+                return Right { answer: registration.answer, registration: Some(id) };
+            }
+        }
+        Right { answer: Answer::NONE, registration: None }
+    }
+
+    /// Returns the answer that `server` holds for `entry`, whether or not the server runs.
+    #[inline]
+    pub(super) fn answer(&self, server: usize, entry: EntryId) -> Answer {
+        self.answer_of(self.holding(server, entry))
+    }
+
+    /// Returns the registration of `entry` that `server` holds.
+    pub(super) fn held(&self, server: usize, entry: EntryId) -> Option<RegistrationId> {
+        self.holding(server, entry).registration()
+    }
+
+    /// Returns the registrations and removals of `entry`, the newest first.
+    #[inline]
+    pub(super) fn of(
+        &self,
+        entry: EntryId,
+    ) -> impl Iterator<Item = (RegistrationId, &Registration)> {
+        let newest = self.newest.get(entry.index()).and_then(|id| id.get());
+        let ids = std::iter::successors(newest, |&id| self[id].older.get());
+        ids.map(|id| (id, &self[id]))
+    }
+
+    /// Records `write` for `entry`.
+    #[inline]
+    pub(super) fn store(&mut self, entry: EntryId, write: &Write) -> Effect {
+        let before = self.holding(write.server, entry);
+        let mut end = match write.cause {
+            Cause::Other => WaitEnd::Fulfilled,
+            Cause::Start | Cause::Registration | Cause::Release => WaitEnd::CutShort,
+        };
+        let after = match write.stored.filter(|stored| is_held(stored, write.own)) {
+            Some(stored) => self.hold(entry, before, &stored, write, &mut end),
+            None => {
+                self.lose(entry, before, write, &mut end);
+                Holding::NOTHING
+            }
+        };
+        let mut given_up = None;
+        if before.registration() != after.registration() {
+            given_up = before.registration();
+            if let Some(id) = given_up {
+                self[id].holders -= 1;
+                // Only the owner's record shows a release, and the replicas are still active.
+                if before.is_silent()
+                    && write.stored.is_none_or(|own| own.kind != EntryKind::Member)
+                {
+                    self[id].is_released = false;
+                }
+            }
+            if let Some(id) = after.registration() {
+                self[id].holders = self[id].holders.strict_add(1);
+            }
+        }
+        if before != after {
+            let holdings = &mut self.holdings[write.server];
+            if holdings.len() <= entry.index() {
+                holdings.resize(self.newest.len(), Holding::NOTHING);
+            }
+            holdings[entry.index()] = after;
+        }
+        Effect { before: self.answer_of(before), given_up, end }
+    }
+
+    /// Returns the holding of a server that has the entry in its record `stored`.
+    #[inline]
+    fn hold(
+        &mut self,
+        entry: EntryId,
+        before: Holding,
+        stored: &Stored,
+        write: &Write,
+        end: &mut WaitEnd,
+    ) -> Holding {
+        if stored.state != RecordState::Active {
+            // The tombstone of a normal group has a new version, but is no registration.
+            let same = before.registration().filter(|&id| self[id].answer == stored.answer);
+            let id = same.unwrap_or_else(|| self.identify(entry, stored, write));
+            let is_group = stored.kind == EntryKind::Group;
+            if stored.owner == write.own && (is_group || self[id].owner == write.own) {
+                self[id].is_released = true;
+                *end = WaitEnd::CutShort;
+            }
+            return if is_group { Holding::answering(id) } else { Holding::silent(id) };
+        }
+        if stored.registrar != write.own {
+            return Holding::answering(self.identify(entry, stored, write));
+        }
+
+        let id = if write.is_new_version && self.is_registration(entry, before, stored, write) {
+            // A record that its holder has defended is the result of a conflict.
+            if self.answer_of(before) != stored.answer {
+                *end = WaitEnd::CutShort;
+            }
+            self.add(entry, stored.answer, write.own, stored.version, Place::Newest)
+        } else {
+            self.identify(entry, stored, write)
+        };
+        if write.cause == Cause::Registration {
+            // The host has returned to a server that still has its record.
+            self.unlink(entry, id);
+            self.link(entry, id, Place::Newest);
+        }
+        // A released member comes back with the lists of the partners, which know of no release.
+        if stored.kind != EntryKind::Member || write.cause != Cause::Other {
+            self[id].is_released = false;
+        }
+        Holding::answering(id)
+    }
+
+    /// Returns whether the owner's new version `stored` registers the entry, and does not merely renumber,
+    /// defend or merge it.
+    fn is_registration(
+        &self,
+        entry: EntryId,
+        before: Holding,
+        stored: &Stored,
+        write: &Write,
+    ) -> bool {
+        let is_same =
+            |&id: &RegistrationId| (self[id].answer, self[id].owner) == (stored.answer, write.own);
+        match before.registration().filter(is_same) {
+            // One write is reported more than once.
+            Some(id) if self[id].version == stored.version && !before.is_silent() => false,
+            _ if write.cause == Cause::Registration => true,
+            Some(_) => before.is_silent() || self.right(entry).answer == Answer::NONE,
+            None => stored.kind != EntryKind::Member || stored.is_static,
+        }
+    }
+
+    /// Records that a server which held `before` no longer has the entry.
+    fn lose(&mut self, entry: EntryId, before: Holding, write: &Write, end: &mut WaitEnd) {
+        let Some(id) = before.registration().filter(|_| write.cause != Cause::Start) else {
+            return;
+        };
+        let held = self[id];
+        let is_owner = held.owner == write.own;
+        let Some(stored) = write.stored else {
+            // The tombstone of a normal group counts as a release, and so does its expiry.
+            let is_expired_group = held.is_released && !before.is_silent();
+            if is_owner && !is_expired_group {
+                // A deletion has no version, so no record can stand for it.
+                self.remove(entry, id, write.own, VersionId(u64::MAX));
+                *end = WaitEnd::CutShort;
+            }
+            return;
+        };
+        let is_tombstone = stored.state == RecordState::Tombstone;
+        if stored.owner != write.own {
+            // Nothing else tells of a removal by an owner that is not simulated.
+            if is_tombstone && stored.owner == held.owner && stored.version > held.version {
+                self.remove(entry, id, stored.owner, stored.version);
+            }
+            return;
+        }
+        let is_member = stored.kind == EntryKind::Member;
+        if !is_member || is_tombstone || is_owner && write.is_new_version {
+            self.remove(entry, id, write.own, stored.version);
+        } else if is_owner || write.cause == Cause::Release {
+            self[id].is_released = true;
+        } else {
+            // A merge or a full list has pushed out the member of another server.
+            return;
+        }
+        *end = WaitEnd::CutShort;
+    }
+
+    /// Records that `owner` has tombstoned or deleted the registration `id`, unless that is known.
+    fn remove(&mut self, entry: EntryId, id: RegistrationId, owner: Owner, version: VersionId) {
+        let newer = self.of(entry).take_while(|&(other, _)| other != id).last();
+        if newer.is_none_or(|(_, newer)| newer.answer != Answer::NONE) {
+            self.add(entry, Answer::NONE, owner, version, Place::Before(id));
+        }
+    }
+
+    /// Returns the registration from which `stored` descends, and adds one if the run has seen none.
+    #[inline]
+    fn identify(&mut self, entry: EntryId, stored: &Stored, write: &Write) -> RegistrationId {
+        // A list has the versions of its last owner, which say nothing about the members of others.
+        let has_own_version = stored.owner == stored.registrar;
+        let mut alike = None;
+        let mut has_later_version = false;
+        let mut has_owner = false;
+        for (id, known) in self.of(entry).filter(|(_, known)| known.owner == stored.registrar) {
+            if known.answer == stored.answer {
+                if !has_own_version || known.version <= stored.version {
+                    return id;
+                }
+                // An owner that has lost its database counts its versions anew.
+                alike.get_or_insert(id);
+            }
+            has_later_version |= has_own_version && known.version >= stored.version;
+            has_owner = true;
+        }
+        if let Some(id) = alike {
+            return id;
+        }
+        // The record comes from outside the run, or a conflict has joined it from two registrations.
+        let is_imported_replica =
+            write.cause == Cause::Start && stored.registrar != write.own && !has_owner;
+        let is_old =
+            has_later_version || is_imported_replica || stored.state != RecordState::Active;
+        let place = if is_old { Place::Oldest } else { Place::Newest };
+        let version = if has_own_version { stored.version } else { VersionId::ZERO };
+        self.add(entry, stored.answer, stored.registrar, version, place)
+    }
+
+    fn add(
+        &mut self,
+        entry: EntryId,
+        answer: Answer,
+        owner: Owner,
+        version: VersionId,
+        place: Place,
+    ) -> RegistrationId {
+        self.all.push(Registration {
+            answer,
+            owner,
+            version,
+            older: RegistrationId::NONE,
+            holders: 0,
+            is_released: false,
+            was_refused: false,
+        });
+        assert!(self.all.len() < Holding::SILENT as usize, "no memory holds so many registrations");
+        let id = RegistrationId(self.all.len() as u32);
+        if self.newest.len() <= entry.index() {
+            self.newest.resize(entry.index() + 1, RegistrationId::NONE);
+        }
+        self.link(entry, id, place);
+        id
+    }
+
+    fn link(&mut self, entry: EntryId, id: RegistrationId, place: Place) {
+        let older = match place {
+            Place::Newest => self.newest[entry.index()],
+            Place::Before(older) => older,
+            Place::Oldest => RegistrationId::NONE,
+        };
+        *self.link_to(entry, older) = id;
+        self[id].older = older;
+    }
+
+    fn unlink(&mut self, entry: EntryId, id: RegistrationId) {
+        *self.link_to(entry, id) = self[id].older;
+    }
+
+    /// Returns the place that leads to `target` among the registrations of `entry`.
+    fn link_to(&mut self, entry: EntryId, target: RegistrationId) -> &mut RegistrationId {
+        let newer = self.of(entry).take_while(|&(id, _)| id != target).last().map(|(id, _)| id);
+        match newer {
+            Some(newer) => &mut self[newer].older,
+            None => &mut self.newest[entry.index()],
+        }
+    }
+
+    #[inline]
+    fn holding(&self, server: usize, entry: EntryId) -> Holding {
+        self.holdings[server].get(entry.index()).copied().unwrap_or(Holding::NOTHING)
+    }
+
+    #[inline]
+    fn answer_of(&self, holding: Holding) -> Answer {
+        match holding.registration() {
+            Some(id) if !holding.is_silent() => self[id].answer,
+            _ => Answer::NONE,
+        }
+    }
+}
+
+/// A place among the registrations of an entry.
+#[derive(Copy, Clone)]
+enum Place {
+    Newest,
+    /// Just newer than this one.
+    Before(RegistrationId),
+    Oldest,
+}
+
+/// Returns whether the server `own` holds a registration in `stored`.
+#[inline]
+fn is_held(stored: &Stored, own: Owner) -> bool {
+    let has_entry = stored.answer != Answer::NONE;
+    has_entry
+        && match stored.state {
+            _ if stored.kind == EntryKind::Group => true,
+            RecordState::Active => true,
+            RecordState::Released => stored.owner == own,
+            RecordState::Tombstone => false,
+        }
+}

@@ -1,0 +1,567 @@
+//! Reads the records that the servers write, and keeps the right answers, disputes and waits in step.
+
+use super::disputes::{DISPUTE_TIME, DisputeState, Disputes, Refusal};
+use super::entries::{Answer, Entries, EntryId, EntryKind, Stored};
+use super::lag::{LAG, LagWait};
+use super::registrations::{Cause, Effect, RegistrationId, Registrations, Right, Write};
+use super::waits::{ChangeId, Lack, Waits};
+use crate::history::wins::recorder::ServerHistory;
+use crate::machines::wins::{
+    Core, NameKind, NameRecord, Observation, Owner, RecordState, VersionId,
+};
+use std::net::Ipv4Addr;
+use winstorm_base::{SimTime, SortedMap, SortedSet};
+use winstorm_scenario::metrics::Readings;
+use winstorm_scenario::metrics::distribution::WaitEnd;
+use winstorm_wire::{CodePage, NetbiosName, ScopeId};
+
+/// The propagation of the answers in a run.
+#[derive(Clone)]
+pub(crate) struct Propagation {
+    entries: Entries,
+    registrations: Registrations,
+    disputes: Disputes,
+    waits: Waits,
+    /// The servers that have ever run. A stopped server is judged by its database.
+    started: Vec<usize>,
+    /// The first version that each server has assigned at the latest instant at which it assigned any.
+    assigned: Vec<(SimTime, VersionId)>,
+    /// The version up to which a server has passed over an unwanted owner, by server and owner.
+    passed_over: SortedMap<(usize, Owner), VersionId>,
+}
+
+/// The database of a running server.
+#[derive(Copy, Clone)]
+pub(crate) struct Database<'a> {
+    pub(crate) server: usize,
+    pub(crate) core: &'a Core,
+    pub(crate) now: SimTime,
+}
+
+/// The time at which a server lost what it lacks at its next start.
+#[derive(Copy, Clone)]
+pub(crate) struct Stop {
+    /// The time at which the server stopped.
+    pub(crate) at: SimTime,
+    /// The time at which its disks were wiped or restored, if they were since.
+    pub(crate) disk_lost: Option<SimTime>,
+}
+
+/// The occasion on which records are read.
+#[derive(Copy, Clone)]
+enum Occasion {
+    Start(Stop),
+    /// The host with this address has registered or released a name.
+    Request(Cause, Ipv4Addr),
+    Other,
+}
+
+/// The times at which a write takes effect. They differ only for a loss.
+#[derive(Copy, Clone)]
+struct Times {
+    on_server: SimTime,
+    on_others: SimTime,
+}
+
+impl Times {
+    fn at(now: SimTime) -> Times {
+        Times { on_server: now, on_others: now }
+    }
+}
+
+impl Propagation {
+    pub(crate) fn new(server_count: usize) -> Propagation {
+        Propagation {
+            entries: Entries::default(),
+            registrations: Registrations::new(server_count),
+            disputes: Disputes::default(),
+            waits: Waits::new(server_count),
+            started: Vec::new(),
+            assigned: vec![(SimTime::MAX, VersionId::ZERO); server_count],
+            passed_over: SortedMap::new(),
+        }
+    }
+
+    /// Sets whether [`Propagation::past_lacks`] must have every lack, as a chart needs.
+    pub(crate) fn keep_each_lack(&mut self, keeps_each: bool) {
+        self.waits.keeps_each_lack = keeps_each;
+    }
+
+    /// Reads the database with which a server has started, after `stop`.
+    pub(crate) fn on_start(&mut self, database: Database<'_>, stop: Stop) {
+        if !self.started.contains(&database.server) {
+            self.started.push(database.server);
+            self.waits.on_first_start(database.server, database.now);
+        }
+        self.passed_over.retain(|&(server, _), _| server != database.server);
+        self.read_all(database, Occasion::Start(stop));
+    }
+
+    /// Reads the records of `name`, which may have changed.
+    #[inline]
+    pub(crate) fn on_record(&mut self, database: Database<'_>, name: NetbiosName) {
+        self.read(database, name, Occasion::Other);
+    }
+
+    /// Returns whether [`Propagation::on_observation`] needs `seen`. Most observations are of other kinds.
+    #[inline]
+    pub(crate) fn follows(seen: &Observation) -> bool {
+        !matches!(
+            seen,
+            Observation::Answered { .. }
+                | Observation::State { .. }
+                | Observation::ReplicaApplied { .. }
+        )
+    }
+
+    /// Follows an observation of a server. `server_at` returns the server that has an address.
+    #[inline]
+    pub(crate) fn on_observation(
+        &mut self,
+        database: Database<'_>,
+        seen: &Observation,
+        server_at: impl Fn(Ipv4Addr) -> Option<usize>,
+    ) {
+        let Database { server, now, .. } = database;
+        match *seen {
+            Observation::VersionAssigned { version, .. } if self.assigned[server].0 != now => {
+                self.assigned[server] = (now, version);
+            }
+            Observation::Registered { name, address } => {
+                self.read(database, name, Occasion::Request(Cause::Registration, address));
+            }
+            Observation::Releasing { name, from } => {
+                self.read(database, name, Occasion::Request(Cause::Release, from));
+            }
+            // A server does not report each record of its own that it recovers from a partner.
+            Observation::Pulled { owner, records: 1.., .. } if owner == database.core.own => {
+                self.read_all(database, Occasion::Other);
+            }
+            Observation::ReplicaDeclined { name, owner, version } => {
+                // The same response may have changed the record first.
+                self.read(database, name, Occasion::Other);
+                self.refuse_record(server, name, (owner, version), Refusal::Declined, now);
+            }
+            Observation::MemberDeclined { name, address, registrar } => {
+                self.refuse_member(server, name, address, registrar, now);
+            }
+            Observation::RecordWithheld { name, owner, version, from } => {
+                if let Some(server) = server_at(from) {
+                    self.refuse_record(server, name, (owner, version), Refusal::Withheld, now);
+                }
+            }
+            Observation::OwnerPassedOver { owner, version } => {
+                self.withhold_owner(server, owner, version, now);
+            }
+            _ => {}
+        }
+    }
+
+    /// Cuts short the lag of all servers that are behind when the run ends at `now`. `disk_lost` returns the
+    /// time at which a server that has not started since had its disks wiped or restored.
+    pub(crate) fn end(&mut self, now: SimTime, disk_lost: impl Fn(usize) -> Option<SimTime>) {
+        let lost = self.started.iter().filter_map(|&server| Some((server, disk_lost(server)?)));
+        let lost = Vec::from_iter(lost);
+        let unsettled = self.unsettled();
+        // A longer run may find these destroyed, and must not shorten their waits.
+        let until = |&entry: &EntryId| self.destruction(entry, &lost).unwrap_or(now);
+        let ends = Vec::from_iter(unsettled.iter().map(until));
+        for &server in &self.started {
+            for (&entry, &until) in unsettled.iter().zip(&ends) {
+                if let Some(missed) = self.missed(server, entry) {
+                    let missed = missed..ChangeId::CAUGHT_UP;
+                    self.waits.record_lag(server, missed, until, WaitEnd::CutShort);
+                }
+            }
+        }
+    }
+
+    /// Adds the lag and the disputes of a run that ended at `end`.
+    pub(crate) fn report(
+        &self,
+        servers: &[ServerHistory],
+        page: CodePage,
+        end: SimTime,
+        out: &mut Readings,
+    ) {
+        self.waits.lag.report(servers, out);
+        if let Some(wait) = self.longest_lag().filter(|wait| wait.end == WaitEnd::CutShort) {
+            let text = self.describe_lack(&servers[wait.server].name, wait.entry, page);
+            out.unfulfilled.insert(LAG.name.into(), text);
+        }
+        self.disputes.report(&self.entries, servers, page, end, out);
+        // A server that was never sent anything had nothing to dispute.
+        if self.waits.lag.has_arrival {
+            out.examined(&DISPUTE_TIME, &[]);
+        }
+    }
+
+    /// Says that the server `name` did not get the right answer of `entry`.
+    pub(crate) fn describe_lack(&self, name: &str, entry: EntryId, page: CodePage) -> String {
+        let record = self.entries.name_of(entry, page);
+        match self.entries.member_of(entry) {
+            Some(member) => format!("{name} stayed wrong about {member} in {record}"),
+            None => format!("{name} stayed wrong about {record}"),
+        }
+    }
+
+    /// Returns the longest wait of the replication lag that has ended.
+    pub(crate) fn longest_lag(&self) -> Option<&LagWait> {
+        self.waits.lag.longest.as_ref()
+    }
+
+    /// Returns the entries on which a server may be behind now.
+    pub(crate) fn unsettled(&self) -> Vec<EntryId> {
+        self.entries.all().filter(|&entry| !self.is_settled(entry)).collect()
+    }
+
+    /// Returns the present lack of `server` for `entry`, if it is behind.
+    pub(crate) fn open_lack(&self, server: usize, entry: EntryId) -> Option<Lack> {
+        Some(self.waits.lack(server, self.missed(server, entry)?, SimTime::MAX, WaitEnd::CutShort))
+    }
+
+    /// Returns the lacks of `server` that ended after `after`.
+    pub(crate) fn past_lacks(&self, server: usize, after: SimTime) -> impl Iterator<Item = Lack> {
+        self.waits.past_lacks(server, after)
+    }
+
+    /// Returns `true` if `entry` is or has been disputed.
+    pub(crate) fn was_disputed(&self, entry: EntryId) -> bool {
+        self.waits.was_disputed(entry)
+    }
+
+    /// Returns the entries that were disputed at `at`.
+    pub(crate) fn disputed_at(&self, at: SimTime) -> SortedSet<EntryId> {
+        let mut entries = self.disputes.at(at);
+        for entry in entries.clone() {
+            let fellows = self.entries.fellow_members(entry).into_iter();
+            entries.extend(fellows.filter(|&fellow| self.was_disputed(fellow)));
+        }
+        entries
+    }
+
+    /// Returns `true` if a dispute ended at `at`, or is still open if that is `None`.
+    pub(crate) fn has_dispute_until(&self, at: Option<SimTime>) -> bool {
+        self.disputes.has_one_until(at)
+    }
+
+    fn read_all(&mut self, database: Database<'_>, occasion: Occasion) {
+        let table = &database.core.names;
+        // In the order of the slots, the numbers of new entries do not depend on the table's hash key.
+        for record in (0..table.slot_count()).filter_map(|slot| table.in_slot(slot)) {
+            self.entries.plain(record.name);
+        }
+        for name in Vec::from_iter(self.entries.names()) {
+            self.read(database, name, occasion);
+        }
+    }
+
+    /// Reads the records of `name` in all scopes, because observations do not name the scope.
+    #[inline]
+    fn read(&mut self, database: Database<'_>, name: NetbiosName, occasion: Occasion) {
+        let table = &database.core.names;
+        let plain = self.entries.plain(name);
+        let unscoped = table.get(&name, &ScopeId::none());
+        if let Some(record) = &unscoped {
+            self.entries.include(plain, record);
+        }
+        for record in table.in_scopes(name) {
+            self.entries.include(plain, &record);
+        }
+        self.read_entry(database, plain, unscoped.as_deref(), None, occasion);
+        for index in 0..self.entries.further(plain).len() {
+            let further = &self.entries.further(plain)[index];
+            let scoped =
+                if further.scope.is_none() { None } else { table.get(&name, &further.scope) };
+            let record = if further.scope.is_none() { &unscoped } else { &scoped };
+            self.read_entry(database, further.id, record.as_deref(), further.member, occasion);
+        }
+    }
+
+    /// Follows what `record` says about `entry`, which is the record's name or its `member`.
+    #[inline]
+    fn read_entry(
+        &mut self,
+        Database { server, core, now }: Database<'_>,
+        entry: EntryId,
+        record: Option<&NameRecord>,
+        member: Option<Ipv4Addr>,
+        occasion: Occasion,
+    ) {
+        let (assigned_at, first_assigned) = self.assigned[server];
+        let is_new_version = assigned_at == now
+            && record.is_some_and(|own| own.owner == core.own && own.version >= first_assigned);
+        let is_about = |address| match (member, record) {
+            (Some(member), _) => member == address,
+            (None, Some(record)) => record.kind == NameKind::Group || record.has_address(address),
+            (None, None) => false,
+        };
+        let (cause, times) = match occasion {
+            // What a power cut has destroyed shows only at the restart. A run that ends before then counts
+            // the waits of the others in full, and a longer run must not shorten them.
+            Occasion::Start(Stop { at, disk_lost }) => {
+                (Cause::Start, Times { on_server: at, on_others: disk_lost.unwrap_or(now) })
+            }
+            Occasion::Request(cause, address) if is_about(address) => (cause, Times::at(now)),
+            // A multihomed record stays when one of its addresses is released.
+            Occasion::Request(Cause::Release, _) if member.is_none() => {
+                (Cause::Release, Times::at(now))
+            }
+            Occasion::Request(..) | Occasion::Other => (Cause::Other, Times::at(now)),
+        };
+        let stored = record.map(|record| Stored::of(record, member));
+        let write = Write { server, own: core.own, stored, cause, is_new_version };
+
+        let was_settled = self.is_settled(entry);
+        let effect = self.registrations.store(entry, &write);
+        if let Some(given_up) = effect.given_up {
+            self.on_giving_up(entry, given_up, &write);
+        }
+        // What a starting server has gained is new, and only what it has lost dates from its stop.
+        let times = if effect.given_up.is_some() { times } else { Times::at(now) };
+        self.update(entry, server, effect, was_settled, times);
+    }
+
+    /// Notes what a server knows of the registration `given_up`, which `write` has replaced.
+    fn on_giving_up(&mut self, entry: EntryId, given_up: RegistrationId, write: &Write) {
+        if write.cause == Cause::Start {
+            return self.disputes.forget(entry, write.server, &self.registrations);
+        }
+        let Some(stored) = write.stored.filter(|stored| stored.state == RecordState::Active) else {
+            return;
+        };
+        // The server will not be sent that record again, should it be or become the right one.
+        if stored.answer != self.registrations[given_up].answer {
+            let is_member = stored.kind == EntryKind::Member;
+            let refusal = if is_member { Refusal::LeftOut } else { Refusal::Declined };
+            self.disputes.refuse(given_up, write.server, refusal, &mut self.registrations);
+        }
+    }
+
+    /// Brings the dispute and the waits of `entry` up to date after `effect` on `server`. `was_settled` is
+    /// what [`Propagation::is_settled`] returned before.
+    #[inline]
+    fn update(
+        &mut self,
+        entry: EntryId,
+        server: usize,
+        effect: Effect,
+        was_settled: bool,
+        times: Times,
+    ) {
+        let right = self.registrations.right(entry);
+        let is_change = right.answer != self.waits.right(entry);
+        let dispute = self.update_dispute(entry, right, times.on_others, effect.end);
+        let mut missed = self.waits.oldest_missed(entry, effect.before);
+        if dispute == DisputeState::Began {
+            self.end_lag(entry, Some((server, missed)), times.on_others);
+        }
+
+        if is_change && !was_settled {
+            self.cut_short_on_others(entry, server, right.answer, times.on_others);
+        }
+        // Those that are still wrong at the end of a dispute wait anew.
+        if is_change || dispute == DisputeState::Ended {
+            let owner = match right.registration.or(effect.given_up) {
+                Some(id) => self.registrations[id].owner,
+                None => self.waits.owner(entry),
+            };
+            let change = self.waits.change(entry, right.answer, owner, times.on_others);
+            missed = missed.min(change);
+        }
+        if matches!(dispute, DisputeState::Began | DisputeState::Continues) {
+            self.waits.mark_disputed(entry);
+        }
+
+        let still_missed =
+            self.waits.oldest_missed(entry, self.registrations.answer(server, entry));
+        if missed < still_missed {
+            self.waits.catch_up(server, missed..still_missed, times.on_others, effect.end);
+        } else if still_missed < missed {
+            self.waits.set_back(server, entry, missed, times.on_server);
+        }
+    }
+
+    /// Decides whether `entry` is disputed from `at` on, and applies a change to the other members of its
+    /// list. A dispute that is over ends in the way `end`.
+    #[inline]
+    fn update_dispute(
+        &mut self,
+        entry: EntryId,
+        right: Right,
+        at: SimTime,
+        end: WaitEnd,
+    ) -> DisputeState {
+        let was_refused = right.registration.is_some_and(|id| self.registrations[id].was_refused);
+        let state = if was_refused || self.waits.was_disputed(entry) {
+            self.disputes.update(entry, right, &self.registrations, (at, end))
+        } else {
+            DisputeState::Undisputed
+        };
+        let fellows = self.entries.fellow_members(entry);
+        if fellows.iter().any(|&fellow| self.disputes.is_open(fellow)) {
+            return DisputeState::Continues;
+        }
+        for fellow in fellows {
+            if state == DisputeState::Began {
+                self.end_lag(fellow, None, at);
+            } else if state == DisputeState::Ended && self.waits.was_disputed(fellow) {
+                self.waits.change(fellow, self.waits.right(fellow), self.waits.owner(fellow), at);
+            }
+        }
+        state
+    }
+
+    /// Ends the lag of `entry` on all servers, because a dispute begins. `writer` is a server whose answer has
+    /// just changed, with the oldest change that it was behind until now.
+    fn end_lag(&mut self, entry: EntryId, writer: Option<(usize, ChangeId)>, at: SimTime) {
+        for &other in &self.started {
+            let missed = match writer {
+                Some((server, missed)) if server == other => missed,
+                _ => self.waits.oldest_missed(entry, self.registrations.answer(other, entry)),
+            };
+            if missed != ChangeId::CAUGHT_UP {
+                self.waits.record_lag(other, missed..ChangeId::CAUGHT_UP, at, WaitEnd::Fulfilled);
+            }
+        }
+        self.waits.mark_disputed(entry);
+    }
+
+    /// Ends the waits of the servers other than `server` whose answer for `entry` is about to be `right`.
+    fn cut_short_on_others(&mut self, entry: EntryId, server: usize, right: Answer, at: SimTime) {
+        for &other in self.started.iter().filter(|&&other| other != server) {
+            if right.accepts(self.registrations.answer(other, entry))
+                && let Some(missed) = self.missed(other, entry)
+            {
+                self.waits.catch_up(other, missed..ChangeId::CAUGHT_UP, at, WaitEnd::CutShort);
+            }
+        }
+    }
+
+    /// Records that `server` does not take the record of `name` that has this owner and version.
+    fn refuse_record(
+        &mut self,
+        server: usize,
+        name: NetbiosName,
+        (owner, version): (Owner, VersionId),
+        refusal: Refusal,
+        now: SimTime,
+    ) {
+        let plain = self.entries.plain(name);
+        // Of the names in several scopes, the record belongs to the one with the closest version.
+        let mut closest = self.registration_in(plain, owner, version).map(|id| (plain, id));
+        for further in self.entries.further(plain).to_vec() {
+            let Some(id) = self.registration_in(further.id, owner, version) else { continue };
+            let found = self.registrations[id];
+            if further.member.is_none() {
+                if closest
+                    .is_none_or(|(_, other)| self.registrations[other].version < found.version)
+                {
+                    closest = Some((further.id, id));
+                }
+            } else if refusal == Refusal::Withheld || found.answer == Answer::NONE {
+                // A server reports each member that it declines, but not each removal.
+                self.refuse(server, further.id, id, refusal, now);
+            }
+        }
+        if let Some((entry, id)) = closest {
+            self.refuse(server, entry, id, refusal, now);
+        }
+    }
+
+    /// Records that `server` has left the member `address`, which `registrar` has, out of the list `name`.
+    fn refuse_member(
+        &mut self,
+        server: usize,
+        name: NetbiosName,
+        address: Ipv4Addr,
+        registrar: Owner,
+        now: SimTime,
+    ) {
+        let plain = self.entries.plain(name);
+        for further in self.entries.further(plain).to_vec() {
+            if further.member == Some(address)
+                && let Some(id) = self.registration_in(further.id, registrar, VersionId(u64::MAX))
+                && self.registrations[id].answer != Answer::NONE
+            {
+                self.refuse(server, further.id, id, Refusal::LeftOut, now);
+            }
+        }
+    }
+
+    /// Records that a filter keeps the records of `owner` up to `version` from `server`.
+    fn withhold_owner(&mut self, server: usize, owner: Owner, version: VersionId, now: SimTime) {
+        if self.passed_over.insert((server, owner), version) == Some(version) {
+            return;
+        }
+        for entry in self.entries.all() {
+            if let Some(id) = self.registration_in(entry, owner, version) {
+                self.refuse(server, entry, id, Refusal::Withheld, now);
+            }
+        }
+    }
+
+    fn refuse(
+        &mut self,
+        server: usize,
+        entry: EntryId,
+        registration: RegistrationId,
+        refusal: Refusal,
+        now: SimTime,
+    ) {
+        let before = self.registrations.answer(server, entry);
+        // Servers keep refusing each other's records of a normal group, which all give the same answer.
+        if before == self.registrations[registration].answer {
+            return;
+        }
+        self.disputes.refuse(registration, server, refusal, &mut self.registrations);
+        let effect = Effect { before, given_up: None, end: WaitEnd::Fulfilled };
+        self.update(entry, server, effect, self.is_settled(entry), Times::at(now));
+    }
+
+    /// Returns the registration or removal of `entry` that the record of `owner` with `version` carries.
+    fn registration_in(
+        &self,
+        entry: EntryId,
+        owner: Owner,
+        version: VersionId,
+    ) -> Option<RegistrationId> {
+        let mut all = self.registrations.of(entry);
+        all.find(|(_, known)| known.owner == owner && known.version <= version).map(|(id, _)| id)
+    }
+
+    /// Returns the oldest change of `entry` that `server` is behind, if any.
+    #[inline]
+    fn missed(&self, server: usize, entry: EntryId) -> Option<ChangeId> {
+        let missed = self.waits.oldest_missed(entry, self.registrations.answer(server, entry));
+        (missed != ChangeId::CAUGHT_UP).then_some(missed)
+    }
+
+    /// Returns `true` if it is clear, without a look at each server, that none is behind on `entry`.
+    #[inline]
+    fn is_settled(&self, entry: EntryId) -> bool {
+        let right = self.registrations.right(entry);
+        match right.registration {
+            Some(id) => {
+                right.answer == Answer::ANY
+                    || self.registrations[id].holders() == self.started.len()
+            }
+            None => true,
+        }
+    }
+
+    /// Returns the time at which the right registration of `entry` was destroyed, if only servers among
+    /// `lost` held it. Each comes with the time at which it lost its disks.
+    fn destruction(&self, entry: EntryId, lost: &[(usize, SimTime)]) -> Option<SimTime> {
+        let right = self.registrations.right(entry).registration?;
+        let mut count = 0;
+        let mut latest = None;
+        for &(server, at) in lost {
+            if self.registrations.held(server, entry) == Some(right) {
+                count += 1;
+                latest = latest.max(Some(at));
+            }
+        }
+        latest.filter(|_| count == self.registrations[right].holders())
+    }
+}
