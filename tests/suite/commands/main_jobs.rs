@@ -103,6 +103,19 @@ fn the_convergence_curve_follows_the_pull_interval() {
 }
 
 #[test]
+fn in_the_convergence_template_the_partition_is_what_delays_the_servers() {
+    let folder = Workspace::with(&["convergence"]);
+    for interval in ["5min", "30min", "1h"] {
+        let set = format!("--set host.wins-*.wins.pull_interval={interval}");
+        let json = folder.run(0, &format!("run convergence.toml {set} --format json")).json();
+        let incidents = json["incidents"].as_array().unwrap();
+        let own = incidents.iter().find(|own| own["title"] == "fault.partition.convergence_time");
+        assert_contains(&own.unwrap()["blame"].to_string(), &["partition"]);
+    }
+    assert!(!folder.run(0, "run convergence.toml").stdout.contains("about the same"));
+}
+
+#[test]
 fn a_second_axis_gives_several_curves_and_a_metric_selects() {
     let folder = Workspace::with(&["convergence"]);
     let axes =
@@ -416,8 +429,8 @@ fault = [{ label = 'cut', at = '02:05', lasts = '10min', link_down = 'wan' }]",
 #[test]
 fn a_count_of_failures_that_is_not_all_of_them_says_so() {
     let folder = Workspace::with(&["convergence"]);
-    let text =
-        folder.run(1, "sweep convergence.toml --seeds 1..10 --set fault.partition.lasts=2h").stdout;
+    let sets = "--set fault.partition.lasts=2h --set host.wins-*.wins.pull_retries=3";
+    let text = folder.run(1, &format!("sweep convergence.toml --seeds 1..10 {sets}")).stdout;
     assert_contains(&text, &["10 failed", "for the reason below"]);
 }
 

@@ -147,7 +147,7 @@ fn the_records_of_an_unwanted_owner_are_disputed_and_have_no_endless_lag() {
 
 #[test]
 fn a_fault_that_would_end_after_the_run_has_no_convergence_time() {
-    let result = lab::run(&case("plain").replace("45min", "9h"));
+    let result = lab::run(&case("plain").replace("45min", "5h"));
     assert_figure(&result, CONVERGENCE, "absent");
     assert_figure(&result, LAG, "at least 13770");
     // One that never ends has held up replication since the name was registered.
