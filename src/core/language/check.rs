@@ -513,6 +513,7 @@ pub fn check_scalar(
         Kind::Time => values::time(text).map(drop),
         Kind::TimeRange => values::time_range(text).map(drop),
         Kind::TimeOfDay => values::time_of_day(text).map(drop),
+        Kind::TimeOfDayRange => values::time_of_day_range(text).map(drop),
         Kind::Calendar => values::calendar(text).map(drop),
         Kind::Odds => values::odds(text).map(drop),
         Kind::Amount => values::amount(text).map(drop),
@@ -576,6 +577,9 @@ pub fn describe(kind: &Kind) -> String {
             .into(),
         Kind::TimeRange => "a time such as \"09:00\" or a range such as \"09:00..10:00\"".into(),
         Kind::TimeOfDay => "a time of day such as \"02:00\"".into(),
+        Kind::TimeOfDayRange => {
+            "a time of day such as \"08:00\" or a range such as \"07:00..09:00\"".into()
+        }
         Kind::Calendar => "a date such as \"1998-03-02\"".into(),
         Kind::Odds => "a ratio such as \"1/200\" or a percentage such as \"0.5%\"".into(),
         Kind::Amount => "a number such as 10 or a percentage such as \"0.1%\"".into(),

@@ -33,6 +33,8 @@ pub enum Kind {
     TimeRange,
     /// A time of day, such as `02:00`.
     TimeOfDay,
+    /// A time of day or a range of them, which may span midnight, such as `23:30..00:30`.
+    TimeOfDayRange,
     /// A date, such as `1998-03-02`.
     Calendar,
     /// A probability or proportion, written as a ratio or a percentage.
@@ -85,7 +87,10 @@ pub enum Kind {
 impl Kind {
     /// Returns `true` if a value may be a range, from which each run draws at random.
     pub fn is_range(&self) -> bool {
-        matches!(self, Kind::Range | Kind::SignedRange | Kind::Drift | Kind::TimeRange)
+        matches!(
+            self,
+            Kind::Range | Kind::SignedRange | Kind::Drift | Kind::TimeRange | Kind::TimeOfDayRange
+        )
     }
 
     /// Returns whether `path`, which starts inside a value of this kind, leads only through keys that are

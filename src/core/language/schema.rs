@@ -175,6 +175,7 @@ fn text(kind: &Kind) -> Value {
     let pattern = match kind {
         Kind::Duration | Kind::Interval | Kind::Range | Kind::Signed | Kind::SignedRange => UNIT,
         Kind::Time | Kind::TimeRange | Kind::TimeOfDay | Kind::Calendar => UNIT,
+        Kind::TimeOfDayRange => UNIT,
         Kind::Drift | Kind::Odds | Kind::Bandwidth => UNIT,
         Kind::Size => r"\d",
         Kind::Address | Kind::Cidr => r"\d+(\.\d+){3}",

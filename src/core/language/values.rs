@@ -170,6 +170,25 @@ pub fn time_of_day(text: &str) -> Parsed<SimDuration> {
     }
 }
 
+/// Parses a range of times of day such as `07:00..09:00`, or a single time, into the times since the
+/// midnight before its start. The end of `23:00..01:00` is thus 25 hours. `24:00` is the same as `00:00`.
+///
+/// # Errors
+///
+/// Returns an error if either end is not a time of day.
+pub fn time_of_day_range(text: &str) -> Parsed<DurationRange> {
+    let read = |end: &str| match end.trim() {
+        "24:00" | "24:00:00" => Ok(SimDuration::ZERO),
+        end => time_of_day(end),
+    };
+    let (low, high) = text.split_once("..").unwrap_or((text, text));
+    let (low, high) = (read(low)?, read(high)?);
+    Ok(DurationRange {
+        low,
+        high: if high < low { high + SimDuration::from_days(1) } else { high },
+    })
+}
+
 /// Fails for a time such as `2:00 PM`, and suggests the same time on the 24-hour clock.
 fn refuse_12_hour_clock(text: &str) -> Parsed<()> {
     let lower = text.trim().to_ascii_lowercase();

@@ -429,6 +429,7 @@ fn type_name(kind: &Kind) -> String {
         Kind::Time => "time",
         Kind::TimeRange => "time or range",
         Kind::TimeOfDay => "time of day",
+        Kind::TimeOfDayRange => "time of day or range",
         Kind::Calendar => "date",
         Kind::Odds => "rate",
         Kind::Amount => "integer or rate",

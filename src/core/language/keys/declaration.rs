@@ -34,7 +34,7 @@ pub const fn can_hold(natural: &Kind, declared: &Kind) -> bool {
         | (Duration, Duration | Interval | TimeOfDay)
         | (SignedRange, SignedRange | Drift)
         | (Switch, Switch)
-        | (Range, Range)
+        | (Range, Range | TimeOfDayRange)
         | (Signed, Signed)
         | (Time, Time)
         | (TimeRange, TimeRange)

@@ -116,6 +116,17 @@ impl Value<'_> for SimDuration {
     }
 }
 
+impl Value<'_> for DurationRange {
+    const KIND: Kind = Kind::Range;
+
+    fn from_item(item: &Item, kind: &Kind) -> Option<Self> {
+        match alternative(&Self::KIND, kind) {
+            Kind::TimeOfDayRange => item.parse(values::time_of_day_range),
+            _ => item.parse(values::range),
+        }
+    }
+}
+
 impl Value<'_> for RangeInclusive<SimTime> {
     const KIND: Kind = Kind::TimeRange;
 
@@ -167,7 +178,6 @@ macro_rules! parsed_values {
     )*};
 }
 parsed_values! {
-    DurationRange: Range, values::range;
     SimTime: Time, values::time;
     i64: Signed, values::signed;
     Odds: Odds, values::odds;

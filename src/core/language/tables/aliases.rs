@@ -113,6 +113,8 @@ const ALIASES: Synonyms = &[
     (&["traffic", "load", "application", "applications", "apps"], &["workload"]),
     (&["targets", "target", "destinations"], &["names", "hosts", "to"]),
     (&["mobility"], &["roaming"]),
+    (&["daily", "working_hours", "office_hours", "working_day", "shift"], &["routine"]),
+    (&["days_off", "off_days", "weekend", "weekends"], &["off_on"]),
     (&["toxic", "toxics", "chaos", "failures", "errors", "incident"], &["fault"]),
     (&["action", "actions", "command", "commands", "script", "event"], &["step"]),
     // Expectations.

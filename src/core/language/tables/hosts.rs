@@ -67,7 +67,7 @@ pub struct HostKeys<'a> {
     #[key(setting, kind = Either(&[Address, List(&Text)]))]
     pub address: Option<&'a Item>,
     /// The time at which the host is powered on, a range to draw it from, or `off`. Default:
-    /// `00:00`, with a random `timer_phase`.
+    /// `00:00`, with a random `timer_phase`; with a `routine`, its first start.
     #[key(kind = Either(&[TimeRange, Keyword(&["off"])]))]
     pub boot: Spanned<'a, Option<RangeInclusive<SimTime>>>,
     /// The subnets of the host's additional adapters, or a table of subnets and addresses. A

@@ -70,7 +70,8 @@ pub struct ScenarioKeys<'a> {
     /// The random seed to use if the command line gives none.
     #[key(range = 0..=i64::MAX as u64, default = 1)]
     pub seed: u64,
-    /// The date of the first day (UTC), used for host clocks, packet captures and the timeline.
+    /// The date of the first day (UTC), used for host clocks, packet captures, the timeline and the
+    /// weekdays of a `routine`. The default is a Monday.
     #[key(kind = Calendar, default = "1998-03-02")]
     pub epoch: u64,
     /// A smaller version of the scenario for quick runs with `--small`, in which all expectations

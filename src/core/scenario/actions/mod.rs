@@ -4,6 +4,7 @@ pub(crate) mod conditions;
 mod invariants;
 mod investigator;
 mod registry;
+mod routine;
 mod steps;
 mod workloads;
 

@@ -1,6 +1,6 @@
 //! Steps that boot, shut down and move hosts.
 
-use crate::lower::{AddressOwner, PlanBuilder};
+use crate::lower::PlanBuilder;
 use crate::plan::facts::{Boots, Moves};
 use crate::plan::step::Step;
 use crate::plugin::keyword::{Keyword, keyword, table_keyword};
@@ -60,7 +60,8 @@ struct RoamKeys<'a> {
     /// The subnet to which the hosts move.
     #[key(required, kind = Ref("subnet"))]
     to: Option<&'a Item>,
-    /// The new IP address, if only one host moves. Default: the next free address.
+    /// The new IP address, if only one host moves. It can be one that the host has had, or that another
+    /// host has left in an earlier step. Default: the next address that no host has had.
     address: Spanned<'a, Option<Ipv4Addr>>,
 }
 
@@ -81,9 +82,8 @@ fn roam(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
                 "`address` cannot be used for a host that obtains its address automatically",
             );
         }
-        if let Some(host) = hosts.first() {
-            let owner = format!("host `{}` after its move", builder.plan.hosts[host.index()].name);
-            builder.take_address(to, address, &owner, node.span);
+        if let Some(&host) = hosts.first() {
+            builder.move_to_address(host, to, address, node.span);
         }
         addresses.push(address);
     } else {
@@ -93,9 +93,7 @@ fn roam(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Step> {
                 addresses.push(Ipv4Addr::UNSPECIFIED);
                 continue;
             }
-            let owner = format!("host `{}` after its move", builder.plan.hosts[host.index()].name);
-            let owner = AddressOwner::Other(owner.into());
-            let Some(address) = builder.require_free_address(to, owner, to_node.span) else {
+            let Some(address) = builder.move_to_free_address(*host, to, to_node.span) else {
                 break;
             };
             addresses.push(address);

@@ -26,6 +26,7 @@ pub(super) const WORKLOADS: &[Keyword<Workload>] = &[
          register their names with the same server.",
         boot_storm,
     ),
+    super::routine::ROUTINE,
     table_keyword(
         key("churn", Table(ChurnKeys::SPEC), "Repeatedly powers hosts off and on at random times."),
         "Users come and go: they shut down computers over lunch, close laptops, or let batteries \
@@ -252,7 +253,13 @@ fn roaming(builder: &mut PlanBuilder<'_>, table: &Table) -> Option<Workload> {
                 let moved = context.world.roam(host, there, address, context.sched);
                 assert!(moved.is_ok(), "a host can move to a free address: {moved:?}");
                 let to = &context.plan.subnets[there.index()].name;
-                let keys = |host: &str| format!("roam = {{ on = {host:?}, to = {to:?} }}");
+                // A step without `address` would never return to an address, as this workload does.
+                let is_static = !context.plan.hosts[host.index()].address.is_unspecified();
+                let keys = |host: &str| {
+                    let address =
+                        if is_static { format!(", address = '{address}'") } else { String::new() };
+                    format!("roam = {{ on = {host:?}, to = {to:?}{address} }}")
+                };
                 context.record_equivalent_entry("step", context.now(), host, keys);
             }
         }

@@ -37,6 +37,9 @@ fn pause_or_resume(host: HostId, begins: bool, context: &mut ActionContext<'_>) 
     if !begins {
         context.state.to_pause.remove(&host);
         context.world.resume(host, context.sched);
+        if context.state.is_off_duty(host) {
+            context.world.shut_down(host, context.sched);
+        }
     } else if matches!(state, HostState::On | HostState::Paused) {
         context.world.pause(host, context.sched);
     } else {

@@ -181,6 +181,9 @@ impl Normalizer<'_> {
                 let node_type = NODE_TYPES.iter().find(|(long, _)| long.eq_ignore_ascii_case(text));
                 let meant = match node_type {
                     Some(&(_, keyword)) if position.keys.ends_with(&["node_type"]) => keyword,
+                    _ if position.keys.ends_with(&["off_on"]) => {
+                        weekday_of(text, words).unwrap_or(text)
+                    }
                     _ => text.as_str(),
                 };
                 if let Some(word) = words.iter().find(|word| word.eq_ignore_ascii_case(meant)) {
@@ -198,4 +201,12 @@ impl Normalizer<'_> {
             None => position.element(),
         }
     }
+}
+
+/// Returns the one of `weekdays` that `text` abbreviates or makes plural, as `Sat` and `Sundays` do.
+fn weekday_of<'a>(text: &str, weekdays: &[&'a str]) -> Option<&'a str> {
+    let text = text.trim().trim_end_matches('.').to_ascii_lowercase();
+    let is_meant = |weekday: &&str| format!("{}s", weekday.to_ascii_lowercase()).starts_with(&text);
+    // Two letters tell all weekdays apart.
+    weekdays.iter().copied().find(is_meant).filter(|_| text.len() >= 2)
 }

@@ -47,6 +47,11 @@ impl<'a> PlanBuilder<'a> {
             } else if own.boot == Boot::Off {
                 let why = "the timers of a host that a step boots follow that boot";
                 self.warn_no_effect(keys.timer_phase.entry, why);
+            } else if let Boot::ByWorkload(workload) = own.boot
+                && self.plan.workloads[workload.index()].workload.work.is_some()
+            {
+                let why = "the timers of a host that a routine starts follow that start";
+                self.warn_no_effect(keys.timer_phase.entry, why);
             }
         }
     }

@@ -20,6 +20,7 @@ mod keywords;
 mod members;
 mod metrics;
 mod moments;
+mod moves;
 mod name_map;
 mod names;
 mod network;
@@ -113,6 +114,7 @@ pub(crate) fn lower(
         occurrence_count: 0,
         addresses: SortedMap::new(),
         written_addresses: SortedSet::new(),
+        moved: moves::MovedHosts::default(),
         reserved: SortedSet::new(),
         address_pools: Vec::new(),
         next_address: Vec::new(),

@@ -86,6 +86,8 @@ pub struct PlanBuilder<'a> {
     pub(super) addresses: SortedMap<Ipv4Addr, AddressOwner>,
     /// The addresses that the scenario assigns explicitly.
     pub(super) written_addresses: SortedSet<Ipv4Addr>,
+    /// The addresses between which steps move hosts.
+    pub(super) moved: super::moves::MovedHosts,
     /// Addresses reserved by protocols, which are never assigned automatically.
     pub reserved: SortedSet<Ipv4Addr>,
     /// The address ranges that servers lease to clients, in ascending order of their first address.

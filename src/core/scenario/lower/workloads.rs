@@ -3,9 +3,13 @@
 use super::PlanBuilder;
 use super::plan_builder::tables_in;
 use crate::metrics::impact::Unread;
+use crate::plan::routine::Routine;
+use crate::plan::scenario_plan::Plan;
 use crate::plan::workload::{ProbePlan, WorkloadPlan};
 use crate::source::assumption::{Assumption, AssumptionKind, ImpactGuess};
 use crate::source::variation::{Edit, Variation};
+use crate::world::types::WorkloadRef;
+use crate::world::world_plan::Boot;
 use winstorm_base::{SimDuration, SortedSet};
 use winstorm_language::Keys;
 use winstorm_language::document::{Item, Span};
@@ -82,6 +86,25 @@ impl PlanBuilder<'_> {
                     is_estimated: keys.estimated,
                     observed_in: keys.observed_in.value,
                 });
+            }
+        }
+        self.leave_first_boots_to_routines();
+    }
+
+    /// Keeps each host with a routine off until its first start, unless a key or a boot storm says when it
+    /// boots. The storm may come later in the file, so all workloads must have been read.
+    fn leave_first_boots_to_routines(&mut self) {
+        let Plan { world, workloads, .. } = &mut self.plan;
+        let hosts = &mut world.hosts;
+        for (workload, entry) in (0..).map(WorkloadRef).zip(workloads.iter()) {
+            if !entry.workload.facts.has::<Routine>() {
+                continue;
+            }
+            for host in &entry.workload.hosts {
+                let boot = &mut hosts[host.index()].boot;
+                if *boot == Boot::Unspecified {
+                    *boot = Boot::ByWorkload(workload);
+                }
             }
         }
     }

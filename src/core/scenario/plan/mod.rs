@@ -8,6 +8,7 @@ pub(crate) mod installed;
 pub(crate) mod memory;
 pub(crate) mod memory_use;
 pub(crate) mod reliability;
+pub(crate) mod routine;
 pub(crate) mod scenario_plan;
 pub(crate) mod step;
 pub(crate) mod swarm;

@@ -50,7 +50,7 @@ pub(crate) type Work =
 /// The result of one iteration of a workload on a host, which says when the host acts next.
 #[derive(Copy, Clone, PartialEq, Eq, Default, Debug)]
 pub struct NextWork {
-    /// The time at which the host will be back up, if this iteration took it down.
+    /// The time at which the host is powered on, as when this iteration took it down.
     pub returns_at: Option<SimTime>,
     /// The delay until the next iteration, or `None` if the host has finished.
     pub after: Option<SimDuration>,

@@ -61,6 +61,9 @@ pub struct ActionState {
     to_boot: SortedSet<HostId>,
     /// Hosts that a fault has stopped or kept from booting, and that have not come up since.
     stopped: SortedSet<HostId>,
+    /// Hosts that their routine has stopped, and that nothing has powered on since. They stay off when a
+    /// fault or another workload lets go of them.
+    off_duty: SortedSet<HostId>,
     /// Hosts to pause when they come up, because they were not running when a pause began.
     pub(crate) to_pause: SortedSet<HostId>,
     /// Hosts that came up during the current event and must now be paused.
@@ -120,10 +123,11 @@ impl ActionContext<'_> {
     /// Prevents `host` from booting until a matching call to `release_down`. Calls from overlapping
     /// faults are counted.
     ///
-    /// If the host is not off at the time of this call, it boots again after the last release.
+    /// If the host is neither off nor off duty at the time of this call, it boots again after the last
+    /// release.
     pub fn keep_down(&mut self, host: HostId) {
         self.hold(host, DOWN, 0, true);
-        if self.world.host(host).state() != HostState::Off {
+        if self.world.host(host).state() != HostState::Off && !self.state.is_off_duty(host) {
             self.state.to_boot.insert(host);
         }
     }
@@ -161,8 +165,29 @@ impl ActionContext<'_> {
         }
     }
 
+    /// Shuts `host` down on behalf of its routine, and cancels a boot that waits for the end of a fault. A
+    /// paused host shuts down when it resumes.
+    pub(crate) fn go_off_duty(&mut self, host: HostId) {
+        let was_due = self.state.to_boot.remove(&host);
+        if was_due || self.world.host(host).has_booted() {
+            self.state.off_duty.insert(host);
+        }
+        self.world.shut_down(host, self.sched);
+    }
+
+    /// Undoes [`Self::go_off_duty`] without booting `host`. Returns whether the host was off duty.
+    pub(crate) fn go_on_duty(&mut self, host: HostId) -> bool {
+        let was_off_duty = self.state.off_duty.remove(&host);
+        if was_off_duty {
+            // A fault that has ended in the meantime does not delay this start.
+            self.state.stopped.remove(&host);
+        }
+        was_off_duty
+    }
+
     /// Boots `host` as soon as no fault keeps it powered off.
     pub fn boot(&mut self, host: HostId) {
+        self.go_on_duty(host);
         if self.held(host, DOWN).next().is_some() {
             self.state.to_boot.insert(host);
             self.state.stopped.insert(host);
@@ -340,6 +365,7 @@ impl ActionState {
             held: SortedMap::new(),
             to_boot: SortedSet::new(),
             stopped: SortedSet::new(),
+            off_duty: SortedSet::new(),
             delayed_boots: Vec::new(),
             delayed_pauses: Vec::new(),
             to_pause: SortedSet::new(),
@@ -354,9 +380,15 @@ impl ActionState {
     }
 
     /// Returns `true` if `host` is paused, or if a fault has stopped it or kept it from booting and
-    /// it has not come up since.
+    /// it has not come up since. Returns `false` while the host would be off anyway, by its routine.
     pub fn is_down_by_fault(&self, host: HostId, world: &World) -> bool {
-        self.stopped.contains(&host) || world.host(host).state() == HostState::Paused
+        let is_down = self.stopped.contains(&host) || world.host(host).state() == HostState::Paused;
+        is_down && !self.is_off_duty(host)
+    }
+
+    /// Returns `true` if the routine of `host` has stopped it, and nothing has powered it on since.
+    pub fn is_off_duty(&self, host: HostId) -> bool {
+        self.off_duty.contains(&host)
     }
 
     /// Returns whether `host` is paused, or will be as soon as it comes up.

@@ -297,8 +297,7 @@ pub enum Boot {
         /// The latest boot time.
         high: SimTime,
     },
-    /// The host boots at a time chosen by the given workload, which starts many hosts together (a
-    /// boot storm).
+    /// The host boots at a time chosen by the given workload, a boot storm or a routine.
     ByWorkload(WorkloadRef),
     /// Only when a step boots the host.
     Off,

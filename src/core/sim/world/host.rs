@@ -65,6 +65,11 @@ pub struct Host {
 }
 
 impl Host {
+    /// Returns whether the host has been powered on at some time.
+    pub fn has_booted(&self) -> bool {
+        self.boots > 0
+    }
+
     pub(crate) fn new(spec: super::HostSpec, interface: InterfaceId, timer: TimerId) -> Host {
         Host {
             state: HostState::Off,

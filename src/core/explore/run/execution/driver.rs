@@ -202,6 +202,10 @@ impl Driver {
         let host = HostId(actor.0);
         let event_kind = event.payload & !kind::INDEX;
         let index = (event.payload & kind::INDEX) as usize;
+        // A host that `churn` took down does not return after its routine has ended the day.
+        if event_kind == kind::BACK && self.action_state.is_off_duty(host) {
+            return;
+        }
         let is_boot = matches!(event_kind, kind::BOOT | kind::BACK);
         if is_boot {
             timeline.trace_text(now, actor, IncidentKind::Lifecycle, "is powered on");
@@ -256,7 +260,7 @@ impl Driver {
                 self.occurrences[index].cut_off = cut_off;
             }
             self.note_repairs(now, event_kind, world);
-        } else if event.payload == kind::BOOT
+        } else if is_boot
             && self.reachability.add_booted(host)
             && self.reachability.is_improved_by(host, &self.plan, world, now)
             || is_boot && self.plan.failover_set_of(host).is_some()

@@ -9,7 +9,7 @@ use super::times::{ends_of, exactly, grain_within, shift, time_at, time_form};
 use crate::studies::scenario_text::layout::inline;
 use crate::studies::scenario_text::node::{NodeForm, NodePath, ScenarioNode};
 use std::sync::Arc;
-use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime, sort_by_key};
+use winstorm_base::{RngFactory, RngStream, SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_language::document::override_value;
 use winstorm_language::grammar::Kind;
 use winstorm_language::tables::{
@@ -156,15 +156,45 @@ pub(super) fn workloads_as_drawn(best: &Counterexample) -> Vec<Candidate> {
             continue;
         }
         let Some(actions) = best.drawn.actions_of(WorkloadRef(index as u32)) else { continue };
-        let actions = actions.to_vec();
+        let mut actions = actions.to_vec();
+        let boots_off = keep_off_until_booted(best, WorkloadRef(index as u32), &mut actions);
         let path = vec![list, index];
         let description = format!("replace workload {} with fixed steps", workload.name);
         candidates.push(Candidate::new(description, move |scenario| {
+            for entry in &boots_off {
+                scenario.at_mut(entry).set(HostKeys::BOOT, NodeForm::Text("off".to_string()));
+            }
             scenario.cut(&[&path]);
             add_actions(scenario, &actions);
         }));
     }
     candidates
+}
+
+/// Returns the entries of the hosts that only `workload` powers on, which would boot at 00:00 without it.
+/// For the other hosts of these entries, which do boot then, adds a step to `actions`.
+fn keep_off_until_booted(
+    best: &Counterexample,
+    workload: WorkloadRef,
+    actions: &mut Vec<WorkloadAction>,
+) -> Vec<NodePath> {
+    let Some(table) = best.scenario.index_of(ScenarioKeys::HOST) else { return Vec::new() };
+    let boots =
+        SortedMap::from_iter(best.plan.hosts.iter().map(|host| (host.name.clone(), host.boot)));
+    let mut paths = Vec::new();
+    for (index, entry) in best.scenario.children[table].children.iter().enumerate() {
+        let names = hosts_of(entry);
+        let has_boot = |name: &String, boot: Boot| boots.get(name) == Some(&boot);
+        if !names.iter().any(|name| has_boot(name, Boot::ByWorkload(workload))) {
+            continue;
+        }
+        paths.push(vec![table, index]);
+        for name in names.iter().filter(|name| has_boot(name, Boot::Unspecified)) {
+            let keys = format!("boot = {name:?}");
+            actions.push(WorkloadAction { at: SimTime::ZERO, list: ScenarioKeys::STEP, keys });
+        }
+    }
+    paths
 }
 
 fn add_action<'a>(scenario: &'a mut ScenarioNode, action: &WorkloadAction) -> &'a mut ScenarioNode {

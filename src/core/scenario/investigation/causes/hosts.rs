@@ -115,7 +115,11 @@ fn was_down(host: HostId, (since, until): (SimTime, SimTime), inquiry: &mut Inqu
 /// Reports how `outage` began and ended, and the fault or step that caused it.
 fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
     let until = outage.until.unwrap_or(SimTime::MAX);
-    let step = latest_stopping_step(host, |at| may_have_started(at, &outage), inquiry);
+    let routine = routine_behind(host, &outage, inquiry);
+    // A step of an earlier day has no part in the evening's shutdown.
+    let is_recent = |at: SimTime| routine.is_none_or(|(_, earliest)| earliest <= at);
+    let step =
+        latest_stopping_step(host, |at| may_have_started(at, &outage) && is_recent(at), inquiry);
     // Of a fault and a step, the later one is to blame.
     let fault = fault_behind(host, &outage, inquiry)
         .filter(|fault| step.is_none_or(|step| step.at < fault.from));
@@ -151,7 +155,7 @@ fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
     let by = match (fault, step.or_else(|| inquiry.view.plan.steps.iter().find(is_at_start))) {
         (Some(fault), _) => format!(" because of the fault `{}`", fault.label),
         (_, Some(step)) => format!(" by the step `{}`", step.label),
-        _ => String::new(),
+        _ => routine.map_or(String::new(), |(name, _)| format!(" by the routine `{name}`")),
     };
     let end = match inquiry.view.world.host(host).state() {
         _ if until <= inquiry.at => format!("was not running until {}", clock(until)),
@@ -163,6 +167,22 @@ fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
         format!("{} {verb} at {}{by}, and {end}.", inquiry.name(host), clock(outage.from));
     inquiry.stopped(host, CauseKind::Event, code, summary).fault =
         fault.map(|fault| fault.label.to_string());
+}
+
+/// Returns the name of the routine of `host` if `outage` is a shutdown at the end of a shift, together with
+/// the earliest time for that.
+fn routine_behind<'a>(
+    host: HostId,
+    outage: &HostOutage,
+    inquiry: &Inquiry<'a>,
+) -> Option<(&'a str, SimTime)> {
+    /// The time that a shutdown is assumed to take at most.
+    const SHUTDOWN_MAX: SimDuration = SimDuration::from_mins(5);
+    let (name, routine) = inquiry.view.plan.routine_of(host)?;
+    let shift = routine.shift_at(outage.from);
+    let earliest = routine.earliest_stop(shift);
+    let is_in_time = (earliest..routine.latest_stop(shift) + SHUTDOWN_MAX).contains(&outage.from);
+    (is_in_time && outage.stop == Some(StopKind::ShutDown)).then_some((name, earliest))
 }
 
 /// Returns the fault that kept `host` off when it would otherwise have booted during `outage`. `first` is the
