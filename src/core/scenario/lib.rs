@@ -91,6 +91,7 @@ pub use observation::host_history::{
 };
 pub use observation::host_view::{HostView, NameReader};
 pub use observation::invariant::{Checking, InvariantLog, InvariantSet};
+pub use plan::choice::PartChoice;
 pub use plan::entry::EntryRef;
 pub use plan::expectation::{ExpectKind, ExpectPlan, Moment, Period};
 pub use plan::facts::{

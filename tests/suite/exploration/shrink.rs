@@ -150,6 +150,35 @@ fn a_swarm_and_churn_are_replaced_with_fixed_events() {
 }
 
 #[test]
+#[ignore = "slow"]
+fn roaming_is_replaced_with_moves_that_return_to_an_address() {
+    let fixture = ShrinkFixture::with(include_str!("../data/shrink_roaming_laptop.toml"));
+    let (_, text, plan) = fixture.shrunk("");
+    assert!(plan.workloads.is_empty() && text.contains("roam = "));
+}
+
+#[test]
+#[ignore = "slow"]
+fn a_routine_and_a_random_link_are_replaced_with_fixed_events() {
+    let fixture = ShrinkFixture::with(
+        r#"
+title = "a server misses the morning"
+duration = "12h"
+subnet."s-{1..3}" = "10.{n}.0.0/24"
+link."line-{2..3}".joins = ["s-1", "s-{n}"]
+host.wins = { on = "s-1", wins = true }
+host."pc-{2..3}" = { on = "s-{n}", nbt.servers = ["wins"] }
+workload.office.routine = { hosts = "pc-*", starts = "07:00..08:00", stops = "17:00..19:00" }
+fault = [{ at = "05:00..06:00", every = "1d", lasts = "6h", link_down = "one of line-*" }]
+step = [{ at = "09:00", every = "1h", lookup = { on = "pc-*", name = "wins" } }]
+expect = [{ always = "found", lookup_success.at_least = "100%" }]
+"#,
+    );
+    let (_, text, plan) = fixture.shrunk("");
+    assert!(plan.workloads.is_empty() && text.contains("link_down = \"line"), "{text}");
+}
+
+#[test]
 fn file_paths_are_relative_to_the_output() {
     let fixture = ShrinkFixture::with(
         "title = 'a table'\nduration = '1h'\nsubnet = { a = '10.1.0.0/24', b = '10.2.0.0/24' }\n\

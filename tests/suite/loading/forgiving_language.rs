@@ -434,12 +434,17 @@ fn pasted_values_are_accepted() {
 #[test]
 fn errors_say_what_to_write() {
     for (more, message) in [
-        ("[[step]]\nboot = 'last'\nat = '00:30..00:31'", "not a range; did you mean `00:30`?"),
+        (
+            "[[step]]\nboot = 'last'\nevery = '1min'\nuntil = '00:30..00:31'",
+            "not a range; did you mean `00:30`?",
+        ),
         ("link.wan.loss = '1%..2%'", "`loss` takes a single value"),
         ("link.wan.delay = '5-10ms'", "did you mean `5ms..10ms`?"),
         ("[[step]]\nboot = 'last'\nat = '2:00 PM'", "did you mean `14:00`?"),
-        ("[[fault]]\ncrash = 'last'\nat = '1s..2s'\nevery = '9min'", "give `at` one time"),
-        ("[[fault]]\ncrash = 'last'\nbetween = '1s..2s'\nevery = '9min'", "give `at` one time"),
+        (
+            "[[fault]]\ncrash = 'last'\nbetween = '1s..9s'\nevery = '9min'\nuntil = '5s'",
+            "as late as",
+        ),
         ("[[fault]]\ncrash = 'last, wins'\nat = '1s'", r#"["last", "wins"]"#),
         ("host.client-2.boot = '1s'\nvary.a.b.remove = ['host.client-2']", "is part of"),
         ("host.client-2.address = '10.1.0.13'", "assigned automatically"),

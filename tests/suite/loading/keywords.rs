@@ -24,6 +24,7 @@ const RUN: &[&str] = &[
     include_str!("../figures/expectations.rs"),
     include_str!("../simulation/fault_effects.rs"),
     include_str!("../simulation/triggers.rs"),
+    include_str!("../simulation/routines.rs"),
     include_str!("../simulation/sites.rs"),
     include_str!("../figures/unfinished_intervals.rs"),
     include_str!("../simulation/registries.rs"),

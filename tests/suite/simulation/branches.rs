@@ -120,6 +120,34 @@ fn branches_of_random_scenarios_equal_runs_from_zero_and_leave_their_parent_alon
 }
 
 #[test]
+fn branches_with_routines_repeating_steps_and_random_links_equal_runs_from_zero() {
+    let week = r#"
+title = "three days"
+duration = "3d"
+subnet."s-{1..3}" = "10.{n}.0.0/24"
+link."line-{2..3}".joins = ["s-1", "s-{n}"]
+host.wins = { on = "s-1", wins = true }
+host."pc-{1..3}" = { on = "s-{n}", nbt.servers = ["wins"] }
+workload.office.routine = { hosts = "pc-*", starts = "07:00..11:00", stops = "17:00..19:00" }
+[[fault]]
+at = "08:00..12:00"
+every = "3h..9h"
+lasts = "1h"
+link_down = "one of line-*"
+"#;
+    let step = "[[step]]\nat = '08:00..12:00'\nevery = '1h..3h'\nlookup = { on = 'pc-2', name = 'pc-3' }\n";
+    let outage = "[[fault]]\nat = '1d 16:00'\nlasts = '8h'\npower_cut = 'pc-2'\n";
+    for text in [week.to_string(), format!("{week}{step}")] {
+        let parent = plan(&text);
+        let snapshots = &snapshots_of(&parent);
+        assert!(check(&plan(&format!("{text}{outage}")), snapshots) > 0);
+        for at in ["09:30", "1d 12:00"] {
+            check_with(&parent, snapshots, |options| options.fork = Fork::new(time_at(at), 1));
+        }
+    }
+}
+
+#[test]
 fn steps_that_are_added_to_a_snapshot_change_only_the_digests() {
     let cases =
         Vec::from_iter((0..sized(30, 2)).flat_map(|seed| Family::ALL.map(|family| (family, seed))));

@@ -21,7 +21,7 @@ fn step_decides(base: &str, step: &str, expect: &str) {
 
 #[test]
 fn every_workload_and_every_step_is_tested_here() {
-    let source = include_str!("workloads_and_steps.rs");
+    let source = concat!(include_str!("workloads_and_steps.rs"), include_str!("routines.rs"));
     // The registry and cluster steps come last and have their own tests.
     let steps = winstorm::plugins().keywords(|p| p.keywords.steps).map(|word| word.key.name);
     for word in steps.take_while(|word| *word != "set_registry") {

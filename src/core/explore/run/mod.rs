@@ -222,6 +222,7 @@ pub fn run_keeping_world(
         ..evaluated
     };
     result.timeline.step_times.clone_from(&schedule.step_times);
+    result.timeline.step_repetitions.clone_from(&schedule.step_repetitions);
     result.decode_names(plan.code_page);
     result.account = Account::without_blame(&result);
     Ok((result, world))
@@ -417,6 +418,7 @@ fn evaluate(
             notable: observers.timeline.notable,
             notable_left_out: observers.timeline.notable_left_out,
             step_times: Vec::new(),
+            step_repetitions: Default::default(),
             change_times: driver.change_times,
             storms: plan.storms().filter(|storm| storm.from <= end).collect(),
         },

@@ -9,13 +9,16 @@ use std::sync::Arc;
 use swarm::thin_out;
 use winstorm_base::{Fork, RngFactory, RngStream, SimDuration, SimTime, SortedMap, sort_by_key};
 use winstorm_scenario::{
-    AwaitedEvent, EntryRef, FaultPlan, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan,
-    StepRef, SwarmPlan,
+    AwaitedEvent, EntryRef, FaultRef, FaultSchedule, Moment, Occurrence, Period, Plan, StepRef,
+    SwarmPlan,
 };
 use winstorm_sim::HostId;
 
 /// The time at which each trigger has fired.
 pub(crate) type Firings = SortedMap<EntryRef, SimTime>;
+
+/// The times after the first of each step that repeats, in order.
+pub(crate) type StepRepetitions = SortedMap<StepRef, Vec<SimTime>>;
 
 /// The options that determine the events of a run of a given plan; see [`crate::RunOptions`].
 #[derive(Clone, Default)]
@@ -45,6 +48,7 @@ pub(crate) struct PlannedOccurrence {
     pub from: SimTime,
     pub until: Option<SimTime>,
     pub hosts: Arc<[HostId]>,
+    chosen_parts: Box<[u32]>,
     hits_one_message: bool,
 }
 
@@ -54,8 +58,9 @@ pub(crate) struct Schedule {
     pub occurrences: Vec<PlannedOccurrence>,
     /// For each fault, the number of its occurrences; 1 if it has a trigger, fired or not.
     pub occurrences_max: Vec<u64>,
-    /// The time of each step, unless its trigger has not fired.
+    /// The first time of each step, unless its trigger has not fired.
     pub step_times: Vec<Option<SimTime>>,
+    pub step_repetitions: Arc<StepRepetitions>,
     pub waiting: Vec<WaitingEntry>,
     /// The hosts that each waiting fault is going to hit.
     pub waiting_targets: Vec<Arc<[HostId]>>,
@@ -102,6 +107,7 @@ impl PlannedOccurrence {
     pub(crate) fn begins_like(&self, other: &PlannedOccurrence) -> bool {
         (self.fault, self.from, &self.hosts, self.hits_one_message)
             == (other.fault, other.from, &other.hosts, other.hits_one_message)
+            && self.chosen_parts == other.chosen_parts
     }
 
     /// Creates the state of the occurrence, which has this `index` in its run.
@@ -109,6 +115,7 @@ impl PlannedOccurrence {
         let mut occurrence =
             Occurrence::new(self.fault, self.from, self.until, self.hosts.to_vec());
         occurrence.index = index;
+        occurrence.chosen_parts.clone_from(&self.chosen_parts);
         occurrence.hits_one_message = self.hits_one_message;
         occurrence
     }
@@ -135,12 +142,8 @@ impl Schedule {
                 u64::from(plan.faults[fault.index()].trigger.is_none());
         }
 
-        for (entry, step) in (0..).map(StepRef).map(EntryRef::Step).zip(&plan.steps) {
-            let time = if step.trigger.is_some() { due(entry) } else { Some(step.at) };
-            if let (None, Some((_, since))) = (time, &step.trigger) {
-                schedule.waiting.push(course.waiting_entry(entry, *since));
-            }
-            schedule.step_times.push(time);
+        for step in (0..plan.steps.len() as u32).map(StepRef) {
+            schedule.add_step(step, due(EntryRef::Step(step)), plan, course, streams);
         }
 
         let end = SimTime::ZERO + plan.duration;
@@ -149,10 +152,42 @@ impl Schedule {
                 plan.faults[occurrence.fault.index()].end_of(occurrence.from, occurrence.until);
             schedule.disturbed_until = schedule.disturbed_until.max(until.min(end));
         }
-        for &time in schedule.step_times.iter().flatten().filter(|&&time| time < end) {
+        let repetitions = schedule.step_repetitions.values().flatten();
+        for &time in
+            schedule.step_times.iter().flatten().chain(repetitions).filter(|&&time| time < end)
+        {
             schedule.disturbed_until = schedule.disturbed_until.max(time);
         }
         schedule
+    }
+
+    /// Adds the times of a step. `due` is its time if it has a trigger that has fired.
+    fn add_step(
+        &mut self,
+        reference: StepRef,
+        due: Option<SimTime>,
+        plan: &Plan,
+        course: &Course,
+        streams: &RngFactory,
+    ) {
+        let step = &plan.steps[reference.index()];
+        let mut first = Some(step.trigger.as_ref().map_or(step.at, |&(_, since)| since));
+        if let Some(schedule) = step.drawn_from {
+            let mut when = streams.stream(&format!("step/{}/when", step.label));
+            let times = start_times(schedule, plan.duration, &mut when);
+            first = times.first().copied();
+            if times.len() > 1 {
+                Arc::make_mut(&mut self.step_repetitions).insert(reference, times[1..].to_vec());
+            }
+        }
+        if step.trigger.is_none() {
+            self.step_times.push(first);
+            return;
+        }
+        if let (None, Some(since)) = (due, first) {
+            self.waiting.push(course.waiting_entry(EntryRef::Step(reference), since));
+        }
+        self.step_times.push(due);
     }
 
     /// Adds the occurrences of a fault. `due` is its start if it has a trigger that has fired.
@@ -168,10 +203,11 @@ impl Schedule {
         let mut when = streams.stream(&format!("fault/{}/when", fault.label));
         let mut target = streams.stream(&format!("fault/{}/target", fault.label));
         let mut lasts = streams.stream(&format!("fault/{}/lasts", fault.label));
+        let mut choice = fault.what.choice.as_ref().map(|choice| (choice, target.clone()));
         let mut draw_hosts =
             || fault.what.hosts.as_ref().map_or(Vec::new(), |hosts| hosts.draw(&mut target));
 
-        let mut starts = start_times(fault, plan.duration, &mut when);
+        let mut starts = start_times(fault.schedule, plan.duration, &mut when);
         if fault.trigger.is_some() {
             let is_enabled = |swarm: &SwarmPlan| fault.is_enabled_by(&swarm.families_of(streams));
             if due.is_none() && plan.swarm.as_ref().is_none_or(is_enabled) {
@@ -201,22 +237,33 @@ impl Schedule {
                 from,
                 until,
                 hosts,
+                chosen_parts: choice
+                    .as_mut()
+                    .map_or_default(|(choice, stream)| choice.draw(stream)),
                 hits_one_message,
             });
         }
     }
 }
 
-fn start_times(fault: &FaultPlan, duration: SimDuration, stream: &mut RngStream) -> Vec<SimTime> {
+fn start_times(
+    schedule: FaultSchedule,
+    duration: SimDuration,
+    stream: &mut RngStream,
+) -> Vec<SimTime> {
     let end = SimTime::ZERO + duration;
-    match fault.schedule {
+    match schedule {
         FaultSchedule::At(at) => vec![at],
         FaultSchedule::Between(low, high) => {
             vec![stream.draw_future_time(|stream| SimTime(stream.between(low.0, high.0)))]
         }
-        FaultSchedule::Every { first, every, until } => {
+        FaultSchedule::Every { first, spread, every, until } => {
             let mut times = Vec::new();
             let mut at = first;
+            if !spread.is_zero() {
+                at = stream
+                    .draw_future_time(|stream| first + stream.duration(SimDuration::ZERO, spread));
+            }
             while at < until.min(end) {
                 times.push(at);
                 // A gap of zero would never advance the time.
@@ -252,7 +299,8 @@ impl<'a> Moments<'a> {
         Moments { plan, schedule, by_fault, last_heal }
     }
 
-    /// Returns the times of `moment`: several for the start of a repeating fault, none if it never occurs.
+    /// Returns the times of `moment`: several for a repeating step or the start of a repeating fault,
+    /// none if it never occurs.
     pub(crate) fn times_of(&self, moment: Moment) -> Vec<SimTime> {
         let of = |fault: FaultRef| self.by_fault[fault.index()].iter();
         match moment {
@@ -262,7 +310,11 @@ impl<'a> Moments<'a> {
                 of(fault).filter_map(|occurrence| occurrence.until).max().into_iter().collect()
             }
             Moment::LastHeal => self.last_heal.into_iter().collect(),
-            Moment::Step(step) => Vec::from_iter(self.schedule.step_times[step.index()]),
+            Moment::Step(step) => {
+                let later =
+                    self.schedule.step_repetitions.get(&step).into_iter().flatten().copied();
+                self.schedule.step_times[step.index()].into_iter().chain(later).collect()
+            }
         }
     }
 

@@ -11,9 +11,7 @@ use crate::run::RunOptions;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::{ExpectationResult, Verdict};
-use winstorm_scenario::{
-    Edits, EntryRef, ExpectKind, ExpectPlan, FaultRef, FaultSchedule, Moment, Plan, StepRef,
-};
+use winstorm_scenario::{Edits, EntryRef, ExpectKind, ExpectPlan, FaultRef, Moment, Plan, StepRef};
 
 /// The result of running a scenario without each of its entries in turn.
 #[derive(Clone, PartialEq, Debug)]
@@ -106,10 +104,7 @@ fn compare_outcomes(plan: &Plan, mut outcomes: Vec<Vec<ExpectationResult>>) -> A
 fn time_of(plan: &Plan, entry: EntryRef) -> SimTime {
     match entry {
         EntryRef::Workload(_) => SimTime::ZERO,
-        EntryRef::Fault(fault) => match plan.faults[fault.index()].schedule {
-            FaultSchedule::At(at) | FaultSchedule::Between(at, _) => at,
-            FaultSchedule::Every { first, .. } => first,
-        },
+        EntryRef::Fault(fault) => plan.faults[fault.index()].schedule.earliest(),
         EntryRef::Step(step) => plan.steps[step.index()].at,
         EntryRef::Bundle(_) => {
             let times = parts(plan, entry).map(|part| time_of(plan, part));

@@ -89,9 +89,12 @@ pub struct StepEntryKeys<'a> {
     pub bundle: StepBundleKey<'a>,
     #[key(flatten)]
     pub name: StepLabelKey<'a>,
-    /// The time at which the step is performed. A step needs `at` or `when`. Default: with `when`,
-    /// `00:00`.
-    pub at: Spanned<'a, Option<SimTime>>,
+    /// The time at which the step is performed, or a range to draw it from; with `every`, the first
+    /// such time. A step needs `at`, `every` or `when`. Default: with `every`, after the shortest
+    /// interval; with `when`, `00:00`.
+    pub at: Spanned<'a, Option<RangeInclusive<SimTime>>>,
+    #[key(flatten)]
+    pub repetition: StepRepetitionKeys<'a>,
     #[key(flatten)]
     pub trigger: WhenKey<'a>,
     #[key(flatten)]
@@ -103,8 +106,8 @@ pub struct StepEntryKeys<'a> {
 /// The `each_of` key of a `[[step]]` entry.
 #[derive(Keys)]
 pub struct StepBundleKey<'a> {
-    /// Several steps that belong together. An `at` or `when` next to `each_of` applies to each step
-    /// that does not set its own.
+    /// Several steps that belong together. Timing keys next to `each_of` apply to each step that
+    /// does not set them itself.
     #[key(kind = List(&Table(StepKeys::SPEC)))]
     pub each_of: Option<&'a Item>,
 }
@@ -117,10 +120,23 @@ pub struct StepKeys<'a> {
     pub keyword: (),
     #[key(flatten)]
     pub name: StepLabelKey<'a>,
-    /// The time at which the step is performed. Default: the `at` next to `each_of`.
-    pub at: Option<SimTime>,
+    /// The time at which the step is performed, or a range to draw it from. Default: the `at` next to
+    /// `each_of`.
+    pub at: Option<RangeInclusive<SimTime>>,
+    #[key(flatten)]
+    pub repetition: StepRepetitionKeys<'a>,
     #[key(flatten)]
     pub trigger: WhenKey<'a>,
+}
+
+/// The keys that repeat a step.
+#[derive(Keys)]
+pub struct StepRepetitionKeys<'a> {
+    /// Repeats the step at this interval. The steps of a run can repeat 100,000 times in all. Default:
+    /// the step is performed once.
+    pub every: Spanned<'a, Option<DurationRange>>,
+    /// With `every`, the time from which the step is no longer performed. Default: the end of the run.
+    pub until: Spanned<'a, Option<SimTime>>,
 }
 
 /// The `label` key of steps.

@@ -88,7 +88,8 @@ const ALIASES: Synonyms = &[
         &["at", "from", "boot", "epoch"],
     ),
     (&["date", "start_date", "today"], &["epoch"]),
-    (&["stop", "stop_time", "end", "end_time", "ends"], &["until", "duration", "shut_down"]),
+    (&["stop"], &["shut_down", "until", "duration"]),
+    (&["stop_time", "end", "end_time", "ends"], &["until", "duration", "shut_down"]),
     (
         &["duration", "length", "for", "how_long", "lasting", "period", "timeout", "window"],
         &["lasts", "within", "duration", "every"],

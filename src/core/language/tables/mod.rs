@@ -20,7 +20,7 @@ mod triggers;
 
 pub use actions::{
     BackgroundKey, EACH_OF, FaultBundleKey, FaultEntryKeys, FaultKeys, ManualKey, ProbeKeys,
-    StepBundleKey, StepEntryKeys, StepKeys, StepLabelKey, WorkloadKeys,
+    StepBundleKey, StepEntryKeys, StepKeys, StepLabelKey, StepRepetitionKeys, WorkloadKeys,
 };
 pub(crate) use aliases::keys_for_alias;
 pub use aliases::{AliasTarget, add_tables, all_tables, resolve_alias, synonyms, tables_of};

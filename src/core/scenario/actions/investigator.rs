@@ -296,7 +296,7 @@ fn edits(step: &StepPlan, host: HostId) -> bool {
 
 /// Determines what changed the value of `test` on `host` at the current time.
 fn writer_of(test: &ValueTest, host: HostId, run: &Recording<'_>) -> Writer {
-    let step = run.plan.steps.iter().position(|step| step.at == run.now && edits(step, host));
+    let step = run.plan.steps.iter().position(|step| step.is_at(run.now) && edits(step, host));
     let program = run.plan.group_of(host).programs.iter().position(|program| {
         program.hive.is_none()
             && program.writes.iter().any(|write| write.key.is_within(&test.key))

@@ -144,7 +144,7 @@ fn steps(plan: &Plan) -> impl Iterator<Item = Cells> {
     let mut steps: Vec<_> = plan.steps.iter().collect();
     sort_by_key(&mut steps, |step| step.at);
     steps.into_iter().map(|step| {
-        let mut when = clock(step.at);
+        let mut when = times_of(step.schedule());
         let mut text = step.action.description.clone();
         if let Some((trigger, _)) = &step.trigger {
             when = format!("from {when}");
@@ -322,14 +322,26 @@ fn medium(medium: &MediumConfig) -> String {
     parts.join(", ")
 }
 
-fn fault_row(fault: &FaultPlan) -> Cells {
-    let when = match fault.schedule {
+fn times_of(schedule: FaultSchedule) -> String {
+    match schedule {
         FaultSchedule::At(at) => clock(at),
         FaultSchedule::Between(low, high) => amounts::span(low, high),
-        FaultSchedule::Every { first, every, until } => {
+        FaultSchedule::Every { first, spread, every, until } if spread.is_zero() => {
             format!("{}..{} every {}", clock(first), clock(until), drawn(every))
         }
-    };
+        FaultSchedule::Every { first, spread, every, until } => {
+            format!(
+                "{}, then every {} until {}",
+                amounts::span(first, first + spread),
+                drawn(every),
+                clock(until)
+            )
+        }
+    }
+}
+
+fn fault_row(fault: &FaultPlan) -> Cells {
+    let when = times_of(fault.schedule);
     let when = if fault.trigger.is_some() { format!("from {when}") } else { when };
     let mut text = fault.what.description.clone();
     if let Some(trigger) = &fault.trigger

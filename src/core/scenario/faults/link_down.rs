@@ -1,24 +1,23 @@
 //! The `link_down` fault: a link drops all packets in both directions.
 
-use crate::plan::facts::AffectedPart;
+use crate::lower::NetworkPart;
 use crate::plan::fault::Fault;
 use crate::plugin::keyword::{Keyword, keyword};
 use crate::runtime::occurrence::Undo;
 use winstorm_language::grammar::{Kind, key};
-use winstorm_sim::net::Carrier;
+use winstorm_sim::net::{Carrier, LinkId};
 
 pub(super) const LINK_DOWN: Keyword<Fault> = keyword(
     key("link_down", Kind::Refs("link"), "Takes links down, so that they drop all packets."),
     "The WAN link between two sites fails because the provider has an outage or the cable is cut.",
     |builder, entry| {
-        let (links, which) = builder.target_links(&entry.node);
-        let parts = links.iter().map(|&link| AffectedPart::Carrier(Carrier::Link(link))).collect();
-        let fault = Fault::new(format!("{which} is down"), move |hit, context| {
-            for &link in &links {
-                hit.take_down(Carrier::Link(link), context);
+        let (links, choice) = builder.choice_of_parts(&entry.node, NetworkPart::Link);
+        let fault = Fault::new(choice.describe_down("link"), move |hit, context| {
+            for link in hit.selected(&links) {
+                hit.take_down(Carrier::Link(LinkId(link)), context);
             }
             Undo::NOTHING
         });
-        Some(fault.with_facts(parts))
+        Some(fault.on_parts(choice))
     },
 );

@@ -2,18 +2,20 @@
 //! subnets, or to and from some hosts.
 
 use crate::lower::{NetworkPart, PlanBuilder};
+use crate::plan::choice::PartChoice;
 use crate::plan::facts::AffectedPart;
 use crate::plan::fault::Fault;
 use crate::plugin::keyword::{Keyword, table_keyword};
 use crate::runtime::occurrence::Undo;
 use crate::wording::amounts;
+use crate::world::target::Selection;
 use winstorm_base::{ActorId, DurationRange, Odds};
 use winstorm_language::diagnose::{Diagnostic, nearest};
 use winstorm_language::document::Item;
 use winstorm_language::grammar::{Kind, key};
-use winstorm_language::{Keys, Spanned};
+use winstorm_language::{Keys, Spanned, expand};
 use winstorm_sim::HostId;
-use winstorm_sim::net::{BurstLoss, Carrier, Impairment, RuleEffect, RuleScope};
+use winstorm_sim::net::{BurstLoss, Carrier, Impairment, RuleEffect, RuleScope, SubnetId};
 
 #[derive(Keys)]
 struct PlaceKeys<'a> {
@@ -122,21 +124,30 @@ fn impaired(
     place: &PlaceKeys<'_>,
     effect: Option<Effect>,
 ) -> Option<Fault> {
-    let (scopes, on) = scopes(builder, place.on?)?;
+    let (selection, names) = builder.split_selection(place.on?);
+    let (scopes, on) = scopes(builder, &names, &selection)?;
     let Effect { impairment, subject, fate } = effect?;
-    let parts = Vec::from_iter(scopes.iter().filter_map(|scope| match *scope {
-        RuleScope::Link(link) => Some(AffectedPart::Carrier(Carrier::Link(link))),
-        RuleScope::Subnet(subnet) => Some(AffectedPart::Subnet(subnet)),
-        RuleScope::Host(host) => Some(AffectedPart::Hosts(vec![HostId(host.0)])),
-        _ => None,
-    }));
+    let plan = &builder.plan;
+    let candidates = scopes.iter().map(|scope| match *scope {
+        RuleScope::Link(link) => {
+            (plan.links[link.index()].name.clone(), AffectedPart::Carrier(Carrier::Link(link)))
+        }
+        RuleScope::Subnet(subnet) => {
+            (plan.subnets[subnet.index()].name.clone(), AffectedPart::Subnet(subnet))
+        }
+        RuleScope::Host(ActorId(host)) => {
+            (plan.name_of(HostId(host)).into(), AffectedPart::Hosts(vec![HostId(host)]))
+        }
+        _ => unreachable!("a place is a link, a subnet or a host"),
+    });
+    let choice = PartChoice::new(selection, candidates.collect());
     let fault = Fault::new(format!("{subject} on {on} {fate}"), move |hit, context| {
-        for &scope in &scopes {
+        for scope in hit.selected(&scopes) {
             hit.add_rule("", RuleEffect::Impair { scope, impairment }, context);
         }
         Undo::NOTHING
     });
-    Some(fault.with_facts(parts))
+    Some(fault.on_parts(choice))
 }
 
 /// Returns an effect that hits each datagram with the probability `odds`.
@@ -166,22 +177,43 @@ fn bursts(builder: &mut PlanBuilder<'_>, keys: &LossKeys<'_>) -> Option<Effect> 
     })
 }
 
+/// Returns whether `text` is the name of a part of this `kind`, or a pattern for such parts that matches no
+/// host.
+fn means_part(text: &str, kind: NetworkPart, builder: &PlanBuilder<'_>) -> bool {
+    if !text.contains(['*', '{']) {
+        return builder.network_part(kind, text).is_some();
+    }
+    // The first member of a template stands for all.
+    let first = expand::expand_first(text, 1).ok().and_then(|names| names.into_iter().next());
+    let pattern = first.as_ref().map_or(text, |first| &first.name);
+    builder.network_part_names(kind).iter().any(|name| expand::matches(pattern, name))
+        && !builder.plan.hosts.iter().any(|host| expand::matches(pattern, &host.name))
+}
+
 /// Reads the places where a fault impairs packets. `node` must list only links, only subnets or
-/// only hosts. Returns a rule scope for each place, and a description of the whole list.
-fn scopes(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<(Vec<RuleScope>, String)> {
+/// only hosts. Returns a rule scope for each place, and a description of the `selection` among them.
+fn scopes(
+    builder: &mut PlanBuilder<'_>,
+    node: &Item,
+    selection: &Selection,
+) -> Option<(Vec<RuleScope>, String)> {
     let names: Vec<&str> = node.items().iter().filter_map(Item::text).collect();
-    let link = |n: &&str| builder.network_part(NetworkPart::Link, n).is_some();
+    let link = |name: &&str| means_part(name, NetworkPart::Link, builder);
+    let subnet = |name: &&str| means_part(name, NetworkPart::Subnet, builder);
     if !names.is_empty() && names.iter().all(link) {
         let (links, description) = builder.target_links(node);
-        return Some((links.into_iter().map(RuleScope::Link).collect(), description));
+        return Some((
+            links.into_iter().map(RuleScope::Link).collect(),
+            selection.describe(description),
+        ));
     }
-    let subnets: Vec<_> = names.iter().filter_map(|n| builder.subnet_named(n)).collect();
-    if !names.is_empty() && subnets.len() == names.len() {
+    if !names.is_empty() && names.iter().all(subnet) {
+        let subnets = builder.network_parts_in(node, NetworkPart::Subnet).into_iter().map(SubnetId);
         let description =
-            Vec::from_iter(subnets.iter().map(|s| builder.describer().subnet(*s))).join(" and ");
-        return Some((subnets.into_iter().map(RuleScope::Subnet).collect(), description));
+            Vec::from_iter(subnets.clone().map(|s| builder.describer().subnet(s))).join(" and ");
+        return Some((subnets.map(RuleScope::Subnet).collect(), selection.describe(description)));
     }
-    if let Some(text) = names.iter().find(|n| link(n) || builder.subnet_named(n).is_some()) {
+    if let Some(text) = names.iter().find(|name| link(name) || subnet(name)) {
         let message =
             format!("`{text}` cannot be listed here: links, subnets and hosts cannot be mixed");
         builder.out.refuse(node.span, message, "write a separate fault for each kind");
@@ -196,7 +228,8 @@ fn scopes(builder: &mut PlanBuilder<'_>, node: &Item) -> Option<(Vec<RuleScope>,
         return None;
     }
     let hosts = builder.host_set(node);
-    let description = format!("the way to and from {}", builder.describer().hosts(&hosts));
+    let description =
+        format!("the way to and from {}", selection.describe(builder.describer().hosts(&hosts)));
     (!hosts.is_empty())
         .then(|| (hosts.iter().map(|h| RuleScope::Host(ActorId(h.0))).collect(), description))
 }

@@ -1,7 +1,6 @@
 //! The `router_down` fault: a router forwards nothing.
 
 use crate::lower::NetworkPart;
-use crate::plan::facts::AffectedPart;
 use crate::plan::fault::Fault;
 use crate::plugin::keyword::{Keyword, keyword};
 use crate::runtime::occurrence::Undo;
@@ -12,20 +11,13 @@ pub(super) const ROUTER_DOWN: Keyword<Fault> = keyword(
     key("router_down", Kind::Refs("router"), "Stops routers from forwarding any packets."),
     "A router loses power or its configuration, which isolates the subnets that it connects.",
     |builder, entry| {
-        let routers = builder.network_parts_in(&entry.node, NetworkPart::Router);
-        let names = routers.iter().map(|&router| &*builder.plan.routers[router as usize].name);
-        let names = Vec::from_iter(names);
-        let description = format!("router {} is down", names.join(", "));
-        let parts = routers
-            .iter()
-            .map(|&router| AffectedPart::Carrier(Carrier::Router(RouterId(router))))
-            .collect();
-        let fault = Fault::new(description, move |hit, context| {
-            for &router in &routers {
+        let (routers, choice) = builder.choice_of_parts(&entry.node, NetworkPart::Router);
+        let fault = Fault::new(choice.describe_down("router"), move |hit, context| {
+            for router in hit.selected(&routers) {
                 hit.take_down(Carrier::Router(RouterId(router)), context);
             }
             Undo::NOTHING
         });
-        Some(fault.with_facts(parts))
+        Some(fault.on_parts(choice))
     },
 );

@@ -1,7 +1,6 @@
 //! The `subnet_down` fault: a subnet carries nothing, and routes avoid it.
 
 use crate::lower::NetworkPart;
-use crate::plan::facts::AffectedPart;
 use crate::plan::fault::Fault;
 use crate::plugin::keyword::{Keyword, keyword};
 use crate::runtime::action_context::ActionContext;
@@ -19,18 +18,14 @@ pub(super) const SUBNET_DOWN: Keyword<Fault> = keyword(
     "A VLAN is deleted, or a loop floods it. The computers on it keep running, and their \
      adapters stay connected.",
     |builder, entry| {
-        let indices = builder.network_parts_in(&entry.node, NetworkPart::Subnet);
-        let subnets = Vec::from_iter(indices.into_iter().map(SubnetId));
-        let names = subnets.iter().map(|subnet| &*builder.plan.subnets[subnet.index()].name);
-        let description = format!("subnet {} is down", Vec::from_iter(names).join(", "));
-        let parts = subnets.iter().copied().map(AffectedPart::Subnet).collect();
-        let fault = Fault::new(description, move |hit, context| {
-            for &subnet in &subnets {
-                take_subnet_down(subnet, hit, context);
+        let (subnets, choice) = builder.choice_of_parts(&entry.node, NetworkPart::Subnet);
+        let fault = Fault::new(choice.describe_down("subnet"), move |hit, context| {
+            for subnet in hit.selected(&subnets) {
+                take_subnet_down(SubnetId(subnet), hit, context);
             }
             Undo::NOTHING
         });
-        Some(fault.with_facts(parts))
+        Some(fault.on_parts(choice))
     },
 );
 

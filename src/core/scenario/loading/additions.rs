@@ -42,7 +42,11 @@ impl Additions {
                 panic!("{edit:?} adds nothing")
             };
             let mut item = override_value(0, 0, entry);
-            let at = StepEntryKeys::read(item.keys()).at.value.expect("an added entry has a time");
+            let at = *StepEntryKeys::read(item.keys())
+                .at
+                .value
+                .expect("an added entry has a time")
+                .start();
             let lasts = FaultKeys::read(item.keys()).lasts.value;
             if at > SimTime::ZERO + plan.duration {
                 return Err(InvalidEdit(format!("{at} is after the end of the run")));

@@ -18,7 +18,9 @@ use super::required_plugins::check_required_plugins;
 use super::templates::Expanded;
 use super::variants::VariantChecker;
 use crate::lower::ReadFile;
+use crate::metrics::Timeline;
 use crate::plan::scenario_plan::Plan;
+use crate::plan::step::StepPlan;
 use crate::plugin::list::Plugins;
 use crate::source::scenario_source::{FileSource, InputFile, ScenarioSource};
 use crate::source::variation::{Edit, InvalidEdit};
@@ -194,19 +196,22 @@ impl Plan {
         self.reload(|old| !is_replaced(old, overrides), overrides)
     }
 
-    /// Returns a plan with the same runs, in which each step has the time that it had in one run, so
-    /// that investigators can find the steps that wait for an event. `times` is that run's
-    /// [`step_times`](crate::metrics::Timeline::step_times).
-    pub fn with_step_times(self: &Arc<Plan>, times: &[Option<SimTime>]) -> Arc<Plan> {
-        if self.steps.iter().all(|step| step.trigger.is_none()) {
+    /// Returns a plan with the same runs, in which each step has the times that it had in the run of
+    /// `timeline`, so that investigators can find the steps that wait for an event, repeat or have a range.
+    pub fn with_step_times(self: &Arc<Plan>, timeline: &Timeline) -> Arc<Plan> {
+        let is_fixed = |step: &StepPlan| step.trigger.is_none() && step.drawn_from.is_none();
+        if self.steps.iter().all(is_fixed) {
             return self.clone();
         }
         let mut plan = Plan::clone(self);
-        for (step, time) in plan.steps.iter_mut().zip(times) {
-            if step.trigger.is_some() {
+        for (step, time) in plan.steps.iter_mut().zip(&timeline.step_times) {
+            if !is_fixed(step) {
                 // A step that never ran is placed just after the end of the run.
                 step.at = time.unwrap_or(SimTime::ZERO + self.duration + SimDuration(1));
             }
+        }
+        for (step, times) in timeline.step_repetitions.iter() {
+            plan.steps[step.index()].repeated_at.clone_from(times);
         }
         Arc::new(plan)
     }

@@ -10,6 +10,7 @@ use crate::metrics::values::slug;
 use crate::plan::fault::{Fault, FaultPlan, FaultSchedule};
 use crate::plan::trigger::Trigger;
 use crate::world::types::{DurationRange, FaultRef};
+use std::ops::RangeInclusive;
 use winstorm_base::figures::grouped;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_language::check::has_key_or_misspelling;
@@ -120,8 +121,7 @@ impl PlanBuilder<'_> {
         schedule: &FaultSchedule,
         table: &Table,
     ) {
-        use FaultSchedule::{At, Between, Every};
-        let (At(first) | Between(first, _) | Every { first, .. }) = *schedule;
+        let first = schedule.earliest();
         if image.is_some_and(|image| image >= first) {
             let message = "the image must be taken before the fault begins";
             let hint = format!("the fault can begin at {first}");
@@ -194,8 +194,8 @@ impl PlanBuilder<'_> {
         Some(trigger)
     }
 
-    /// Reads the times for which a fault is scheduled. `every` takes precedence over a range, and a
-    /// range over a single time. Returns `None` if the start time is missing or invalid.
+    /// Reads the times for which a fault is scheduled. Returns `None` if the start time is missing or
+    /// invalid.
     fn schedule(
         &mut self,
         node: &Item,
@@ -217,13 +217,10 @@ impl PlanBuilder<'_> {
         }
         self.check_schedule_keys(keys);
 
-        if let Some(every) = keys.every.value {
-            if let Some(range) = between.item() {
-                let message = "a repeating fault cannot start within a range of times";
-                let hint = "give `at` one time, and write `until` for the end of the repetition";
-                self.out.refuse_literal(range.span, message, hint);
-            }
-            return Some(self.repeating_schedule(keys, at, every));
+        let first = between.value.clone().or(at.map(|at| at..=at));
+        if let Some(schedule) = self.repeating_schedule(first, keys.every, keys.until) {
+            self.check_occurrence_count(schedule, keys);
+            return Some(schedule);
         }
         if let Some(range) = &between.value {
             return Some(FaultSchedule::Between(*range.start(), *range.end()));
@@ -247,30 +244,31 @@ impl PlanBuilder<'_> {
         }
     }
 
-    /// Returns the schedule of a fault that has `every`. By default, the fault first occurs after
-    /// the shortest interval, and repeats until the end of the run.
-    fn repeating_schedule(
+    /// Returns the schedule of a fault or step if it has `every`. It first occurs within `first`, or else
+    /// after the shortest interval, and by default repeats until the end of the run.
+    pub(super) fn repeating_schedule(
         &mut self,
-        keys: &FaultKeys<'_>,
-        at: Option<SimTime>,
-        every: DurationRange,
-    ) -> FaultSchedule {
+        first: Option<RangeInclusive<SimTime>>,
+        every_key: Spanned<'_, Option<DurationRange>>,
+        until_key: Spanned<'_, Option<SimTime>>,
+    ) -> Option<FaultSchedule> {
+        let every = every_key.value?;
         if every.low.is_zero() {
             let message = "`every` must be greater than zero";
-            self.out.refuse_literal(keys.every.span(), message, "write a longer interval");
+            self.out.refuse_literal(every_key.span(), message, "write a longer interval");
         }
-        let first = at.unwrap_or(SimTime::ZERO + every.low);
-        let until = keys.until.value.unwrap_or(SimTime::ZERO + self.plan.duration);
+        let default = SimTime::ZERO + every.low;
+        let (first, last) = first.map_or((default, default), RangeInclusive::into_inner);
+        let until = until_key.value.unwrap_or(SimTime::ZERO + self.plan.duration);
+        let span = until_key.span_or(every_key.span());
         if until <= first {
-            let span = keys.until.span_or(keys.every.span());
             let hint = format!("the first occurrence is at {first}");
             self.out.refuse_literal(span, "the repetition ends before it starts", hint);
+        } else if until < last && until_key.is_present() {
+            let hint = format!("the first occurrence can be as late as {last}");
+            self.out.refuse_literal(span, "the repetition can end before it starts", hint);
         }
-        let schedule = FaultSchedule::Every { first, every, until };
-        if !every.low.is_zero() {
-            self.check_occurrence_count(schedule, keys);
-        }
-        schedule
+        Some(FaultSchedule::Every { first, spread: last.since(first), every, until })
     }
 
     /// Reports the repeating fault with which a run would have more occurrences than it can number.
@@ -278,8 +276,10 @@ impl PlanBuilder<'_> {
         let duration = self.plan.duration;
         let earlier = self.occurrence_count;
         let total = earlier.saturating_add(schedule.expected_count(duration));
-        // The maximum stands for an invalid duration, which has been reported.
-        if earlier <= OCCURRENCES_MAX && total > OCCURRENCES_MAX && duration != SimDuration::MAX {
+        // An interval of zero has been reported, as has the invalid duration for which the maximum stands.
+        let is_valid = duration != SimDuration::MAX
+            && keys.every.value.is_some_and(|every| !every.low.is_zero());
+        if earlier <= OCCURRENCES_MAX && total > OCCURRENCES_MAX && is_valid {
             let message = format!("with this interval, faults occur {} times", grouped(total));
             let hint = format!("a run can have at most {} occurrences", grouped(OCCURRENCES_MAX));
             self.out.refuse_literal(keys.every.span(), message, hint);

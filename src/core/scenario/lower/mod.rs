@@ -6,6 +6,7 @@
 //! and is not reported again.
 
 mod bundles;
+mod choices;
 mod dead_ends;
 mod effects;
 mod expects;
@@ -112,6 +113,7 @@ pub(crate) fn lower(
         dead_end_links: OnceCell::new(),
         label_numbers: SortedMap::new(),
         occurrence_count: 0,
+        repetition_count: 0,
         addresses: SortedMap::new(),
         written_addresses: SortedSet::new(),
         moved: moves::MovedHosts::default(),

@@ -53,8 +53,8 @@ impl Plan {
             {
                 None
             }
-            Moment::Step(step) => Some(TimeBounds::at(self.steps[step.index()].at)),
-            Moment::FaultBegins(f) => Some(begin(fault(f))),
+            Moment::Step(step) => Some(begin(self.steps[step.index()].schedule())),
+            Moment::FaultBegins(f) => Some(begin(fault(f).schedule)),
             Moment::FaultHeals(f) => end(fault(f)),
             Moment::LastHeal => {
                 let ends = self.faults.iter().filter(|fault| !fault.is_manual()).filter_map(end);
@@ -76,6 +76,14 @@ impl PlanBuilder<'_> {
     /// depends on random timing.
     pub(super) fn check_deadline(&mut self, after: Moment, length: SimDuration, node: &Item) {
         let Some(when) = self.plan.time_bounds(after) else { return };
+        // The time of such a goal runs from when the removal is complete, which is tracked only once.
+        if let Moment::Step(step) = after
+            && when.repeats
+            && self.plan.steps[step.index()].action.has_completion_check()
+        {
+            let message = "a goal cannot follow a repeating step that removes or stops something";
+            self.out.refuse_literal(node.span, message, "write a step and a goal for each time");
+        }
         let end = SimTime::ZERO + self.plan.duration;
         let deadline = when.earliest + length;
         if deadline > end {
@@ -163,8 +171,8 @@ impl PlanBuilder<'_> {
     }
 }
 
-fn begin(fault: &FaultPlan) -> TimeBounds {
-    match fault.schedule {
+fn begin(schedule: FaultSchedule) -> TimeBounds {
+    match schedule {
         FaultSchedule::At(time) => TimeBounds::at(time),
         FaultSchedule::Between(earliest, latest) => TimeBounds { earliest, latest, repeats: false },
         FaultSchedule::Every { first, until, .. } => {
@@ -176,16 +184,14 @@ fn begin(fault: &FaultPlan) -> TimeBounds {
 /// Returns the bounds on the last end of `fault`, or `None` if it never heals.
 fn end(fault: &FaultPlan) -> Option<TimeBounds> {
     let DurationRange { low, high } = fault.length()?;
-    let TimeBounds { mut earliest, mut latest, .. } = begin(fault);
-    if let FaultSchedule::Every { first, every, until } = fault.schedule {
+    let latest = fault.schedule.latest();
+    let earliest = match fault.schedule {
         // The last occurrence starts before `until`, and at most one interval before it.
-        let room = until.since(first).0.saturating_sub(1);
-        if every.low == every.high && !every.low.is_zero() {
-            earliest = first + SimDuration(room - room % every.low.0);
-            latest = earliest;
-        } else {
-            earliest = first + SimDuration(room.saturating_sub(every.high.0));
+        FaultSchedule::Every { first, every, until, .. } if latest == until => {
+            until.saturating_sub(every.high + SimDuration(1)).max(first)
         }
-    }
+        FaultSchedule::Every { .. } => latest,
+        once => once.earliest(),
+    };
     Some(TimeBounds { earliest: earliest + low, latest: latest + high, repeats: false })
 }

@@ -186,7 +186,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Expands a template to its first `wanted` names, or reports an error.
-    pub(super) fn template(
+    pub(crate) fn template(
         &mut self,
         text: &str,
         wanted: usize,
@@ -330,7 +330,7 @@ pub fn netbios_uppercase(text: &str, page: CodePage) -> String {
 }
 
 /// Splits the prefix `one of`, `half of`, `3 of` or `all` from `text`. The default is all.
-fn quantity(text: &str) -> (Selection, &str) {
+pub(super) fn quantity(text: &str) -> (Selection, &str) {
     let text = text.trim();
     if let Some(rest) = text.strip_prefix("all ") {
         return (Selection::All, rest.trim().trim_start_matches("of "));

@@ -337,7 +337,7 @@ impl PlanBuilder<'_> {
     }
 
     /// Returns the names of all parts of one kind, in the order of the plan.
-    fn network_part_names(&self, kind: NetworkPart) -> Vec<String> {
+    pub(crate) fn network_part_names(&self, kind: NetworkPart) -> Vec<String> {
         match kind {
             NetworkPart::Subnet => self.plan.subnets.iter().map(|part| part.name.clone()).collect(),
             NetworkPart::Router => self.plan.routers.iter().map(|part| part.name.clone()).collect(),

@@ -82,6 +82,8 @@ pub struct PlanBuilder<'a> {
     pub(super) label_numbers: SortedMap<(&'static str, String), u32>,
     /// The number of occurrences that the faults read so far are expected to have.
     pub(super) occurrence_count: u64,
+    /// The number of times that the steps read so far are expected to repeat.
+    pub(super) repetition_count: u64,
     /// The owner of each assigned address.
     pub(super) addresses: SortedMap<Ipv4Addr, AddressOwner>,
     /// The addresses that the scenario assigns explicitly.

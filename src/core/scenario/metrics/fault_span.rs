@@ -56,8 +56,8 @@ pub struct FaultSpan {
     /// The end time of the fault, or the end of the run if the fault never ended.
     #[serde(rename = "until_ns")]
     pub until: SimTime,
-    /// The hosts actually affected, as text such as `node-2`. Empty for faults that do
-    /// not target hosts.
+    /// The hosts actually affected, or the parts selected at random, as text such as `node-2`. Empty for
+    /// other faults.
     pub hit: String,
     /// Whether `name` already tells which hosts were affected, as `power_cut wins-a` does.
     #[serde(skip)]
@@ -65,6 +65,9 @@ pub struct FaultSpan {
     /// The hosts that `hit` describes.
     #[serde(skip)]
     pub hosts: Vec<winstorm_sim::HostId>,
+    /// The indices that were drawn from the fault's choice of links or other parts, if it has one.
+    #[serde(skip)]
+    pub chosen_parts: Box<[u32]>,
     /// Whether the fault had no effect; `hit` then gives the reason.
     #[serde(skip)]
     pub had_no_effect: bool,

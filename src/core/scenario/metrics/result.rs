@@ -143,8 +143,10 @@ pub struct Timeline {
     pub notable: Vec<NotableEvent>,
     /// The number of notable events omitted from `notable`, which only a trace shows.
     pub notable_left_out: u64,
-    /// The time of each step of the scenario, or `None` for a step whose trigger never fires.
+    /// The first time of each step of the scenario, or `None` for a step whose trigger never fires.
     pub step_times: Vec<Option<SimTime>>,
+    /// The further times of each step that repeats, in order.
+    pub step_repetitions: winstorm_base::SortedMap<crate::world::types::StepRef, Vec<SimTime>>,
     /// The times of the executed steps that change something, which a lookup does not, in order.
     pub change_times: Vec<SimTime>,
     /// The boot storms that began during the run.

@@ -1,6 +1,7 @@
 //! The faults of a plan: what breaks, when, and for how long. The concrete faults are defined with
 //! the built-in actions and by the protocol plugins.
 
+use super::choice::PartChoice;
 use super::facts::Facts;
 use super::trigger::Trigger;
 use crate::runtime::action_context::ActionContext;
@@ -92,7 +93,7 @@ impl FaultPlan {
     }
 }
 
-/// The times at which a fault begins.
+/// The times at which a fault begins, or a step is performed.
 #[derive(Copy, Clone, PartialEq, Eq, Debug)]
 pub enum FaultSchedule {
     /// Once, at the given time.
@@ -101,8 +102,10 @@ pub enum FaultSchedule {
     Between(SimTime, SimTime),
     /// Repeatedly, starting at the time `first` and ending before the time `until`.
     Every {
-        /// The start of the first occurrence.
+        /// The earliest start of the first occurrence.
         first: SimTime,
+        /// The most by which that start is later than `first`. It is drawn at random.
+        spread: SimDuration,
         /// The range from which each interval between starts is drawn.
         every: DurationRange,
         /// The time at which the fault stops repeating. Every occurrence starts before this time.
@@ -111,11 +114,32 @@ pub enum FaultSchedule {
 }
 
 impl FaultSchedule {
+    /// Returns the earliest time of the first occurrence.
+    pub fn earliest(self) -> SimTime {
+        use FaultSchedule::{At, Between, Every};
+        let (At(first) | Between(first, _) | Every { first, .. }) = self;
+        first
+    }
+
+    /// Returns a time after which no occurrence begins.
+    pub fn latest(self) -> SimTime {
+        match self {
+            FaultSchedule::At(last) | FaultSchedule::Between(_, last) => last,
+            FaultSchedule::Every { first, spread, every, until }
+                if spread.is_zero() && every.low == every.high =>
+            {
+                let room = until.since(first).0.saturating_sub(1);
+                first + SimDuration(room - room % every.low.0.max(1))
+            }
+            FaultSchedule::Every { until, .. } => until,
+        }
+    }
+
     /// Returns about how often the fault occurs in a run of the length `duration`.
     pub(crate) fn expected_count(self, duration: SimDuration) -> u64 {
         match self {
             FaultSchedule::At(_) | FaultSchedule::Between(..) => 1,
-            FaultSchedule::Every { first, every, until } => {
+            FaultSchedule::Every { first, every, until, .. } => {
                 let mean = every.low.nanos().midpoint(every.high.nanos()).max(1);
                 until.min(SimTime::ZERO + duration).0.saturating_sub(first.0) / mean
             }
@@ -129,6 +153,8 @@ pub struct Fault {
     pub description: String,
     /// The target hosts; `None` if the fault does not target hosts.
     pub hosts: Option<HostTarget>,
+    /// The links or other parts among which each occurrence selects at random, if it does.
+    pub choice: Option<PartChoice>,
     /// Whether the fault is instantaneous unless the scenario gives it a duration.
     pub is_instantaneous: bool,
     /// The name of the service that the fault crashes, if any.
@@ -165,6 +191,15 @@ impl Fault {
         self
     }
 
+    /// Declares the parts on which the fault acts: all candidates of `choice`, or those that each occurrence
+    /// [selects](Occurrence::selected).
+    pub(crate) fn on_parts(self, choice: PartChoice) -> Fault {
+        if choice.is_random() {
+            return Fault { choice: Some(choice), ..self };
+        }
+        self.with_facts(choice.into_parts())
+    }
+
     /// Creates a fault with no target hosts. `begin` starts an occurrence and returns the action
     /// that undoes it.
     pub fn new(
@@ -174,6 +209,7 @@ impl Fault {
         Fault {
             description,
             hosts: None,
+            choice: None,
             is_instantaneous: false,
             crashed_service: None,
             image_at: None,

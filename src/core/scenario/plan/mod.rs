@@ -1,5 +1,6 @@
 //! The plan: a world together with its workloads, faults, steps and expectations.
 
+pub(crate) mod choice;
 pub(crate) mod entry;
 pub(crate) mod expectation;
 pub(crate) mod facts;

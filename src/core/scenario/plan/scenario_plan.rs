@@ -126,7 +126,8 @@ impl Plan {
         // The source lacks the steps that come from `Additions`.
         let is_continued = |(index, own): (usize, &StepPlan)| {
             other.steps.get(index).is_some_and(|other| {
-                (own.at, &own.action.description) == (other.at, &other.action.description)
+                (own.at, own.drawn_from, &own.action.description)
+                    == (other.at, other.drawn_from, &other.action.description)
             })
         };
         derived(self) == derived(other)

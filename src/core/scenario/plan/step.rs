@@ -3,6 +3,7 @@
 //! The individual steps are defined with the built-in actions and in the protocols.
 
 use super::facts::Facts;
+use super::fault::FaultSchedule;
 use super::trigger::Trigger;
 use crate::runtime::action_context::ActionContext;
 use crate::world::types::{BundleRef, StepRef};
@@ -18,9 +19,14 @@ pub struct StepPlan {
     pub label: String,
     /// Whether the label was given in the file.
     pub is_named: bool,
-    /// The time at which the step is executed. For a step with a trigger, this is the earliest possible
-    /// time, except in a plan from [`Plan::with_step_times`](crate::Plan::with_step_times).
+    /// The time at which the step is executed. For a step with a trigger or a range, this is the earliest
+    /// possible time, except in a plan from [`Plan::with_step_times`](crate::Plan::with_step_times).
     pub at: SimTime,
+    /// The schedule from which a run draws the times of a step that repeats or has a range.
+    pub drawn_from: Option<FaultSchedule>,
+    /// The times after `at` at which the step is executed again, in order. Only a plan from
+    /// [`Plan::with_step_times`](crate::Plan::with_step_times) has them.
+    pub repeated_at: Vec<SimTime>,
     /// The event that the step waits for, if any, and the time from which it waits.
     pub trigger: Option<(Trigger, SimTime)>,
     /// The action to execute.
@@ -34,10 +40,30 @@ pub struct StepPlan {
 }
 
 impl StepPlan {
+    /// Returns the times for which the step is scheduled.
+    pub fn schedule(&self) -> FaultSchedule {
+        self.drawn_from.unwrap_or(FaultSchedule::At(self.at))
+    }
+
+    /// Returns whether the step has `every`.
+    pub fn repeats(&self) -> bool {
+        matches!(self.drawn_from, Some(FaultSchedule::Every { .. }))
+    }
+
+    /// Returns [`StepPlan::at`], and then [`StepPlan::repeated_at`].
+    pub fn times(&self) -> impl Iterator<Item = SimTime> {
+        std::iter::once(self.at).chain(self.repeated_at.iter().copied())
+    }
+
+    /// Returns whether `time` is among the step's [times](StepPlan::times).
+    pub fn is_at(&self, time: SimTime) -> bool {
+        self.at == time || self.repeated_at.binary_search(&time).is_ok()
+    }
+
     /// Executes this step. `step` is the step's own index in the plan. Returns the step's
     /// description, followed by its immediate outcome.
     pub fn execute(&self, step: StepRef, context: &mut ActionContext<'_>) -> String {
-        self.describe() + &context.execute_step(step, &self.action.act)
+        self.describe() + &context.execute_step(step, self.repeats(), &self.action.act)
     }
 
     /// Returns the description that `check --expand` prints, preceded by the label if the file gives one.
@@ -129,6 +155,11 @@ impl Step {
         from: impl Fn(&World) -> EffectCheck + Send + Sync + 'static,
     ) -> Step {
         Step { effect_check: Some(Box::new(from)), ..self }
+    }
+
+    /// Returns whether the step has a [completion check](Step::completion_check).
+    pub(crate) fn has_completion_check(&self) -> bool {
+        self.effect_check.is_some()
     }
 
     /// Returns a predicate that tests whether a step that removes something has taken effect.

@@ -46,6 +46,8 @@ pub struct ActionState {
     /// The scenario step that is being executed, if any. Responses to the requests that the step
     /// sends are later attributed to the step.
     current_step: Option<StepRef>,
+    /// Whether that step repeats.
+    is_step_repeated: bool,
     step_by_request: SortedMap<u32, StepRef>,
     /// Notes on the outcome of the current step.
     notes: Vec<String>,
@@ -212,11 +214,14 @@ impl ActionContext<'_> {
     pub(crate) fn execute_step(
         &mut self,
         step: StepRef,
+        is_repeated: bool,
         act: impl Fn(&mut ActionContext<'_>),
     ) -> String {
         self.state.current_step = Some(step);
+        self.state.is_step_repeated = is_repeated;
         act(self);
         self.state.current_step = None;
+        self.state.is_step_repeated = false;
         self.state.notes.drain(..).map(|note| format!("; {note}")).collect()
     }
 
@@ -225,9 +230,13 @@ impl ActionContext<'_> {
         self.state.current_step.map_or(0, |step| step.0)
     }
 
-    /// Returns the random number stream of the current step for `purpose`.
+    /// Returns the random number stream of the current step for `purpose`. Each repetition has its own.
     pub fn rng(&self, purpose: &str) -> RngStream {
-        self.state.rng_factory.stream(&format!("step/{}/{purpose}", self.step_number()))
+        let mut path = format!("step/{}/{purpose}", self.step_number());
+        if self.state.is_step_repeated {
+            path += &format!("/{}", self.now().0);
+        }
+        self.state.rng_factory.stream(&path)
     }
 
     /// Resolves `target` to the hosts that the current step acts on.
@@ -359,6 +368,7 @@ impl ActionState {
             message_kind,
             next_request: 1,
             current_step: None,
+            is_step_repeated: false,
             step_by_request: SortedMap::new(),
             notes: Vec::new(),
             deferred: SortedMap::new(),

@@ -34,6 +34,8 @@ pub struct DrawnFault {
     pub until: Option<SimTime>,
     /// The affected hosts.
     pub hosts: Vec<HostId>,
+    /// See [`Occurrence::chosen_parts`](crate::Occurrence::chosen_parts).
+    pub chosen_parts: Box<[u32]>,
 }
 
 /// A single action of a workload, expressed as an equivalent scenario entry.

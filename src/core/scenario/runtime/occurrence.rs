@@ -52,6 +52,8 @@ pub struct Occurrence {
     pub until: Option<SimTime>,
     /// The affected hosts.
     pub hosts: Vec<HostId>,
+    /// The indices that were drawn from the fault's [`choice`](crate::Fault::choice), if it has one.
+    pub chosen_parts: Box<[u32]>,
     /// The hosts that became unreachable or isolated when the occurrence began.
     pub cut_off: Vec<HostId>,
     /// Whether the occurrence lay between two name servers when it began.
@@ -138,6 +140,7 @@ impl Occurrence {
             from,
             until,
             hosts,
+            chosen_parts: Box::default(),
             cut_off: Vec::new(),
             lay_between_servers: false,
             no_effect_reason: None,
@@ -156,6 +159,14 @@ impl Occurrence {
             undo: Undo::NOTHING,
             label: String::new(),
         }
+    }
+
+    /// Returns those of the fault's `candidates` on which this occurrence acts.
+    pub(crate) fn selected<T: Clone>(&self, candidates: &[T]) -> Vec<T> {
+        if self.chosen_parts.is_empty() {
+            return candidates.to_vec();
+        }
+        self.chosen_parts.iter().map(|&index| candidates[index as usize].clone()).collect()
     }
 
     /// Returns the number of packets sent on the network while the occurrence lasted, or `None` if

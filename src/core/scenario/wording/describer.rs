@@ -65,14 +65,7 @@ impl Describer<'_> {
 
     /// Describes the hosts of `target` and how they are selected, as in `one of wins-a, wins-b`.
     pub fn target(&self, target: &HostTarget) -> String {
-        let hosts = self.hosts(&target.hosts);
-        match &target.selection {
-            Selection::All => hosts,
-            Selection::One => format!("one of {hosts}"),
-            Selection::Half => format!("half of {hosts}"),
-            Selection::Count(n) => format!("{n} of {hosts}"),
-            Selection::Dynamic(who) => who.description.clone(),
-        }
+        target.selection.describe(self.hosts(&target.hosts))
     }
 
     /// Describes `target` followed by a predicate that agrees with it in number, as in

@@ -21,6 +21,31 @@ pub enum Selection {
     Dynamic(Arc<DynamicTarget>),
 }
 
+impl Selection {
+    /// Returns how many of a number of `candidates` are selected before the run.
+    pub(crate) fn count_of(&self, candidates: usize) -> usize {
+        candidates.min(match *self {
+            Selection::All => usize::MAX,
+            Selection::One => 1,
+            Selection::Half => candidates.div_ceil(2),
+            Selection::Count(n) => n as usize,
+            // No host has a role yet.
+            Selection::Dynamic(_) => 0,
+        })
+    }
+
+    /// Describes the selection among `candidates`, as in `one of wins-a, wins-b`.
+    pub(crate) fn describe(&self, candidates: String) -> String {
+        match self {
+            Selection::All => candidates,
+            Selection::One => format!("one of {candidates}"),
+            Selection::Half => format!("half of {candidates}"),
+            Selection::Count(n) => format!("{n} of {candidates}"),
+            Selection::Dynamic(who) => who.description.clone(),
+        }
+    }
+}
+
 /// Hosts identified by their current role, such as the owner of a group.
 pub struct DynamicTarget {
     /// The description of the role, as shown to users.
@@ -54,14 +79,7 @@ pub struct HostTarget {
 impl HostTarget {
     /// Returns the number of hosts that [`HostTarget::draw`] returns.
     pub(crate) fn drawn_count(&self) -> usize {
-        self.hosts.len().min(match self.selection {
-            Selection::All => usize::MAX,
-            Selection::One => 1,
-            Selection::Half => self.hosts.len().div_ceil(2),
-            Selection::Count(n) => n as usize,
-            // No host has a role yet.
-            Selection::Dynamic(_) => 0,
-        })
+        self.selection.count_of(self.hosts.len())
     }
 
     /// Selects hosts from the candidates, using `stream` for a random selection. Returns an empty

@@ -435,7 +435,7 @@ pub(super) fn kept_steps<'a>(site: &'a Site, goal: &Goal) -> Vec<&'a Item> {
     let mut kept = Vec::new();
     for old in site.plan.source.get(ScenarioKeys::STEP).map_or(&[][..], Item::items) {
         let at = StepEntryKeys::read(old.keys()).at.value;
-        let precedes_plan = at.is_some_and(|at| at < goal.since);
+        let precedes_plan = at.is_some_and(|at| *at.start() < goal.since);
         if precedes_plan || REPLACED_STEPS.iter().all(|action| old.keys().get(action).is_none()) {
             kept.push(old);
         }

@@ -421,12 +421,26 @@ fn find_or_add_chart<'a>(
 
     let (title, what) = describe(&result.catalogue, chart);
     let subtitle = run_subtitle(result);
-    let steps = result.timeline.notable.iter().filter(|moment| moment.by == EventOrigin::Step);
-    let steps = steps.map(|step| (step.at.as_secs_f64(), step.what.clone())).collect();
+    let steps = marked_steps(result);
     let faults = result.faults.clone();
     let empty = Chart::new(chart, title, &what, unit);
     all.push(Chart { name: own, subtitle, kind, faults, steps, ..empty });
     all.last_mut().expect("just pushed")
+}
+
+/// Returns the time in seconds and the text of each step that a chart marks. A step that repeats often is
+/// marked only the first time, because its lines would hide the curves.
+fn marked_steps(result: &RunResult) -> Vec<(f64, String)> {
+    const REPETITIONS_MAX: usize = 30;
+    let timeline = &result.timeline;
+    let frequent = timeline.step_repetitions.values().filter(|times| times.len() > REPETITIONS_MAX);
+    let mut unmarked = winstorm_base::SortedSet::from_iter(frequent.flatten().copied());
+    for first in timeline.step_times.iter().flatten() {
+        unmarked.remove(first);
+    }
+    let steps = timeline.notable.iter().filter(|moment| moment.by == EventOrigin::Step);
+    let marked = steps.filter(|step| !unmarked.contains(&step.at));
+    marked.map(|step| (step.at.as_secs_f64(), step.what.clone())).collect()
 }
 
 /// Returns the title and axis label of a chart. For an unknown chart, they are derived from its

@@ -130,7 +130,7 @@ impl Graph {
             graph.add_composite(composite, &mut effects);
         }
         let labels = plan.faults.iter().map(|fault| &*fault.label);
-        graph.mark_faults(faults, &labels.zip(effects).collect());
+        graph.mark_faults(plan, faults, &labels.zip(effects).collect());
         graph
     }
 
@@ -275,12 +275,26 @@ impl Graph {
     }
 
     /// Fills in [`Node::faults`] and [`Node::cuts`]. `effects` has the effects of each fault, by its label.
-    fn mark_faults(&mut self, faults: &[FaultSpan], effects: &SortedMap<&str, Vec<Effect>>) {
+    fn mark_faults(
+        &mut self,
+        plan: &Plan,
+        faults: &[FaultSpan],
+        effects: &SortedMap<&str, Vec<Effect>>,
+    ) {
+        let choices = plan
+            .faults
+            .iter()
+            .filter_map(|fault| Some((&*fault.label, fault.what.choice.as_ref()?)));
+        let choices = SortedMap::from_iter(choices);
         for (index, span) in faults.iter().enumerate() {
             if span.had_no_effect {
                 continue;
             }
             let mut affected = SortedSet::from_iter(self.boxes_of(&span.hosts));
+            if let Some(choice) = choices.get(&*span.name) {
+                affected
+                    .extend(choice.parts(&span.chosen_parts).flat_map(|part| self.nodes_of(part)));
+            }
             for effect in effects.get(&*span.name).into_iter().flatten() {
                 if effect.condition.is_none_or(|host| span.hosts.contains(&host)) {
                     affected.insert(effect.node);

@@ -4,9 +4,10 @@
 //! shifts when an earlier fault is added, so it is queued only just before it is due. The first boot
 //! and the first work of each host are drawn again in a fork, so they are kept out of snapshots.
 
-use crate::run::schedule::Schedule;
+use crate::run::schedule::{Schedule, StepRepetitions};
+use std::sync::Arc;
 use winstorm_base::{ActorId, Event, EventId, RngFactory, RngStreamPool, Scheduler, SimTime};
-use winstorm_scenario::{Boot, Occurrence, Plan, PlanActors, ProbeSource, WorkloadPlan};
+use winstorm_scenario::{Boot, Occurrence, Plan, PlanActors, ProbeSource, StepRef, WorkloadPlan};
 use winstorm_sim::kernel::Kernel;
 use winstorm_sim::{HostId, kind};
 
@@ -18,6 +19,8 @@ pub(crate) struct Agenda {
     next_begin: Vec<EventId>,
     /// For each step and spare step, its ID until the step is queued.
     steps: Vec<Option<EventId>>,
+    /// Each execution of a repeating step queues the next.
+    step_repetitions: Arc<StepRepetitions>,
     later_starts: Vec<LaterStart>,
     /// The latest time at which a host first boots or joins a workload.
     pub(crate) last_start: SimTime,
@@ -120,6 +123,7 @@ impl Agenda {
         actors: &PlanActors,
         kernel: &mut Kernel,
     ) {
+        self.step_repetitions = schedule.step_repetitions.clone();
         occurrences.truncate(self.released);
         let mut released_by_fault = vec![0; actors.fault_actors.len()];
         for occurrence in occurrences.iter() {
@@ -152,6 +156,12 @@ impl Agenda {
                 kernel.schedule_reserved(Event { time, id, target: actors.operator, payload });
             }
         }
+    }
+
+    /// Returns the first time after `now` at which `step` repeats.
+    pub(crate) fn next_repetition(&self, step: StepRef, now: SimTime) -> Option<SimTime> {
+        let times = self.step_repetitions.get(&step)?;
+        times.get(times.partition_point(|&time| time <= now)).copied()
     }
 
     /// Returns the start of the first of `occurrences` that has not been released, or `SimTime::MAX`.

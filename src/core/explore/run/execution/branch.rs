@@ -12,7 +12,7 @@ use super::world_builder::fault_actor_name;
 use crate::run::schedule::{Course, PlannedOccurrence, Schedule, WaitingEntry};
 use std::sync::Arc;
 use winstorm_base::SimTime;
-use winstorm_scenario::{AwaitedEvent, EntryRef, FaultPlan, Plan};
+use winstorm_scenario::{AwaitedEvent, EntryRef, FaultPlan, Plan, StepPlan};
 use winstorm_sim::Handle;
 
 impl Simulation {
@@ -59,7 +59,9 @@ impl Simulation {
         }
         let schedule = Schedule::new(plan, course, &triggers.fired);
         let moved_ends = self.reconcile_past(plan, &schedule)?;
-        if !observers.can_reschedule(plan, &schedule, self.paused_at) {
+        if !self.keeps_step_times(&schedule)
+            || !observers.can_reschedule(plan, &schedule, self.paused_at)
+        {
             return None;
         }
 
@@ -95,8 +97,20 @@ impl Simulation {
             && plan.steps[driver.plan.steps.len()..].iter().all(|step| {
                 step.at >= self.paused_at
                     && step.trigger.is_none()
+                    && step.drawn_from.is_none()
                     && step.action.facts.iter().next().is_none()
             })
+    }
+
+    /// Returns whether `schedule` leaves the steps at their times. They may be queued already, and a fork
+    /// draws random times again.
+    fn keeps_step_times(&self, schedule: &Schedule) -> bool {
+        let RunState { driver, schedule: own, .. } = &self.state;
+        let is_kept = |(index, step): (usize, &StepPlan)| {
+            step.drawn_from.is_none() || own.step_times[index] == schedule.step_times[index]
+        };
+        driver.plan.steps.iter().enumerate().all(is_kept)
+            && own.step_repetitions == schedule.step_repetitions
     }
 
     /// Returns whether `course` asks for nothing else than what has happened so far.

@@ -239,6 +239,9 @@ impl Driver {
                     self.change_times.push(now);
                 }
                 timeline.record_step(now, step, self.plan.steps[index].execute(step, &mut context));
+                if let Some(next) = self.agenda.next_repetition(step, now) {
+                    context.sched.schedule(next, actor, event.payload);
+                }
             }
             kind::WORK => self.work(index, event, world, sched),
             kind::PROBE => {
@@ -341,7 +344,14 @@ impl Driver {
         timeline.trace_fault(now, actor, occurrence, IncidentKind::Fault);
         if let Some(drawn) = &mut context.state.drawn {
             let Occurrence { fault, from, until, ref hosts, .. } = *occurrence;
-            drawn.faults.push(DrawnFault { fault, from, until, hosts: hosts.clone() });
+            let chosen_parts = occurrence.chosen_parts.clone();
+            drawn.faults.push(DrawnFault {
+                fault,
+                from,
+                until,
+                hosts: hosts.clone(),
+                chosen_parts,
+            });
         }
         if let Some(until) = occurrence.until {
             let id = context.sched.schedule(until, actor, kind::END | index as u32);

@@ -19,7 +19,8 @@ use winstorm_scenario::metrics::impact::{
 };
 use winstorm_scenario::metrics::lookups::{EVALUATED_RESULTS, Lookup, LookupResult, NOTICEABLE};
 use winstorm_scenario::{
-    CompletedLookup, GroupRef, NamesWanted, PerformsLookups, Plan, PropagationDelay, WorkloadPlan,
+    CompletedLookup, GroupRef, NamesWanted, PerformsLookups, Plan, PropagationDelay, StepPlan,
+    WorkloadPlan,
 };
 use winstorm_sim::HostId;
 use winstorm_wire::NetbiosName;
@@ -150,7 +151,11 @@ impl ImpactHistory {
         let steps = plan.steps.iter();
         let changes = steps.filter(|step| !step.action.facts.has::<PerformsLookups>());
         let slow = plan.facts().map(|(at, PropagationDelay(time))| at + *time);
-        let settled = changes.map(|step| step.at).chain(slow).fold(since, SimTime::max);
+        let settled_after = |step: &StepPlan| {
+            let delay = step.action.facts.of().map(|PropagationDelay(time)| *time).max();
+            step.schedule().latest() + delay.unwrap_or_default()
+        };
+        let settled = changes.map(settled_after).chain(slow).fold(since, SimTime::max);
         Some(ImpactHistory { since, settled, needs, without_address: SortedSet::new() })
     }
 

@@ -3,6 +3,7 @@
 use std::fmt::Display;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
+use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{ActorId, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::{
     EventOrigin, FaultSpan, Incident, IncidentKind, NotableEvent, PacketsHit, Topic,
@@ -32,8 +33,10 @@ pub(crate) struct Timeline {
     pub(crate) notable_left_out: u64,
     /// Whether [`LONG_NOTABLE_MAX`] applies.
     pub(crate) is_long: bool,
-    /// The index of each step in `notable`, so that its outcome can be appended.
+    /// The index of the latest line of each step in `notable`, so that its outcome can be appended.
     step_indices: SortedMap<StepRef, usize>,
+    /// The number of lines of steps in `notable`.
+    step_lines: usize,
     /// The steps whose lines have been closed with [`MORE_OUTCOMES`].
     full_steps: SortedSet<StepRef>,
     /// While tracing, every incident of the current event, including those omitted from the
@@ -57,6 +60,7 @@ impl Timeline {
             notable_left_out: 0,
             is_long: false,
             step_indices: SortedMap::new(),
+            step_lines: 0,
             full_steps: SortedSet::new(),
             incidents: None,
             operator: ActorId::default(),
@@ -136,6 +140,9 @@ impl Timeline {
         let hits_hosts = fault.what.hosts.is_some() || !occurrence.hosts.is_empty();
         let hosts = || describe_hosts(&self.plan, &occurrence.hosts);
         let hit = match (hits_hosts, why_no_effect) {
+            (false, None) if let Some(choice) = &fault.what.choice => {
+                abbreviate_list(choice.names(&occurrence.chosen_parts))
+            }
             (false, why) => why.unwrap_or_default().into(),
             (true, None) if occurrence.effective_from.is_some() => {
                 format!("{}, already off at first", hosts())
@@ -163,6 +170,7 @@ impl Timeline {
             hit,
             is_named_after_hosts,
             hosts: occurrence.hosts.clone(),
+            chosen_parts: occurrence.chosen_parts.clone(),
             had_no_effect: why_no_effect.is_some(),
             acts_on_network: occurrence.acts_on_network()
                 && (!occurrence.stops_hosts || occurrence.hosts.is_empty()),
@@ -289,6 +297,8 @@ impl Timeline {
     pub(crate) fn record_step(&mut self, at: SimTime, step: StepRef, what: String) {
         self.trace_text(at, self.operator, IncidentKind::Step, &what);
         self.step_indices.insert(step, self.notable.len());
+        self.step_lines += 1;
+        self.full_steps.remove(&step);
         self.push_notable(NotableEvent {
             at,
             who: "operator".into(),
@@ -318,7 +328,7 @@ impl Timeline {
     fn push_notable(&mut self, event: NotableEvent) {
         let limit = if self.is_long { LONG_NOTABLE_MAX } else { NOTABLE_MAX };
         // The scenario bounds the number of steps, so they are never omitted.
-        let has_room = self.notable.len() < limit + self.step_indices.len();
+        let has_room = self.notable.len() < limit + self.step_lines;
         if has_room || event.by == EventOrigin::Step {
             self.notable.push(event);
         } else {

@@ -130,7 +130,7 @@ impl<'a> Diagnosis<'a> {
 
     /// Returns the plan with the times that its steps have in the failed run.
     pub(super) fn timed_plan(&self) -> Arc<Plan> {
-        self.plan.with_step_times(&self.result.timeline.step_times)
+        self.plan.with_step_times(&self.result.timeline)
     }
 
     /// Like [`Diagnosis::rerun`], but for a variation of the plan.

@@ -133,16 +133,25 @@ pub(crate) fn fault_entry(
         (part.key != FaultKeys::AT, part.key != FaultKeys::LASTS)
     });
 
-    let is_chosen =
-        fault.what.hosts.as_ref().is_some_and(|hosts| hosts.selection != Selection::All);
-    let victims = entry.paths(|node| matches!(node.kind, Kind::Hosts)).into_iter().next();
-    if is_chosen && let Some(path) = victims {
-        let names = drawn.hosts.iter().map(|&host| NodeForm::Text(plan.name_of(host).into()));
+    let chosen = match (&fault.what.choice, &fault.what.hosts) {
+        (Some(choice), _) => Some(Vec::from_iter(choice.names(&drawn.chosen_parts))),
+        (_, Some(hosts)) if hosts.selection != Selection::All => {
+            Some(Vec::from_iter(drawn.hosts.iter().map(|&host| plan.name_of(host))))
+        }
+        _ => None,
+    };
+    let is_target = |node: &ScenarioNode| match node.kind {
+        Kind::Refs(_) => fault.what.choice.is_some(),
+        kind => matches!(kind, Kind::Hosts),
+    };
+    if let Some((names, path)) = chosen.zip(entry.paths(is_target).into_iter().next()) {
         let victims = entry.at_mut(&path);
-        let node = |name| ScenarioNode::new(&victims.vocabulary, "", name, Kind::Hosts);
-        victims.children = names.map(node).collect();
+        let node = |&name: &&str| {
+            ScenarioNode::new(&victims.vocabulary, "", NodeForm::Text(name.into()), victims.kind)
+        };
+        victims.children = names.iter().map(node).collect();
         victims.form =
-            if drawn.hosts.len() == 1 { victims.children.remove(0).form } else { NodeForm::List };
+            if names.len() == 1 { victims.children.remove(0).form } else { NodeForm::List };
     }
     entry
 }

@@ -122,7 +122,7 @@ fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
         latest_stopping_step(host, |at| may_have_started(at, &outage) && is_recent(at), inquiry);
     // Of a fault and a step, the later one is to blame.
     let fault = fault_behind(host, &outage, inquiry)
-        .filter(|fault| step.is_none_or(|step| step.at < fault.from));
+        .filter(|fault| step.is_none_or(|(at, _)| at < fault.from));
     if inquiry.role != Some(CauseRole::Trigger) {
         let later = fault_that_kept_off(host, &outage, fault, inquiry);
         let obstacle = match later
@@ -151,7 +151,8 @@ fn explain_outage(host: HostId, outage: HostOutage, inquiry: &mut Inquiry<'_>) {
     };
     // A step that stops nothing as a rule may have done so, as when it powers a paused host on.
     let is_at_start =
-        |step: &&StepPlan| step.at == outage.from && step.action.performed_by.contains(&host);
+        |step: &&StepPlan| step.is_at(outage.from) && step.action.performed_by.contains(&host);
+    let step = step.map(|(_, step)| step);
     let by = match (fault, step.or_else(|| inquiry.view.plan.steps.iter().find(is_at_start))) {
         (Some(fault), _) => format!(" because of the fault `{}`", fault.label),
         (_, Some(step)) => format!(" by the step `{}`", step.label),
@@ -218,7 +219,7 @@ fn step_that_kept_off<'a>(
     if outage.stop.is_none() || outage.until.unwrap_or(inquiry.at) <= due {
         return None;
     }
-    latest_stopping_step(host, |at| outage.from < at && at <= due, inquiry)
+    latest_stopping_step(host, |at| outage.from < at && at <= due, inquiry).map(|(_, step)| step)
 }
 
 /// Returns whether a fault or step at the time `at` can have started `outage`.
@@ -248,18 +249,19 @@ fn fault_behind<'a>(
     latest.filter(|fault| fault.until.is_none_or(|until| until >= outage.from))
 }
 
-/// Returns the latest step that can have stopped `host`, of those whose time `is_candidate`.
+/// Returns the latest step that can have stopped `host`, of those whose time `is_candidate`, after
+/// that time.
 fn latest_stopping_step<'a>(
     host: HostId,
     is_candidate: impl Fn(SimTime) -> bool,
     inquiry: &Inquiry<'a>,
-) -> Option<&'a StepPlan> {
-    let candidates = inquiry.view.plan.steps.iter().filter(|step| {
-        is_candidate(step.at)
-            && step.action.performed_by.contains(&host)
-            && step.action.completion_check(inquiry.view.world).is_some()
+) -> Option<(SimTime, &'a StepPlan)> {
+    let steps = inquiry.view.plan.steps.iter();
+    let stopping = steps.filter(|step| {
+        step.action.has_completion_check() && step.action.performed_by.contains(&host)
     });
-    candidates.max_by_key(|step| step.at)
+    let executions = stopping.flat_map(|step| step.times().map(move |at| (at, step)));
+    executions.filter(|&(at, _)| is_candidate(at)).max_by_key(|&(at, _)| at)
 }
 
 /// Reports the cause and returns `true` if a fault slowed `host` down in the period, and the host is

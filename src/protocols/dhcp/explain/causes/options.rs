@@ -94,7 +94,7 @@ impl<'a> Case<'_, 'a> {
                 Some(value) => format!("set {what} on {whom} to {value}"),
                 None => format!("removed {what} from {whom}"),
             };
-            let steps = self.plan.steps.iter().filter(|step| step.at == changed);
+            let steps = self.plan.steps.iter().filter(|step| step.is_at(changed));
             let step = match Vec::from_iter(steps)[..] {
                 [step] => format!("The step `{}`", step.label),
                 _ => "A step".into(),

@@ -295,7 +295,7 @@ impl<'a, 'i> Case<'a, 'i> {
         self.plan
             .steps
             .iter()
-            .find(|step| step.at == at && step.action.performed_by.contains(&host))
+            .find(|step| step.is_at(at) && step.action.performed_by.contains(&host))
     }
 
     /// Returns the question why name service packets have not arrived since `since`.

@@ -493,7 +493,12 @@ impl<'a> Case<'a, '_> {
     /// `switched`. The client's wait is then not the documented one (Q247559).
     fn is_return_overdue(&self, rule: ReturnRule, switched: SimTime, primary: HostId) -> bool {
         let heals = self.inquiry.faults().map(|fault| fault.until.unwrap_or(self.at));
-        let steps = self.plan.steps.iter().map(|step| step.at).filter(|&at| at <= self.at);
+        let steps = self
+            .plan
+            .steps
+            .iter()
+            .flat_map(winstorm_scenario::StepPlan::times)
+            .filter(|&at| at <= self.at);
         let boot = self.inquiry.view.hosts.first_up(primary);
         let quiet_since = heals.chain(steps).chain(boot).fold(switched, SimTime::max);
         match rule {

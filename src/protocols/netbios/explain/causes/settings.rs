@@ -192,8 +192,8 @@ impl Case<'_, '_> {
         wanted: impl IntoIterator<Item = HostId>,
     ) -> bool {
         let switched = self.clients.server_changes.get(&host);
-        if let Some(step) = switched.and_then(|&at| self.step_by(host, at)) {
-            let summary = format!("{summary} A step changed its servers at {}.", clock(step.at));
+        if let Some(&at) = switched.filter(|&&at| self.step_by(host, at).is_some()) {
+            let summary = format!("{summary} A step changed its servers at {}.", clock(at));
             return self.report(reason(host, Event, code, summary));
         }
         let setting = self.nbt_setting(host, ClientKeys::SERVERS, None);
