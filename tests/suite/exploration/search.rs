@@ -519,10 +519,13 @@ fn documented_behavior_is_listed_apart_from_bugs() {
 #[test]
 fn a_step_that_cannot_be_written_twice_is_not_repeated() {
     let steps = "step = [
-        { at = '5min', roam = { on = 'client', to = 'north', address = '10.1.0.99' } },
+        { at = '5min', roam = { on = 'client', to = 'south' } },
         { at = '9min', release_refresh = 'client' },
     ]";
-    let search = prepare(&format!("{OFFICE}{steps}"), &[], DEFAULT).expect("a search");
+    // Beside the router and four hosts, the subnet has an address for only one move.
+    let neighbors = "host.'other-{1..3}'.on = 'south'\n";
+    let office = OFFICE.replace("10.2.0.0/24", "10.2.0.0/29");
+    let search = prepare(&format!("{office}{neighbors}{steps}"), &[], DEFAULT).expect("a search");
     assert_eq!(points(&search, PointKind::RepeatedStep), 1);
 }
 

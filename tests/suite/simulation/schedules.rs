@@ -99,7 +99,7 @@ fn a_frequent_step_is_marked_once_in_a_chart_and_crowds_no_event_out_of_the_time
     here.run(0, "run branches.toml --out out");
     assert_contains(&here.read("out/timeline.txt"), &["changes its IP address"]);
     let chart = here.read("out/charts/queue.svg");
-    assert!(chart.matches("<line").count() + chart.matches("<path").count() < 100);
+    assert!((1..100).contains(&chart.matches("<polyline").count()));
 }
 
 #[test]

@@ -65,8 +65,7 @@ pub(super) fn add_long_outages(
 }
 
 /// Adds a repetition of each step, as if two administrators had had the same idea. A step that a
-/// scenario may not have twice, such as one that assigns an address, is left out, as is
-/// one without a fixed time.
+/// scenario may not have twice is left out, as is one without a fixed time.
 pub(super) fn add_repeated_steps(document: &Document, plan: &Plan, classes: &mut Classes) {
     for (index, step) in plan.steps.iter().enumerate() {
         let point = Point { at: step.at, fault: PointFault::RepeatedStep(index) };
