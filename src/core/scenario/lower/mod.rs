@@ -6,6 +6,7 @@
 //! and is not reported again.
 
 mod bundles;
+mod choices;
 mod dead_ends;
 mod effects;
 mod expects;
@@ -20,6 +21,7 @@ mod keywords;
 mod members;
 mod metrics;
 mod moments;
+mod moves;
 mod name_map;
 mod names;
 mod network;
@@ -111,8 +113,10 @@ pub(crate) fn lower(
         dead_end_links: OnceCell::new(),
         label_numbers: SortedMap::new(),
         occurrence_count: 0,
+        repetition_count: 0,
         addresses: SortedMap::new(),
         written_addresses: SortedSet::new(),
+        moved: moves::MovedHosts::default(),
         reserved: SortedSet::new(),
         address_pools: Vec::new(),
         next_address: Vec::new(),

@@ -82,10 +82,14 @@ pub struct PlanBuilder<'a> {
     pub(super) label_numbers: SortedMap<(&'static str, String), u32>,
     /// The number of occurrences that the faults read so far are expected to have.
     pub(super) occurrence_count: u64,
+    /// The number of times that the steps read so far are expected to repeat.
+    pub(super) repetition_count: u64,
     /// The owner of each assigned address.
     pub(super) addresses: SortedMap<Ipv4Addr, AddressOwner>,
     /// The addresses that the scenario assigns explicitly.
     pub(super) written_addresses: SortedSet<Ipv4Addr>,
+    /// The addresses between which steps move hosts.
+    pub(super) moved: super::moves::MovedHosts,
     /// Addresses reserved by protocols, which are never assigned automatically.
     pub reserved: SortedSet<Ipv4Addr>,
     /// The address ranges that servers lease to clients, in ascending order of their first address.
