@@ -82,8 +82,8 @@ fn a_summary_names_the_record_behind_a_lower_bound() {
     assert_contains(
         &output_of(0, &["run", arg(&file)]),
         &[
-            "Convergence time (f): at least 5 min (wins-a stayed wrong about PC<00>)",
-            "Replication lag: at least 10 h 59 min (wins-a stayed wrong about PC<00>)",
+            "Convergence time (f): at least 5 min because wins-a stayed wrong about PC<00>",
+            "Replication lag: at least 10 h 59 min because wins-a stayed wrong about PC<00>",
         ],
     );
 }

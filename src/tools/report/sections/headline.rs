@@ -111,12 +111,12 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
         }
         Subject::Availability if who.is_some() => (longest, who),
         Subject::Storm => (longest, None),
-        Subject::Lag if let Some(what) = unfulfilled => (longest, Some(format!("({what})"))),
+        Subject::Lag if let Some(what) = unfulfilled => (longest, Some(format!("because {what}"))),
         Subject::Lag => (longest, Some(spread("wait"))),
         Subject::Overload => overload(result, headline, metric),
         Subject::Browsing => (longest, slowest_list(result, metric)),
         Subject::Convergence if let Some(what) = unfulfilled => {
-            (longest, Some(format!("({what})")))
+            (longest, Some(format!("because {what}")))
         }
         Subject::Convergence if metric.is_lower_bound => {
             ("not reached".into(), Some(format!("by the end of the run ({longest})")))

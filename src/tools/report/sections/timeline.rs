@@ -47,7 +47,7 @@ pub(crate) fn fault_figures<'a>(
         let recovery = result.measured.recoveries.iter().find(|own| own.metric.name == metric.name);
         let figure = match definition {
             _ if let Some(what) = result.measured.unfulfilled.get(&metric.name) => {
-                format!("at least {} ({what})", duration(metric.max))
+                format!("at least {} because {what}", duration(metric.max))
             }
             Some(known) if metric.is_lower_bound && !known.each => unfinished(metric.max),
             _ if metric.max == 0.0 || metric.n == 0 => brief(metric),

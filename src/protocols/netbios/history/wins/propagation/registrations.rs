@@ -78,7 +78,8 @@ pub(super) struct Effect {
     pub(super) before: Answer,
     /// The registration that the server held before, if it now holds another or none.
     pub(super) given_up: Option<RegistrationId>,
-    /// The way in which the write ends a wait of the server.
+    /// The way in which the write ends any wait. Only replication, with its verifications and conflicts,
+    /// fulfills one.
     pub(super) end: WaitEnd,
 }
 

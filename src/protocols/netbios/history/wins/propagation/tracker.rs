@@ -358,7 +358,7 @@ impl Propagation {
         }
 
         if is_change && !was_settled {
-            self.cut_short_on_others(entry, server, right.answer, times.on_others);
+            self.end_on_others(entry, server, right.answer, times.on_others, effect.end);
         }
         // Those that are still wrong at the end of a dispute wait anew.
         if is_change || dispute == DisputeState::Ended {
@@ -428,12 +428,20 @@ impl Propagation {
     }
 
     /// Ends the waits of the servers other than `server` whose answer for `entry` is about to be `right`.
-    fn cut_short_on_others(&mut self, entry: EntryId, server: usize, right: Answer, at: SimTime) {
+    /// They end in the way `end`: the result of a verification or a conflict is an arrival for all.
+    fn end_on_others(
+        &mut self,
+        entry: EntryId,
+        server: usize,
+        right: Answer,
+        at: SimTime,
+        end: WaitEnd,
+    ) {
         for &other in self.started.iter().filter(|&&other| other != server) {
             if right.accepts(self.registrations.answer(other, entry))
                 && let Some(missed) = self.missed(other, entry)
             {
-                self.waits.catch_up(other, missed..ChangeId::CAUGHT_UP, at, WaitEnd::CutShort);
+                self.waits.catch_up(other, missed..ChangeId::CAUGHT_UP, at, end);
             }
         }
     }
