@@ -43,6 +43,24 @@ pub fn mesh(n: usize) -> String {
         + "[[expect]]\ngoal = 'agree'\ndatabases_agree = true\nafter = '01:00'\nwithin = '2h'\n"
 }
 
+/// Returns a scenario with a star of `n` fast WINS servers, which have 510 names each, and one partition.
+pub fn star(n: usize) -> String {
+    let site = |i| {
+        let partners = if i == 0 { format!("'w{{1..{}}}'", n - 1) } else { "'w0'".into() };
+        format!(
+            "[link.l{i}]\njoins = ['s{i}', 'hq']\ndelay = '10ms'
+            [host.w{i}]\non = 's{i}'\nwins = {{ partners = [{partners}], pull_interval = '15min' }}
+            cpu = {{ registration = '100us', replication = '10us', query = '50us', release = '100us' }}
+            disk = {{ write = '20us', read = '20us', per_page = '20us', sync = '1ms' }}
+            [host.'c{i}-{{1..170}}']\non = 's{i}'\nboot = '00:05..01:30'\nnbt.servers = ['w{i}', 'w{}']\n",
+            (i + 1) % n
+        )
+    };
+    subnets("6h", n)
+        + &each(n, site)
+        + "[[fault]]\nat = '01:00'\nlasts = '40min'\nlink_down = 'l1'\n"
+}
+
 /// Returns a scenario with `n` branches. Each has a subnet, a router, three clients and a link
 /// to the only WINS server.
 pub fn branches(n: usize) -> String {

@@ -83,6 +83,7 @@ const WORKLOADS: &[(&str, Job)] = &[
     ("registry-values-500", Run(Generated(scaled::registry_values, 500))),
     ("scopes-200", Check(Generated(scaled::scopes, 200))),
     ("mesh-32", Run(Generated(scaled::mesh, 32))),
+    ("star-100", Run(Generated(scaled::star, 100))),
     (ALONE, Run(Shipped(MILLION))),
     ("kernel", Bench("kernel", "--bench --no-criterion")),
     ("net", Bench("net", "--bench --hosts 1000 --datagrams 9000000")),

@@ -64,7 +64,9 @@ growth_tests! {
     servers_in_a_mesh: 6, |n| run(&scaled::mesh(n));
     // Every server replicates the records of every other, and the lag of each pair is reported.
     pairs_of_servers_in_a_chain: 5000, |n| run(&chain(n.isqrt() + 1));
-    servers_without_partners: 100, |n| run(&server_per_subnet(n));
+    // Every server waits for the records of every other, too.
+    pairs_of_servers_without_partners: 10000, |n| run(&server_per_subnet(n.isqrt() + 1));
+    days_of_a_routine: 7, |n| run(&working_days(n));
     servers_that_fail: 100, |n| run(&failing_servers(n));
     servers_behind_failing_links: 100, |n| run(&servers_behind_failing_links(n));
     static_mappings: 1000, |n| run(&static_mappings(n));

@@ -3,11 +3,12 @@
 
 use super::nbt_events::NbtProtocolEvent;
 use super::service::{AddressSlot, NetbiosNameService};
+use super::store::SimulatedStore;
 use super::wins::WinsPart;
 use super::wins_events::{DatabaseEdited, DatabaseFingerprint};
 use crate::machines::nameserver::{NbtInstall, WinsInstall, wins_keys};
 use crate::machines::nbt::{NameUse, NbtClient, NbtInput, Role};
-use crate::machines::wins::{OperatorAction, WinsInput, WinsServer};
+use crate::machines::wins::{NameTable, OperatorAction, WinsInput, WinsServer};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::SimTime;
@@ -68,6 +69,9 @@ pub trait NetbiosHostExt {
 
     /// Returns the fingerprint of the database of the host's WINS server if it is running.
     fn wins_fingerprint(&self) -> Option<DatabaseFingerprint>;
+
+    /// Returns the records of the host's stopped WINS server, unless only a file has them.
+    fn stopped_wins_names(&self) -> Option<&NameTable>;
 }
 
 impl NetbiosHostExt for Host {
@@ -86,6 +90,14 @@ impl NetbiosHostExt for Host {
 
     fn wins(&self) -> Option<&WinsServer> {
         self.service::<NetbiosNameService>()?.wins()
+    }
+
+    fn stopped_wins_names(&self) -> Option<&NameTable> {
+        let service = self.service::<NetbiosNameService>().filter(|own| own.wins().is_none())?;
+        match &service.wins.as_ref()?.store {
+            SimulatedStore::Table(store) => Some(store.closed_table()),
+            SimulatedStore::File(_) => None,
+        }
     }
 
     fn wins_fingerprint(&self) -> Option<DatabaseFingerprint> {

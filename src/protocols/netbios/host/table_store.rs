@@ -226,6 +226,11 @@ impl TableStore {
         copy
     }
 
+    /// Returns the name table of a closed database. It may have changes that the next start undoes.
+    pub(super) fn closed_table(&self) -> &NameTable {
+        &self.closed_table
+    }
+
     /// Closes the database after the server has stopped. `table` is the server's final name table,
     /// which is kept until the database is opened again.
     pub fn close(&mut self, table: NameTable) {

@@ -117,6 +117,18 @@ pub(super) fn chain(n: usize) -> String {
     lan("1h") + &each(n, server)
 }
 
+/// Returns a scenario in which the clients of three WINS servers start and stop on each of `n` days.
+pub(super) fn working_days(n: usize) -> String {
+    let site = |i| {
+        format!(
+            "[host.w{i}]\non = 'lan'\nwins.partners = 'w*'\n[host.'c{i}-{{1..50}}']\non = 'lan'\nnbt.servers = ['w{i}']\n"
+        )
+    };
+    lan(&format!("{n}d"))
+        + &each(3, site)
+        + "[workload.office.routine]\nhosts = 'clients'\nstarts = '07:00..09:00'\nstops = '17:00..19:00'\n"
+}
+
 /// Returns a scenario in which each subnet has the WINS server `w{i}` and three clients.
 pub(super) fn server_per_subnet(n: usize) -> String {
     let server = |i| {

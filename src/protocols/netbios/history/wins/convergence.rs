@@ -2,11 +2,10 @@
 
 use super::agreement::{AgreementChange, Agreements};
 use super::databases::Databases;
-use super::propagation::{Database, Propagation, Stop};
+use super::propagation::{Database, Propagation};
 use super::recorder::ServerHistory;
 use crate::host::operations::NetbiosHostExt;
-use crate::keys::servers::WinsPlanExt;
-use crate::machines::wins::Observation;
+use crate::machines::wins::{NameTable, Observation, Owner};
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::Recording;
@@ -93,8 +92,22 @@ impl Convergence {
         let Some(database) = self.database(server, host, run) else { return };
         let latest = self.downtimes[server].last().filter(|down| down.end == run.now);
         let at = latest.map_or(run.now, |down| down.start);
-        let disk_lost = run.hosts.latest_disk_loss(host).filter(|&lost| lost >= at);
-        self.propagation.on_start(database, Stop { at, disk_lost });
+        self.propagation.on_load(database, at);
+    }
+
+    /// Records that the local disks of the stopped `server`, whose address is `own`, have been replaced by
+    /// some with the records `names`.
+    pub(super) fn on_disk_loss(
+        &mut self,
+        server: usize,
+        own: Owner,
+        names: &NameTable,
+        now: SimTime,
+    ) {
+        let latest = self.downtimes[server].last().expect("a server is down until it starts");
+        if self.has_partners() && self.first_start(server) <= now {
+            self.propagation.on_load(Database { server, own, names, now }, latest.start);
+        }
     }
 
     /// Follows an observation of `server`, which runs on `host`.
@@ -127,17 +140,6 @@ impl Convergence {
         if let Some(database) = self.database(server, host, run) {
             self.propagation.on_record(database, name);
         }
-    }
-
-    /// Records the waits that the end of the run cuts short.
-    pub(super) fn end(&mut self, servers: &[ServerHistory], run: &Recording<'_>) {
-        let disk_lost = |server: usize| {
-            let down = self.downtimes[server].last().filter(|down| down.end == SimTime::MAX)?;
-            // The database of a cluster's server is on a shared disk.
-            let [host] = run.plan.server_hosts(&servers[server].id)[..] else { return None };
-            run.hosts.latest_disk_loss(host).filter(|&lost| lost >= down.start)
-        };
-        self.propagation.end(run.now, disk_lost);
     }
 
     /// Records a change that has been made to the entry of `server` in
@@ -213,7 +215,7 @@ impl Convergence {
         }
         // The server may have stopped since, and its database is then read when it starts.
         let core = run.world.host(host).wins()?.core();
-        Some(Database { server, core, now: run.now })
+        Some(Database { server, own: core.own, names: &core.names, now: run.now })
     }
 
     fn draw(&mut self, server: usize, names: Option<u64>, now: SimTime) {

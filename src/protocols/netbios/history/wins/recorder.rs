@@ -26,7 +26,7 @@ use crate::host::operations::NetbiosHostExt;
 use crate::host::wins_events::{DatabaseFingerprint, WinsProtocolEvent};
 use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::current::{current_host, queue_length};
-use crate::machines::wins::{NameKind, Observation, Owner, PullKind, RequestKind};
+use crate::machines::wins::{NameKind, NameTable, Observation, Owner, PullKind, RequestKind};
 use std::net::Ipv4Addr;
 use std::sync::Arc;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
@@ -35,7 +35,7 @@ use winstorm_scenario::metrics::{Activity, Counts, StepSeries};
 use winstorm_scenario::observation::serving::{Reachable, is_unreachable};
 use winstorm_scenario::{Detail, History, Plan, Recording, View};
 use winstorm_sim::cpu::NAME_CHANGES;
-use winstorm_sim::{HostEvent, HostEventKind, HostId, StopKind};
+use winstorm_sim::{DiskRestored, DiskWiped, HostEvent, HostEventKind, HostId, StopKind};
 use winstorm_wire::NetbiosName;
 
 /// The period after a server starts during which waits for version IDs are not counted in the
@@ -174,6 +174,12 @@ impl History for WinsHistory {
             && let Some(index) = self.index_of(host)
         {
             self.find_running_instance(index, host, run);
+        } else if event.kind.protocol_event::<DiskWiped>().is_some() {
+            self.on_disk_loss(host, &NameTable::default(), run.now);
+        } else if event.kind.protocol_event::<DiskRestored>().is_some()
+            && let Some(names) = run.world.host(host).stopped_wins_names()
+        {
+            self.on_disk_loss(host, names, run.now);
         }
     }
 
@@ -196,7 +202,7 @@ impl History for WinsHistory {
             let longest = hardware.map(|hardware| hardware.cpu().peak_lengths[NAME_CHANGES]).max();
             server.counts.add(&QUEUE_PEAK, longest.unwrap_or(0) as u64);
         }
-        self.convergence.end(&self.servers, run);
+        self.convergence.propagation.end(run.now);
         if self.convergence.all_agree() {
             self.timeline.on_lasting_agreement_end(|address| name_at(&self.servers, address), run);
         }
@@ -253,6 +259,16 @@ impl WinsHistory {
                 self.find_running_instance(index, event.host, run);
             }
             _ => {}
+        }
+    }
+
+    /// Records that the local disks of `host` now have the records `names`. The loss counts at once, because
+    /// the other servers no longer wait for what it has destroyed.
+    fn on_disk_loss(&mut self, host: HostId, names: &NameTable, now: SimTime) {
+        // The database of a cluster's server is on a shared disk.
+        if let Some(index) = self.index_of(host).filter(|&index| !self.servers[index].is_clustered)
+        {
+            self.convergence.on_disk_loss(index, Owner(self.servers[index].address), names, now);
         }
     }
 

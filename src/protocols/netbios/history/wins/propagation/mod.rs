@@ -20,5 +20,5 @@ mod tracker;
 mod waits;
 
 pub(super) use entries::EntryId;
-pub(super) use tracker::{Database, Propagation, Stop};
+pub(super) use tracker::{Database, Propagation};
 pub(super) use waits::Lack;

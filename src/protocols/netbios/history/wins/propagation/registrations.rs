@@ -61,8 +61,8 @@ pub(super) struct Write {
 /// The reason why a server's record may have changed.
 #[derive(Copy, Clone, PartialEq, Eq)]
 pub(super) enum Cause {
-    /// The server has started, and lacks whatever it has lost.
-    Start,
+    /// The server has started or has had its disks replaced, and lacks whatever it has lost.
+    Load,
     /// The holder has registered the entry.
     Registration,
     /// The holder has released the entry.
@@ -169,11 +169,6 @@ impl Registrations {
         self.answer_of(self.holding(server, entry))
     }
 
-    /// Returns the registration of `entry` that `server` holds.
-    pub(super) fn held(&self, server: usize, entry: EntryId) -> Option<RegistrationId> {
-        self.holding(server, entry).registration()
-    }
-
     /// Returns the registrations and removals of `entry`, the newest first.
     #[inline]
     pub(super) fn of(
@@ -191,13 +186,13 @@ impl Registrations {
         let before = self.holding(write.server, entry);
         let mut end = match write.cause {
             Cause::Other => WaitEnd::Fulfilled,
-            Cause::Start | Cause::Registration | Cause::Release => WaitEnd::CutShort,
+            Cause::Load | Cause::Registration | Cause::Release => WaitEnd::CutShort,
         };
         let after = match write.stored.filter(|stored| is_held(stored, write.own)) {
             Some(stored) => self.hold(entry, before, &stored, write, &mut end),
             None => {
                 self.lose(entry, before, write, &mut end);
-                Holding::NOTHING
+                self.removal_in(entry, before, write)
             }
         };
         let mut given_up = None;
@@ -240,11 +235,11 @@ impl Registrations {
             // The tombstone of a normal group has a new version, but is no registration.
             let same = before.registration().filter(|&id| self[id].answer == stored.answer);
             let id = same.unwrap_or_else(|| self.identify(entry, stored, write));
-            let is_group = stored.kind == EntryKind::Group;
-            if stored.owner == write.own && (is_group || self[id].owner == write.own) {
+            if stored.owner == write.own && self[id].owner == write.own {
                 self[id].is_released = true;
                 *end = WaitEnd::CutShort;
             }
+            let is_group = stored.kind == EntryKind::Group;
             return if is_group { Holding::answering(id) } else { Holding::silent(id) };
         }
         if stored.registrar != write.own {
@@ -294,10 +289,13 @@ impl Registrations {
 
     /// Records that a server which held `before` no longer has the entry.
     fn lose(&mut self, entry: EntryId, before: Holding, write: &Write, end: &mut WaitEnd) {
-        let Some(id) = before.registration().filter(|_| write.cause != Cause::Start) else {
+        let Some(id) = before.registration().filter(|_| write.cause != Cause::Load) else {
             return;
         };
         let held = self[id];
+        if held.answer == Answer::NONE {
+            return;
+        }
         let is_owner = held.owner == write.own;
         let Some(stored) = write.stored else {
             // The tombstone of a normal group counts as a release, and so does its expiry.
@@ -327,6 +325,19 @@ impl Registrations {
             return;
         }
         *end = WaitEnd::CutShort;
+    }
+
+    /// Returns the holding of a server whose record does not have the entry. A tombstone, or a list without
+    /// a member, carries the removal of that, which the server has thus been sent.
+    fn removal_in(&self, entry: EntryId, before: Holding, write: &Write) -> Holding {
+        let Some(stored) = write.stored else { return Holding::NOTHING };
+        let mut removals = self.of(entry).filter(|(_, known)| known.answer == Answer::NONE);
+        let is_carried = |&(id, known): &(RegistrationId, &Registration)| {
+            known.owner == stored.owner && known.version <= stored.version
+                // A merge gives the list another owner.
+                || stored.kind == EntryKind::Member && before.registration() == Some(id)
+        };
+        removals.find(is_carried).map_or(Holding::NOTHING, |(id, _)| Holding::answering(id))
     }
 
     /// Records that `owner` has tombstoned or deleted the registration `id`, unless that is known.
@@ -361,7 +372,7 @@ impl Registrations {
         }
         // The record comes from outside the run, or a conflict has joined it from two registrations.
         let is_imported_replica =
-            write.cause == Cause::Start && stored.registrar != write.own && !has_owner;
+            write.cause == Cause::Load && stored.registrar != write.own && !has_owner;
         let is_old =
             has_later_version || is_imported_replica || stored.state != RecordState::Active;
         let place = if is_old { Place::Oldest } else { Place::Newest };

@@ -7,7 +7,7 @@ use super::registrations::{Cause, Effect, RegistrationId, Registrations, Right, 
 use super::waits::{ChangeId, Lack, Waits};
 use crate::history::wins::recorder::ServerHistory;
 use crate::machines::wins::{
-    Core, NameKind, NameRecord, Observation, Owner, RecordState, VersionId,
+    NameKind, NameRecord, NameTable, Observation, Owner, RecordState, VersionId,
 };
 use std::net::Ipv4Addr;
 use winstorm_base::{SimTime, SortedMap, SortedSet};
@@ -30,43 +30,24 @@ pub(crate) struct Propagation {
     passed_over: SortedMap<(usize, Owner), VersionId>,
 }
 
-/// The database of a running server.
+/// The database of a server.
 #[derive(Copy, Clone)]
 pub(crate) struct Database<'a> {
     pub(crate) server: usize,
-    pub(crate) core: &'a Core,
+    /// The server's address.
+    pub(crate) own: Owner,
+    pub(crate) names: &'a NameTable,
     pub(crate) now: SimTime,
-}
-
-/// The time at which a server lost what it lacks at its next start.
-#[derive(Copy, Clone)]
-pub(crate) struct Stop {
-    /// The time at which the server stopped.
-    pub(crate) at: SimTime,
-    /// The time at which its disks were wiped or restored, if they were since.
-    pub(crate) disk_lost: Option<SimTime>,
 }
 
 /// The occasion on which records are read.
 #[derive(Copy, Clone)]
 enum Occasion {
-    Start(Stop),
+    /// A server has these records after the stop at this time.
+    Load(SimTime),
     /// The host with this address has registered or released a name.
     Request(Cause, Ipv4Addr),
     Other,
-}
-
-/// The times at which a write takes effect. They differ only for a loss.
-#[derive(Copy, Clone)]
-struct Times {
-    on_server: SimTime,
-    on_others: SimTime,
-}
-
-impl Times {
-    fn at(now: SimTime) -> Times {
-        Times { on_server: now, on_others: now }
-    }
 }
 
 impl Propagation {
@@ -87,14 +68,15 @@ impl Propagation {
         self.waits.keeps_each_lack = keeps_each;
     }
 
-    /// Reads the database with which a server has started, after `stop`.
-    pub(crate) fn on_start(&mut self, database: Database<'_>, stop: Stop) {
+    /// Reads the database with which a server has started, or that a wipe or a restore has left it. What it
+    /// lacks was lost when it stopped, at `stopped`.
+    pub(crate) fn on_load(&mut self, database: Database<'_>, stopped: SimTime) {
         if !self.started.contains(&database.server) {
             self.started.push(database.server);
             self.waits.on_first_start(database.server, database.now);
         }
         self.passed_over.retain(|&(server, _), _| server != database.server);
-        self.read_all(database, Occasion::Start(stop));
+        self.read_all(database, Occasion::Load(stopped));
     }
 
     /// Reads the records of `name`, which may have changed.
@@ -134,7 +116,7 @@ impl Propagation {
                 self.read(database, name, Occasion::Request(Cause::Release, from));
             }
             // A server does not report each record of its own that it recovers from a partner.
-            Observation::Pulled { owner, records: 1.., .. } if owner == database.core.own => {
+            Observation::Pulled { owner, records: 1.., .. } if owner == database.own => {
                 self.read_all(database, Occasion::Other);
             }
             Observation::ReplicaDeclined { name, owner, version } => {
@@ -157,20 +139,18 @@ impl Propagation {
         }
     }
 
-    /// Cuts short the lag of all servers that are behind when the run ends at `now`. `disk_lost` returns the
-    /// time at which a server that has not started since had its disks wiped or restored.
-    pub(crate) fn end(&mut self, now: SimTime, disk_lost: impl Fn(usize) -> Option<SimTime>) {
-        let lost = self.started.iter().filter_map(|&server| Some((server, disk_lost(server)?)));
-        let lost = Vec::from_iter(lost);
+    /// Cuts short the lag of all servers that are behind when the run ends at `now`.
+    pub(crate) fn end(&mut self, now: SimTime) {
         let unsettled = self.unsettled();
-        // A longer run may find these destroyed, and must not shorten their waits.
-        let until = |&entry: &EntryId| self.destruction(entry, &lost).unwrap_or(now);
-        let ends = Vec::from_iter(unsettled.iter().map(until));
         for &server in &self.started {
-            for (&entry, &until) in unsettled.iter().zip(&ends) {
+            for &entry in &unsettled {
                 if let Some(missed) = self.missed(server, entry) {
-                    let missed = missed..ChangeId::CAUGHT_UP;
-                    self.waits.record_lag(server, missed, until, WaitEnd::CutShort);
+                    self.waits.record_lag(
+                        server,
+                        missed..ChangeId::CAUGHT_UP,
+                        now,
+                        WaitEnd::CutShort,
+                    );
                 }
             }
         }
@@ -246,7 +226,7 @@ impl Propagation {
     }
 
     fn read_all(&mut self, database: Database<'_>, occasion: Occasion) {
-        let table = &database.core.names;
+        let table = database.names;
         // In the order of the slots, the numbers of new entries do not depend on the table's hash key.
         for record in (0..table.slot_count()).filter_map(|slot| table.in_slot(slot)) {
             self.entries.plain(record.name);
@@ -259,7 +239,7 @@ impl Propagation {
     /// Reads the records of `name` in all scopes, because observations do not name the scope.
     #[inline]
     fn read(&mut self, database: Database<'_>, name: NetbiosName, occasion: Occasion) {
-        let table = &database.core.names;
+        let table = database.names;
         let plain = self.entries.plain(name);
         let unscoped = table.get(&name, &ScopeId::none());
         if let Some(record) = &unscoped {
@@ -282,7 +262,7 @@ impl Propagation {
     #[inline]
     fn read_entry(
         &mut self,
-        Database { server, core, now }: Database<'_>,
+        Database { server, own, now, .. }: Database<'_>,
         entry: EntryId,
         record: Option<&NameRecord>,
         member: Option<Ipv4Addr>,
@@ -290,41 +270,33 @@ impl Propagation {
     ) {
         let (assigned_at, first_assigned) = self.assigned[server];
         let is_new_version = assigned_at == now
-            && record.is_some_and(|own| own.owner == core.own && own.version >= first_assigned);
+            && record.is_some_and(|record| record.owner == own && record.version >= first_assigned);
         let is_about = |address| match (member, record) {
             (Some(member), _) => member == address,
             (None, Some(record)) => record.kind == NameKind::Group || record.has_address(address),
             (None, None) => false,
         };
-        let (cause, times) = match occasion {
-            // What a power cut has destroyed shows only at the restart. A run that ends before then counts
-            // the waits of the others in full, and a longer run must not shorten them.
-            Occasion::Start(Stop { at, disk_lost }) => {
-                (Cause::Start, Times { on_server: at, on_others: disk_lost.unwrap_or(now) })
-            }
-            Occasion::Request(cause, address) if is_about(address) => (cause, Times::at(now)),
+        let (cause, lost_at) = match occasion {
+            Occasion::Load(stopped) => (Cause::Load, stopped),
+            Occasion::Request(cause, address) if is_about(address) => (cause, now),
             // A multihomed record stays when one of its addresses is released.
-            Occasion::Request(Cause::Release, _) if member.is_none() => {
-                (Cause::Release, Times::at(now))
-            }
-            Occasion::Request(..) | Occasion::Other => (Cause::Other, Times::at(now)),
+            Occasion::Request(Cause::Release, _) if member.is_none() => (Cause::Release, now),
+            Occasion::Request(..) | Occasion::Other => (Cause::Other, now),
         };
         let stored = record.map(|record| Stored::of(record, member));
-        let write = Write { server, own: core.own, stored, cause, is_new_version };
+        let write = Write { server, own, stored, cause, is_new_version };
 
         let was_settled = self.is_settled(entry);
         let effect = self.registrations.store(entry, &write);
         if let Some(given_up) = effect.given_up {
             self.on_giving_up(entry, given_up, &write);
         }
-        // What a starting server has gained is new, and only what it has lost dates from its stop.
-        let times = if effect.given_up.is_some() { times } else { Times::at(now) };
-        self.update(entry, server, effect, was_settled, times);
+        self.update(entry, server, effect, was_settled, lost_at, now);
     }
 
     /// Notes what a server knows of the registration `given_up`, which `write` has replaced.
     fn on_giving_up(&mut self, entry: EntryId, given_up: RegistrationId, write: &Write) {
-        if write.cause == Cause::Start {
+        if write.cause == Cause::Load {
             return self.disputes.forget(entry, write.server, &self.registrations);
         }
         let Some(stored) = write.stored.filter(|stored| stored.state == RecordState::Active) else {
@@ -340,6 +312,9 @@ impl Propagation {
 
     /// Brings the dispute and the waits of `entry` up to date after `effect` on `server`. `was_settled` is
     /// what [`Propagation::is_settled`] returned before.
+    ///
+    /// If the server has lost its answer, it waits from `lost_at`. The others are affected only `now`: a run
+    /// that had ended before would have counted their waits in full, and a longer one must not shorten them.
     #[inline]
     fn update(
         &mut self,
@@ -347,18 +322,19 @@ impl Propagation {
         server: usize,
         effect: Effect,
         was_settled: bool,
-        times: Times,
+        lost_at: SimTime,
+        now: SimTime,
     ) {
         let right = self.registrations.right(entry);
         let is_change = right.answer != self.waits.right(entry);
-        let dispute = self.update_dispute(entry, right, times.on_others, effect.end);
+        let dispute = self.update_dispute(entry, right, now, effect.end);
         let mut missed = self.waits.oldest_missed(entry, effect.before);
         if dispute == DisputeState::Began {
-            self.end_lag(entry, Some((server, missed)), times.on_others);
+            self.end_lag(entry, Some((server, missed)), now);
         }
 
         if is_change && !was_settled {
-            self.end_on_others(entry, server, right.answer, times.on_others, effect.end);
+            self.end_on_others(entry, server, right.answer, now, effect.end);
         }
         // Those that are still wrong at the end of a dispute wait anew.
         if is_change || dispute == DisputeState::Ended {
@@ -366,7 +342,7 @@ impl Propagation {
                 Some(id) => self.registrations[id].owner,
                 None => self.waits.owner(entry),
             };
-            let change = self.waits.change(entry, right.answer, owner, times.on_others);
+            let change = self.waits.change(entry, right.answer, owner, now);
             missed = missed.min(change);
         }
         if matches!(dispute, DisputeState::Began | DisputeState::Continues) {
@@ -376,9 +352,9 @@ impl Propagation {
         let still_missed =
             self.waits.oldest_missed(entry, self.registrations.answer(server, entry));
         if missed < still_missed {
-            self.waits.catch_up(server, missed..still_missed, times.on_others, effect.end);
+            self.waits.catch_up(server, missed..still_missed, now, effect.end);
         } else if still_missed < missed {
-            self.waits.set_back(server, entry, missed, times.on_server);
+            self.waits.set_back(server, entry, missed, lost_at);
         }
     }
 
@@ -524,7 +500,7 @@ impl Propagation {
         }
         self.disputes.refuse(registration, server, refusal, &mut self.registrations);
         let effect = Effect { before, given_up: None, end: WaitEnd::Fulfilled };
-        self.update(entry, server, effect, self.is_settled(entry), Times::at(now));
+        self.update(entry, server, effect, self.is_settled(entry), now, now);
     }
 
     /// Returns the registration or removal of `entry` that the record of `owner` with `version` carries.
@@ -556,20 +532,5 @@ impl Propagation {
             }
             None => true,
         }
-    }
-
-    /// Returns the time at which the right registration of `entry` was destroyed, if only servers among
-    /// `lost` held it. Each comes with the time at which it lost its disks.
-    fn destruction(&self, entry: EntryId, lost: &[(usize, SimTime)]) -> Option<SimTime> {
-        let right = self.registrations.right(entry).registration?;
-        let mut count = 0;
-        let mut latest = None;
-        for &(server, at) in lost {
-            if self.registrations.held(server, entry) == Some(right) {
-                count += 1;
-                latest = latest.max(Some(at));
-            }
-        }
-        latest.filter(|_| count == self.registrations[right].holders())
     }
 }

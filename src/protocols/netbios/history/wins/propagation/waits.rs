@@ -14,7 +14,7 @@ use std::ops::Range;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::distribution::WaitEnd;
 
-/// The number of a change, counted from 1. A later change of an entry has a higher number.
+/// The number of a change, counted from 1. A later change has a higher number.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Default, Debug)]
 pub(super) struct ChangeId(u32);
 
@@ -149,8 +149,6 @@ impl Waits {
         at: SimTime,
     ) -> ChangeId {
         let previous = self.entry(entry).latest;
-        // A loss is dated at the stop, and the entry may have changed since.
-        let at = self.changes_of(entry).next().map_or(at, |(_, latest)| latest.at.max(at));
         self.changes.push(Change { at, entry, right, owner, previous });
         let id = ChangeId(self.changes.len().try_into().expect("no memory holds so many changes"));
         if self.entries.len() <= entry.index() {
@@ -284,16 +282,13 @@ impl Waits {
         let is_ordinary = end == WaitEnd::Fulfilled
             && lack.period.start == lack.since
             && !self.was_disputed(lack.entry);
-        let Waits { changes, servers, keeps_each_lack, .. } = self;
-        let server = &mut servers[server];
+        let server = &mut self.servers[server];
         if !is_ordinary {
             return server.other_lacks.push(lack);
         }
         match (server.arrivals.last_mut(), server.obtained.last_mut()) {
-            (Some((last, _)), Some(oldest)) if *last == at && !*keeps_each_lack => {
-                if lack.since < changes[oldest.0 as usize - 1].at {
-                    *oldest = missed;
-                }
+            (Some((last, _)), Some(oldest)) if *last == at && !self.keeps_each_lack => {
+                *oldest = missed.min(*oldest);
             }
             (Some((last, count)), _) if *last == at => {
                 server.obtained.push(missed);
