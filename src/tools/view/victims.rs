@@ -81,7 +81,7 @@ pub(crate) fn victims(plan: &Plan, result: &RunResult, opening: &Opening) -> Vec
     for outage in result.measured.clients.iter().flat_map(ClientKind::counted) {
         let (from, ended) = (outage.from, outage.from + outage.length());
         if micros(ended) > *during.start() && micros(from) <= *during.end() {
-            let until = (!outage.is_open).then_some(ended);
+            let (_, until) = outage.period();
             outages.push(Case { host: outage.host, name: None, from, until });
         }
     }

@@ -161,6 +161,13 @@ impl Network {
         served.len() as u64 == if self.is_domain { self.subnets } else { 1 }
     }
 
+    /// Returns whether a list that had `server` in the first of `rounds` is no longer served in the second.
+    fn has_lost_stale_list(&self, rounds: &[Round], server: usize) -> bool {
+        let mut stale =
+            rounds[0].iter().filter(|(_, list)| list.contains(&self.hosts[server].name));
+        stale.any(|(host, _)| rounds[1].get(host).is_none_or(BTreeSet::is_empty))
+    }
+
     /// Computes the [`METRICS`] from the answers. An entry counts once it has lasted for `stable_s`.
     fn readings(&self, rounds: &[Round], round_s: u64, stable_s: u64) -> [Reading; 2] {
         let mut readings = [Reading::default(); 2];
@@ -184,9 +191,22 @@ impl Network {
                     }
                 }
                 let reading = &mut readings[usize::from(!is_running)];
-                reading.longest_s = reading.longest_s.max(delay as u64 * round_s);
-                reading.is_open |= delay == period.len() && end == rounds.len();
-                reading.is_cut_short |= delay == period.len() && is_running;
+                let length_s = delay as u64 * round_s;
+                reading.longest_s = reading.longest_s.max(length_s);
+                let is_cut_short = if delay == period.len() {
+                    is_running || end == rounds.len()
+                } else {
+                    !is_running
+                        && delay > 0
+                        && self.has_lost_stale_list(&period[delay - 1..], server)
+                };
+                if is_cut_short {
+                    reading.cut_short_s = reading.cut_short_s.max(length_s);
+                }
+                // A stale list that has gone may have left others on its subnet, and then ended the wait.
+                if !is_cut_short || delay < period.len() {
+                    reading.fulfilled_s = reading.fulfilled_s.max(length_s);
+                }
             }
         }
         readings
@@ -205,10 +225,11 @@ impl Network {
                 .metric(name)
                 .map_or((0.0, false), |metric| (metric.max, metric.is_lower_bound));
             let agrees = |seen: &Reading| {
-                let is_bound_right =
-                    if is_lower_bound { seen.is_open || seen.is_cut_short } else { !seen.is_open };
-                let error = (longest - seen.longest_s as f64).abs();
-                is_bound_right && error <= (round_s + ANNOUNCEMENT_S) as f64
+                let is_near = |seen_s: u64| {
+                    (longest - seen_s as f64).abs() <= (round_s + ANNOUNCEMENT_S) as f64
+                };
+                is_near(seen.longest_s)
+                    && is_near(if is_lower_bound { seen.cut_short_s } else { seen.fulfilled_s })
             };
             let seen = readings.map(|both| both[index]);
             if !seen.iter().any(agrees) {
@@ -226,10 +247,10 @@ impl Network {
 #[derive(Copy, Clone, Default, Debug)]
 struct Reading {
     longest_s: u64,
-    /// Whether a change had not reached every list when the run ended.
-    is_open: bool,
-    /// Whether a server stopped before every list had it.
-    is_cut_short: bool,
+    /// The longest wait that the end of the run, of its server or of a list may have cut short.
+    cut_short_s: u64,
+    /// The longest wait that may have been fulfilled.
+    fulfilled_s: u64,
 }
 
 fn computer_name(host: &str) -> NetbiosName {

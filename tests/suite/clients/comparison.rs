@@ -136,7 +136,8 @@ fn failover_time(scenario: &Scenario, run: &Run) -> Outcome {
     let mut values = name_figures::failovers(scenario, &run.seen);
     if scenario.shape.quorum.is_some() {
         for contacts in &run.seen.contacts {
-            let by_probe = contacts.values().map(|own| group_figures::failovers(scenario, own));
+            let all = Vec::from_iter(contacts.values().map(Vec::as_slice));
+            let by_probe = all.iter().map(|own| group_figures::failovers(scenario, own, &all));
             values.extend(group_figures::worst_of(by_probe.collect()));
         }
     }

@@ -89,6 +89,15 @@ impl Fault {
             && (self.at as f64..self.until as f64).contains(&at)
     }
 
+    /// Returns `true` if this fault may stop a node or its cluster service, or cut it off, rather than only
+    /// something in a group.
+    pub(crate) fn may_fail_a_node(&self) -> bool {
+        let of_group = [APP.program, "'sql'", "'data'"];
+        !self.noise.on_group
+            && !of_group.iter().any(|part| self.action.contains(part))
+            && (self.action.starts_with("partition") || !self.action.contains("wins-"))
+    }
+
     pub(crate) fn cuts_routes(&self) -> bool {
         self.action.starts_with("link_down") || self.action.starts_with("router_down")
     }

@@ -1,6 +1,7 @@
 //! Computes the figures of the cluster's groups from what the probes saw.
 
 use super::estimate::{Bounds, Estimate};
+use super::faults::Fault;
 use super::generator::{DURATION_S, Scenario};
 use super::observations::{Contact, Observations, TICK, TIMEOUT, Write};
 use std::ops::Range;
@@ -82,20 +83,35 @@ pub(crate) fn worst_of(by_probe: Vec<Vec<Bounds>>) -> Vec<Bounds> {
     kept.into_iter().map(|(_, period)| period).collect()
 }
 
-/// Returns the outages of one probe that ended with the group on another node.
-pub(crate) fn failovers(scenario: &Scenario, contacts: &[Contact]) -> Vec<Bounds> {
+/// Returns the outages in the `contacts` of one probe in which it may have waited for another node. `all`
+/// has the contacts of every probe with the same group.
+pub(crate) fn failovers(
+    scenario: &Scenario,
+    contacts: &[Contact],
+    all: &[&[Contact]],
+) -> Vec<Bounds> {
     let mut failovers = Vec::new();
     for outage in outages(scenario, contacts) {
-        let is_last = outage.length.since + outage.length.high >= DURATION_S as f64;
+        let Bounds { since, high, .. } = outage.length;
         if outage.has_moved && !outage.is_noisy {
             failovers.push(outage.length);
-        } else if outage.is_noisy || is_last {
-            // The group may have moved unseen, or be about to serve on another node.
-            let reading = if outage.has_moved { outage.length.reading } else { 0.0 };
-            failovers.push(Bounds { reading, is_certain: false, ..outage.length });
-            let part = Bounds::unseen(outage.length.since, outage.length.high);
-            failovers.extend(vec![part; outage.breaks]);
+            continue;
         }
+        // The group may have moved unseen. If it has not, the wait counts if its node failed for everybody.
+        let last_silent = since + high - TIMEOUT - TICK;
+        let is_served = |contact: &Contact| {
+            (contact.at - last_silent).abs() < TICK / 2.0 && contact.node.is_some()
+        };
+        let is_cause = |fault: &Fault| {
+            fault.may_fail_a_node()
+                && (fault.at as f64 - TIMEOUT - TICK..=fault.until as f64).contains(&since)
+        };
+        let has_node_failed = scenario.shape.nodes() > 1
+            && scenario.faults.iter().any(is_cause)
+            && !all.iter().copied().flatten().any(is_served);
+        let reading = if outage.has_moved || has_node_failed { outage.length.reading } else { 0.0 };
+        failovers.push(Bounds { reading, is_certain: false, ..outage.length });
+        failovers.extend(vec![Bounds::unseen(since, high); outage.breaks]);
     }
     failovers
 }

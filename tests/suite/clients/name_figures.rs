@@ -70,8 +70,6 @@ pub(crate) fn search(scenario: &Scenario, seen: &Observations, start: &Start) ->
         }
     }
     Bounds {
-        // A host that stops before it is found has no time until it is found.
-        is_certain: start.found.is_some() || start.stopped.is_none(),
         is_open: last_missing > END - TICK,
         ..Bounds::new(start.at, last_missing - start.at, end - start.at)
     }
@@ -131,7 +129,7 @@ fn failovers_of_client(
             let time = Bounds::new(since, 0.0, exchange.at - since);
             failovers.push(Bounds { is_certain: false, ..time });
         } else {
-            // The same server answers in the end, but another one may have come back before it.
+            // The same server answers in the end. The wait counts until it or another one came back.
             let returns = repairs(scenario, silent_since, exchange.at);
             failovers.extend(returns.map(|at| Bounds {
                 low: at - silent_since,
@@ -142,8 +140,8 @@ fn failovers_of_client(
     // The packets do not show whether a client that has stopped asking still needs an answer.
     if let Some(request) = client.unanswered.iter().find(|request| client.was_in_use(request)) {
         let times = waits(scenario, request.at, stopped.unwrap_or(END));
-        // Most likely, a repair has brought the client's own server back.
-        let reading = if times.len() == 1 && stopped.is_none() { times[0].reading } else { 0.0 };
+        // Most likely, the first repair has brought a server back.
+        let reading = times.get(1).map_or(times[0].reading, |until_repair| until_repair.high);
         failovers.extend(times.iter().map(|time| Bounds { reading, is_certain: false, ..*time }));
     }
     failovers

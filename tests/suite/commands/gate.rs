@@ -117,7 +117,7 @@ fn an_upper_limit_holds_without_an_outage_only_if_the_service_was_used() {
         ("cluster.downtime", "host.n*.boot=off"),
         ("failover.time", "host.n*.boot=off"),
         // The clients are out, and no other node takes over.
-        ("failover.time", "fault=[{ at = '3min', lasts = '3s', pause = 'n1' }]"),
+        ("failover.time", "fault=[{ at = '3min', lasts = '900ms', pause = 'n1' }]"),
     ] {
         let expect = format!(
             "expect=[{{ always = 'short', metric = {{ name = '{metric}', at_most = '1s' }} }}]"

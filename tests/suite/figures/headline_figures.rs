@@ -228,7 +228,8 @@ fn only_a_server_that_has_come_back_alone_ends_a_failover() {
     let own_was_slow = with_faults("lasts = '5min', delay = { on = 'wa', by = '30s' }");
     assert_eq!(lab::count(&own_was_slow, "failover.time"), 0);
     let both_return = with_faults("lasts = '30min', pause = 'wa'");
-    assert_eq!(lab::count(&both_return, "failover.time"), 0);
+    let time = metric(&both_return, "failover.time");
+    assert_eq!((time.max, time.is_lower_bound), (1740.0, true), "nothing has taken over");
 }
 
 #[test]

@@ -5,6 +5,7 @@ mod client_downtime;
 mod closed_form;
 mod cluster_losses;
 mod convergence;
+mod cut_short;
 mod expectations;
 mod headline_figures;
 mod impact;

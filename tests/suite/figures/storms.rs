@@ -146,7 +146,7 @@ fn an_overload_is_a_lower_bound_until_it_ends_and_absent_on_a_fast_server() {
     let cut_short = "fault=[{ at = '11min', power_cut = 'wins' }]";
     let overload =
         run_with(STORM, &[cut_short, "duration=20min"]).metric(OVERLOAD).cloned().unwrap();
-    assert!(!overload.is_lower_bound && overload.max <= 30.0, "{overload:?}");
+    assert!(overload.is_lower_bound && overload.max <= 30.0, "{overload:?}");
 
     let fast = run_with(BLACKOUT, &["duration=3h", LATER_WINDOWS]);
     assert!(fast.metric(OVERLOAD).is_none());

@@ -34,7 +34,7 @@ fn a_host_that_never_resolves_again_counts_to_the_end() {
     let result = apart(&[out("110min"), at_most(metric, "50min")]);
     assert_eq!(verdict(&result, "it"), Verdict::Inconclusive, "it had ten minutes only");
     let detail = &result.expectations[0].detail;
-    assert!(detail.ends_with("; the run ended first"), "{detail}");
+    assert!(detail.ends_with("; the wait was cut short"), "{detail}");
     assert_eq!(figure(&result, "name.still_unresolved"), 1.0);
     let back = apart(&[fault("out", "1h", "lasts = \"5min\"\npower_cut = \"wins\"")]);
     assert_eq!(figure(&back, "name.still_unresolved"), 0.0);

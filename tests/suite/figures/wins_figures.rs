@@ -77,7 +77,8 @@ fn a_client_that_no_other_server_answers_completes_no_failover() {
     let first_returns = with_faults(
         "{ at = '2h', lasts = '10min', power_cut = 'wa' }, { at = '2h', power_cut = 'wb' }",
     );
-    assert!(find(&first_returns, "failover.time").is_none());
+    assert!(metric(&first_returns, "failover.time").is_lower_bound);
+    assert_near(figure(&first_returns, "failover.time"), 600.0, 30.0);
     let second_returns = with_faults(
         "{ at = '2h', power_cut = 'wa' }, { at = '2h', lasts = '10min', power_cut = 'wb' }",
     );

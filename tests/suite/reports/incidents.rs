@@ -98,6 +98,27 @@ fn a_longer_failover_of_a_cluster_does_not_hide_that_of_wins_clients() {
 }
 
 #[test]
+fn lost_changes_belong_to_the_fault_or_step_that_lost_them() {
+    let folder = workspace(include_str!("../data/waits/three-losses.toml"));
+    let text = folder.run(0, "run case.toml").stdout;
+    let (_, rows) = text.split_once("\nfaults\n").unwrap();
+    let keys = ["cut (", "midwrite (", "set to 500 on node-{1..2}", "Lost registry changes: "];
+    let mut seen = Vec::new();
+    for line in rows.split(['\n', '·']).map(str::trim) {
+        seen.extend(keys.iter().find_map(|key| Some(&line[line.find(key)?..])));
+    }
+    let expected = [
+        "cut (node-1)",
+        "Lost registry changes: 3",
+        "midwrite (node-2)",
+        "Lost registry changes: 6",
+        "set to 500 on node-{1..2}",
+        "Lost registry changes: 1",
+    ];
+    assert_eq!(seen, expected, "{text}");
+}
+
+#[test]
 fn losses_that_lie_far_apart_get_a_chart_each() {
     let folder = workspace(EDIT_AND_CRASH);
     folder.run(0, "run case.toml --out out");

@@ -240,16 +240,16 @@ fn a_host_is_marked_until_the_name_that_it_lacks_resolves() {
 }
 
 #[test]
-fn a_name_that_a_fault_took_counts_as_regained_with_the_first_answer_after_that_fault() {
+fn a_name_that_a_fault_took_is_regained_when_that_fault_ends_whether_or_not_the_host_asks() {
     let page = Page::new(None);
     let run = |lookups: &[(u64, &str)]| {
         page.run(&page.fault(&source(&asking(lookups)), "link_down = 'wan'", 9, Some(10)))
     };
     // The neighbor that answers during the fault is no sign of a repair.
     let recovered = run(&[(10, "files"), (12, "far-2"), (25, "near")]);
-    assert_eq!(marked_minutes(&recovered, "far-1"), [10, 25]);
+    assert_eq!(marked_minutes(&recovered, "far-1"), [10, 19]);
     assert_eq!(recovered["lookup_problems"][0]["unrecovered"], 0);
     let silent = run(&[(10, "files"), (12, "far-2")]);
-    assert_eq!(marked_minutes(&silent, "far-1"), [10]);
-    assert_eq!(silent["lookup_problems"][0]["unrecovered"], 1);
+    assert_eq!(marked_minutes(&silent, "far-1"), [10, 19]);
+    assert_eq!(silent["lookup_problems"][0]["unrecovered"], 0);
 }

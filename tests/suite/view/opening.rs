@@ -91,6 +91,46 @@ fn a_host_that_is_down_does_not_prolong_the_harm() {
 }
 
 #[test]
+fn the_harm_ends_when_a_lookup_would_succeed_although_the_host_never_asks_again() {
+    let (network, _) = SITES.split_once("workload").unwrap();
+    let late = network.replace(
+        r#"host.files = { on = "north", boot = "1min""#,
+        r#"host.files = { on = "north", boot = "12min""#,
+    );
+    let one_lookup = "step = [{ at = '15min', lookup = { on = 'far-1', name = 'files' } }]\n";
+    for (network, fault, seconds) in [
+        (network, "link_down = 'wan'", 20 * 60..20 * 60 + 1),
+        // The server answers again when it has booted.
+        (network, "power_cut = 'wins'", 20 * 60 + 30..20 * 60 + 31),
+        // The owner registers only when it tries again, within ten minutes.
+        (&late, "partition = ['files', 'wins']", 20 * 60 + 1..30 * 60),
+    ] {
+        let fault = format!("fault = [{{ at = '10min', lasts = '10min', {fault} }}]");
+        let run = Page::new(None).run(&source(&format!("{network}{one_lookup}{fault}")));
+        let victims = &run["victims"][0];
+        assert_eq!([&victims["hosts"], &victims["unrecovered"]], [1, 0], "{fault}");
+        assert!(seconds.contains(&(victims["until"].as_u64().unwrap() / 1_000_000)), "{victims}");
+    }
+}
+
+#[test]
+fn a_storm_is_named_and_hurts_only_until_the_hosts_can_be_found() {
+    let template = std::fs::read_to_string("src/cli/templates/storm.toml").unwrap();
+    let run = Page::new(None).run(&source(&template));
+    let victims = &run["victims"][0];
+    assert_eq!(victims["harm"], "failed");
+    assert!(victims["longest"].as_u64().unwrap() < 72_000_000, "{victims}");
+    assert!(run["picture"]["states"].to_string().contains("overloaded"));
+
+    // A check that fails during the storm is no reason to leave the storm out.
+    let run = Page::new(None).run(&source(
+        &template.replace(r#"from = "00:15""#, r#"from = "00:11""#).replace("99%", "100%"),
+    ));
+    assert_eq!(run["outcome"]["verdict"], "fail");
+    assert_eq!(run["picture"]["opening"]["cause"]["title"], "monday: 300 hosts powered on");
+}
+
+#[test]
 #[ignore = "slow"]
 fn the_four_main_jobs_name_their_victims() {
     for (job, expected) in [

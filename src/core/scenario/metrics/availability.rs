@@ -17,8 +17,10 @@ pub struct ClusteredService {
     pub cluster: String,
     /// The name of the service in the scenario.
     pub name: String,
-    /// Whether the service belongs to the cluster itself, so that only administrators use it.
+    /// Whether the service belongs to the cluster itself, so that it is meant for administrators.
     pub is_built_in: bool,
+    /// Whether clients use the service. One that is built in needs a client that the scenario names for it.
+    pub has_users: bool,
     /// The names under which clients find the service.
     pub virtual_servers: Vec<crate::world::failover::VirtualServerRef>,
     /// What the real service depends on, but the simulation lacks, such as `Storage Spaces Direct`.
@@ -143,8 +145,10 @@ pub struct ClientOutage {
     pub host: HostId,
     /// The start of the service's outage, or else the time of the first request that went unanswered.
     pub from: SimTime,
-    /// Whether the program was still out when the run ended, so that the length is a lower bound.
+    /// Whether the program was still out when it or the run ended, so that the length is a lower bound.
     pub is_open: bool,
+    /// Whether the program was still out when the run ended.
+    pub outlasts_run: bool,
     /// Whether the service was out for this host in an outage that is [apart](ServiceOutage::is_apart).
     pub is_apart: bool,
     /// The time spent in each phase, in the order of [`OutagePhase::ALL`].
@@ -218,9 +222,9 @@ impl ClientKind {
 }
 
 impl ClientOutage {
-    /// Returns the start of the outage, and its end unless it is open.
+    /// Returns the start of the outage, and its end unless it outlasts the run.
     pub fn period(&self) -> super::distribution::Period {
-        (self.from, (!self.is_open).then(|| self.from + self.length()))
+        (self.from, (!self.outlasts_run).then(|| self.from + self.length()))
     }
 
     /// Returns the length of the outage, which is the sum of its phases.

@@ -16,6 +16,13 @@ pub enum WaitEnd {
     CutShort,
 }
 
+impl WaitEnd {
+    /// Returns [`WaitEnd::Fulfilled`] if what was awaited `has_come`, and else [`WaitEnd::CutShort`].
+    pub fn fulfilled_if(has_come: bool) -> WaitEnd {
+        if has_come { WaitEnd::Fulfilled } else { WaitEnd::CutShort }
+    }
+}
+
 /// The number of quantiles that represent a distribution in a chart.
 const CHART_QUANTILES: u64 = 400;
 /// The number of values that are kept in a list. A histogram has 8 to 100 KB, and each query reads
@@ -184,9 +191,14 @@ impl Distribution {
     }
 
     /// Records the length of `period`. A period without an end is cut short at `end`.
-    pub fn record_period(&mut self, (from, until): Period, end: SimTime) {
+    pub fn record_period(&mut self, period: Period, end: SimTime) {
+        self.record_period_as(period, WaitEnd::Fulfilled, end);
+    }
+
+    /// Like [`Distribution::record_period`], for a period that ended in the way `how` if it has an end.
+    pub fn record_period_as(&mut self, (from, until): Period, how: WaitEnd, end: SimTime) {
         match until {
-            Some(until) => self.record_duration(until.since(from)),
+            Some(until) => self.record_wait(until.since(from), how),
             None => self.record_cut_short(end.since(from)),
         }
     }

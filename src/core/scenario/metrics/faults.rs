@@ -9,12 +9,13 @@ metrics! {
     FAILOVER = each incident "failover.time", "Failover time", "s", Less, can_fail_over, Headline,
         "The time for which a client waited until another server took over from one that had \
          failed. For WINS, it lasts from the client's first unanswered request until another \
-         server answered. For a cluster, it is an outage of a group that ended on another node. If \
-         no server took over, the time until the run ended. A client with a single server has none.";
+         server answered. For a cluster, it is an outage of a group that clients use, until it served \
+         on another node. The wait is cut short if the failed server returns first, the client goes \
+         down or the run ends. A client with a single server has none.";
     DETECTION_TIME = each "fault.LABEL.detection_time", "Detection time", "s", Less, hits_server,
         "The time from the start of the fault until a client switched from the affected server to \
-         another server. If the server stayed down and no client switched, the time until the run \
-         ended. This includes the time until the client next needs the server, unlike \
+         another server. If no client switched, the end of the fault or the run cuts the wait \
+         short. This includes the time until the client next needs the server, unlike \
          `failover.time`.";
     CONVERGENCE_TIME = latest "fault.LABEL.convergence_time", "Convergence time",
         "s", Less, disturbs_replication, Cost,

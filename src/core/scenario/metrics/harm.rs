@@ -1,8 +1,12 @@
 //! The harm that a run has measured, over time. Nothing here says what caused it.
 
 use super::distribution::Period;
-use std::ops::Range;
+use std::ops::{Range, RangeInclusive};
 use winstorm_base::{SimDuration, SimTime};
+
+/// The longest time between the parts of one loss of changes. The resources of a failover restore their
+/// checkpoints one after the other, and not at the same times in a rerun.
+const LOSS_GAP_MAX: SimDuration = SimDuration::from_mins(1);
 
 /// A kind of harm. The kinds that matter most to clients come first.
 #[derive(Copy, Clone, PartialEq, Eq, PartialOrd, Ord, Debug, serde::Serialize)]
@@ -55,10 +59,23 @@ pub struct HarmLog {
     /// The name of the metric that has the lengths of the `periods`, if one does.
     pub metric: Option<String>,
     /// The periods of harm, in order of their start. Those of different hosts may overlap. A log of
-    /// lookups has none.
+    /// lookups or lost changes has none.
     pub periods: Vec<Period>,
+    /// The losses in order, if this is a log of lost changes.
+    pub lost_changes: Vec<LostChanges>,
     /// The same harm in disjoint spells, in order.
     pub(super) spells: Vec<Spell>,
+}
+
+/// Changes to one stored value that were lost together.
+#[derive(Clone, PartialEq, Eq, Debug)]
+pub struct LostChanges {
+    /// The time at which the service continued without the changes.
+    pub at: SimTime,
+    /// The times of the first and the last change.
+    pub made: RangeInclusive<SimTime>,
+    /// The number of changes.
+    pub count: u64,
 }
 
 /// A time of continuous harm.
@@ -140,7 +157,7 @@ impl HarmLog {
                 _ => spells.push(Spell { time: from..until, amount }),
             }
         }
-        HarmLog { kind, title, metric: None, periods, spells }
+        HarmLog { kind, title, metric: None, periods, lost_changes: Vec::new(), spells }
     }
 
     /// Creates a log of lookups. `counts` has, in order, each second of the run in which harmed lookups
@@ -152,7 +169,32 @@ impl HarmLog {
             amount: Amount::Count(count),
         };
         let spells = counts.iter().map(spell).collect();
-        HarmLog { kind, title: title.into(), metric: None, periods: Vec::new(), spells }
+        HarmLog {
+            kind,
+            title: title.into(),
+            metric: None,
+            periods: Vec::new(),
+            lost_changes: Vec::new(),
+            spells,
+        }
+    }
+
+    /// Creates the log of the `lost_changes`, in order of time, whose sum is the metric `metric`.
+    pub fn of_lost_changes(metric: String, lost_changes: Vec<LostChanges>) -> HarmLog {
+        let kind = HarmKind::Figure;
+        let mut spells: Vec<Spell> = Vec::new();
+        for &LostChanges { at, count, .. } in &lost_changes {
+            let until = at + SimDuration(1);
+            match spells.last_mut() {
+                Some(last) if at < last.time.end + LOSS_GAP_MAX => {
+                    last.time.end = until;
+                    last.amount = kind.combine(last.amount, Amount::Count(count));
+                }
+                _ => spells.push(Spell { time: at..until, amount: Amount::Count(count) }),
+            }
+        }
+        let title = metric.clone();
+        HarmLog { kind, title, metric: Some(metric), periods: Vec::new(), lost_changes, spells }
     }
 
     /// Names the metric that has the lengths of the periods.

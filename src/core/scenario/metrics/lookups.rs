@@ -45,9 +45,10 @@ metrics! {
     STILL_UNRESOLVED = latest "name.still_unresolved", "Client-name pairs still failing at the end",
         "pairs", Less, has_lookups, Cost,
         "The number of pairs of a client and a name whose most recent lookup had failed when the \
-         run ended.";
+         run ended, unless WINS or a broadcast would have given the right answer since.";
     TIME = each "lookup.time", "Lookup time", "s", Less, has_lookups, Headline,
-        "The time from the start of a lookup until it was answered or failed.";
+        "The time from the start of a lookup until it was answered or failed. A slow lookup is cut \
+         short if its client goes down or the run ends.";
 }
 
 /// The time that a user is assumed to notice. A correct answer that takes longer is slow, and a change
@@ -229,6 +230,13 @@ impl LookupCounts {
         }
         if lookup.answer == LookupResult::Right {
             self.longest_success = self.longest_success.max(lookup.duration());
+        }
+    }
+
+    /// Records the time of a lookup whose client has gone down, for whatever reason, if it was slow.
+    pub fn record_abandoned(&mut self, lookup: &Lookup) {
+        if lookup.duration() > NOTICEABLE {
+            self.time.record_cut_short(lookup.duration());
         }
     }
 

@@ -45,7 +45,7 @@ pub use diagnosis::{ComparisonRun, Likelihood, NoPassingRun, RunDivergence};
 pub use expectations::{ExpectationKind, ExpectationResult, Verdict};
 pub use explanation::{Explanation, Reason};
 pub use fault_span::{FaultSpan, SwarmResult};
-pub use harm::{Amount, HarmKind, HarmLog};
+pub use harm::{Amount, HarmKind, HarmLog, LostChanges};
 pub use incident::{EventOrigin, Incident, IncidentKind, NotableEvent, PacketDescription, Topic};
 pub use packet_fields::PacketFields;
 pub use picture::{

@@ -220,10 +220,11 @@ pub struct LostName {
     pub harm: Harm,
     /// The start of the first lookup that failed.
     pub from: SimTime,
-    /// The end of the next lookup of the name that did not fail, or `None` if the run ended first.
+    /// The time from which a lookup of the name would have succeeded, or `None` if the run ended first.
     ///
-    /// A host may not ask again for hours. If a fault has ended since the last failure, the period therefore
-    /// ends with the host's next correct answer, unless the name fails again later.
+    /// That time is known for WINS and broadcasts. Otherwise the period ends with the next lookup of the
+    /// name that did not fail or, if a fault has ended since the last failure, with the host's next correct
+    /// answer, unless the name fails again later.
     /// If the host is down when the run ends, the period ends with its last lookup of the name.
     pub until: Option<SimTime>,
 }

@@ -83,12 +83,15 @@ impl ValueAxis {
     }
 }
 
-/// A period in which a client could not use a service because its server had failed, and which
-/// ended when another server took over.
+/// A period in which a client could not use a service because its server had failed, and
+/// waited for another server to take over.
 #[derive(Clone, PartialEq, Eq, Debug)]
 pub struct Failover {
     /// The period. It has no end if the client was still waiting at the end of the run.
     pub period: Period,
+    /// The wait is fulfilled if another server took over. It is cut short if the client went down or its
+    /// own server returned.
+    pub end: super::distribution::WaitEnd,
     /// Whether the server was running and could be reached, so that only overload, delay or packet loss
     /// made the client leave it.
     pub was_server_up: bool,

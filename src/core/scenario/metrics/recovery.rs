@@ -1,7 +1,7 @@
 //! How long replicated data took to reach all its copies after a fault.
 
 use super::definition::MetricDefinition;
-use super::distribution::Period;
+use super::distribution::{Period, WaitEnd};
 use super::values::{Metric, StepSeries, slug};
 use crate::plan::scenario_plan::Plan;
 use crate::runtime::occurrence::Occurrence;
@@ -98,22 +98,26 @@ impl<'a> Disturbance<'a> {
 impl Recovery {
     /// Creates the recovery from `fault`, without backlogs, in a run that ended at `end`. `booted` is
     /// the time at which the last stopped server had booted, and precedes `period` if there was none.
+    /// `how` is the way in which `period` ended. One that is cut short at `end` or later stays open.
     pub fn new(
         definition: &MetricDefinition,
         fault: &Disturbance<'_>,
-        period: Period,
+        period: Range<SimTime>,
+        how: WaitEnd,
         booted: SimTime,
         end: SimTime,
     ) -> Recovery {
-        let (from, until) = period;
+        let from = period.start;
+        let is_cut_short = how == WaitEnd::CutShort;
+        let until = (!is_cut_short || period.end < end).then_some(period.end);
         let length = until.unwrap_or(end).since(from);
         Recovery {
             fault: fault.name.clone(),
             fault_end: fault.end,
-            metric: definition.time(&[&fault.label], length, until.is_none()),
-            period,
+            metric: definition.time(&[&fault.label], length, is_cut_short),
+            period: (from, until),
             missing_since: from,
-            is_mostly_boot: until.is_some() && booted.since(from) * 2 > length,
+            is_mostly_boot: !is_cut_short && booted.since(from) * 2 > length,
             backlog_title: "",
             backlogs: Vec::new(),
         }

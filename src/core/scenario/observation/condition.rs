@@ -42,6 +42,9 @@ pub struct Condition {
     /// For a [`Level`] that would hold merely because there is nothing to check, returns whether
     /// there is something. Otherwise, the level cannot make an expectation pass.
     pub has_subject: Option<ViewFn<bool>>,
+    /// For a [`Level`] that ignores what is switched off, returns the latest time at which something that
+    /// it checked was. If the level becomes true in that instant, the wait for it was only cut short.
+    pub last_departure: Option<ViewFn<Option<SimTime>>>,
     /// Describes why the condition still does not hold at the end of the run. The text supplements
     /// the description recorded at the time of the violation.
     pub final_state: Option<ViewFn<String>>,
@@ -279,6 +282,7 @@ impl Condition {
             facts: Facts::default(),
             echoes: Box::new(|_| false),
             has_subject: None,
+            last_departure: None,
             final_state: None,
             first_violation: None,
             must_last: SimDuration::ZERO,
@@ -338,6 +342,14 @@ impl Condition {
         has_subject: impl Fn(&View<'_>) -> bool + Send + Sync + 'static,
     ) -> Condition {
         Condition { has_subject: Some(Box::new(has_subject)), ..self }
+    }
+
+    /// Sets [`Condition::last_departure`].
+    pub fn with_departures(
+        self,
+        last_departure: impl Fn(&View<'_>) -> Option<SimTime> + Send + Sync + 'static,
+    ) -> Condition {
+        Condition { last_departure: Some(Box::new(last_departure)), ..self }
     }
 
     /// Attaches a typed fact to the condition.

@@ -16,6 +16,7 @@ use std::any::Any;
 use std::fmt::Display;
 use winstorm_base::{SimTime, SortedSet};
 use winstorm_sim::{HostEvent, HostId, World};
+use winstorm_wire::NetbiosName;
 
 /// The history of one protocol in a run, as plain data.
 ///
@@ -127,6 +128,7 @@ pub trait HistorySink {
     fn request_completed(&mut self, request: u32, outcome: &dyn Fn() -> Option<String>);
     fn lookup_completed(&mut self, lookup: &CompletedLookup<'_>);
     fn lookup_unfinished(&mut self, so_far: &CompletedLookup<'_>);
+    fn name_regained(&mut self, client: HostId, name: NetbiosName, since: SimTime);
     fn detected(&mut self, is_server: &dyn Fn(HostId) -> bool);
 }
 
@@ -202,6 +204,12 @@ impl<'a> Recording<'a> {
     /// lookup as if it had just failed.
     pub fn lookup_unfinished(&mut self, so_far: &CompletedLookup<'_>) {
         self.outputs.sink.lookup_unfinished(so_far);
+    }
+
+    /// Reports that a lookup of `name` by `client`, whose latest one failed, would now succeed. The client
+    /// has not lacked the name `since` that time.
+    pub fn name_regained(&mut self, client: HostId, name: NetbiosName, since: SimTime) {
+        self.outputs.sink.name_regained(client, name, since);
     }
 
     /// Reports that a client has given up on a server. `is_server` returns `true` for the server's

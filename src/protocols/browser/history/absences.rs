@@ -7,6 +7,7 @@ use super::propagation::IndexSet;
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::View;
+use winstorm_scenario::metrics::distribution::WaitEnd;
 use winstorm_scenario::metrics::{Disturbance, Recovery};
 use winstorm_sim::HostId;
 
@@ -18,8 +19,16 @@ const START_DELAY_MAX: SimDuration = SimDuration::from_mins(1);
 pub(crate) struct Absence {
     pub server: usize,
     pub period: Range<SimTime>,
+    /// The absence is cut short if it is open, or if the server or the last list that lacked it went down.
+    end: WaitEnd,
     /// The time since which the server had been announcing itself.
     started: SimTime,
+}
+
+impl Absence {
+    fn is_fulfilled(&self) -> bool {
+        self.end == WaitEnd::Fulfilled
+    }
 }
 
 /// The absences of all servers. Servers and electorates are indices into the census.
@@ -31,11 +40,10 @@ pub(super) struct Absences {
 }
 
 impl Absences {
-    /// Records whether the lists of `electorate` lack `server`, which has run since `started`.
-    pub(super) fn set(
+    /// Records that the lists of `electorate` lack `server`, which has run since `started`.
+    pub(super) fn begin(
         &mut self,
         (electorate, server): (usize, usize),
-        is_missing: bool,
         started: SimTime,
         now: SimTime,
     ) {
@@ -43,20 +51,25 @@ impl Absences {
             self.lacking.resize(server + 1, Default::default());
         }
         let (electorates, latest) = &mut self.lacking[server];
-        if !electorates.set(electorate, is_missing) {
-            return;
-        }
-        if electorates.len() == 0 {
-            self.all[*latest].period.end = now;
-        } else if is_missing && electorates.len() == 1 {
+        if electorates.set(electorate, true) && electorates.len() == 1 {
             *latest = self.all.len();
-            self.all.push(Absence { server, period: now..SimTime::MAX, started });
+            let period = now..SimTime::MAX;
+            self.all.push(Absence { server, period, end: WaitEnd::CutShort, started });
+        }
+    }
+
+    /// Records that the lists of `electorate` do not lack `server`. `how` says why, in case they did.
+    pub(super) fn end(&mut self, (electorate, server): (usize, usize), how: WaitEnd, now: SimTime) {
+        let Some((electorates, latest)) = self.lacking.get_mut(server) else { return };
+        if electorates.set(electorate, false) && electorates.len() == 0 {
+            self.all[*latest].period.end = now;
+            self.all[*latest].end = how;
         }
     }
 
     /// Returns the recovery of the lists from `fault` in a run that ended at `end`, and the absence that
-    /// ended last. Returns `None` unless the fault stops a server or acts on the network. A fault without
-    /// an end must have taken a server from a list.
+    /// ended last. Returns `None` unless the fault stops a server or acts on the network. A fault that
+    /// outlasts the run must be permanent, and must have taken a server from a list.
     pub(super) fn after(
         &self,
         fault: &Disturbance<'_>,
@@ -95,15 +108,37 @@ impl Absences {
                 && (absence.started <= known_since || returning.contains(&absence.server))
         });
 
-        let late = counted.clone().filter(|absence| absence.period.end > last_end);
-        let missing_since = late.clone().map(|absence| absence.period.start).min();
-        let slowest = late.max_by_key(|absence| absence.period.end);
-        let until = slowest.map_or(last_end, |absence| absence.period.end);
-        let from = fault.end.or(missing_since.map(|since| since.max(last_start)))?;
-        let period = (from, (until < SimTime::MAX).then_some(until));
+        let since_start = counted.clone().filter(|absence| absence.period.end > last_start);
+        let (slowest, period) = if fault.end.is_some() {
+            let latest =
+                since_start.max_by_key(|absence| (absence.period.end, absence.is_fulfilled()));
+            // Lists that were switched off during the fault have not been seen to recover.
+            let slowest =
+                latest.filter(|absence| absence.period.end > last_end || !absence.is_fulfilled());
+            (
+                slowest,
+                last_end..slowest.map_or(last_end, |absence| absence.period.end.max(last_end)),
+            )
+        } else if last.is_some_and(|last| last.until.is_none()) {
+            let part = |absence: &Absence| {
+                absence.period.start.max(last_start)..absence.period.end.min(end)
+            };
+            let length = |absence: &&Absence| part(absence).end.since(part(absence).start);
+            let longest = since_start.clone().max_by_key(length);
+            let open = since_start.filter(|absence| absence.period.end == SimTime::MAX);
+            let slowest =
+                longest.filter(|absence| !absence.is_fulfilled()).or(open.max_by_key(length))?;
+            (Some(slowest), part(slowest))
+        } else {
+            // The recovery has not begun, and may take less time than the fault has lasted.
+            return None;
+        };
 
-        let mut recovery = Recovery::new(&LIST_RECOVERY_TIME, fault, period, booted, end);
-        recovery.missing_since = missing_since.unwrap_or(from).max(fault.start());
+        let late = counted.clone().filter(|absence| absence.period.end > last_end);
+        let missing_since = late.map(|absence| absence.period.start).min().unwrap_or(period.start);
+        let how = slowest.map_or(WaitEnd::Fulfilled, |absence| absence.end);
+        let mut recovery = Recovery::new(&LIST_RECOVERY_TIME, fault, period, how, booted, end);
+        recovery.missing_since = missing_since.max(fault.start());
         recovery.backlog_title = match fault.end {
             Some(_) => "Running servers that a browse list lacks",
             None => "Servers from before the fault that a browse list lacks",

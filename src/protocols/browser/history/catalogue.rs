@@ -20,26 +20,28 @@ metrics! {
         "The time from when a server started until all master and backup browsers of its domain \
          listed it, and kept doing so for 15 minutes or until the run ended. For a workgroup, only \
          the browsers of the same subnet count. A server that starts within 15 minutes of the first \
-         one of its domain has no value, nor has one that was still in every list.";
+         one of its domain has no value, nor has one that was still in every list. The wait is cut \
+         short if the server or the last list that lacks it goes down.";
     LIST_RECOVERY_TIME = latest "fault.LABEL.list_recovery_time",
         "Time until the browse lists were complete", "s", Less, has_lists, Cost,
         "The time from the last end of an outage or a fault of the network until every browse list had \
-         each server that ran at that end, and each host that the fault had stopped. A server stops \
-         counting when it goes down, and those that start later count in `browser.listing_time`. For a \
-         fault that never ends, the time for which a server has been missing.";
+         each server that ran at that end, and each host that the fault had stopped. The wait is cut \
+         short if the server or the last list that lacks it goes down. Servers that start later count in \
+         `browser.listing_time`. For a fault that never ends, the time for which a server has been missing.";
     STALE_TIME = each "browser.stale_time", "Time a dead server stayed in a browse list",
         "s", Less, has_lists, Cost,
         "The time from when a server went down until the last master or backup browser dropped it \
-         for good, the server came back, or the run ended.";
+         for good, or the server came back. The wait is cut short if the last subnet that lists it \
+         loses all its lists.";
     VACANT = each "browser.time_without_master", "Time without a master browser",
         "s", Less, has_lists, Cost,
         "The length of each period in which a domain had hosts on a subnet but no master browser \
          there, including the period after the start of the run. A paused or isolated master \
-         browser counts as absent.";
+         browser counts as absent. The wait is cut short if the last of the hosts goes down.";
     CONTESTED = each "browser.time_with_several_masters", "Time with several master browsers",
         "s", Less, has_lists, Cost,
         "The length of each period in which a domain had more than one master browser on a \
-         subnet.";
+         subnet. It is cut short if one of the last two goes down.";
     ELECTIONS = "browser.elections", "Browser elections", "1", Less, has_lists, Cost,
         "The number of browser elections. An election request within 5 s of the last frame of an \
          election counts as part of that election.";

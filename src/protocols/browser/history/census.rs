@@ -30,6 +30,8 @@ pub(crate) struct ElectorateState {
     pub lists: ListAudit,
     /// Whether an external program is a browser on the subnet, so that some lists are unknown.
     pub has_external_browser: bool,
+    /// The latest time at which the last member went down, or the last list ceased to be served.
+    pub emptied_at: Option<SimTime>,
     has_had_list: bool,
     /// The number of members that browse or could keep a list, including those that are paused.
     participants: u32,
@@ -316,9 +318,10 @@ impl BrowserCensus {
         let status = self.status_of(id);
         let claims = after.is_some() && status.is_some_and(BrowserStatus::is_master);
         let keeps_list = status.is_some_and(BrowserStatus::keeps_list);
-        let ElectorateState { mastership, lists, has_had_list, .. } = &mut self.electorates[index];
+        let ElectorateState { mastership, lists, has_had_list, emptied_at, .. } =
+            &mut self.electorates[index];
         set_membership(&mut mastership.claimants, id, claims);
-        mastership.set(at, id, claims && is_serving);
+        mastership.set(at, id, claims && is_serving, after.is_some());
 
         let was_served = lists.is_served_by(id);
         if !keeps_list {
@@ -328,6 +331,9 @@ impl BrowserCensus {
         } else {
             lists.open(id);
             *has_had_list = true;
+        }
+        if was_served && !lists.has_any() || before.is_some() && mastership.members == 0 {
+            *emptied_at = Some(at);
         }
         if lists.is_served_by(id) != was_served {
             self.propagation.touch(index, lists.tracked());
@@ -492,6 +498,7 @@ impl BrowserCensus {
             mastership: Mastership::default(),
             lists: ListAudit::new(self.run),
             has_external_browser: self.external.contains(&electorate.subnet),
+            emptied_at: None,
             has_had_list: false,
             participants: 0,
         });

@@ -29,7 +29,7 @@ use crate::machines::io::{BrowserRole, ListKind};
 use crate::machines::wire::browse::FrameKind;
 use std::sync::Arc;
 use stranded::LeasedBrowsers;
-use winstorm_base::{keyword_of, try_map};
+use winstorm_base::{SimTime, keyword_of, try_map};
 use winstorm_language::diagnose::{Basis, Diagnostic};
 use winstorm_language::document::{Entry, Item, Span, Table, Toml};
 use winstorm_language::grammar::Kind::*;
@@ -193,7 +193,7 @@ impl ElectorateTest {
     }
 
     fn into_condition(self, description: String) -> Condition {
-        let requirement = self.requirement;
+        let ElectorateTest { filter, requirement, .. } = self;
         let test = Arc::new(self);
         let (for_text, for_offenders) = (test.clone(), test.clone());
         Condition::level(
@@ -204,6 +204,11 @@ impl ElectorateTest {
             move |view| for_text.describe(view),
         )
         .with_offenders(move |view| for_offenders.offenders(view))
+        .with_departures(move |view| {
+            // Whoever waits for the loss of a master is served by its shutdown.
+            let awaits_something = requirement != Requirement::MasterCount(0);
+            last_emptied(view, |state| awaits_something && filter.matches(&state.electorate))
+        })
     }
 
     fn selected<'a>(&self, view: &View<'a>) -> impl Iterator<Item = &'a ElectorateState> {
@@ -249,6 +254,12 @@ impl ElectorateTest {
         let masters = state.mastership.masters.iter().map(|&(host, _)| host);
         Offenders::hosts(masters).with_object(state.electorate.group.text())
     }
+}
+
+/// Returns the latest time at which an electorate that `counts` lost its last member or list.
+fn last_emptied(view: &View<'_>, counts: impl Fn(&ElectorateState) -> bool) -> Option<SimTime> {
+    let states = view.history::<BrowserHistory>()?.census.electorates.iter();
+    states.filter(|state| counts(state)).filter_map(|state| state.emptied_at).max()
 }
 
 fn describe_masters(state: &ElectorateState, plan: &Plan) -> String {
@@ -445,6 +456,7 @@ fn listed(builder: &mut PlanBuilder<'_>, entry: &Entry, expected: Expected) -> O
         let lists = if wanted { "does not list" } else { "lists" };
         format!("{} {lists} {}", view.plan.name_of(host), name.text())
     });
+    let condition = condition.with_departures(|view| last_emptied(view, |_| true));
     Some(condition.with_objects(objects).only_while(has_subject).with_fact(check))
 }
 

@@ -97,6 +97,16 @@ impl ListAudit {
         state.in_reach > 0 && (state.copies as usize) < self.lists.len().max(needs_list.into())
     }
 
+    /// Returns `true` if some browser serves a list.
+    pub(super) fn has_any(&self) -> bool {
+        !self.lists.is_empty()
+    }
+
+    /// Returns `true` if `server` is running, and the lists should have it.
+    pub(super) fn should_have(&self, server: usize) -> bool {
+        self.servers.get(server).in_reach > 0
+    }
+
     /// Returns `true` if `server` is gone but still listed.
     pub(super) fn is_stale(&self, server: usize) -> bool {
         self.servers.get(server).counts().stale > 0

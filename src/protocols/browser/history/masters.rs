@@ -2,7 +2,7 @@
 
 use crate::host::events::BrowserId;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
-use winstorm_scenario::metrics::distribution::Period;
+use winstorm_scenario::metrics::distribution::{Distribution, Period, WaitEnd};
 use winstorm_sim::HostId;
 
 /// The silence after which an election counts as over. No candidate waits more than three seconds
@@ -26,6 +26,10 @@ pub(crate) struct Mastership {
     /// The time intervals in which each host was master. The hosts are listed in the order in which
     /// they first became master.
     pub terms: Vec<(HostId, Intervals)>,
+    /// The ends of the vacancies that lasted until the last member went down.
+    desertions: SortedSet<SimTime>,
+    /// The ends of the contests that lasted until a master went down.
+    departures: SortedSet<SimTime>,
     electing_until: SimTime,
 }
 
@@ -34,6 +38,19 @@ pub(crate) struct Mastership {
 pub(crate) struct Intervals(pub Vec<Period>);
 
 impl Intervals {
+    fn is_open(&self) -> bool {
+        matches!(self.0.last(), Some((_, None)))
+    }
+
+    /// Adds the lengths to `out`, for a run that ended at `end`. Those that ended at a time in `cut_short`
+    /// were cut short.
+    fn measure(&self, cut_short: &SortedSet<SimTime>, end: SimTime, out: &mut Distribution) {
+        for &period @ (_, until) in &self.0 {
+            let is_cut_short = until.is_some_and(|until| cut_short.contains(&until));
+            out.record_period_as(period, WaitEnd::fulfilled_if(!is_cut_short), end);
+        }
+    }
+
     fn set(&mut self, at: SimTime, is_open: bool) {
         if let Some((from, until @ None)) = self.0.last_mut() {
             if is_open {
@@ -66,7 +83,7 @@ impl Intervals {
 impl Mastership {
     /// Records that the browser `id` is or is not a master from time `at` onwards. The caller must
     /// update `self.members` first.
-    pub(super) fn set(&mut self, at: SimTime, id: BrowserId, is_master: bool) {
+    pub(super) fn set(&mut self, at: SimTime, id: BrowserId, is_master: bool, is_running: bool) {
         let (host, _) = id;
         let has_changed =
             if is_master { self.masters.insert(id) } else { self.masters.remove(&id) };
@@ -75,8 +92,29 @@ impl Mastership {
             let is_in_office = self.masters.iter().any(|&(master, _)| master == host);
             self.terms_of(host).set(at, is_in_office);
         }
+        if self.members == 0 && self.vacant.is_open() {
+            self.desertions.insert(at);
+        }
         self.vacant.set(at, self.members > 0 && self.masters.is_empty());
         self.contested.set(at, self.masters.len() > 1);
+        // A master that shuts down resigns a moment before it is gone.
+        if !is_running
+            && let Some(&(_, Some(until))) = self.contested.0.last()
+            && at.since(until) < ELECTION_GAP
+            && self.former_master() == Some((host, until))
+        {
+            self.departures.insert(until);
+        }
+    }
+
+    /// Adds the times without a master to `out`, for a run that ended at `end`.
+    pub(super) fn measure_vacancies(&self, end: SimTime, out: &mut Distribution) {
+        self.vacant.measure(&self.desertions, end, out);
+    }
+
+    /// Adds the times with several masters to `out`, for a run that ended at `end`.
+    pub(super) fn measure_contests(&self, end: SimTime, out: &mut Distribution) {
+        self.contested.measure(&self.departures, end, out);
     }
 
     /// Returns the terms of `host`, which is added to the list if it has had none.

@@ -7,7 +7,7 @@ use super::absences::Absences;
 use super::census::ElectorateState;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::ListUpdate;
-use winstorm_scenario::metrics::distribution::{Distribution, Period};
+use winstorm_scenario::metrics::distribution::{Distribution, Period, WaitEnd};
 
 /// How long all lists must keep a new server for it to count as listed. This is the longest default
 /// interval between two fetches, so every list has been replaced by then. A later loss of the entry
@@ -36,6 +36,8 @@ struct ServerChange {
     /// The last electorates to catch up, in order of time. There are at most
     /// [`ListUpdate::SUBNETS_MAX`], so that memory does not grow with servers times subnets.
     caught_up: Vec<(usize, SimTime)>,
+    /// The way in which the last of those caught up. One that has lost its lists is cut short.
+    end: WaitEnd,
     /// The latest time at which a list fell behind while all others were up to date.
     relapsed: Option<SimTime>,
 }
@@ -44,8 +46,6 @@ struct ServerChange {
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Delays {
     pub times: Distribution,
-    /// How long each server ran that stopped before all lists had it.
-    cut_short: Vec<SimDuration>,
     pub longest: Option<Delay>,
 }
 
@@ -146,6 +146,7 @@ impl Propagation {
             at: self.now,
             behind: IndexSet::default(),
             caught_up: Vec::new(),
+            end: WaitEnd::Fulfilled,
             relapsed: None,
         };
         self.latest[server] = Some(change);
@@ -176,20 +177,21 @@ impl Propagation {
         for change in std::mem::take(&mut self.latest).into_iter().flatten() {
             self.record(&change, None);
         }
-        for delays in &mut self.replaced {
-            for so_far in delays.cut_short.drain(..) {
-                delays.times.record_cut_short(so_far);
-            }
-        }
         self.replaced
     }
 
     fn examine(&mut self, electorates: &[ElectorateState]) {
         for (index, server) in self.touched.drain(..) {
+            let lists = &electorates[index].lists;
             if let Some(absences) = &mut self.absences {
                 let is_missing = electorates[index].is_behind(server, ChangeKind::Start);
                 let started = self.starts.get(server).copied().unwrap_or_default();
-                absences.set((index, server), is_missing, started, self.now);
+                if is_missing {
+                    absences.begin((index, server), started, self.now);
+                } else {
+                    let is_listed = lists.has_any() && lists.should_have(server);
+                    absences.end((index, server), WaitEnd::fulfilled_if(is_listed), self.now);
+                }
             }
             let Some(Some(change)) = self.latest.get_mut(server) else { continue };
             if change.is_final(self.now) {
@@ -202,6 +204,7 @@ impl Propagation {
             let is_brief = change.relapsed.is_some_and(|since| self.now < since + RELAPSE_MIN);
             if change.behind.set(index, is_behind) && !is_behind && !is_brief {
                 change.catch_up(index, self.now);
+                change.end = WaitEnd::fulfilled_if(lists.has_any());
             }
         }
     }
@@ -216,11 +219,12 @@ impl Propagation {
             return;
         }
         let delays = &mut self.replaced[change.kind as usize];
-        if change.kind == ChangeKind::Start && complete.is_none() && undone.is_some() {
-            delays.cut_short.push(length);
-        } else {
-            delays.times.record_period(period, self.now);
-        }
+        let end = match complete {
+            Some(_) => change.end,
+            // The entry of a server that has returned is no longer stale.
+            None => WaitEnd::fulfilled_if(change.kind == ChangeKind::Stop),
+        };
+        delays.times.record_period_as(period, end, self.now);
         if delays.longest.as_ref().is_some_and(|longest| longest.length >= length) {
             return;
         }

@@ -92,8 +92,11 @@ impl History for BrowserHistory {
         } else if let HostEventKind::Paused(true) = kind {
             self.census.set_paused(at, host, true);
             self.checks.paused(host);
-        } else if let HostEventKind::Paused(false) | HostEventKind::Down(_) = kind {
+        } else if let HostEventKind::Paused(false) = kind {
             self.census.set_paused(at, host, false);
+        } else if let HostEventKind::Down(_) = kind {
+            self.census.set_paused(at, host, false);
+            self.requests.on_host_down(host, at);
         } else if let Some(&Isolated(is_isolated)) = kind.protocol_event() {
             self.census.set_isolated(at, host, is_isolated);
         }

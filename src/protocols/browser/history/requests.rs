@@ -21,7 +21,7 @@ pub(crate) struct BrowseRequests {
     open: SortedMap<(HostId, u32), SimTime>,
     /// The result of each host's latest browse request.
     pub latest: SortedMap<HostId, BrowseResult>,
-    pub times: Distribution,
+    times: Distribution,
     pub ended: u64,
     pub succeeded: u64,
 }
@@ -66,6 +66,22 @@ impl BrowseRequests {
                 run.request_completed(*request, &text);
             }
         }
+    }
+
+    /// Cuts the requests of `host` short, because it has gone down.
+    pub(super) fn on_host_down(&mut self, host: HostId, now: SimTime) {
+        for (_, since) in self.open.extract_if((host, 0)..=(host, u32::MAX), |_, _| true) {
+            self.times.record_cut_short(now.since(since));
+        }
+    }
+
+    /// Returns the durations of the requests in a run that ended at `end`.
+    pub(super) fn times(&self, end: SimTime) -> Distribution {
+        let mut times = self.times.clone();
+        for &since in self.open.values() {
+            times.record_cut_short(end.since(since));
+        }
+        times
     }
 
     fn looked_for_in(&self, list: &FetchedList) -> SortedSet<NetbiosName> {

@@ -40,13 +40,15 @@ metrics! {
     DETECT = each "cluster.CLUSTER?.detection_time", "Time to detect a node failure",
         "s", Less, always, Cost,
         "The time from when a cluster member stopped, was paused or was cut off from another \
-         until the next regroup, or until the run ended. A node that announces its stop has no value.";
+         until the next regroup. The wait is cut short if the failure ends unnoticed. A node that \
+         announces its stop has no value.";
     ARBITRATE = each "cluster.CLUSTER?.arbitration_time", "Quorum arbitration time",
         "s", Less, always,
         "The duration of each successful arbitration for the quorum resource.";
     ONLINE = each "cluster.CLUSTER?.online_time", "Time to bring a group online", "s", Less, always,
         "The time from when a node took ownership of a group that should be online until all \
-         resources of the group were online on any node, or until the run ended.";
+         resources of the group were online on any node. The wait is cut short if the group is \
+         taken offline or the run ends.";
     RECOVERY_POINT = each "cluster.CLUSTER?.recovery_point", "Span of lost registry changes",
         "s", Less, always, Cost,
         "The time span of the registry changes that were missing from a restored checkpoint (the \

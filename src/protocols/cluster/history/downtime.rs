@@ -133,24 +133,26 @@ impl Downtime<'_> {
         SimDuration(outages.map(|outage| outage.length(self.now).nanos()).sum())
     }
 
-    /// Returns the outages that ended on another node, and the one that still waits for another node.
+    /// Returns the outages in which clients waited for another node, whether or not one took over.
     pub(crate) fn failovers(&self, site: &ClusterSite, view: &View<'_>) -> Vec<Outage> {
-        // While other clients are served, one that is out waits for its own network, not for a node.
-        let is_awaited = self.server().is_none() && site.spec().hosts.len() > 1;
         let mut failovers = Vec::new();
         for experience in &self.experiences {
             let history = experience.history;
             for outage in experience.counted() {
                 let Some(before) = outage.served_before else { continue };
-                let is_failover = match outage.served_after {
-                    Some(after) => after != before,
-                    None => {
-                        let needs_another_node = outage.cause.is_node_failure()
-                            || history.state().owner() != Some(before);
-                        is_awaited && needs_another_node && history.is_wanted(site, view.world)
-                    }
-                };
-                if is_failover {
+                let last_moment = SimTime(outage.end().0.saturating_sub(1)).max(outage.from);
+                let is_served =
+                    |other: &Experience<'_>| other.history.state_at(last_moment).server().is_some();
+                // While other clients are served, one that is out waits for its own network, not for a node.
+                let is_awaited =
+                    site.spec().hosts.len() > 1 && !self.experiences.iter().any(is_served);
+                let mut changes = history.changes_within(outage.from, last_moment).iter();
+                let needs_another_node = outage.cause.is_node_failure()
+                    || changes.any(|change| change.state.owner() != Some(before));
+                let is_wanted = outage.until.is_some()
+                    || outage.cause.is_node_failure()
+                    || history.is_wanted(site, view.world);
+                if outage.has_moved() || is_awaited && needs_another_node && is_wanted {
                     failovers.push(*outage);
                 }
             }

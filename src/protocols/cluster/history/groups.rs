@@ -41,6 +41,8 @@ pub(crate) struct GroupHistory {
     /// The periods from when a node took the group, which should be online, until the group served.
     /// Only the last one may be open.
     pub starts: Vec<Period>,
+    /// The lengths of the starts that ended because the group was no longer meant to be online.
+    pub called_off: Vec<SimDuration>,
     /// The periods in which the group served the cohort over an impaired path. Only the last one may be open.
     pub impaired: Vec<ImpairedService>,
     /// The periods in which the group ran, and only the network kept the clients out. Only the last one may
@@ -159,6 +161,11 @@ impl Outage {
         self.until.unwrap_or(SimTime::MAX)
     }
 
+    /// Returns `true` if the outage has ended on another node than the one that served before it.
+    pub(crate) fn has_moved(&self) -> bool {
+        self.served_after.is_some() && self.served_after != self.served_before
+    }
+
     /// See [`ServiceOutage::is_apart`](winstorm_scenario::metrics::ServiceOutage::is_apart).
     pub(crate) fn is_apart(&self) -> bool {
         self.blame == Blame::LostSite
@@ -194,6 +201,7 @@ impl GroupHistory {
             outages: Vec::new(),
             first_served: None,
             starts: Vec::new(),
+            called_off: Vec::new(),
             impaired: Vec::new(),
             out_of_reach: Vec::new(),
             owners: Vec::new(),
@@ -219,6 +227,12 @@ impl GroupHistory {
     /// Returns the state after all events at the time `at`.
     pub(super) fn state_at(&self, at: SimTime) -> GroupState {
         self.changes[self.changes.partition_point(|change| change.at <= at) - 1].state
+    }
+
+    /// Returns the changes of state from `first` to `last`, inclusive.
+    pub(super) fn changes_within(&self, first: SimTime, last: SimTime) -> &[StateChange] {
+        let later = &self.changes[self.changes.partition_point(|change| change.at < first)..];
+        &later[..later.partition_point(|change| change.at <= last)]
     }
 
     pub(super) fn is_out_of_reach_at(&self, at: SimTime) -> bool {
@@ -300,11 +314,22 @@ impl GroupHistory {
 
     /// Records that a node has taken ownership of the group.
     pub(super) fn taken(&mut self, now: &ClusterStateView) {
+        self.call_off_start(now);
         let is_awaited = self.state().server().is_none() && self.is_wanted(now.site, now.world);
         // A group that moves between nodes without coming online keeps its original start time.
         let open = self.starts.pop_if(|(_, until)| until.is_none());
         if is_awaited {
             self.starts.push(open.unwrap_or((now.at, None)));
+        }
+    }
+
+    /// Cuts the start that is under way short, if the group is no longer meant to be online.
+    fn call_off_start(&mut self, now: &ClusterStateView) {
+        if let Some(&(since, None)) = self.starts.last()
+            && !self.is_wanted(now.site, now.world)
+        {
+            self.starts.pop();
+            self.called_off.push(now.at.since(since));
         }
     }
 
@@ -397,6 +422,7 @@ impl GroupHistory {
             }
             return;
         }
+        self.call_off_start(now);
         // An administrator who takes the group offline begins an outage of another kind.
         let served_since = self.outages.last().and_then(|previous| previous.until);
         if served_since.is_some_and(|since| now.at < since + SERVICE_MIN)

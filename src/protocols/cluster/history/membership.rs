@@ -129,7 +129,9 @@ impl Membership {
                 self.views.remove(&node);
                 self.retrying.remove(node);
                 // This may have been the last node that could have detected an earlier failure.
-                self.undetected = self.undetected.filter(|failure| self.is_missed(failure.node));
+                if self.undetected.is_some_and(|failure| !self.is_missed(failure.node)) {
+                    self.cut_detection_short(at);
+                }
                 let since = self.hung_since.remove(&node).unwrap_or(at);
                 // The losing nodes of a partition halt one after the other. The failure was the cut.
                 let has_lost_split =
@@ -145,7 +147,9 @@ impl Membership {
             (HostEventKind::Paused(true), _) => self.failed(node, at),
             (HostEventKind::Paused(false), _) => {
                 self.stopped.remove(node);
-                self.undetected.take_if(|failure| failure.node == node);
+                if self.undetected.is_some_and(|failure| failure.node == node) {
+                    self.cut_detection_short(at);
+                }
             }
             (HostEventKind::Down(_), _) => self.stopped.insert(node),
             _ if event.protocol_event::<AccessChanged>().is_some() => self.update_splits(now),
@@ -213,8 +217,18 @@ impl Membership {
                 }
             }
         }
-        // A cut that heals unnoticed has no detection time, like a short pause.
-        self.undetected.take_if(|failure| failure.is_split && self.splits.is_empty());
+        if self.undetected.is_some_and(|failure| failure.is_split) && self.splits.is_empty() {
+            self.cut_detection_short(now.at);
+        }
+    }
+
+    /// Records that the undetected failure is over, or that no node is left to detect it.
+    fn cut_detection_short(&mut self, at: SimTime) {
+        if let Some(failure) = self.undetected.take()
+            && at.since(failure.at) >= DETECTION_MIN
+        {
+            self.detection_times.record_cut_short(at.since(failure.at));
+        }
     }
 
     fn failed(&mut self, node: NodeId, at: SimTime) {

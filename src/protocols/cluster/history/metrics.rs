@@ -21,10 +21,10 @@ use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::catalogue::{YES_OR_NO, role_series_name};
 use winstorm_scenario::metrics::definition::slug;
-use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::distribution::{Distribution, WaitEnd};
 use winstorm_scenario::metrics::{
     ClusteredService, Excuse, Failover, HarmKind, HarmLog, Heading, Headline, LaneText, LaneTone,
-    Readings, Subject, TimeLane, TrackedValue, ValueLoss,
+    LostChanges, Readings, Subject, TimeLane, TrackedValue, ValueLoss,
 };
 use winstorm_scenario::{Approximation, Plan, View, VirtualServerRef};
 
@@ -55,6 +55,7 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
             out.resource_lanes.extend(measurement.client_lanes(group));
         }
         measurement.totals(out);
+        measurement.log_lost_changes(out);
         measurement.mark_examined(out);
         measurement.headlines(out);
         measurement.replication(out);
@@ -216,6 +217,7 @@ impl Measurement<'_> {
             cluster: self.plan.name.clone(),
             name: group_key(self.group_name(group)).into(),
             is_built_in: self.group_name(group) == CLUSTER_GROUP_NAME,
+            has_users: self.has_users(group),
             virtual_servers,
             not_simulated: self.plan.not_simulated[usize::from(group.id.0)].clone(),
             first_served: downtime.first_served(),
@@ -291,11 +293,33 @@ impl Measurement<'_> {
         tracked.truncate(with_loss.clamp(1, LOSSES_MAX));
     }
 
+    /// Returns `false` for the Cluster Group, unless the scenario names clients for that group itself.
+    fn has_users(&self, group: &GroupHistory) -> bool {
+        let clients = self.downtime_of(group).client_set;
+        self.group_name(group) != CLUSTER_GROUP_NAME
+            || !self.plan.listed_clients[usize::from(group.id.0)].is_empty()
+            || !clients.workloads.is_empty() && !clients.is_assumed()
+    }
+
+    /// Logs the lost registry changes, so that each loss is an incident of its own.
+    fn log_lost_changes(&self, out: &mut Readings) {
+        let mut losses = Vec::new();
+        for loss in &self.observed.keys.losses {
+            let (first, last) = loss.changed;
+            losses.push(LostChanges { at: loss.at, made: first..=last, count: loss.count });
+        }
+        out.harm.push(HarmLog::of_lost_changes(LOST_CHANGES.named(&[self.name]), losses));
+    }
+
     fn failovers(&self, group: &GroupHistory, out: &mut Readings) {
+        if !self.has_users(group) {
+            return;
+        }
         let site = &self.view.world.clusters()[self.cluster.index()];
         for outage in self.downtime_of(group).failovers(site, self.view) {
             out.failovers.push(Failover {
                 period: outage.period(),
+                end: WaitEnd::fulfilled_if(outage.has_moved()),
                 was_server_up: false,
                 is_downtime: true,
             });
@@ -391,11 +415,11 @@ impl Measurement<'_> {
             for outage in self.downtime_of(group).outages() {
                 downtimes.record_period(outage.period(), self.end);
             }
-            // A start that an administrator has called off is not overdue.
-            for &(began, ended) in &group.starts {
-                if ended.is_some() || self.is_wanted(group) {
-                    online_times.record_period((began, ended), self.end);
-                }
+            for &start in &group.starts {
+                online_times.record_period(start, self.end);
+            }
+            for &length in &group.called_off {
+                online_times.record_cut_short(length);
             }
         }
         let out = out.under(Heading::FAILOVER);

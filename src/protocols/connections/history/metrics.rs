@@ -5,7 +5,7 @@ use crate::keys::plan::{ConnectionsPlan, Server, workloads};
 use std::ops::Range;
 use winstorm_base::{SimDuration, SimTime, SortedSet};
 use winstorm_scenario::metrics::definition::{metrics, slug};
-use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::distribution::{Distribution, WaitEnd};
 use winstorm_scenario::metrics::{
     ClientKind, ClientOutage, ClusteredService, HarmKind, HarmLog, Heading, Headline, OutagePhase,
     Readings, ServiceOutage, Subject,
@@ -126,17 +126,13 @@ fn add_metrics(
     let part = &plan.metric_part();
     let mut lengths = Distribution::default();
     for outage in kind.counted() {
-        if outage.is_open {
-            lengths.record_cut_short(outage.length());
-        } else {
-            lengths.record_duration(outage.length());
-        }
+        lengths.record_wait(outage.length(), WaitEnd::fulfilled_if(!outage.is_open));
     }
     let mut metrics = Vec::from_iter(OUTAGE.summarize(&[part], &lengths));
     if workload.answers > 0 || !kind.outages.is_empty() {
-        let largest =
-            SimDuration(kind.of_worst_host().iter().map(|own| own.length().nanos()).sum());
-        let is_open = kind.counted().any(|outage| outage.is_open);
+        let of_worst_host = kind.of_worst_host();
+        let largest = SimDuration(of_worst_host.iter().map(|own| own.length().nanos()).sum());
+        let is_open = of_worst_host.iter().any(|outage| outage.is_open);
         metrics.push(TOTAL_OUTAGE.time(&[part], largest, is_open));
         metrics
             .push(OUTAGE_SHARE.count(&[part], 100.0 * largest.as_secs_f64() / end.as_secs_f64()));
@@ -176,7 +172,8 @@ fn split(wait: &Wait, service_outages: &[ServiceOutage]) -> ClientOutage {
         phases[phase as usize] += period.end.since(period.start);
     }
     let is_apart = overlapping(wait, service_outages).any(|outage| outage.is_apart);
-    ClientOutage { host: wait.host, from, is_open: wait.is_open, is_apart, phases }
+    let &Wait { host, is_open, outlasts_run, .. } = wait;
+    ClientOutage { host, from, is_open, outlasts_run, is_apart, phases }
 }
 
 /// Returns the start of the outage that `wait` reveals, and its consecutive parts. While the service is out,

@@ -54,6 +54,8 @@ pub(crate) struct Wait {
     pub period: Range<SimTime>,
     /// Whether the run or the program ended first.
     pub is_open: bool,
+    /// Whether the run ended first.
+    pub outlasts_run: bool,
     /// The address at which the server answered, or at which it was running at the end of an open wait.
     pub new_address: Option<Ipv4Addr>,
     /// When and how the program learned that its connection was dead.
@@ -126,8 +128,12 @@ impl History for ConnectionsHistory {
 
     fn end(&mut self, run: &mut Recording<'_>) {
         for (workload, plan) in self.workloads.iter_mut().zip(workloads(run.plan)) {
+            let earlier = workload.outages.len();
             for &host in &plan.hosts {
                 workload.end_program(host, plan, run);
+            }
+            for wait in &mut workload.outages[earlier..] {
+                wait.outlasts_run = true;
             }
         }
     }
@@ -145,7 +151,7 @@ impl WorkloadHistory {
         for wait in self.programs.values().filter_map(|program| program.wait.as_ref()) {
             if wait.is_outage(now, plan) {
                 let address = plan.server.address_now(view.plan, view.world);
-                outages.push(wait.clone().cut_short(now, address));
+                outages.push(Wait { outlasts_run: true, ..wait.clone().cut_short(now, address) });
             }
         }
         outages
@@ -231,6 +237,7 @@ impl Wait {
             served_at,
             period: now..now,
             is_open: false,
+            outlasts_run: false,
             new_address: None,
             lost: None,
             last_failure: None,

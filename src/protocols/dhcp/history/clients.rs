@@ -4,7 +4,7 @@ use crate::host::client::ClientProtocolEvent;
 use crate::machines::client::{LeaseOrigin, LossReason};
 use std::net::Ipv4Addr;
 use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
-use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::distribution::{Distribution, WaitEnd};
 use winstorm_scenario::{Detail, Recording};
 use winstorm_sim::HostId;
 use winstorm_sim::net::SubnetId;
@@ -114,12 +114,12 @@ impl ClientHistory {
 
     pub(super) fn host_stopped(&mut self, host: HostId, now: SimTime) {
         self.set_served(host, false, now);
-        self.end_wait(host, now);
+        self.end_wait(host, now, WaitEnd::CutShort);
     }
 
     fn address_acquired(&mut self, host: HostId, now: SimTime) {
         self.set_served(host, true, now);
-        self.end_wait(host, now);
+        self.end_wait(host, now, WaitEnd::Fulfilled);
     }
 
     /// Returns the wait of a client that has no leased address, and begins one if necessary.
@@ -130,10 +130,10 @@ impl ClientHistory {
         self.waiting.entry(client).or_insert(new)
     }
 
-    fn end_wait(&mut self, host: HostId, now: SimTime) {
+    fn end_wait(&mut self, host: HostId, now: SimTime, end: WaitEnd) {
         let Some(mut wait) = self.waiting.remove(&host) else { return };
         wait.until = Some(now);
-        self.wait_times.record_duration(wait.length(now));
+        self.wait_times.record_wait(wait.length(now), end);
         if wait.is_outage() {
             self.outages.push(wait);
         }

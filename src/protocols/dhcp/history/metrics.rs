@@ -9,7 +9,7 @@ use winstorm_scenario::metrics::{Heading, Readings};
 metrics! {
     ADDRESS_TIME = each "dhcp.address_time", "Time to get an address", "s", Less, always, Headline,
         "The time from when a host started or lost its address until a DHCP server gave it one. \
-         If the host never got an address, the time until it went down or the run ended.";
+         The wait is cut short if the host goes down or the run ends first.";
     WITHOUT = latest "dhcp.hosts_without_address", "Hosts without a lease at the end",
         "hosts", Less, always, Cost,
         "The number of hosts that were running at the end of the run and had no address from a \
@@ -48,11 +48,7 @@ pub(crate) fn measure(end: SimTime, view: &View<'_>, out: &mut Readings) {
 
     let mut wait_times = clients.wait_times.clone();
     for wait in clients.waiting.values() {
-        if wait.is_outage() {
-            wait_times.record_cut_short(wait.length(end));
-        } else {
-            wait_times.record_cut_short(wait.length(end));
-        }
+        wait_times.record_cut_short(wait.length(end));
     }
     let out = out.under(Heading::NAMES);
     out.extend(ADDRESS_TIME.summarize(&[], &wait_times));

@@ -63,6 +63,33 @@ pub(crate) fn charges(result: &RunResult, name: &str) -> Vec<FaultFigure> {
     lines
 }
 
+/// Describes the changes that steps made at the time `at`, in seconds, and that were lost.
+pub(crate) fn lost_edits(result: &RunResult, at: f64) -> Vec<String> {
+    let mut lines = Vec::new();
+    for log in &result.measured.harm {
+        let mut count = 0;
+        for loss in &log.lost_changes {
+            let made_at = *loss.made.start();
+            // A change that only a fault has undone is listed with that fault.
+            let is_charged = |incident: &Incident| {
+                incident.title == log.title
+                    && incident.window.contains(&loss.at)
+                    && incident.is_charged()
+            };
+            if made_at == *loss.made.end()
+                && made_at.as_secs_f64() == at
+                && !result.account.incidents.iter().any(is_charged)
+            {
+                count += loss.count;
+            }
+        }
+        if count > 0 {
+            lines.push(format!("{}: {}", metric_title_in(result, &log.title), grouped(count)));
+        }
+    }
+    lines
+}
+
 /// Returns the other faults of each set in which `incident` has the fault `name`, as phrases.
 fn partners(incident: &Incident, name: &str) -> Vec<String> {
     let others = |set: &Relief| all_of(set.without.iter().filter(|own| *own != name));

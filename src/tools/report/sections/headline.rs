@@ -5,6 +5,7 @@ use super::wording::{brief, maximum};
 use crate::format::{caveat_mark, clock, duration, grouped, metric_title_in, pluralize};
 use serde::Serialize;
 use ts_rs::TS;
+use winstorm_scenario::metrics::account::Incident;
 use winstorm_scenario::metrics::{Headline, Metric, RunResult, Subject};
 
 /// The title of the figure with which the report on a storm opens.
@@ -62,6 +63,7 @@ fn slowest_list(result: &RunResult, metric: &Metric) -> Option<String> {
     let (subnet, delay) = update.subnets.last()?;
     let (_, until) = update.period;
     let outcome = match (delay, until, update.is_start) {
+        (Some(_), ..) if metric.is_lower_bound => format!("until {subnet} had no list left"),
         (Some(_), ..) => format!("last on {subnet}"),
         (None, Some(_), true) => "until it stopped".into(),
         (None, Some(_), false) => "until it returned".into(),
@@ -100,6 +102,7 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
         _ => metric_title_in(result, &metric.name),
     };
     let incident = result.account.incident_of(headline);
+    let recovery = result.measured.recoveries.iter().find(|own| own.metric.name == metric.name);
     let longest = maximum(metric);
     let who = super::clients::who_was_out(result, &metric.name);
     let spread =
@@ -114,7 +117,13 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
         Subject::Overload => overload(result, headline, metric),
         Subject::Browsing => (longest, slowest_list(result, metric)),
         Subject::Convergence if metric.is_lower_bound => {
-            ("not reached".into(), Some(format!("by the end of the run ({longest})")))
+            let end = match recovery.and_then(|recovery| recovery.period.1) {
+                Some(until) => {
+                    format!("when the wait was cut short at {}", clock(until.as_secs_f64().floor()))
+                }
+                None => "by the end of the run".into(),
+            };
+            ("not reached".into(), Some(format!("{end} ({longest})")))
         }
         // The catch-up of a replica has a period of its own, which need not follow a fault.
         Subject::Convergence if headline.period.is_some() => (longest, None),
@@ -137,11 +146,13 @@ fn figure(result: &RunResult, headline: &Headline) -> Figure {
     };
     // The answer comes first, and its caveat last.
     let mut remark = remark.unwrap_or_default();
-    let recovery = result.measured.recoveries.iter().find(|own| own.metric.name == metric.name);
+    let is_charged_part = |part: &Incident| part.title == metric.name && part.is_charged();
     match (incident, recovery) {
         (Some(incident), Some(own)) if !incident.charges(&own.fault) => {
             remark += &blame::remark(incident, &own.fault);
         }
+        // A count sums up its incidents, so the largest says nothing about the others.
+        _ if metric.unit != "s" && result.account.incidents.iter().any(is_charged_part) => {}
         // A planned storm and the start of a server are not mistaken for the work of a fault.
         (Some(incident), None) if headline.subject <= Subject::Convergence => {
             remark.extend(blame::without_faults(result, incident).map(|text| format!(" ({text})")));

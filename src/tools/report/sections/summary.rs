@@ -307,12 +307,30 @@ fn fault_row(result: &RunResult, occurrences: &[&FaultSpan], figures: Vec<FaultF
 /// Appends the steps of the run and their outcomes.
 fn steps(out: &mut Document, result: &RunResult, limits: Limits) {
     let steps = Vec::from_iter(timeline::entries(result).into_iter().filter(|entry| entry.step));
-    let shown = lines_shown(steps.len(), limits.steps);
+    let count = lines_shown(steps.len(), limits.steps);
+    let mut rows = Vec::new();
+    let mut edits = 0;
+    for (index, step) in steps.iter().enumerate() {
+        // The steps of one instant share a note, below the last of them.
+        let is_last = steps.get(index + 1).is_none_or(|next| next.at != step.at);
+        let lost = blame::lost_edits(result, step.at);
+        // An edit that was lost is news, and gets the room of a fault.
+        let is_news = !lost.is_empty() && edits < limits.faults;
+        if index < count || is_news {
+            edits += usize::from(is_news && is_last);
+            rows.push(row![time(step.at), &step.what].with_notes(if is_last {
+                lost
+            } else {
+                Vec::new()
+            }));
+        }
+    }
+    let shown = rows.len();
     if shown == 0 && !steps.is_empty() {
         return out.section_with("steps", &format!("{} not shown", grouped(steps.len() as u64)));
     }
     out.section("steps");
-    out.list(steps[..shown].iter().map(|step| row![time(step.at), &step.what]).collect());
+    out.list(rows);
     out.more(steps.len(), shown, "");
 }
 

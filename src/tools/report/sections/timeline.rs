@@ -46,6 +46,11 @@ pub(crate) fn fault_figures<'a>(
         let definition = result.catalogue.find(&metric.name);
         let recovery = result.measured.recoveries.iter().find(|own| own.metric.name == metric.name);
         let figure = match definition {
+            _ if metric.is_lower_bound
+                && recovery.is_some_and(|recovery| recovery.period.1.is_some()) =>
+            {
+                format!("{} from {end}, then cut short", brief(metric))
+            }
             Some(known) if metric.is_lower_bound && !known.each => unfinished(metric.max),
             _ if metric.max == 0.0 || metric.n == 0 => brief(metric),
             _ if recovery.is_some_and(|recovery| recovery.is_mostly_boot) => {

@@ -104,8 +104,7 @@ function Hurt({ run }: { run: ShownRun }) {
 function period({ harm, from, until, longest, hosts, unrecovered }: Victims) {
   const between = `between ${shortClock(from)} and ${shortClock(until)}`;
   if (harm !== null && harm !== "failed" && harm !== "wrong-address") return between;
-  if (!unrecovered)
-    return `for ${hosts > 1 ? "up to " : ""}${duration(longest)} until the next good answer, ${between}`;
+  if (!unrecovered) return `for ${hosts > 1 ? "up to " : ""}${duration(longest)}, ${between}`;
   const who = unrecovered < hosts ? `; ${grouped(unrecovered)} had not recovered at` : " to";
   return `from ${shortClock(from)}${who} the end of the run (at least ${duration(longest)})`;
 }

@@ -26,6 +26,7 @@ use winstorm_scenario::{
 use winstorm_sim::disk::DiskWrite;
 use winstorm_sim::trace::Dispatched;
 use winstorm_sim::{HostEvent, HostEventKind, HostId, World};
+use winstorm_wire::NetbiosName;
 
 /// All observers of a run.
 pub(crate) struct RunObservers {
@@ -361,11 +362,12 @@ impl HistorySink for ObserverSink<'_> {
 
     fn lookup_completed(&mut self, ended: &CompletedLookup<'_>) {
         let actions = &self.driver.action_state;
-        if ended.lookup.answer == LookupResult::ClientDown
-            && !actions.is_down_by_fault(HostId(ended.lookup.client), self.world)
-        {
-            // The client was shut down on purpose, so it no longer needs the answer.
-            return;
+        if ended.lookup.answer == LookupResult::ClientDown {
+            self.lookups.counts.record_abandoned(&ended.lookup);
+            // A client that was shut down on purpose no longer needs the answer.
+            if !actions.is_down_by_fault(HostId(ended.lookup.client), self.world) {
+                return;
+            }
         }
         let ended_loss = self.lookups.record(ended, self.plan, self.hosts, self.world);
         self.timeline.trace(self.at, ActorId(ended.lookup.client), || describe_lookup(ended));
@@ -381,6 +383,10 @@ impl HistorySink for ObserverSink<'_> {
         if self.lookups.record_unfinished(&so_far.lookup) {
             self.evaluator.lookup_overdue(so_far);
         }
+    }
+
+    fn name_regained(&mut self, client: HostId, name: NetbiosName, since: SimTime) {
+        self.lookups.episodes.regain(client, name, since);
     }
 
     fn detected(&mut self, is_gone: &dyn Fn(HostId) -> bool) {

@@ -1,8 +1,8 @@
 //! The episodes in which a client could not resolve a name.
 //!
 //! Consecutive lookups of one name by one client that fail, or get a wrong address, form an *episode*. A
-//! client may never ask for a failed name again, so its lookups of other names serve as evidence of a
-//! [`Repair`].
+//! client may never ask for a failed name again, so the episode ends when a protocol reports that a lookup
+//! would succeed. Where none can tell, the client's lookups of other names serve as evidence of a [`Repair`].
 
 use winstorm_base::{SimTime, SortedMap};
 use winstorm_scenario::metrics::LostName;
@@ -32,7 +32,7 @@ struct Episode {
     repair: Repair,
 }
 
-/// The evidence on whether an episode has ended with a fault.
+/// The evidence on whether an episode has ended.
 #[derive(Copy, Clone)]
 enum Repair {
     Unknown,
@@ -40,6 +40,8 @@ enum Repair {
     Presumed(SimTime),
     /// The name failed again after a repair had been presumed.
     Disproved,
+    /// A lookup would have succeeded from this time on.
+    Regained(SimTime),
 }
 
 impl Episode {
@@ -48,7 +50,7 @@ impl Episode {
     fn loss(self, name: NetbiosName, ended: Option<SimTime>) -> LostName {
         // A client may ask for the name again only long after the repair, so the earlier sign wins.
         let until = match self.repair {
-            Repair::Presumed(at) => Some(at),
+            Repair::Presumed(at) | Repair::Regained(at) => Some(at),
             Repair::Unknown | Repair::Disproved => ended,
         };
         LostName {
@@ -62,9 +64,22 @@ impl Episode {
 }
 
 impl Episodes {
-    /// Returns the number of pairs of a client and a name whose latest lookup has failed.
+    /// Returns the number of pairs of a client and a name whose latest lookup has failed, and whose next
+    /// one is not known to succeed.
     pub(crate) fn failing_count(&self) -> usize {
-        self.current.iter().map(SortedMap::len).sum()
+        let all = self.current.iter().flat_map(SortedMap::values);
+        all.filter(|episode| !matches!(episode.repair, Repair::Regained(_))).count()
+    }
+
+    /// Records that `client` has not lacked `name` `since` that time, although it has not asked again.
+    pub(crate) fn regain(&mut self, client: HostId, name: NetbiosName, since: SimTime) {
+        let episodes = self.current.get_mut(client.index());
+        let Some(episode) = episodes.and_then(|episodes| episodes.get_mut(&name)) else { return };
+        let since = match episode.repair {
+            Repair::Regained(earlier) => earlier,
+            Repair::Unknown | Repair::Presumed(_) | Repair::Disproved => since,
+        };
+        episode.repair = Repair::Regained(since.max(episode.last.ended));
     }
 
     /// Returns the periods of the episodes that no lookup has ended.
@@ -85,10 +100,7 @@ impl Episodes {
         match lookup.harm() {
             // A missed lookup says nothing about the name, so it neither continues nor ends an episode.
             Some(Harm::ClientDown) => return None,
-            Some(harm) if harm.is_failure() => {
-                self.record_failure(lookup, name, harm);
-                return None;
-            }
+            Some(harm) if harm.is_failure() => return self.record_failure(lookup, name, harm),
             _ => {}
         }
         let episodes = self.current.get_mut(lookup.client as usize)?;
@@ -106,16 +118,27 @@ impl Episodes {
         Some(episodes.remove(&name)?.loss(name, Some(lookup.ended)))
     }
 
-    fn record_failure(&mut self, lookup: Lookup, name: NetbiosName, harm: Harm) {
+    /// Begins or continues an episode. Returns the period of the previous one if the name had been regained.
+    fn record_failure(
+        &mut self,
+        lookup: Lookup,
+        name: NetbiosName,
+        harm: Harm,
+    ) -> Option<LostName> {
         let client = lookup.client as usize;
         if self.current.len() <= client {
             self.current.resize_with(client + 1, SortedMap::new);
         }
         let new = Episode { harm, first: lookup.started, last: lookup, repair: Repair::Unknown };
         let episode = self.current[client].entry(name).or_insert(new);
-        (episode.harm, episode.last) = (harm, lookup);
-        if let Repair::Presumed(_) = episode.repair {
-            episode.repair = Repair::Disproved;
+        match episode.repair {
+            Repair::Regained(at) if at <= lookup.started => {
+                return Some(std::mem::replace(episode, new).loss(name, None));
+            }
+            Repair::Presumed(_) | Repair::Regained(_) => episode.repair = Repair::Disproved,
+            Repair::Unknown | Repair::Disproved => {}
         }
+        (episode.harm, episode.last) = (harm, lookup);
+        None
     }
 }

@@ -3,7 +3,7 @@
 use super::episodes::Episodes;
 use super::impact::ImpactHistory;
 use std::sync::Arc;
-use winstorm_base::{SimDuration, SimTime, SortedMap};
+use winstorm_base::{SimDuration, SimTime, SortedMap, SortedSet};
 use winstorm_scenario::metrics::distribution::Distribution;
 use winstorm_scenario::metrics::lookups::{FAILED, Harm, Lookup, LookupCounts, LookupResult, SLOW};
 use winstorm_scenario::metrics::losses::{Losses, STALE_ANSWERS};
@@ -32,6 +32,8 @@ pub(crate) struct LookupHistory {
     /// The times that clients took to give up on a server, by the index of the fault occurrence that
     /// hit the server.
     pub(crate) detection_times: SortedMap<usize, Distribution>,
+    /// The [indices](Occurrence::index) of the occurrences in which a client gave up on a server.
+    pub(crate) detected: SortedSet<usize>,
     /// The number of occurrences that had begun at the latest detection.
     begun: usize,
     /// The indices of those among them that had not ended, ascending.
@@ -127,6 +129,7 @@ impl LookupHistory {
         if let Some(fault) = cause {
             let times = self.detection_times.entry(fault.fault.index()).or_default();
             times.record_duration(now.since(fault.from));
+            self.detected.insert(fault.index);
         }
     }
 }

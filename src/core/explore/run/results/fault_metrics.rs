@@ -71,7 +71,8 @@ impl EndedRun<'_> {
     /// Takes the failovers from `out`, which must already have all other harm, and adds the failover time.
     pub(crate) fn measure_failovers(&self, out: &mut Readings) {
         // If clients lost their service and nothing took over, a failover time of zero would flatter.
-        let is_unharmed = out.services.iter().all(|service| service.outages.is_empty())
+        let mut services = out.services.iter().filter(|service| service.has_users);
+        let is_unharmed = services.all(|service| service.outages.is_empty())
             && (self.occurrences.is_empty()
                 || self.lookups.counts.total(LookupResult::Failed) == 0);
         if is_unharmed && self.could_fail_over(out) {
@@ -88,8 +89,11 @@ impl EndedRun<'_> {
             periods.iter().rev().copied().max_by_key(length)
         };
         let all = Vec::from_iter(failovers.iter().map(|failover| failover.period));
-        let metric = FAILOVER.summarize(&[], &Distribution::of_periods(&all, self.end));
-        out.under(Heading::NAMES).splice(..0, metric);
+        let mut times = Distribution::default();
+        for failover in &failovers {
+            times.record_period_as(failover.period, failover.end, self.end);
+        }
+        out.under(Heading::NAMES).splice(..0, FAILOVER.summarize(&[], &times));
         out.longest_failover = longest_of(&all);
 
         // The failover of a cluster group needs no headline and no log, because its downtime has both.
@@ -150,30 +154,33 @@ impl EndedRun<'_> {
 
     /// Returns whether the run had a working service that another server could have taken over.
     fn could_fail_over(&self, out: &Readings) -> bool {
-        // Clients do not use a cluster's own group.
-        let mut groups = out.services.iter().filter(|service| !service.is_built_in);
+        let mut groups = out.services.iter().filter(|service| service.has_users);
         let was_served =
             out.name_servers_answered || groups.any(|group| group.first_served.is_some());
         was_served && (FAILOVER.needs)(self.view.plan, &[]).is_none()
     }
 
     fn detection_time(&self, occurrences: &[&Occurrence], label: &str) -> Option<Metric> {
-        if let Some(times) = self.lookups.detection_times.get(&occurrences[0].fault.index()) {
-            return DETECTION_TIME.summarize(&[label], times);
+        let detected = self.lookups.detection_times.get(&occurrences[0].fault.index());
+        let mut times = detected.cloned().unwrap_or_default();
+        for fault in occurrences {
+            if !self.lookups.detected.contains(&fault.index) && self.kept_server_down(fault) {
+                let until = fault.repaired_at.unwrap_or(self.end_of(fault));
+                times.record_cut_short(until.min(self.end).since(fault.from));
+            }
         }
-        let fault = occurrences.iter().find(|own| self.keeps_server_down(own))?;
-        DETECTION_TIME
-            .summarize(&[label], &Distribution::of_periods(&[(fault.from, None)], self.end))
+        DETECTION_TIME.summarize(&[label], &times)
     }
 
-    /// Returns whether `fault` is still active, and a name server that it has hit is not serving.
-    fn keeps_server_down(&self, fault: &Occurrence) -> bool {
+    /// Returns whether `fault` has kept a name server from serving for as long as it lasted.
+    fn kept_server_down(&self, fault: &Occurrence) -> bool {
+        let is_active = self.end_of(fault) > self.end;
         let is_down = |&server: &HostId| {
-            fault.hosts.contains(&server) && !is_serving(server, self.view.world)
+            let was_taken_out = fault.stops_hosts || fault.cut_off.contains(&server);
+            fault.hosts.contains(&server)
+                && if is_active { !is_serving(server, self.view.world) } else { was_taken_out }
         };
-        fault.took_effect()
-            && self.end_of(fault) > self.end
-            && self.name_servers.iter().any(is_down)
+        fault.took_effect() && !self.is_over_at_once(fault) && self.name_servers.iter().any(is_down)
     }
 
     fn is_over_at_once(&self, fault: &Occurrence) -> bool {

@@ -45,6 +45,8 @@ pub(super) struct Expectation {
     /// The number of lookups that are overdue at the end of the run, and would count against the
     /// condition if they failed.
     pub overdue: u64,
+    /// The times at which the condition became true as something that it checked was switched off.
+    pub departures: Vec<SimTime>,
 }
 
 /// A lookup that may have violated an expectation.
@@ -94,6 +96,7 @@ impl Expectation {
             awaits: Vec::new(),
             suspect_lookups: Vec::new(),
             overdue: 0,
+            departures: Vec::new(),
         }
     }
 
@@ -238,6 +241,17 @@ impl Expectation {
         };
         let Some(value) = value else { return signal.set_no_subject(at) };
         signal.set_by(at, value, || cause(host_event, view));
+        if value
+            && signal.has_changed_at(at)
+            && self
+                .plan
+                .condition
+                .last_departure
+                .as_ref()
+                .is_some_and(|last| last(view) == Some(at))
+        {
+            self.departures.push(at);
+        }
         signal.note_change(at, || observed_state(&self.plan, Some(host), view));
     }
 }

@@ -51,6 +51,8 @@ pub(super) enum Gap {
     NeverPoweredOn,
     /// Lookups that are still in progress would violate the expectation if they failed.
     OverdueLookups,
+    /// The condition came true `at` this time only because what had not met it was switched off.
+    Departure { at: SimTime },
     /// The run ended before `until`, up to which an aggregate could have changed.
     CutShort { until: SimTime },
 }
@@ -210,6 +212,13 @@ impl Expectation {
         let about = &self.plan.condition.about;
         if !about.is_empty() && about.iter().all(|&host| view.hosts.first_up(host).is_none()) {
             return Some(Gap::NeverPoweredOn);
+        }
+        if found == Verdict::Pass
+            && let (Mode::Goal { .. } | Mode::Reach, Evidence::Signal(signal)) =
+                (self.mode, self.evidence())
+            && let Some(&at) = self.departures.iter().find(|&&at| signal.is_first_met_at(at))
+        {
+            return Some(Gap::Departure { at });
         }
         // This rule is last because it only qualifies the finding, which the others make void.
         if found == Verdict::Pass && self.depends_on_overdue_lookups(end) {

@@ -232,9 +232,22 @@ impl Signal {
     }
 
     /// Returns whether the condition is a level whose latest change was at `now`.
-    fn has_changed_at(&self, now: SimTime) -> bool {
+    pub(crate) fn has_changed_at(&self, now: SimTime) -> bool {
         let Truth::Level(changes) = &self.truth else { return false };
         changes.last().is_some_and(|change| change.at == now)
+    }
+
+    /// Returns whether the condition is a level that became true at `at`, for the first time in a checked
+    /// interval.
+    pub(crate) fn is_first_met_at(&self, at: SimTime) -> bool {
+        let Truth::Level(changes) = &self.truth else { return false };
+        let Ok(index) = changes.binary_search_by_key(&at, |change| change.at) else { return false };
+        let false_since = changes[..index].last().map_or(SimTime::ZERO, |change| change.at);
+        changes[index].value
+            && self
+                .intervals
+                .iter()
+                .any(|&(from, until)| (false_since..at).contains(&from) && at <= until)
     }
 
     /// Returns the cause of the change at `at` as a suffix for a message, or an empty string.

@@ -328,7 +328,11 @@ pub(crate) fn evaluate_metric(
     let bounds = limit.describe(|bound| metric_value(in_unit(bound), unit));
     let text = metric_value(value, unit);
     let wanted = if mode == Mode::Never { "must never be" } else { "expected" };
-    let (at_least, open) = if is_open { ("at least ", "; the run ended first") } else { ("", "") };
+    let (at_least, open) = match unit {
+        _ if !is_open => ("", ""),
+        "s" => ("at least ", "; the wait was cut short"),
+        _ => ("at least ", "; the run ended first"),
+    };
     (verdict, format!("{}: {which}{at_least}{text} ({wanted} {bounds}){open}", measured.title()))
 }
 

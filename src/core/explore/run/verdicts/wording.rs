@@ -58,6 +58,11 @@ impl Expectation {
                 let open = pluralize(self.overdue, "slow lookup");
                 format!("{finding}, but {open} had not finished when the run ended")
             }
+            Gap::Departure { at } => {
+                format!(
+                    "the wait was cut short at {at:#}, when the hosts that had missed it went down"
+                )
+            }
             Gap::CutShort { until } => {
                 format!("{finding}, but the run ended at {end:#}, before {until:#}")
             }

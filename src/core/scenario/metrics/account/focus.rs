@@ -2,7 +2,7 @@
 
 use super::Account;
 use super::incidents::Incident;
-use super::news::{Headline, Subject};
+use super::news::{Headline, Storm, Subject};
 use crate::metrics::catalogue::HOSTS_FOUND;
 use crate::metrics::distribution::Period;
 use crate::metrics::{EventOrigin, FaultSpan, HarmKind, Recovery, RunResult, ValueLoss};
@@ -153,6 +153,11 @@ impl Focus {
     /// Returns the focus on `harm` and on the last steps before it, however long before.
     fn on_step_before(result: &RunResult, harm: Period) -> Focus {
         let event = last_step(result, harm.0).unwrap_or_else(|| instant(harm.0, String::new()));
+        Focus::on_event_before(result, event, harm)
+    }
+
+    /// Returns the focus on `harm` and on the earlier `event`.
+    fn on_event_before(result: &RunResult, event: FaultSpan, harm: Period) -> Focus {
         let settled = harm.0 + result.length_of(&harm);
         let margin = (settled.since(event.from) / 3).max(result.sim_time / 100);
         let period = (event.from.saturating_sub(margin / 2), settled + margin);
@@ -166,11 +171,7 @@ impl Focus {
         let incident = account.incident_of(headline).filter(|_| storm.is_none());
         let fault = incident.and_then(|incident| occasion(result, incident));
         let event = match (storm, fault) {
-            (Some(storm), _) => {
-                let hosts = pluralize(storm.hosts as u64, "host");
-                let name = format!("{}: {hosts} powered on", storm.name);
-                FaultSpan { until: storm.from + storm.within, ..instant(storm.from, name) }
-            }
+            (Some(storm), _) => storm_event(storm),
             (None, Some(index)) => result.faults[index].clone(),
             (None, None) => instant(since, String::new()),
         };
@@ -321,7 +322,11 @@ pub(super) fn opening(result: &RunResult, account: &Account) -> Option<Focus> {
                     // A failure ends when it is noticed, but the harm behind it may go on.
                     let harm = timed.find(|own| (own.period.0..=own.end()).contains(&worst.end()));
                     let until = harm.unwrap_or(worst).period.1;
-                    Focus::on_step_before(result, (worst.period.0, until))
+                    let harm = (worst.period.0, until);
+                    match storm_at(result, account, worst.period.0) {
+                        Some(storm) => Focus::on_event_before(result, storm, harm),
+                        None => Focus::on_step_before(result, harm),
+                    }
                 }
                 Some(overview) => overview.clone(),
                 None => Focus::on_incident(result, worst),
@@ -336,6 +341,29 @@ pub(super) fn opening(result: &RunResult, account: &Account) -> Option<Focus> {
     };
     let lost_edit = losses(result).find(is_lost_edit);
     Some(lost_edit.map_or(focus, |loss| Focus::on_step_before(result, (loss.first, Some(loss.at)))))
+}
+
+/// Returns the storm that was going on at the time `at`, unless a step has come after its start. An
+/// overload stands in for a storm that no workload has planned.
+fn storm_at(result: &RunResult, account: &Account, at: SimTime) -> Option<FaultSpan> {
+    let covers = |(from, until): Period| from <= at && until.is_none_or(|until| at <= until);
+    let mut incidents = account.incidents.iter();
+    let overload =
+        incidents.find(|incident| incident.kind == HarmKind::Overload && covers(incident.period));
+    let mut waits = account.headlines.iter().filter(|headline| headline.subject == Subject::Storm);
+    let is_going_on = overload.is_some() || waits.any(|wait| wait.period.is_some_and(covers));
+    let planned = result.timeline.storms.iter().rfind(|storm| is_going_on && storm.from <= at);
+    let unplanned = overload.map(|overload| FaultSpan {
+        until: overload.end().min(SimTime::ZERO + result.sim_time),
+        ..instant(overload.period.0, overload.title.clone())
+    });
+    let storm = planned.map(storm_event).or(unplanned)?;
+    last_step(result, at).is_none_or(|step| step.from < storm.from).then_some(storm)
+}
+
+fn storm_event(storm: &Storm) -> FaultSpan {
+    let name = format!("{}: {} powered on", storm.name, pluralize(storm.hosts as u64, "host"));
+    FaultSpan { until: storm.from + storm.within, ..instant(storm.from, name) }
 }
 
 /// Returns the focus on the main fault, or else on all that follows the first step.

@@ -152,10 +152,7 @@ impl RunResult {
     /// Returns the incident that gave the metric `name` its worst value, without its blame. Returns `None`
     /// if that value is no harm.
     pub fn incident_of_metric(&self, name: &str) -> Option<Incident> {
-        let Some(log) = self.measured.harm.iter().find(|log| log.metric.as_deref() == Some(name))
-        else {
-            return figure(self, name, None);
-        };
+        let Some(log) = self.log_of_lengths(name) else { return figure(self, name, None) };
         worst(join(of_log(self, log, &cuts(self))).into_iter())
     }
 
@@ -164,8 +161,7 @@ impl RunResult {
         let violation = self.expectations[index].violation.as_ref()?;
         let period = (violation.since, Some(violation.at));
         let measured = violation.metric.as_deref().and_then(|name| {
-            let log = self.measured.harm.iter().find(|log| log.metric.as_deref() == Some(name));
-            let Some(log) = log else { return figure(self, name, None) };
+            let Some(log) = self.log_of_lengths(name) else { return figure(self, name, None) };
             let all = join(of_log(self, log, &cuts(self))).into_iter();
             let until = violation.covers_until.unwrap_or(violation.at);
             worst(all.filter(|own| own.period.0 <= until && violation.since <= own.end()))
@@ -183,14 +179,19 @@ impl RunResult {
         Some(Incident { expectation: Some(index), ..measured.unwrap_or_else(plain) })
     }
 
+    /// Returns the log whose longest period is the worst value of the metric `name`. A figure that sums up
+    /// its log has none, because a limit on it concerns all incidents together.
+    fn log_of_lengths(&self, name: &str) -> Option<&HarmLog> {
+        let mut logs = self.measured.harm.iter();
+        logs.find(|log| log.metric.as_deref() == Some(name) && log.kind != HarmKind::Figure)
+    }
+
     /// Returns the harm that this run has within `time`, of the kind that `incident` of another run has.
     fn harm_like(&self, incident: &Incident, time: &Range<SimTime>) -> Amount {
-        let amount = match incident.kind {
-            HarmKind::Figure => figure_of(self, &incident.title),
-            _ => {
-                let log = self.measured.harm.iter().find(|log| log.title == incident.title);
-                log.and_then(|log| log.within(time))
-            }
+        let amount = match self.measured.harm.iter().find(|log| log.title == incident.title) {
+            Some(log) => log.within(time),
+            None if incident.kind == HarmKind::Figure => figure_of(self, &incident.title),
+            None => None,
         };
         amount.unwrap_or(incident.amount.with_value(0))
     }

@@ -209,8 +209,8 @@ impl<'a> Ranking<'a> {
     }
 
     /// Returns the period of the most lookups with harm of `kind` that began at a fault, if it is longer than
-    /// any failover. Stale answers must also outnumber the failovers. Without a failover, only failed lookups
-    /// count, and that fault must not be a partition, whose figure is the convergence time.
+    /// any failover. Stale answers must also outnumber the failovers. If no server has taken over, failed
+    /// lookups count unless that fault is a partition, whose figure is the convergence time.
     fn failing_lookups(&self, kind: HarmKind) -> Option<Period> {
         let of_kind = |kind| self.incidents.iter().filter(move |own| own.kind == kind);
         let is_failure = kind == HarmKind::FailedLookups;
@@ -219,10 +219,13 @@ impl<'a> Ranking<'a> {
         let (failing, fault) = of_kind(kind)
             .filter(|own| is_failure || own.blame.is_some() && own.amount.value() > failovers)
             .find_map(|own| Some((own, &self.result.faults[occasion(self.result, own)?])))?;
-        let is_news = match of_kind(HarmKind::Failover).next() {
-            Some(wait) => Amount::Time(self.result.length_of(&failing.period)) > wait.amount,
-            None => is_failure && !fault.separates_servers,
-        };
+        let outlasts =
+            |wait: &Incident| Amount::Time(self.result.length_of(&failing.period)) > wait.amount;
+        let longest_wait = of_kind(HarmKind::Failover).next();
+        let has_taken_over = longest_wait.is_some()
+            && self.result.metric(FAILOVER.name).is_some_and(|metric| !metric.is_lower_bound);
+        let is_news = longest_wait.is_some_and(outlasts)
+            || !has_taken_over && is_failure && !fault.separates_servers;
         is_news.then_some(failing.period)
     }
 

@@ -133,11 +133,14 @@ fn overall(
     out: &mut Vec<Metric>,
 ) {
     if view.plan.facts::<BrowsingHosts>().next().is_some() {
-        requests::add(&history.requests, out);
+        requests::add(&history.requests, end, out);
     }
     electorate_metrics([&COMPLETENESS, &STALENESS, &VACANT], &[], all, end, out);
-    let contested = all.iter().flat_map(|state| &state.mastership.contested.0);
-    out.extend(CONTESTED.summarize(&[], &Distribution::of_periods(contested, end)));
+    let mut contests = Distribution::default();
+    for state in all {
+        state.mastership.measure_contests(end, &mut contests);
+    }
+    out.extend(CONTESTED.summarize(&[], &contests));
     out.push(ELECTIONS.count(&[], history.elections.values().sum::<u64>() as f64));
     out.extend(history.elections.iter().map(|(cause, n)| BY_CAUSE.count(&[cause], *n as f64)));
     out.push(FAILED_FETCHES.count(&[], history.fetches.failures as f64));
@@ -230,7 +233,9 @@ fn electorate_metrics(
     out.extend(complete.map(|share| completeness.count(parts, share)));
     let stale = ShareGauge::mean(all.iter().map(|state| &state.lists.staleness), end);
     out.extend(stale.map(|share| staleness.count(parts, share)));
-    let times =
-        Distribution::of_periods(all.iter().flat_map(|state| &state.mastership.vacant.0), end);
+    let mut times = Distribution::default();
+    for state in all {
+        state.mastership.measure_vacancies(end, &mut times);
+    }
     out.extend(vacant.summarize(parts, &times));
 }

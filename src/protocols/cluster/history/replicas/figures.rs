@@ -9,7 +9,7 @@ use crate::machines::wire::NodeId;
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime, SortedMap};
 use winstorm_scenario::metrics::definition::slug;
-use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::distribution::{Distribution, WaitEnd};
 use winstorm_scenario::metrics::{Heading, Headline, Readings, Subject};
 
 /// The most steps by which a chart draws the change between two samples of a lag.
@@ -175,7 +175,10 @@ impl Measurement<'_> {
     fn catch_ups(&self, history: &ReplicaHistory, times: &mut Distribution, out: &mut Readings) {
         for (&node, secondary) in &history.secondaries {
             for catch_up in &secondary.catch_ups {
-                record(times, catch_up.length(self.end), !catch_up.is_complete);
+                times.record_wait(
+                    catch_up.length(self.end),
+                    WaitEnd::fulfilled_if(catch_up.is_complete),
+                );
             }
             if secondary.lags.iter().any(|(_, lag)| !lag.is_zero()) {
                 let host = self.view.plan.name_of(self.plan.host(node));
@@ -197,7 +200,7 @@ impl Measurement<'_> {
         for promotion in &history.promotions {
             let loss = history.loss(promotion, self.plan, self.view.world);
             if promotion.is_failover || !loss.length.is_zero() {
-                record(losses, loss.length, loss.may_grow);
+                losses.record_wait(loss.length, WaitEnd::fulfilled_if(!loss.may_grow));
                 total += loss.length;
                 points.push((promotion.at.as_secs_f64(), total.as_secs_f64()));
             }
@@ -235,10 +238,6 @@ fn overload(history: &ReplicaHistory, node: NodeId) -> Option<String> {
     is_stuck.then(|| {
         format!("is not catching up, because it gets no more bandwidth than `write_rate` ({rate})")
     })
-}
-
-fn record(values: &mut Distribution, length: SimDuration, is_lower_bound: bool) {
-    if is_lower_bound { values.record_cut_short(length) } else { values.record_duration(length) }
 }
 
 /// Joins `samples` by straight lines. Those consist of small steps, because charts have no diagonals.

@@ -53,7 +53,7 @@ impl Case<'_, '_> {
         let subject = Subject { failover, profile };
         self.inquiry.concerns(client);
 
-        let counted = (from, failover.successor.map(|_| failover.until));
+        let counted = failover.period();
         let who = self.inquiry.name(client);
         let title = format!("the failover time of {who} from {}", self.server_label(server));
         let delays = self.failover_delays(failover);
@@ -163,7 +163,10 @@ impl Case<'_, '_> {
                 self.report(queued.unwrap_or(cause))
             }
             Delay::NoAlternative => {
-                let listed = self.world.host(client).nbt().map_or(&[][..], |nbt| nbt.server_list());
+                // The client may have been switched off since.
+                let running = self.world.host(client).nbt().map(|nbt| nbt.server_list());
+                let planned = self.plan.nbt_of(client).map(|nbt| &nbt.server_addresses[..]);
+                let listed = running.or(planned).unwrap_or_default();
                 let mut is_explained = false;
                 for &server in if successor.is_some() { successor.as_slice() } else { listed } {
                     is_explained |= server != own

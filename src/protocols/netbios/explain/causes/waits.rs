@@ -11,13 +11,15 @@ use crate::machines::nbt::{NameState, Registrar};
 use crate::machines::wins::WinsProfile;
 use winstorm_scenario::Unreachable;
 use winstorm_scenario::metrics::CauseKind::Event;
+use winstorm_scenario::metrics::distribution::WaitEnd;
 use winstorm_sim::HostId;
 use winstorm_wire::{NetbiosName, Suffix};
 
 impl Case<'_, '_> {
     /// Reports why the slowest host could not be found sooner after its start.
     pub(super) fn found_late(&mut self) -> bool {
-        let Some(HostWait { host, since, until }) = self.history.found.longest(self.at, self.world)
+        let Some(HostWait { host, since, until, end }) =
+            self.history.found.longest(self.at, self.world)
         else {
             return false;
         };
@@ -36,8 +38,9 @@ impl Case<'_, '_> {
         let Some(server) = self.server_at(address) else { return false };
         let who = self.inquiry.name(host);
         let own = self.plan.server_name(server);
+        let stop = if end == WaitEnd::CutShort { "it went down at " } else { "" };
         let consequence = format!(
-            "{who} started at {}, and could not be found until {}.",
+            "{who} started at {}, and could not be found until {stop}{}.",
             clock(since),
             clock(until)
         );

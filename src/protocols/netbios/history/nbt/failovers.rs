@@ -1,8 +1,9 @@
 //! The failovers of WINS clients.
 //!
 //! A failover lasts from a client's first unanswered request to the server that it uses until
-//! another server responds to it. Queries, registrations and refreshes all count. If the same
-//! server responds first, or the client goes down, there was no failover.
+//! another server responds to it. Queries, registrations and refreshes all count. The wait is cut
+//! short if the failed server returns first, or the client goes down. A server that was merely slow
+//! and then responds has not failed.
 //!
 //! If all its servers have failed, a client may not ask again for hours. Its wait then ends as soon
 //! as one of them could answer, so that the figure does not measure how rarely the client asks.
@@ -11,7 +12,7 @@ use crate::host::operations::{NetbiosHostExt, connects};
 use crate::machines::nbt::RetryPolicy;
 use std::net::Ipv4Addr;
 use winstorm_base::{ActorId, SimDuration, SimTime, SortedMap};
-use winstorm_scenario::metrics::distribution::Period;
+use winstorm_scenario::metrics::distribution::{Period, WaitEnd};
 use winstorm_scenario::metrics::{Failover, Readings};
 use winstorm_scenario::observation::serving::endpoint;
 use winstorm_scenario::{Plan, Recording, host_at};
@@ -26,6 +27,8 @@ const KEPT_MAX: usize = 1 << 16;
 pub(crate) struct ClientFailovers {
     /// Whether any server has left a request unanswered, even if no failover followed.
     has_met_silence: bool,
+    /// Whether a server may have come back in this instant.
+    is_repair_due: bool,
     /// The clients to which no server has responded since theirs fell silent.
     waiting: SortedMap<HostId, WaitingClient>,
     /// The server that each client last left, and when another one responded.
@@ -48,13 +51,15 @@ pub(crate) struct ClientFailover {
     pub from: SimTime,
     /// The time at which the client gave up that request.
     pub timed_out: SimTime,
-    /// The end of the failover. While it has no `successor`, the time until which it has been followed.
+    /// The end of the failover. While it `is_open`, the time until which it has been followed.
     pub until: SimTime,
+    /// Whether the client is still waiting.
+    pub is_open: bool,
     /// The server that took over, or `None` if none has.
     pub successor: Option<Ipv4Addr>,
     /// The latest period in which none of the client's other servers could answer.
     pub without_alternative: Option<Period>,
-    /// Whether the server could have answered each time that the client gave up a request.
+    /// Whether the server could have answered each time that it was examined.
     was_server_up: bool,
 }
 
@@ -108,6 +113,7 @@ impl ClientFailovers {
                 from,
                 timed_out: run.now,
                 until: run.now,
+                is_open: true,
                 successor: None,
                 without_alternative: None,
                 was_server_up,
@@ -120,33 +126,45 @@ impl ClientFailovers {
 
     /// Records that `server` has responded to `client`.
     pub(super) fn on_response(&mut self, client: HostId, server: Ipv4Addr, now: SimTime) {
-        if let Some(WaitingClient { failover, back_since, .. }) = self.waiting.remove(&client)
-            && failover.server != server
+        if self.waiting.get(&client).is_some_and(|waiting| waiting.failover.server == server) {
+            self.cut_short(client, now);
+        } else if let Some(WaitingClient { failover, back_since, .. }) =
+            self.waiting.remove(&client)
         {
             self.left.insert(client, (failover.server, now));
             let until = back_since.get(&server).copied().unwrap_or(now);
-            self.keep(ClientFailover { until, successor: Some(server), ..failover });
+            self.keep(ClientFailover {
+                until,
+                is_open: false,
+                successor: Some(server),
+                ..failover
+            });
         }
     }
 
     /// Requests a call of [`ClientFailovers::on_deadline`], because a server may have come back.
     /// Servers that come back at the same instant are thus examined together.
-    pub(super) fn on_repair(&self, run: &mut Recording<'_>) {
+    pub(super) fn on_repair(&mut self, run: &mut Recording<'_>) {
         if !self.waiting.is_empty() {
+            self.is_repair_due = true;
             run.set_deadline(run.now);
         }
     }
 
     /// Ends the waits of the clients of which a server has come back.
     pub(crate) fn on_deadline(&mut self, run: &Recording<'_>) {
+        if !std::mem::take(&mut self.is_repair_due) {
+            return;
+        }
         let mut relieved = Vec::new();
         for (&client, WaitingClient { failover, unavailable, back_since }) in &mut self.waiting {
             let mut back = std::mem::replace(unavailable, unavailable_servers(client, run));
+            failover.was_server_up &= !unavailable.contains(&failover.server);
             failover.examine_alternatives(unavailable, run);
             let servers = servers_of(client, run.world);
             back.retain(|server| servers.contains(server) && !unavailable.contains(server));
             if back.contains(&failover.server) {
-                // The client's own server is back, so no other has to take over.
+                // The client's own server is back before another has taken over.
                 relieved.push((client, failover.server));
             } else if !unavailable.contains(&failover.server) {
                 // A server that was merely slow may well answer the client's next request.
@@ -162,9 +180,14 @@ impl ClientFailovers {
         }
     }
 
-    /// Records that `client` has gone down or has lost its servers.
-    pub(super) fn abandon(&mut self, client: HostId) {
-        self.waiting.remove(&client);
+    /// Ends the wait of `client` although no other server has taken over: the client has gone down or
+    /// lost its servers, or its own server is back.
+    pub(super) fn cut_short(&mut self, client: HostId, now: SimTime) {
+        if let Some(WaitingClient { failover, .. }) = self.waiting.remove(&client)
+            && !failover.was_server_up
+        {
+            self.keep(ClientFailover { until: now, is_open: false, ..failover });
+        }
     }
 
     /// Records the failovers that have not completed by the end of the run.
@@ -199,10 +222,10 @@ impl ClientFailovers {
     pub(crate) fn report(&self, out: &mut Readings) {
         let longest = self.longest.filter(|longest| !self.kept.contains(longest));
         for failover in self.kept.iter().chain(&longest) {
-            let until = failover.successor.map(|_| failover.until);
             out.failovers.push(Failover {
-                period: (failover.from, until),
-                was_server_up: failover.was_server_up && until.is_some(),
+                period: failover.period(),
+                end: WaitEnd::fulfilled_if(failover.successor.is_some()),
+                was_server_up: failover.was_server_up,
                 is_downtime: false,
             });
         }
@@ -247,8 +270,13 @@ impl ClientFailover {
     /// Returns `true` if the client of this open failover still has no server that could answer.
     fn continues(&self, now: SimTime, world: &World) -> bool {
         // If its server is back, the client is not waiting. It has merely not asked again.
-        servers_of(self.client, world).contains(&self.server)
+        !self.was_server_up
+            && servers_of(self.client, world).contains(&self.server)
             && !could_answer(self.server, self.client, now, world)
+    }
+
+    pub(crate) fn period(&self) -> Period {
+        (self.from, (!self.is_open).then_some(self.until))
     }
 
     pub(crate) fn length(&self) -> SimDuration {
@@ -267,14 +295,25 @@ fn unavailable_servers(client: HostId, run: &Recording<'_>) -> Vec<Ipv4Addr> {
 }
 
 /// Returns `true` if WINS runs at `address`, and no fault stops all its packets from or to `client`.
-fn could_answer(address: Ipv4Addr, client: HostId, now: SimTime, world: &World) -> bool {
+pub(super) fn could_answer(address: Ipv4Addr, client: HostId, now: SimTime, world: &World) -> bool {
+    host_at(address, world).is_some_and(|server| world.host(server).wins().is_some())
+        && gets_requests(address, client, now, world)
+}
+
+/// Returns `true` if a host runs at `address`, and no fault stops all name service packets between it and
+/// `client`.
+pub(super) fn gets_requests(
+    address: Ipv4Addr,
+    client: HostId,
+    now: SimTime,
+    world: &World,
+) -> bool {
     let Some(interface) = world.net.interface_at(address) else { return false };
     let Some(server) = host_at(address, world) else { return false };
     let (subnet, ..) = world.net.interface(interface);
     let here = endpoint(client, world);
     let there = (subnet, ActorId(server.0));
     world.host(server).is_running()
-        && world.host(server).wins().is_some()
         && connects(client, address, now, world)
         && !world.net.is_severed_on(Some(PORT), here, there, now)
 }
@@ -297,6 +336,7 @@ mod tests {
                 from,
                 timed_out: until,
                 until,
+                is_open: false,
                 successor: Some(server),
                 without_alternative: None,
                 was_server_up: false,

@@ -151,23 +151,19 @@ impl TimeUntilFound {
     /// Records that `host` has gone down.
     pub(crate) fn on_host_down(&mut self, host: HostId, now: SimTime) {
         self.set_found(host, false, now);
-        if self.is_overdue(host, now) {
-            self.waits.fail(host, now);
-        } else {
-            self.waits.take(host);
-        }
+        self.waits.cut_short(host, now);
+    }
+
+    /// Records that nobody expects to find `host`.
+    pub(super) fn call_off(&mut self, host: HostId) {
+        self.waits.take(host);
     }
 
     /// Records the hosts that cannot be found at the end of the run.
     pub(crate) fn end(&mut self, run: &Recording<'_>) {
         self.longest_at_end = self.longest(run.now, run.world);
         for host in self.waits.hosts() {
-            if has_netbios_off(host, run.world) {
-                continue;
-            }
-            if self.is_overdue(host, run.now) {
-                self.waits.fail(host, run.now);
-            } else {
+            if !has_netbios_off(host, run.world) {
                 self.waits.cut_short(host, run.now);
             }
         }
@@ -177,11 +173,6 @@ impl TimeUntilFound {
         let was_found = std::mem::replace(&mut self.is_found[host.index()], is_found);
         self.found_count = self.found_count + u64::from(is_found) - u64::from(was_found);
         self.found_counts.set(now, self.found_count, self.grain);
-    }
-
-    /// Returns `true` if `host` has waited for longer than an ordinary registration takes.
-    fn is_overdue(&self, host: HostId, now: SimTime) -> bool {
-        self.waits.so_far(host, now) > LOST_AFTER
     }
 }
 
@@ -265,7 +256,7 @@ pub(crate) fn computer_name(nbt: &NbtClient) -> Option<NetbiosName> {
 }
 
 /// Returns `true` if NetBIOS has been switched off on `host`, so that no client expects to find it.
-fn has_netbios_off(host: HostId, world: &World) -> bool {
+pub(super) fn has_netbios_off(host: HostId, world: &World) -> bool {
     let state = world.host(host);
     state.nbt().is_none() && !state.address().is_unspecified()
 }

@@ -15,4 +15,5 @@ mod outstanding;
 pub(crate) mod probes;
 pub mod questions;
 pub(crate) mod recorder;
+mod unresolved;
 pub(crate) mod waits;

@@ -2,6 +2,7 @@
 
 use super::details::ClientDetails;
 use super::ground_truth::{NameGroundTruth, is_from_netbt};
+use super::unresolved::UnresolvedNames;
 use crate::host::nbt_events::{LookupTarget, NbtProtocolEvent};
 use crate::host::operations::connects;
 use std::net::Ipv4Addr;
@@ -39,6 +40,7 @@ impl OutstandingLookups {
         host: HostId,
         event: &NbtProtocolEvent,
         truth: &NameGroundTruth,
+        unresolved: &mut UnresolvedNames,
         details: Option<&mut ClientDetails>,
         run: &mut Recording<'_>,
     ) {
@@ -77,11 +79,17 @@ impl OutstandingLookups {
                     details.record_lookup(&ended, run.plan);
                 }
                 run.lookup_completed(&ended);
+                unresolved.on_lookup(&ended, asked.target, truth, run);
                 let plan = run.plan;
                 run.request_completed(request, &|| Some(describe_found(plan.name_of(host), found)));
             }
             _ => {}
         }
+    }
+
+    /// Returns `true` if some lookup is under way.
+    pub(super) fn has_any(&self) -> bool {
+        self.latest.is_some() || !self.earlier.is_empty()
     }
 
     /// Ends the lookups of `host`, which has gone down.

@@ -5,11 +5,12 @@ use super::catalogue;
 use super::catalogue::{NAMES_IN_CONFLICT, NAMES_REGISTERED, SERVER_SWITCHES};
 use super::details::ClientDetails;
 use super::failovers::ClientFailovers;
-use super::findable::TimeUntilFound;
+use super::findable::{TimeUntilFound, has_netbios_off};
 use super::ground_truth::{NameGroundTruth, unregistered_name};
 use super::holders::UniqueNameHolders;
 use super::lost_names::LostNames;
 use super::outstanding::OutstandingLookups;
+use super::unresolved::UnresolvedNames;
 use super::waits::Waits;
 use crate::host::nbt_events::NbtProtocolEvent;
 use crate::host::operations::NetbiosHostExt;
@@ -35,6 +36,7 @@ pub(crate) struct NbtHistory {
     /// `None` below [`Detail::Answers`].
     pub(crate) details: Option<Box<ClientDetails>>,
     pub(super) lookups: OutstandingLookups,
+    unresolved: UnresolvedNames,
     pub(super) lost: LostNames,
     /// The waits of hosts from their start until they consider all their names registered.
     pub(super) registering: Waits,
@@ -50,6 +52,7 @@ pub(crate) fn history(plan: &Arc<Plan>, detail: Detail) -> Option<Box<dyn Histor
         truth: NameGroundTruth::new(plan),
         details: (detail >= Detail::Answers).then(Box::default),
         lookups: OutstandingLookups::default(),
+        unresolved: UnresolvedNames::default(),
         lost: LostNames::new(plan),
         registering: Waits::new(plan.hosts.len()),
         found: TimeUntilFound::new(plan),
@@ -83,8 +86,14 @@ impl History for NbtHistory {
             HostEventKind::Paused(_) if run.plan.server_on(host).is_some() => {
                 self.lost.on_server_change(host, &self.held, run);
                 self.found.on_server_change(host, run);
+                self.on_repair(run);
             }
-            kind if is_silent_change(&kind) => self.found.on_server_change(host, run),
+            kind if is_silent_change(&kind) => {
+                self.found.on_server_change(host, run);
+                if run.plan.server_on(host).is_some() {
+                    self.on_repair(run);
+                }
+            }
             kind if kind.protocol_event::<DiskWiped>().is_some() => {
                 self.lost.on_disk_wiped(host, &self.held, run);
             }
@@ -93,11 +102,12 @@ impl History for NbtHistory {
     }
 
     fn on_fault_end(&mut self, run: &mut Recording<'_>) {
-        self.failovers.on_repair(run);
+        self.on_repair(run);
     }
 
     fn on_deadline(&mut self, run: &mut Recording<'_>) {
         self.failovers.on_deadline(run);
+        self.unresolved.on_deadline(&self.truth, run);
     }
 
     fn end(&mut self, run: &mut Recording<'_>) {
@@ -119,11 +129,15 @@ impl NbtHistory {
             NbtProtocolEvent::LookupStarted(..)
             | NbtProtocolEvent::LookupMissed(..)
             | NbtProtocolEvent::Resolved { .. } => {
-                self.lookups.record(host, event, &self.truth, self.details.as_deref_mut(), run)
+                let details = self.details.as_deref_mut();
+                self.lookups.record(host, event, &self.truth, &mut self.unresolved, details, run);
             }
             NbtProtocolEvent::Name(name, state) => {
                 self.on_name_state(host, name, state, run);
                 self.found.on_name(host, &name, run);
+                if let NameState::Registered { .. } = state {
+                    self.unresolved.on_name(name, self.lookups.has_any(), &self.truth, run);
+                }
             }
             NbtProtocolEvent::ServerSilent { server, request, is_repeated } => {
                 self.failovers.on_silence(host, server, request, is_repeated, run);
@@ -133,7 +147,8 @@ impl NbtHistory {
                 self.failovers.on_response(host, server, run.now);
             }
             NbtProtocolEvent::HasServer(_) => {
-                self.failovers.abandon(host);
+                self.failovers.cut_short(host, run.now);
+                self.unresolved.on_client_change(host, &self.truth, run);
                 self.lost.check_names_of(host, &self.held, run);
                 self.found.check_host(host, run);
             }
@@ -141,6 +156,7 @@ impl NbtHistory {
                 self.counts.add(&SERVER_SWITCHES, 1);
                 // The client may have been given other servers.
                 self.found.check_host(host, run);
+                self.unresolved.on_client_change(host, &self.truth, run);
                 report_detection(from, run);
             }
         }
@@ -190,10 +206,11 @@ impl NbtHistory {
             WinsProtocolEvent::Record { name, is_new } => {
                 self.lost.on_record(name, *is_new, &self.held, run);
                 self.found.on_record(name, run);
+                self.unresolved.on_name(*name, self.lookups.has_any(), &self.truth, run);
             }
             WinsProtocolEvent::Up => {
                 self.lost.on_server_start(host, &self.held, run);
-                self.failovers.on_repair(run);
+                self.on_repair(run);
                 self.found.on_server_change(host, run);
             }
             WinsProtocolEvent::Down => {
@@ -204,16 +221,28 @@ impl NbtHistory {
         }
     }
 
-    fn on_address_change(&mut self, host: HostId, run: &Recording<'_>) {
+    /// Records that a fault has ended, or a server may have come back.
+    fn on_repair(&mut self, run: &mut Recording<'_>) {
+        self.failovers.on_repair(run);
+        self.unresolved.on_repair(&self.truth, run);
+    }
+
+    fn on_address_change(&mut self, host: HostId, run: &mut Recording<'_>) {
         self.truth.set_address(host, run.world.host(host).address());
         self.lost.check_names_of(host, &self.held, run);
+        if run.world.host(host).is_running() && has_netbios_off(host, run.world) {
+            // Once the host is down, nothing would show that it was waiting for nothing.
+            self.registering.take(host);
+            self.found.call_off(host);
+        }
         self.found.check_host(host, run);
+        self.unresolved.on_client_change(host, &self.truth, run);
     }
 
     fn on_host_down(&mut self, host: HostId, run: &mut Recording<'_>) {
-        self.registering.finish(host, run.now);
+        self.registering.cut_short(host, run.now);
         self.found.on_host_down(host, run.now);
-        self.failovers.abandon(host);
+        self.failovers.cut_short(host, run.now);
         self.lookups.abandon(host, &self.truth, run);
         while let Some(name) = self.held.last_name_of(host) {
             self.held.release(host, name);

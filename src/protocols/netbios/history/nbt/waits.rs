@@ -1,7 +1,7 @@
 //! Measures how long each host waits for something after its start.
 
 use winstorm_base::{SimDuration, SimTime};
-use winstorm_scenario::metrics::distribution::Distribution;
+use winstorm_scenario::metrics::distribution::{Distribution, WaitEnd};
 use winstorm_sim::HostId;
 
 /// Stands for a host that is not waiting. An `Option` would double the size of the list.
@@ -13,7 +13,7 @@ pub(super) struct Waits {
     /// The start of each host's wait, by host index.
     since: Vec<SimTime>,
     lengths: Distribution,
-    /// The longest wait that has finished.
+    /// The longest wait that has ended.
     longest: Option<HostWait>,
 }
 
@@ -24,6 +24,8 @@ pub(crate) struct HostWait {
     pub since: SimTime,
     /// `None` if the host is still waiting.
     pub until: Option<SimTime>,
+    /// A wait that has not ended counts as cut short.
+    pub end: WaitEnd,
 }
 
 impl HostWait {
@@ -50,52 +52,36 @@ impl Waits {
         self.since[host.index()] != NOT_WAITING
     }
 
-    /// Returns how long `host` has been waiting, which is zero if it is not.
-    pub(crate) fn so_far(&self, host: HostId, now: SimTime) -> SimDuration {
-        now.since(self.since[host.index()].min(now))
-    }
-
     /// Returns the hosts that are waiting.
     pub(crate) fn hosts(&self) -> Vec<HostId> {
         let all = (0..self.since.len() as u32).map(HostId);
         all.filter(|&host| self.is_waiting(host)).collect()
     }
 
-    /// Ends the wait of `host`, if it is waiting.
+    /// Ends the wait of `host`, if it is waiting, because what it awaited has come.
     pub(crate) fn finish(&mut self, host: HostId, now: SimTime) {
-        if let Some(since) = self.take(host) {
-            self.lengths.record_duration(now.since(since));
-            if self.longest.is_none_or(|longest| longest.length(now) < now.since(since)) {
-                self.longest = Some(HostWait { host, since, until: Some(now) });
-            }
-        }
+        self.end(host, now, WaitEnd::Fulfilled);
     }
 
-    /// Returns the longest wait that has finished, or that is in progress on a host that `counts`.
+    /// Ends the wait of `host`, if it is waiting, because the host has gone down or the run is over.
+    pub(super) fn cut_short(&mut self, host: HostId, now: SimTime) {
+        self.end(host, now, WaitEnd::CutShort);
+    }
+
+    /// Returns the longest wait that has ended, or that is in progress on a host that `counts`.
     pub(crate) fn longest(
         &self,
         now: SimTime,
         counts: impl Fn(HostId) -> bool,
     ) -> Option<HostWait> {
         let waiting = self.hosts().into_iter().filter(|&host| counts(host));
-        let open =
-            waiting.map(|host| HostWait { host, since: self.since[host.index()], until: None });
+        let open = waiting.map(|host| HostWait {
+            host,
+            since: self.since[host.index()],
+            until: None,
+            end: WaitEnd::CutShort,
+        });
         open.chain(self.longest).max_by_key(|wait| wait.length(now))
-    }
-
-    /// Records the wait of `host`, if it is waiting, as one that has failed. Its length so far makes
-    /// the metric a lower bound.
-    pub(super) fn fail(&mut self, host: HostId, now: SimTime) {
-        if let Some(since) = self.take(host) {
-            self.lengths.record_cut_short(now.since(since));
-        }
-    }
-
-    /// Records the wait of `host` as unfinished at the `end` of the run.
-    pub(super) fn cut_short(&mut self, host: HostId, end: SimTime) {
-        if let Some(since) = self.take(host) {
-            self.lengths.record_cut_short(end.since(since));
-        }
     }
 
     /// Returns the lengths of the waits that are no longer in progress.
@@ -107,5 +93,13 @@ impl Waits {
     pub(crate) fn take(&mut self, host: HostId) -> Option<SimTime> {
         let since = std::mem::replace(&mut self.since[host.index()], NOT_WAITING);
         (since != NOT_WAITING).then_some(since)
+    }
+
+    fn end(&mut self, host: HostId, now: SimTime, end: WaitEnd) {
+        let Some(since) = self.take(host) else { return };
+        self.lengths.record_wait(now.since(since), end);
+        if self.longest.is_none_or(|longest| longest.length(now) < now.since(since)) {
+            self.longest = Some(HostWait { host, since, until: Some(now), end });
+        }
     }
 }

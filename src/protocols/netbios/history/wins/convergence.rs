@@ -347,7 +347,10 @@ impl ConvergenceGauge<'_> {
             }
         };
 
-        let mut recovery = Recovery::new(&CONVERGENCE_TIME, fault, period, booted, self.end);
+        let (from, until) = period;
+        let how = winstorm_scenario::metrics::distribution::WaitEnd::fulfilled_if(until.is_some());
+        let period = from..until.unwrap_or(self.end);
+        let mut recovery = Recovery::new(&CONVERGENCE_TIME, fault, period, how, booted, self.end);
         recovery.missing_since = wait.map_or(last_end, |wait| wait.start);
         recovery.backlog_title = match fault.end {
             Some(_) => "Earlier changes that each server lacks",

@@ -1,6 +1,7 @@
 //! When a WINS server was overloaded, and which guesses have had a say in that.
 
 use super::recorder::ServerHistory;
+use crate::host::operations::NetbiosHostExt;
 use crate::keys::nbt::plan::NbtPlanExt;
 use crate::keys::servers::WinsPlanExt;
 use crate::keys::wins::plan::{
@@ -10,9 +11,11 @@ use crate::machines::wins::{OVERLOAD_PAUSE_MAX, RequestKind, WinsProfile};
 use winstorm_base::figures::abbreviate_list;
 use winstorm_base::{SimDuration, SimTime};
 use winstorm_scenario::metrics::definition::metrics;
-use winstorm_scenario::metrics::distribution::{Distribution, Period};
-use winstorm_scenario::metrics::{HarmKind, HarmLog, Heading, Headline, Readings, Subject};
-use winstorm_scenario::{Assumption, AssumptionKind, Edit, Plan, Variation};
+use winstorm_scenario::metrics::distribution::{Distribution, Period, WaitEnd};
+use winstorm_scenario::metrics::{
+    HarmKind, HarmLog, Heading, Headline, LaneTone, Readings, Subject,
+};
+use winstorm_scenario::{Assumption, AssumptionKind, Edit, Plan, Recording, Variation};
 use winstorm_sim::cpu::{NAME_CHANGES, QUERIES};
 use winstorm_sim::{Host, HostId};
 
@@ -22,18 +25,26 @@ metrics! {
         "The length of each overload of a WINS server. A server is overloaded while it works off a \
          queue that made it answer in burst mode, drop a request, or answer later than clients \
          wait. A pause of up to 5 min does not end an overload, because clients return in waves; \
-         a run that ends sooner gives a lower bound. This is the main figure after a power cut.";
+         it is cut short if the run ends sooner, or the server stops. This is the main figure after \
+         a power cut.";
 }
 
 /// The wait at the published rates from which they are tried. A shorter wait makes no client repeat
 /// its request, and is too short for a caveat.
 const NOTABLE_WAIT: SimDuration = SimDuration::from_secs(1);
 
+/// The aspect of a host's lane that shows an overload.
+const LANE_ASPECT: &str = "wins overload";
+
 /// The overloads of one server; see [`OVERLOAD_TIME`].
 #[derive(Clone, Default)]
 pub(crate) struct Overloads {
     /// The overloads so far, in order. Only the last one can be open.
     pub(crate) periods: Vec<Period>,
+    /// The times at which the server stopped while it was overloaded.
+    stops: Vec<SimTime>,
+    /// The host whose lane shows the server as overloaded.
+    shown_on: Option<HostId>,
     /// Since when requests have been waiting without a break.
     busy_since: Option<SimTime>,
     /// An estimate of the longest time that a request waited for the processor.
@@ -58,9 +69,25 @@ impl Overloads {
                 self.on_symptom(now);
             }
         } else if self.busy_since.take().is_some()
-            && let Some((_, until)) = self.periods.last_mut()
+            && let Some((_, until @ None)) = self.periods.last_mut()
         {
-            until.get_or_insert(now);
+            *until = Some(now);
+            if host.wins().is_none() {
+                self.stops.push(now);
+            }
+        }
+    }
+
+    /// Shows in the lane of `host`, which can run the server, whether it is working off an overload.
+    #[inline]
+    pub(super) fn mark_lane(&mut self, host: HostId, run: &mut Recording<'_>) {
+        let is_overloaded = matches!(self.periods.last(), Some((_, None)));
+        if !is_overloaded && let Some(shown_on) = self.shown_on.take() {
+            run.set_lane_state(shown_on, LANE_ASPECT, None);
+        } else if is_overloaded && self.shown_on.is_none() && run.world.host(host).wins().is_some()
+        {
+            self.shown_on = Some(host);
+            run.set_lane_state(host, LANE_ASPECT, Some((LaneTone::Troubled, "overloaded".into())));
         }
     }
 
@@ -126,19 +153,26 @@ pub(super) fn patience(plan: &Plan) -> Option<SimDuration> {
 pub(super) fn report(servers: &[ServerHistory], plan: &Plan, end: SimTime, out: &mut Readings) {
     let mut lengths = Distribution::default();
     let mut may_return = false;
-    let periods =
-        Vec::from_iter(servers.iter().flat_map(|server| &server.overloads.periods).copied());
-    for &period in &periods {
-        match period {
+    let mut periods = Vec::new();
+    for ServerHistory { overloads, .. } in servers {
+        for &period @ (_, until) in &overloads.periods {
             // Another wave might have followed.
-            (from, Some(until)) if end < until + OVERLOAD_PAUSE_MAX => {
-                lengths.record_cut_short(until.since(from));
-                may_return = true;
-            }
-            _ => lengths.record_period(period, end),
+            let is_recent = until.is_some_and(|until| end < until + OVERLOAD_PAUSE_MAX);
+            let has_stopped = until.is_some_and(|until| overloads.stops.contains(&until));
+            may_return |= is_recent;
+            lengths.record_period_as(
+                period,
+                WaitEnd::fulfilled_if(!is_recent && !has_stopped),
+                end,
+            );
+            periods.push(period);
+            let metric = OVERLOAD_TIME.name.into();
+            out.headlines.push(Headline {
+                subject: Subject::Overload,
+                metric,
+                period: Some(period),
+            });
         }
-        let metric = OVERLOAD_TIME.name.into();
-        out.headlines.push(Headline { subject: Subject::Overload, metric, period: Some(period) });
     }
     let mut log =
         HarmLog::of_periods(HarmKind::Overload, "WINS server overloaded".into(), periods, end);

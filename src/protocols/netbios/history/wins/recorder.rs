@@ -190,10 +190,13 @@ impl History for WinsHistory {
         if let Some(differences) = &mut self.differences {
             differences.settle(&self.servers, &self.convergence.databases, run);
         }
-        if let Some(index) = worked.and_then(|host| self.index_of(host))
-            && self.servers[index].overloads.is_busy()
+        if let Some(host) = worked
+            && let Some(index) = self.index_of(host)
         {
-            self.servers[index].sample_queue(run);
+            if self.servers[index].overloads.is_busy() {
+                self.servers[index].sample_queue(run);
+            }
+            self.servers[index].overloads.mark_lane(host, run);
         }
     }
 
