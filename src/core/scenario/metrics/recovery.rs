@@ -138,25 +138,27 @@ impl Dispute {
 impl Recovery {
     /// Creates the recovery from `fault`, without backlogs, in a run that ended at `end`. `booted` is
     /// the time at which the last stopped server had booted, and precedes `period` if there was none.
+    /// `how` is the way in which `period` ended. One that is cut short at `end` or later stays open.
     pub fn new(
         definition: &MetricDefinition,
         fault: &Disturbance<'_>,
-        wait: Range<SimTime>,
+        period: Range<SimTime>,
         how: WaitEnd,
         booted: SimTime,
         end: SimTime,
     ) -> Recovery {
-        let from = wait.start;
-        let length = wait.end.since(from);
-        let is_fulfilled = how == WaitEnd::Fulfilled;
+        let from = period.start;
+        let is_cut_short = how == WaitEnd::CutShort;
+        let until = (!is_cut_short || period.end < end).then_some(period.end);
+        let length = until.unwrap_or(end).since(from);
         Recovery {
             fault: fault.name.clone(),
             fault_end: fault.end,
-            metric: definition.time(&[&fault.label], length, !is_fulfilled),
-            period: (from, (is_fulfilled || wait.end < end).then_some(wait.end)),
+            metric: definition.time(&[&fault.label], length, is_cut_short),
+            period: (from, until),
             missing_since: from,
             unfulfilled: None,
-            is_mostly_boot: is_fulfilled && booted.since(from) * 2 > length,
+            is_mostly_boot: !is_cut_short && booted.since(from) * 2 > length,
             backlog_title: "",
             backlogs: Vec::new(),
         }
