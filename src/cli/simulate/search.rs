@@ -136,8 +136,8 @@ pub(crate) fn main(plugins: &Plugins, mut arguments: SearchArguments) -> Result<
     let signals = Signals::listen();
     let search = match prepare(&plan, arguments.search_options(), available()?, &signals) {
         Ok(search) => search,
-        Err(SearchError::FailsAlready { reproduction, baseline, text }) => {
-            let failure = BaselineFailure { reproduction: *reproduction, baseline };
+        Err(SearchError::FailsAlready { reproduction, also_failed, baseline, text }) => {
+            let failure = BaselineFailure { reproduction: *reproduction, also_failed, baseline };
             return fails_already(arguments, &failure, text, &plan.plan, &out);
         }
         Err(
@@ -491,7 +491,7 @@ fn show_baseline_failure(
     format: SummaryFormat,
 ) -> Result<(), Exit> {
     let file = PathBuf::from_iter(file.components());
-    let failure = EarlyFailure::new(&failure.reproduction, &failure.baseline, &file, options);
+    let failure = EarlyFailure::new(failure, &file, options);
     match format {
         SummaryFormat::Json => print_json(&failure.json()),
         SummaryFormat::Text => print_styled(&failure.text(style())),

@@ -1,7 +1,8 @@
 //! Limits on how much a report lists.
 //!
 //! The short summary uses the most generous limits with which it fits in [`LINES_MAX`] lines.
-//! Warnings are never cut, and every list that is cut says how many items it omits.
+//! Warnings are never cut, nor are the names of the expectations that did not pass. Every list that is
+//! cut says how many items it omits.
 
 use crate::document::Document;
 use crate::style::Style;
@@ -18,7 +19,8 @@ pub(super) struct Limits {
     pub is_page: bool,
     /// Passing expectations. If there are more, they are only counted.
     pub passed: usize,
-    /// Failed or inconclusive expectations of a run, or kinds of failure in a sweep.
+    /// Failed or inconclusive expectations of a run, or kinds of failure in a sweep, that have their details.
+    /// The others are only named.
     pub failures: usize,
     pub faults: usize,
     pub steps: usize,

@@ -7,6 +7,7 @@ mod command_names;
 #[cfg(unix)]
 mod earlier_builds;
 #[cfg(target_os = "linux")]
+mod failed_expectations;
 mod file_safety;
 mod gate;
 #[cfg(target_os = "linux")]

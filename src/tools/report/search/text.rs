@@ -9,12 +9,15 @@ use crate::sections::summary::{SummaryExtras, files};
 use crate::style::{Paint, Style};
 use serde::Serialize;
 use std::path::Path;
+use winstorm_base::SortedSet;
 use winstorm_explore::studies::results::search::Reproduction;
 use winstorm_results::command::{command_line, path_argument};
+use winstorm_results::saved::BaselineFailure;
 use winstorm_results::statistics::{OutcomeKind, ReproductionFile, SearchReport};
 use winstorm_scenario::metrics::Verdict;
 
-/// The number of findings and of impacts in the short summary.
+/// The number of findings and of impacts that the short summary describes. It names every other expectation
+/// or invariant that has failed.
 const SHOWN_MAX: usize = 5;
 
 /// Information for the summary of a search that is not part of its results.
@@ -35,22 +38,26 @@ pub struct EarlyFailure<'a> {
     detail: &'a str,
     cause: Option<&'a str>,
     caveats: &'a [String],
+    also_failed: &'a [String],
     baseline: &'a str,
     why: String,
 }
 
 impl<'a> EarlyFailure<'a> {
-    /// Describes the failure `reproduction` of the run with the description `baseline`. `why` explains it
-    /// when it is given `file` and `options`.
-    pub fn new(
-        reproduction: &'a Reproduction,
-        baseline: &'a str,
-        file: &Path,
-        options: &[String],
-    ) -> Self {
+    /// Describes `failure`. `why` explains it when it is given `file` and `options`.
+    pub fn new(failure: &'a BaselineFailure, file: &Path, options: &[String]) -> Self {
         let why = command_line("why", &[&[path_argument(file)], options].concat());
+        let BaselineFailure { reproduction, also_failed, baseline } = failure;
         let Reproduction { violated, detail, cause, caveats, .. } = reproduction;
-        EarlyFailure { violated, detail, cause: cause.as_deref(), caveats, baseline, why }
+        EarlyFailure {
+            violated,
+            detail,
+            cause: cause.as_deref(),
+            caveats,
+            also_failed,
+            baseline,
+            why,
+        }
     }
 
     /// Returns the terminal summary, with a trailing newline.
@@ -69,6 +76,9 @@ impl<'a> EarlyFailure<'a> {
         }
         for caveat in abbreviated(self.caveats) {
             out.labelled("caveat", caveat);
+        }
+        for title in self.also_failed {
+            out.labelled("fails", title);
         }
         out.labelled("why", Text::code(&self.why));
         out.terminal(style)
@@ -165,7 +175,16 @@ fn reproductions(
         }
         out.list(rows);
     }
-    out.more(all.len(), shown, "");
+    let mut named =
+        SortedSet::from_iter(all.iter().take(shown).map(|file| &file.reproduction.violated));
+    let mut listed = shown.min(all.len());
+    for (number, file) in (1..).zip(all).skip(shown) {
+        if named.insert(&file.reproduction.violated) {
+            out.item(row![format!("{number}."), wording::headline(file)]);
+            listed += 1;
+        }
+    }
+    out.more(all.len(), listed, " failures of these, which --verbose shows");
 }
 
 fn tried(out: &mut Document, report: &SearchReport, limits: Limits) {

@@ -50,25 +50,20 @@ pub(super) fn expectations(result: &RunResult, limits: Limits) -> Vec<&Expectati
         return shown;
     }
     // The earliest failure comes first, because it is the one that the summary explains. The others
-    // follow from the worst verdict to the best, so that cutting the list drops the passes first.
+    // follow from the worst verdict to the best, so that cutting the list drops only passes.
     let first = result.first_failure();
     winstorm_base::sort_by_key(&mut shown, |expectation| {
         (Some(*expectation) != first, Reverse(expectation.verdict))
     });
     // Passes are listed either all or not at all, because none matters more than another.
-    let problems = not_passed(result);
+    let problems = shown.partition_point(|expectation| expectation.verdict != Verdict::Pass);
     let passed = shown.len() - problems;
     if passed > limits.passed || problems > limits.failures {
-        shown.truncate(problems.min(limits.failures));
+        shown.truncate(problems);
     }
     let worst_shown = shown.first().map_or(Verdict::Pass, |expectation| expectation.verdict);
     assert_eq!(worst_shown, result.verdict(), "the list opens with the reason for the verdict");
     shown
-}
-
-/// Returns the number of failed and inconclusive expectations.
-pub(super) fn not_passed(result: &RunResult) -> usize {
-    result.expectations.iter().filter(|expectation| expectation.verdict != Verdict::Pass).count()
 }
 
 /// Returns whether `expectation` is listed with its details. Only an unqualified pass can do without.

@@ -202,20 +202,24 @@ fn expectations(out: &mut Document, result: &RunResult, limits: Limits) {
         let verdicts = Vec::from_iter(expectations.iter().map(|expectation| expectation.verdict));
         out.section_with("expectations", &count_verdicts(&verdicts));
     }
-    let shown = selection::expectations(result, limits);
-    out.list(
-        shown.iter().map(|expectation| expectation_row(result, expectation, limits)).collect(),
-    );
     // Omitted passes need no line, because the heading counts them.
-    out.more(selection::not_passed(result), shown.len(), " that did not pass");
+    let mut rows = Vec::new();
+    for (index, expectation) in selection::expectations(result, limits).into_iter().enumerate() {
+        let has_room = index < limits.failures || expectation.verdict == Verdict::Pass;
+        rows.push(expectation_row(
+            result,
+            expectation,
+            has_room && selection::has_detail(expectation, limits),
+        ));
+    }
+    out.list(rows);
 }
 
-fn expectation_row(result: &RunResult, expectation: &ExpectationResult, limits: Limits) -> Row {
+fn expectation_row(result: &RunResult, expectation: &ExpectationResult, is_detailed: bool) -> Row {
     let mut title = Text::from(expectation.title());
     if let Some(violation) = &expectation.violation {
         title.kind = TextKind::Time(violation.at.as_secs_f64());
     }
-    let is_detailed = selection::has_detail(expectation, limits);
     let detail = Some(caveats::describe(expectation, &result.doubts.caveats))
         .filter(|detail| is_detailed && !detail.is_empty());
     row![mark(expectation.verdict), title].and(detail)

@@ -402,16 +402,21 @@ impl Comparison {
 
     fn list_findings(&self, out: &mut Document, limits: Limits) {
         out.section("verdicts");
-        for Finding { verdict, place, text, rerun } in self.findings.iter().take(limits.failures) {
+        // The worst findings are first, so only passes are left out.
+        let problems = self.findings.partition_point(|finding| finding.verdict != Verdict::Pass);
+        let shown = problems.max(limits.failures);
+        for (index, Finding { verdict, place, text, rerun }) in
+            self.findings.iter().take(shown).enumerate()
+        {
             out.item(row![
                 mark(*verdict),
                 if place.is_empty() { text.clone() } else { format!("{place}: {text}") }
             ]);
-            if let Some(command) = rerun {
+            if let Some(command) = rerun.as_ref().filter(|_| index < limits.failures) {
                 out.labelled("rerun", Text::code(command));
             }
         }
-        out.more(self.findings.len(), limits.failures, "");
+        out.more(self.findings.len(), shown, " that passed");
     }
 
     /// Appends the metrics that differ, by place. If a key metric differs, the short summary shows

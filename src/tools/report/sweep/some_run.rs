@@ -12,7 +12,7 @@ use winstorm_scenario::metrics::Verdict;
 #[derive(Serialize)]
 pub(super) struct SomeRunLine<'a> {
     combination: String,
-    expectation: &'a str,
+    pub expectation: &'a str,
     pub verdict: Verdict,
     runs: u64,
     reached: u64,

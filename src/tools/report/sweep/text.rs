@@ -24,8 +24,8 @@ use crate::sections::summary::{SummaryExtras, files};
 use crate::sections::wording::mark;
 use crate::sections::{caveats, impact};
 use crate::style::{Paint, Style};
-use winstorm_base::SortedMap;
 use winstorm_base::text::one_line;
+use winstorm_base::{SortedMap, SortedSet};
 use winstorm_explore::studies::results::failures::FailureGroup;
 use winstorm_explore::studies::results::sweep::{INTERNAL_EXPECTATION, Sweep};
 use winstorm_results::statistics::{
@@ -540,7 +540,7 @@ fn is_internal_error(group: &FailureGroup) -> bool {
 }
 
 /// Appends the kinds of failure. If there are too many, those of the settings with the lowest
-/// `ranks` are kept.
+/// `ranks` are kept, and each other expectation that has failed gets one line.
 fn failures(
     out: &mut Document,
     sweep: &Sweep,
@@ -552,11 +552,11 @@ fn failures(
         return;
     }
     let kinds = failure_kinds(groups, ranks);
-    let most = most_failures(limits);
+    let shown = shown_failures(&kinds, limits);
 
     out.section("failures");
     let mut has_cause_command = false;
-    for kind in shown_failures(&kinds, limits) {
+    for kind in &shown {
         let example = kind.example;
         let heading = failure_heading(sweep, kind, groups, limits);
         let reason = example.cause.as_ref().unwrap_or(&example.detail);
@@ -569,9 +569,19 @@ fn failures(
             has_cause_command = true;
         }
     }
-    if kinds.len() > most {
-        let omitted = pluralize((kinds.len() - most) as u64, "more kind");
-        out.paragraph(format!("and {omitted} of failure"));
+    let mut named = SortedSet::from_iter(shown.iter().map(|kind| &kind.example.expectation));
+    let mut omitted = kinds.len() - shown.len();
+    for kind in &kinds {
+        if named.insert(&kind.example.expectation) {
+            out.item(row![Verdict::Fail, failure_heading(sweep, kind, groups, limits)]);
+            omitted -= 1;
+        }
+    }
+    if omitted > 0 {
+        out.paragraph(format!(
+            "and {} of failure of these",
+            pluralize(omitted as u64, "more kind")
+        ));
     }
 }
 
@@ -624,14 +634,20 @@ fn always_inconclusive(out: &mut Document, sweep: &Sweep, limits: Limits) {
     let expectations = sweep.always_inconclusive();
     let most = most_failures(limits);
     out.section("inconclusive in every run");
-    for (id, setting, why) in expectations.iter().take(most) {
+    let mut named = SortedSet::new();
+    let mut shown = 0;
+    for (id, setting, why) in &expectations {
+        if !named.insert(id) && shown >= most {
+            continue;
+        }
+        shown += 1;
         let setting = setting.as_ref().map(|label| format!("{label}: ")).unwrap_or_default();
         out.item(
             row![mark(Verdict::Inconclusive), setting + &sweep.expectations[*id as usize]]
                 .with_notes(vec![why.to_string()]),
         );
     }
-    out.more(expectations.len(), most, "");
+    out.more(expectations.len(), shown, " under other settings");
 }
 
 /// Lists the expectations that only some run has to reach.
@@ -639,8 +655,15 @@ fn some_run(out: &mut Document, sweep: &Sweep, limits: Limits) {
     let lines = some_run_lines(sweep);
     let most = most_failures(limits);
     out.section("expected in some run");
-    for line in lines.iter().take(most) {
+    let mut named = SortedSet::new();
+    let mut shown = 0;
+    for line in &lines {
+        let is_new_problem = line.verdict != Verdict::Pass && named.insert(line.expectation);
+        if !is_new_problem && shown >= most {
+            continue;
+        }
+        shown += 1;
         out.item(row![line.verdict, &line.title].with_notes(vec![line.detail.clone()]));
     }
-    out.more(lines.len(), most, "");
+    out.more(lines.len(), shown, "");
 }

@@ -37,6 +37,9 @@ pub struct SearchHeader {
 pub struct BaselineFailure {
     /// The failure.
     pub reproduction: Reproduction,
+    /// The titles of the other expectations that fail in that run.
+    #[serde(default)]
+    pub also_failed: Vec<String>,
     /// How the failing run differs from the scenario.
     pub baseline: String,
 }

@@ -31,6 +31,8 @@ pub enum SearchError {
     FailsAlready {
         /// The failure. It has no added faults.
         reproduction: Box<Reproduction>,
+        /// The titles of the other expectations that fail in that run.
+        also_failed: Vec<String>,
         /// How the failing run differs from the scenario, as in `Baseline::description`.
         baseline: String,
         /// The text of a scenario with that failure. Its file names are those of the original.

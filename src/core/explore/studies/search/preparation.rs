@@ -178,11 +178,14 @@ impl Search {
     fn ensure_passes(&self, index: usize, runner: &TrialRunner<'_>) -> Result<(), SearchError> {
         let BaselineRun { document, plan, result, .. } = &self.baselines[index];
         let is_original = document.description.is_empty();
-        let failures = failures(result).filter(|&failure| {
+        let failures = Vec::from_iter(failures(result).filter(|&failure| {
             let expect = plan.expects.get(failure).map(|expect| &**expect);
             is_original || is_bug(&result.expectations[failure], expect, SimTime::ZERO, plan)
-        });
-        let Some(failure) = first_of(failures, result) else { return Ok(()) };
+        }));
+        let Some(failure) = first_of(failures.iter().copied(), result) else { return Ok(()) };
+        let others = failures.into_iter().filter(|&other| other != failure);
+        let also_failed =
+            others.map(|other| result.expectations[other].title().to_string()).collect();
         let trial = Trial {
             faults: Vec::new(),
             healed: SimTime::ZERO,
@@ -197,6 +200,7 @@ impl Search {
         let text = self.scenario_text(&reproduction, &mut relative_name);
         Err(SearchError::FailsAlready {
             reproduction: Box::new(reproduction),
+            also_failed,
             baseline: document.description.clone(),
             text,
         })
